@@ -13,6 +13,7 @@ use std::cell::Cell;
 
 use tests::subject::{Subject, unique};
 use tests::tool::Tool;
+use tests::wait::within;
 
 use super::members::{Members, produce, type_of_group};
 
@@ -80,9 +81,13 @@ fn kafkajs_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::node_member("kafkajs_member.js"));
 }
 
+/// It commits by a timer. What librdkafka has sent so to a broker that dies it sends again later, behind newer commits; and it may
+/// drop its last one while it has no coordinator. So no commit is under way when the broker is killed, or the member leaves.
 #[test]
 fn confluent_kafka_javascript_shares_hands_over_and_survives() {
-    life_of_a_group(|| Tool::node_member("confluent_member.js"));
+    let is_committed =
+        |group: &Group<'_>| within(100, "everything is committed", || group.committed() == group.ends());
+    life_with_pauses(|| Tool::node_member("confluent_member.js"), is_committed);
 }
 
 #[test]
@@ -129,6 +134,11 @@ struct Group<'a> {
 
 /// The type of the group in the end.
 fn life_of_a_group(program: impl Fn() -> Tool) -> String {
+    life_with_pauses(program, |_| {})
+}
+
+/// `pause` comes before the broker is killed, and before the last member leaves.
+fn life_with_pauses(program: impl Fn() -> Tool, pause: impl Fn(&Group<'_>)) -> String {
     let subject = Subject::start_with(&[
         "group.initial.rebalance.delay.ms=0",
         "group.consumer.min.session.timeout.ms=6000",
@@ -161,11 +171,13 @@ fn life_of_a_group(program: impl Fn() -> Tool) -> String {
     group.wait_until_read();
     group.members.assert_read_once("B handed over to C");
 
+    pause(&group);
     group.kill_and_restart_broker();
     group.produce();
     group.wait_until_read();
+    pause(&group);
     group.members.leave(c);
-    group.assert_everything_is_committed();
+    assert_eq!(group.committed(), group.ends());
     type_of_group(group.subject.as_ref().unwrap(), &group.group)
 }
 
@@ -208,12 +220,13 @@ impl<'a> Group<'a> {
         self.subject = Some(subject.restart());
     }
 
-    /// Asked of the broker by a client of its own: each partition's committed offset is its end.
-    fn assert_everything_is_committed(&self) {
-        let arguments = [&self.bootstrap(), "committed", &self.group, &self.topic];
-        let committed = Tool::python("admin.py").args(arguments).stdout();
-        let expected: String =
-            (0..PARTITIONS).map(|partition| format!("{partition} {}\n", self.produced)).collect();
-        assert_eq!(committed, expected);
+    /// Asked of the broker by a client of its own: a line for each partition.
+    fn committed(&self) -> String {
+        Tool::python("admin.py").args([&self.bootstrap(), "committed", &self.group, &self.topic]).stdout()
+    }
+
+    /// As `committed` says it when all is.
+    fn ends(&self) -> String {
+        (0..PARTITIONS).map(|partition| format!("{partition} {}\n", self.produced)).collect()
     }
 }
