@@ -111,7 +111,11 @@ impl Partition {
         let log = opened
             .map_err(|source| PartitionError::Storage(StorageError::Io { path: PathBuf::new(), source }))??;
         log.set_listener(self.this.clone() as _);
-        let known = log.high_watermark();
+        let mut known = log.high_watermark();
+        if leader_config.flush_messages == 1 {
+            // What a crash has left counts once it is fsynced, as for a leader: else it would count until this replica is elected.
+            known = known.min(log.lock()?.durable_end());
+        }
         let role = role(self.host.node_id, &state.image, &log, (known, leader_config), now)?;
         let mut open = OpenPartition { log, role };
         open.log.set_high_watermark(open.high_watermark());
@@ -216,6 +220,24 @@ mod tests {
             }
             assert_eq!(segments(&follower), (3, Offset(0)), "{at_a_time} at a time");
         }
+    }
+
+    #[test]
+    fn the_high_watermark_of_a_replica_that_was_killed_does_not_go_back_when_it_is_elected() {
+        let (fs, config) = (SimFs::new(), LogConfig { flush_messages: 1, ..LogConfig::default() });
+        fs.set_flushes_by_hand(true);
+        let killed = partition_led_by(BrokerId(2), &fs, &config);
+        let leader = LeaderOffsets { high_watermark: Offset(1), log_start_offset: Offset(0) };
+        killed.append_as_follower(LeaderEpoch(0), batch(0), leader, NOW).unwrap();
+        killed.host.log_manager.write_checkpoints();
+
+        let replica = partition_led_by(BrokerId(2), &fs.crash_of_process(), &config);
+        assert_eq!(replica.fetch_position(LeaderEpoch(0), NOW).unwrap().offset, Offset(1));
+        let was_committed = replica.is_committed(Offset(1));
+        let mut image = PartitionImage::clone(&replica.lock().image);
+        (image.leader, image.leader_epoch) = (Some(BrokerId(1)), LeaderEpoch(1));
+        replica.follow(&Arc::new(image), NOW);
+        assert_eq!(replica.is_committed(Offset(1)), was_committed);
     }
 
     /// The metadata has no such topic any more, and so says what holds without any settings. What is noted of the log now is all
