@@ -18,7 +18,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use model::{LeaderEpoch, Millis, Offset, Uuid};
 use parking_lot::Mutex;
-use storage::fs::serving::may_wait;
+use storage::fs::serving::{may_wait, together};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -381,47 +381,64 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         }
     }
 
+    /// Appends the records among the answers, and gives how many bytes they have.
+    fn append(&mut self, fetched: &[Fetched]) -> usize {
+        let (mut received, now) = (0, (self.clock)());
+        for Fetched { key, answer } in fetched {
+            let (Answer::Records { records, offsets }, Some(followed)) = (answer, self.partitions.get(key))
+            else {
+                continue;
+            };
+            let partition = Arc::clone(&followed.partition);
+            received += records.len();
+            partition.took_as_follower(records.len());
+            let appended =
+                partition.append_as_follower(followed.leader_epoch, records.clone(), *offsets, now);
+            let done =
+                appended.map(|end| self.unflushed.ends.extend(end.map(|end| (*key, (partition, end)))));
+            self.note(*key, done);
+        }
+        received
+    }
+
+    /// What came of an answer that this replica was to follow.
+    fn note(&mut self, key: PartitionKey, done: Result<(), PartitionError>) {
+        self.dirty.push(key);
+        if let Err(error) = done {
+            self.refused(key, &error);
+        } else if let Some(followed) = self.partitions.get_mut(&key) {
+            followed.failures = 0;
+        }
+    }
+
     async fn take(&mut self, fetched: Vec<Fetched>) {
-        let mut received = 0;
+        let received = together(|| self.append(&fetched));
         for Fetched { key, answer } in fetched {
             let Some(followed) = self.partitions.get(&key) else { continue };
-            let (partition, epoch) = (Arc::clone(&followed.partition), followed.leader_epoch);
-            let now = (self.clock)();
-            let done = match answer {
-                Answer::Records { records, offsets } => {
-                    self.dirty.push(key);
-                    received += records.len();
-                    partition.took_as_follower(records.len());
-                    let appended = partition.append_as_follower(epoch, records, offsets, now);
-                    appended.map(|end| self.unflushed.ends.extend(end.map(|end| (key, (partition, end)))))
-                }
+            let (partition, epoch, clock) =
+                (Arc::clone(&followed.partition), followed.leader_epoch, self.clock);
+            match answer {
+                Answer::Records { .. } => {}
                 Answer::Diverging { epoch: shared, end_offset } => {
-                    self.dirty.push(key);
+                    let now = clock();
                     let cut = move || partition.truncate_as_follower(epoch, (shared, end_offset), now);
-                    off_thread(cut).await
+                    self.note(key, off_thread(cut).await);
                 }
                 Answer::OutOfRange { log_start_offset } => {
-                    self.dirty.push(key);
-                    off_thread(move || partition.restart_at(epoch, log_start_offset, now)).await
+                    let now = clock();
+                    self.note(
+                        key,
+                        off_thread(move || partition.restart_at(epoch, log_start_offset, now)).await,
+                    );
                 }
                 Answer::MovedToTieredStorage => {
                     partition.begin_elsewhere();
                     self.delay(key);
-                    continue;
                 }
                 Answer::Refused(reason) => {
                     tracing::debug!(partition = %partition.id(), reason, "the leader refused");
                     self.delay(key);
-                    continue;
                 }
-            };
-            match done {
-                Ok(()) => {
-                    if let Some(followed) = self.partitions.get_mut(&key) {
-                        followed.failures = 0;
-                    }
-                }
-                Err(error) => self.refused(key, &error),
             }
         }
         self.unflushed.bytes += received;

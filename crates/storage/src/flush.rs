@@ -22,12 +22,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::task::{Wake, Waker};
 use std::thread::{self, JoinHandle};
 
 use model::Offset;
 use parking_lot::{Condvar, Mutex};
 
-use crate::fs::{File, Fs};
+use crate::fs::{File, Fs, serving};
 use crate::journal::{Journal, Tail, Written};
 use crate::log_manager::BOOT_ID;
 use settler::Settling;
@@ -140,7 +141,7 @@ impl Flusher {
         if self.shared.fs.flushes_by_hand() {
             return;
         }
-        self.shared.work.notify_one();
+        serving::wake(Waker::from(Arc::clone(&self.shared)));
         self.start();
     }
 
@@ -252,6 +253,12 @@ impl fmt::Debug for Flusher {
     }
 }
 
+impl Wake for Shared {
+    fn wake(self: Arc<Self>) {
+        self.work.notify_one();
+    }
+}
+
 impl Shared {
     fn run(self: &Arc<Self>) {
         while let Some(targets) = self.next_round() {
@@ -327,7 +334,7 @@ impl Shared {
         if self.is_offline() {
             return Err(offline());
         }
-        let written = self.journal.lock().write(handles);
+        let written = self.journal.lock().write(handles)?;
         let own = handles.iter().enumerate().filter(|(index, _)| !written.journaled.contains(index));
         let own: Vec<&(Arc<dyn FlushTarget>, FlushHandle)> = own.map(|(_, log)| log).collect();
         let mut seen = HashSet::new();

@@ -9,6 +9,7 @@
 mod file_cache;
 pub(crate) mod in_memory;
 mod in_mind;
+mod large_pages;
 mod mapping;
 mod real_fs;
 pub mod serving;
@@ -29,6 +30,14 @@ pub use real_fs::{FlushObserver, RealFs};
 
 /// At a time.
 const COPIED_BYTES: usize = 1 << 20;
+
+/// Of the pages of memory, and of the blocks of disks at most: see [`File::bypass_page_cache`].
+pub(crate) const BLOCK_BYTES: usize = 4096;
+
+/// To be written from, also past the page cache.
+#[repr(align(4096))]
+pub(crate) struct Zeros(pub(crate) [u8; 64 << 10]);
+pub(crate) static ZEROS: Zeros = Zeros([0; _]);
 
 /// How to open a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -160,6 +169,13 @@ pub trait File: Send + Sync + Debug {
     /// Has the system begin to write what lies between `from` and `to` to the disk, so that a later `sync_data` is shorter. Does
     /// not wait, and promises nothing.
     fn begin_write_back(&self, _from: u64, _to: u64) {}
+    /// Has writes go straight to the disk from now on, where the system can, and for as long as they are whole blocks of 4 KiB, in the file and
+    /// in memory. They wait for the disk then, and are durable after `sync_data`, as ever. For a file that is not read.
+    fn bypass_page_cache(&self) {}
+    /// Bytes of the pieces in which the page cache is best filled, if it takes larger ones than pages: a power of two, 64 KiB at most.
+    fn large_page_bytes(&self) -> Option<u64> {
+        None
+    }
     /// Has the system remember that it knows this file, for as long as it keeps the file in memory: no longer than the
     /// file system is mounted. What was written until a process died is there as long as the system remembers. A
     /// failed sync makes it forget. Where the system cannot remember, it never does.

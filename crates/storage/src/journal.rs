@@ -17,19 +17,22 @@
 //!
 //! While the other file is not settled, and before what an earlier run left is, rounds sync the logs themselves.
 
+mod blocks;
 mod frame;
 mod left;
 
 use std::collections::{BTreeSet, HashSet};
 use std::fmt;
-use std::io::{self, IoSlice};
+use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
 use model::{Offset, TopicPartition, Uuid};
 
+use crate::fault::Fault;
 use crate::flush::{FlushHandle, FlushTarget, address_of};
 use crate::fs::{File, Fs, Open, read_exact_at};
+use blocks::{BLOCK_BYTES, BlockWriter};
 use frame::FrameWriter;
 pub(crate) use frame::JournaledTail;
 pub(crate) use left::{LeftBehind, load, remove};
@@ -37,11 +40,15 @@ pub(crate) use left::{LeftBehind, load, remove};
 /// Kafka takes no notice of files that it does not know in a log directory. Not `-0`: so end the names of partitions.
 const FILE_NAMES: [&str; 2] = [".flush-journal.0", ".flush-journal.1"];
 const FILE_BYTES_MAX: u64 = if cfg!(test) { 16 << 10 } else { 64 << 20 };
+/// While a file grows rounds wait for its zeros, so it does not grow without need: it is full when it has so much, and some more for each
+/// log in it, which costs a sync when the files take turns.
+const FILE_BYTES_MIN: u64 = FILE_BYTES_MAX / 64;
+const FILE_BYTES_PER_LOG: u64 = FILE_BYTES_MAX / 256;
 /// A file is made ready in steps, so that its length seldom changes with a sync.
-const STEP_BYTES: u64 = FILE_BYTES_MAX / 64;
+const STEP_BYTES: u64 = if cfg!(test) { BLOCK_BYTES as u64 } else { 128 << 10 };
 /// More than this at the end of one log is synced where it is: to write it twice would cost as much. Batches of producers that
 /// send as fast as they can are larger.
-const TAIL_BYTES_MAX: usize = 32 << 10;
+pub(crate) const TAIL_BYTES_MAX: usize = 32 << 10;
 /// Unless it came in batches as small as this: then it is more only because the disk was slow for a moment. To sync each log where it is
 /// would take many times as long, and still more would wait after it.
 const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
@@ -85,8 +92,7 @@ pub(crate) struct Journal {
     generation: u64,
     /// Of the next frame.
     number: u32,
-    /// Where it begins.
-    position: u64,
+    writer: BlockWriter,
     /// Logs with something in the current file, and their addresses.
     members: Vec<Weak<dyn FlushTarget>>,
     known: HashSet<usize>,
@@ -123,7 +129,7 @@ impl Journal {
             current: 0,
             generation: 1,
             number: 0,
-            position: 0,
+            writer: BlockWriter::default(),
             members: Vec::new(),
             known: HashSet::new(),
             settling: HashSet::new(),
@@ -137,30 +143,42 @@ impl Journal {
     }
 
     /// Writes the tails of those targets that are served better so.
-    pub(crate) fn write(&mut self, targets: &[(Arc<dyn FlushTarget>, FlushHandle)]) -> Written {
+    ///
+    /// # Errors
+    /// The disk is broken: as after a failed sync, nothing is known of what the block had before.
+    pub(crate) fn write(&mut self, targets: &[(Arc<dyn FlushTarget>, FlushHandle)]) -> io::Result<Written> {
         let mut written = Written::default();
         let tails = || {
             let tails = targets.iter().enumerate().map(|(index, (_, handle))| (index, handle.tail.as_ref()));
             tails.filter_map(|(index, tail)| Some((index, tail.filter(|tail| tail.is_little())?)))
         };
-        if !self.is_ready || tails().next().is_none() {
-            return written;
+        if !self.is_ready {
+            return Ok(written);
+        }
+        written.journaled.extend(tails().filter(|(_, tail)| tail.len == 0).map(|(index, _)| index));
+        if tails().all(|(_, tail)| tail.len == 0) {
+            return Ok(written);
         }
         let mut frame = FrameWriter::new(self.generation, self.number);
-        for (index, tail) in tails() {
+        for (index, tail) in tails().filter(|(_, tail)| tail.len > 0) {
             let read = |buffer: &mut [u8]| read_exact_at(&*tail.file, buffer, tail.position);
             // One that was cut meanwhile, or cannot be read, is synced where it is.
             if frame.len() + tail.len <= FRAME_BYTES_MAX && frame.add(tail, read).is_ok() {
                 written.journaled.insert(index);
             }
         }
-        if self.position + frame.padded_len() > FILE_BYTES_MAX {
-            let Some(to_settle) = self.turn() else { return Written::default() };
+        let end = self.writer.position() + frame.padded_len();
+        if end > self.full_at()
+            && let Some(to_settle) = self.turn()
+        {
             written.to_settle = to_settle;
             frame.renumber(self.generation, self.number);
+        } else if end > FILE_BYTES_MAX {
+            return Ok(Written::default());
         }
         match self.append(frame) {
             Ok(file) => written.file = Some(file),
+            Err(error) if Fault::of(&error) == Fault::Broken => return Err(error),
             Err(error) => {
                 // Of a full disk the logs are to hear, not their copies.
                 tracing::warn!(log_dir = %self.dir.display(), %error, "flush journal not written");
@@ -173,7 +191,7 @@ impl Journal {
                 self.members.push(Arc::downgrade(target));
             }
         }
-        written
+        Ok(written)
     }
 
     /// That of what is written now.
@@ -189,11 +207,20 @@ impl Journal {
         }
     }
 
+    /// From where on the other file is written to, as soon as it is settled.
+    fn full_at(&self) -> u64 {
+        // A file that was left without a frame would still have those of two generations before.
+        if self.writer.position() == 0 {
+            return FILE_BYTES_MAX;
+        }
+        let wanted = FILE_BYTES_MIN + FILE_BYTES_PER_LOG * self.members.len() as u64;
+        wanted.max(self.files[self.current].prepared).min(FILE_BYTES_MAX)
+    }
+
     fn append(&mut self, frame: FrameWriter) -> io::Result<Arc<dyn File>> {
-        let end = self.position + frame.padded_len();
+        let end = self.writer.position() + frame.padded_len();
         let file = self.prepare(end)?;
-        file.write_at(&[IoSlice::new(&frame.finish())], self.position)?;
-        self.position = end;
+        self.writer.append(&*file, &frame.finish())?;
         self.number += 1;
         Ok(file)
     }
@@ -206,12 +233,14 @@ impl Journal {
             None => {
                 let file = self.fs.open(&self.dir.join(name), Open::CreateNew)?;
                 self.fs.sync_dir(&self.dir)?;
+                file.bypass_page_cache();
                 place.file.insert(file).clone()
             }
         };
-        while place.prepared < end {
-            file.allocate_zeroed(place.prepared, place.prepared + STEP_BYTES)?;
-            place.prepared += STEP_BYTES;
+        if place.prepared < end {
+            let to = end.next_multiple_of(STEP_BYTES);
+            file.allocate_zeroed(place.prepared, to)?;
+            place.prepared = to;
         }
         Ok(file)
     }
@@ -227,7 +256,7 @@ impl Journal {
         self.settling = members.iter().map(address_of).collect();
         self.current = 1 - self.current;
         self.generation += 1;
-        (self.number, self.position) = (0, 0);
+        (self.number, self.writer) = (0, BlockWriter::default());
         Some(members)
     }
 }

@@ -22,6 +22,7 @@ mod copies;
 mod error;
 mod flushing;
 mod journaled;
+mod padding;
 pub(crate) mod place;
 pub(crate) mod producers;
 mod read;
@@ -85,6 +86,8 @@ pub struct Log {
     failed: bool,
     /// See [`Log::side_files_are_hints`].
     side_files_are_hints: bool,
+    /// See [`Log::never_pad`].
+    may_pad: bool,
     /// Whether the checkpoints have an entry of the log. Until then a power cut could take a part of its files, and nothing would
     /// prove that they were there; so it begins no second segment before the first is flushed. See [`Log::awaits_checkpoint`].
     is_checkpointed: bool,
@@ -184,6 +187,7 @@ impl Log {
             stored,
             failed: false,
             side_files_are_hints: false,
+            may_pad: true,
             is_checkpointed: true,
             tiered,
         };

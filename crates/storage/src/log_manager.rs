@@ -344,13 +344,10 @@ impl LogManager {
     /// To be called every few seconds.
     pub fn write_checkpoints(&self) {
         let mut has_flush_times = false;
-        let mut open: HashMap<PathBuf, Vec<Arc<ManagedLog>>> = HashMap::new();
-        for log in self.open_logs() {
-            open.entry(log.dir().path().to_owned()).or_default().push(log);
-        }
+        let mut open = self.open_logs();
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
             dir.flusher().resume();
-            let logs = open.remove(dir.path()).unwrap_or_default();
+            let logs: Vec<_> = open.extract_if(.., |log| Arc::ptr_eq(log.dir(), dir)).collect();
             if let Err(error) = dir.write_checkpoints(&*self.fs, &logs) {
                 dir.failed(&error.into());
                 continue;

@@ -118,6 +118,11 @@ impl SimFs {
         self.disk.lock().flushes_by_hand = by_hand;
     }
 
+    /// See [`File::large_page_bytes`]; at first there are.
+    pub fn set_large_pages(&self, has_large_pages: bool) {
+        self.disk.lock().has_large_pages = has_large_pages;
+    }
+
     /// Whether nothing is in the page cache: a serving thread must read it elsewhere.
     pub fn set_cold(&self, is_cold: bool) {
         self.disk.lock().is_cold = is_cold;
@@ -335,6 +340,11 @@ impl File for SimFile {
             self.fs.disk.lock().file_mut(self.node)?.fail_sync();
         }
         result
+    }
+
+    /// Tiny, so that the small logs of tests end in zeros as busy ones do.
+    fn large_page_bytes(&self) -> Option<u64> {
+        self.fs.disk.lock().has_large_pages.then_some(64)
     }
 
     fn keep_in_mind(&self) {

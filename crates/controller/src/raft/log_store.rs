@@ -77,6 +77,7 @@ impl LogStore {
         let opened = Log::open(fs.clone(), dir, partition, id, config, hint, clock());
         let (mut log, _report) = opened.map_err(failed)?;
         log.side_files_are_hints();
+        log.never_pad();
         if !quorum_state.is_known() {
             quorum_state.assume_vote(lost_state::vote(log.latest_epoch()));
         }

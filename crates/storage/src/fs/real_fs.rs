@@ -12,16 +12,13 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use model::Millis;
 use parking_lot::RwLock;
-use rustix::fs::{CWD, FallocateFlags, RenameFlags, renameat_with};
+use rustix::fs::{CWD, FallocateFlags, OFlags, RenameFlags, fcntl_setfl, renameat_with};
 use rustix::io::{Errno, ReadWriteFlags, preadv2};
 
 use super::file_cache::Descriptor;
 use super::serving::{self, refuse};
-use super::{File, FileCache, Fs, Mapping, Open, in_mind, write_back};
+use super::{File, FileCache, Fs, Mapping, Open, ZEROS, in_mind, large_pages, write_back};
 
-/// How many zeros are written at once.
-const ZEROS_BYTES: usize = 64 << 10;
-static ZEROS: [u8; ZEROS_BYTES] = [0; ZEROS_BYTES];
 /// Room for some ten thousand changes of the metadata.
 const RESERVE_BYTES: u64 = 8 << 20;
 /// How many parts the system takes at once (`IOV_MAX`).
@@ -104,7 +101,9 @@ impl Fs for RealFs {
         };
         let file = self.with_descriptor(|| options.open(path))?;
         let descriptor = self.cache.descriptor();
-        Ok(Arc::new(RealFile { file, _descriptor: descriptor, was_cut: AtomicBool::new(false) }))
+        let has_large_pages = how != Open::Read && large_pages::are_used_for(&file);
+        let (was_cut, is_direct) = Default::default();
+        Ok(Arc::new(RealFile { file, _descriptor: descriptor, was_cut, is_direct, has_large_pages }))
     }
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
@@ -202,6 +201,9 @@ struct RealFile {
     /// The file was made shorter: whether `fdatasync` makes that durable is left to the file system, so the next
     /// sync is an `fsync`.
     was_cut: AtomicBool,
+    /// `O_DIRECT` is set.
+    is_direct: AtomicBool,
+    has_large_pages: bool,
 }
 
 /// What a read without a wait gave.
@@ -213,6 +215,19 @@ enum Cached {
 }
 
 impl RealFile {
+    fn write_some(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<usize> {
+        loop {
+            match rustix::io::pwritev(&self.file, parts, at) {
+                Err(Errno::INTR) => {}
+                // The disk has larger blocks, or the file system has second thoughts.
+                Err(Errno::INVAL) if self.is_direct.swap(false, Ordering::Relaxed) => {
+                    fcntl_setfl(&self.file, OFlags::empty())?;
+                }
+                written => return Ok(written?),
+            }
+        }
+    }
+
     fn read_waiting(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         let mut filled = 0;
         while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
@@ -249,7 +264,7 @@ impl File for RealFile {
         let bytes: usize = parts.iter().map(|part| part.len()).sum();
         // Nearly always all is written at once.
         let done = match parts.len() {
-            0..=PARTS_MAX => rustix::io::pwritev(&self.file, parts, at).unwrap_or(0),
+            0..=PARTS_MAX => self.write_some(parts, at)?,
             _ => 0,
         };
         if done == bytes {
@@ -261,12 +276,10 @@ impl File for RealFile {
         IoSlice::advance_slices(&mut rest, done);
         while !rest.is_empty() {
             let group = rest.get(..PARTS_MAX).unwrap_or(rest);
-            let written = match rustix::io::pwritev(&self.file, group, at) {
-                Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Ok(written) => written,
-                Err(rustix::io::Errno::INTR) => continue,
-                Err(error) => return Err(error.into()),
-            };
+            let written = self.write_some(group, at)?;
+            if written == 0 {
+                return Err(io::ErrorKind::WriteZero.into());
+            }
             at += written as u64;
             IoSlice::advance_slices(&mut rest, written);
         }
@@ -299,14 +312,9 @@ impl File for RealFile {
 
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {
         refuse("allocate_zeroed");
-        let mut at = from;
-        while at < to {
-            let count = usize::try_from(to - at).unwrap_or(usize::MAX).min(ZEROS_BYTES);
-            let zeros = ZEROS.get(..count).unwrap_or(&ZEROS);
-            self.file.write_all_at(zeros, at)?;
-            at += count as u64;
-        }
-        Ok(())
+        let len = |at| usize::try_from(to - at).unwrap_or(usize::MAX).min(ZEROS.0.len());
+        let parts = (from..to).step_by(ZEROS.0.len()).map(|at| IoSlice::new(&ZEROS.0[..len(at)]));
+        self.write_at(&parts.collect::<Vec<_>>(), from)
     }
 
     fn allocate(&self, from: u64, to: u64) -> io::Result<()> {
@@ -329,6 +337,15 @@ impl File for RealFile {
     fn begin_write_back(&self, from: u64, to: u64) {
         refuse("begin_write_back");
         write_back::begin(&self.file, from, to);
+    }
+
+    fn bypass_page_cache(&self) {
+        self.is_direct.store(fcntl_setfl(&self.file, OFlags::DIRECT).is_ok(), Ordering::Relaxed);
+    }
+
+    fn large_page_bytes(&self) -> Option<u64> {
+        // Larger ones save little more.
+        self.has_large_pages.then_some(ZEROS.0.len() as u64)
     }
 
     fn keep_in_mind(&self) {
@@ -393,6 +410,19 @@ mod tests {
         assert_eq!(fs.open(&path, Open::Read).unwrap().is_in_mind(), can_remember);
         std::fs::copy(&path, dir.path().join("b")).unwrap();
         assert!(!fs.open(&dir.path().join("b"), Open::Read).unwrap().is_in_mind());
+    }
+
+    #[test]
+    fn what_cannot_be_written_past_the_page_cache_goes_through_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("a");
+        let file = RealFs::default().open(&path, Open::CreateNew).unwrap();
+        file.bypass_page_cache();
+        file.allocate_zeroed(0, 128 << 10).unwrap();
+        file.write_at(&[IoSlice::new(b"no block")], 3).unwrap();
+        file.sync_data().unwrap();
+        let read = std::fs::read(path).unwrap();
+        assert_eq!((read.len(), &read[..12]), (128 << 10, &b"\0\0\0no block\0"[..]));
     }
 
     #[test]

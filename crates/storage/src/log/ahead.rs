@@ -18,14 +18,15 @@ use super::Log;
 use super::stored::Stored;
 use crate::fault::Fault;
 use crate::fs::File;
+use crate::journal::TAIL_BYTES_MAX;
 
 /// So much is made ready at first, and at most.
 const STEP_BYTES_MIN: u64 = 64 << 10;
 const STEP_BYTES_MAX: u64 = 1 << 20;
 /// A log that was flushed less often since it was opened is as good as idle.
 const FLUSHES_MIN: u32 = 8;
-/// Flushes of more than this are long anyway; writing everything twice would cost more than it saves.
-const FLUSH_BYTES_MAX: u64 = 128 << 10;
+/// Zeros are a second write of everything, as the journal is: they are for the same small flushes, while that cannot take them.
+const FLUSH_BYTES_MAX: u64 = TAIL_BYTES_MAX as u64;
 /// An append may have to wait for so much.
 const CHUNK_BYTES: u64 = 64 << 10;
 

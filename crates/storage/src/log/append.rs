@@ -239,7 +239,7 @@ impl Log {
         let Some(stored) = &mut self.stored else { return Ok(()) };
         stored.appended = Some(now);
         if let Some(files) = stored.active_mut().maybe_write_out() {
-            files.into_iter().for_each(|file| stored.unsynced.file(last.base_offset, file));
+            files.into_iter().for_each(|file| stored.unsynced.grown_index(last.base_offset, file));
         }
         Ok(())
     }
@@ -259,7 +259,12 @@ impl Log {
         };
         let position = stored.active().size;
         stored.take_space(position + bytes);
-        if let Err(error) = file.write_at(parts, position) {
+        let padding = if self.may_pad { stored.pad(&*file, bytes, &self.config) } else { &[] };
+        let written = match padding {
+            [] => file.write_at(parts, position),
+            zeros => file.write_at(&[parts, &[IoSlice::new(zeros)]].concat(), position),
+        };
+        if let Err(error) = written {
             let path = stored.active().path();
             self.undo_write(&*file);
             return Err(StorageError::io(&path, error));
@@ -267,7 +272,7 @@ impl Log {
         if hold && stored.held.is_none() {
             stored.held = Some(file);
         }
-        stored.file_len = stored.file_len.max(position + bytes);
+        stored.file_len = stored.file_len.max(position + bytes + padding.len() as u64);
         stored.unflushed_bytes += bytes;
         stored.bytes_since_snapshot += bytes;
         let mut next = self.log_end_offset;
@@ -441,7 +446,7 @@ impl Log {
         stored.unsynced.dir(base_offset);
         stored.recent.clear();
         stored.held = None;
-        stored.file_len = new_len;
+        (stored.file_len, stored.is_padded) = (new_len, false);
         Ok(())
     }
 }

@@ -29,10 +29,8 @@ impl Log {
             return handle;
         }
         *stored.flushing_position.lock() = Some((stored.active().base_offset, stored.active().size));
-        let tail = match &*handle.files {
-            [file] if handle.dirs.is_empty() => self.tail(stored, file),
-            _ => None,
-        };
+        // That of the active segment comes last, if anything of it is not synced.
+        let tail = handle.files.last().and_then(|file| self.tail(stored, file));
         FlushHandle { tail, ..handle }
     }
 
@@ -65,15 +63,15 @@ impl Log {
         FlushHandle { files, dirs, tail: None, up_to: self.log_end_offset }
     }
 
-    /// What is not durable, if that is the end of the active segment and nothing else.
+    /// What is not durable, if that is the end of the active segment and nothing else. It may be empty.
     fn tail(&self, stored: &Stored, file: &Arc<dyn File>) -> Option<Tail> {
         let (segment, position) = stored.durable_position?;
         let active = stored.active();
-        let is_all = segment == active.base_offset
-            && position < active.size
-            && self.durable_end < self.log_end_offset
-            && stored.unsynced.files().next().is_none();
-        if !is_all {
+        let has_news = position < active.size && self.durable_end < self.log_end_offset;
+        // The round before took along what this one was asked for. Of a gap the checkpoint hears after a sync alone.
+        let is_done =
+            position == active.size && self.durable_end == self.log_end_offset && self.gap.is_none();
+        if segment != active.base_offset || !(has_news || is_done) || !stored.unsynced.can_wait() {
             return None;
         }
         let len = usize::try_from(active.size - position).ok()?;
@@ -98,8 +96,8 @@ impl Log {
     pub(crate) fn take_write_back(&mut self) -> Option<(Arc<dyn File>, u64, u64)> {
         let stored = self.stored.as_mut()?;
         let (segment, position) = stored.durable_position?;
-        // Whole pages: the last one is written to again soon.
-        let to = position & !4095;
+        // Whole pages, which may be as large as this: the last one is written to again soon.
+        let to = position - position % WRITE_BACK_BYTES;
         let from = if stored.written_back.0 == segment { stored.written_back.1 } else { 0 };
         if segment != stored.active().base_offset || to < from + WRITE_BACK_BYTES {
             return None;

@@ -20,8 +20,10 @@ pub(crate) struct Stored {
     /// The active segment's file, kept open while it has unsynced bytes that are to be synced: an error that the
     /// system has seen since it was opened is reported by its sync.
     pub(crate) held: Option<Arc<dyn File>>,
-    /// Of the active segment's file: its batches and the zeros behind them.
+    /// Of the active segment's file: its batches and the zeros behind them. It is no longer than this.
     pub(crate) file_len: u64,
+    /// An append has left zeros there, see `padding.rs`.
+    pub(super) is_padded: bool,
     /// What is being zeroed behind, from where to where.
     pub(super) preparing: Option<(Arc<Floor>, u64, u64)>,
     pub(super) step_bytes: u64,
@@ -56,6 +58,7 @@ impl Stored {
             segments,
             held: None,
             file_len,
+            is_padded: false,
             preparing: None,
             step_bytes: 0,
             flushes: 0,
@@ -156,6 +159,9 @@ impl RecentBatches {
 #[derive(Debug, Default)]
 pub(crate) struct Unsynced {
     files: Vec<(Offset, Arc<dyn File>)>,
+    /// The last offset that needs one of `files` to be durable at all. The others are indexes that grew, and only keep the recovery
+    /// point back: recovery makes their entries behind it anew.
+    needed: Option<Offset>,
     dir: Option<Offset>,
     /// The directory that holds the partition's.
     parent: Option<Offset>,
@@ -163,6 +169,12 @@ pub(crate) struct Unsynced {
 
 impl Unsynced {
     pub(crate) fn file(&mut self, needed_from: Offset, file: Arc<dyn File>) {
+        self.needed = self.needed.max(Some(needed_from));
+        self.grown_index(needed_from, file);
+    }
+
+    /// An offset or time index of the active segment, to which entries were added.
+    pub(crate) fn grown_index(&mut self, needed_from: Offset, file: Arc<dyn File>) {
         self.files.retain(|(_, other)| !Arc::ptr_eq(other, &file));
         self.files.push((needed_from, file));
     }
@@ -178,14 +190,21 @@ impl Unsynced {
     /// Records at or behind `offset` are gone; what was needed for them is needed for what comes in their place.
     pub(crate) fn truncate_to(&mut self, offset: Offset) {
         self.files.iter_mut().for_each(|(needed_from, _)| *needed_from = (*needed_from).min(offset));
+        self.needed = self.needed.map(|needed_from| needed_from.min(offset));
         self.dir = self.dir.map(|needed_from| needed_from.min(offset));
         self.parent = self.parent.map(|needed_from| needed_from.min(offset));
     }
 
     pub(crate) fn flushed(&mut self, up_to: Offset) {
         self.files.retain(|(needed_from, _)| *needed_from >= up_to);
+        self.needed = self.needed.filter(|needed_from| *needed_from >= up_to);
         self.dir = self.dir.filter(|needed_from| *needed_from >= up_to);
         self.parent = self.parent.filter(|needed_from| *needed_from >= up_to);
+    }
+
+    /// Whether records are durable once their own bytes are, wherever.
+    pub(crate) fn can_wait(&self) -> bool {
+        self.needed.is_none() && self.dir.is_none() && self.parent.is_none()
     }
 
     pub(crate) fn files(&self) -> impl Iterator<Item = &Arc<dyn File>> {

@@ -198,12 +198,14 @@ impl ManagedLog {
         } else {
             Ok(PutAside::default())
         };
-        let tidied = gone.as_ref().map(drop).and(caught_up.as_ref().map(drop));
+        let end = log.log_end_offset();
+        let is_idle = self.end_at_last_look.swap(end.0, Ordering::Relaxed) == end.0;
+        let cut = if is_idle { log.cut_padding() } else { Ok(()) };
+        let tidied = gone.as_ref().and(caught_up.as_ref()).and(cut.as_ref());
         if let Err(error) = tidied.and(log.maybe_store_snapshot().as_ref().map(drop)) {
             tracing::warn!(partition = %self.partition, %error, "log not tidied up");
         }
-        let (wants_flush, end, recovery_point) =
-            (log.wants_flush(), log.log_end_offset(), log.recovery_point());
+        let (wants_flush, recovery_point) = (log.wants_flush(), log.recovery_point());
         let has_copied = log.has_copied_segments();
         drop(log);
         if has_due_gap || was_behind && caught_up.is_ok() {
@@ -211,7 +213,6 @@ impl ManagedLog {
             self.request_flush();
         }
         // An idle log is flushed: the system has written most of it by now, and a recovery need not read it.
-        let is_idle = self.end_at_last_look.swap(end.0, Ordering::Relaxed) == end.0;
         if wants_flush || is_idle && recovery_point < end {
             self.dir.flusher().request_sync(Arc::clone(self) as Arc<dyn FlushTarget>);
         }

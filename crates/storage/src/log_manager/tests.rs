@@ -6,6 +6,7 @@ mod missing_hints;
 mod moving;
 mod opening;
 mod retention;
+mod rounds;
 mod tiered;
 mod truncating;
 mod undeleted;

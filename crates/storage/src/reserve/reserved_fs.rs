@@ -148,6 +148,10 @@ impl File for ReservedFile {
         self.file.allocate_zeroed(from, to)
     }
 
+    fn allocate(&self, from: u64, to: u64) -> io::Result<()> {
+        self.file.allocate(from, to)
+    }
+
     /// What a failed sync should have written is lost, whatever the reason: it is not called again.
     fn sync_data(&self) -> io::Result<()> {
         self.file.sync_data()
@@ -155,6 +159,14 @@ impl File for ReservedFile {
 
     fn begin_write_back(&self, from: u64, to: u64) {
         self.file.begin_write_back(from, to);
+    }
+
+    fn bypass_page_cache(&self) {
+        self.file.bypass_page_cache();
+    }
+
+    fn large_page_bytes(&self) -> Option<u64> {
+        self.file.large_page_bytes()
     }
 
     fn keep_in_mind(&self) {

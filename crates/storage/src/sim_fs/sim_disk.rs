@@ -27,6 +27,7 @@ pub(super) struct SimDisk {
     pub(super) time: Millis,
     pub(super) flushes_by_hand: bool,
     pub(super) is_cold: bool,
+    pub(super) has_large_pages: bool,
     /// Directories with a smaller number cannot be renamed.
     fixed_below: NodeId,
 }
@@ -86,6 +87,7 @@ impl SimDisk {
             time: Millis(0),
             flushes_by_hand: false,
             is_cold: false,
+            has_large_pages: true,
             fixed_below: 0,
         }
     }

@@ -399,6 +399,7 @@ fn a_new_log_does_not_believe_what_a_power_cut_left_of_an_earlier_one() {
 #[test]
 fn appends_that_catch_up_with_the_zeros_are_not_overwritten() {
     let fs = disk();
+    fs.set_large_pages(false);
     let config = LogConfig { flush_messages: 1, segment_bytes: 400_000, ..LogConfig::default() };
     let mut log = new_log(&fs, &config);
     let batch = BatchOf { value_len: 3000, ..BatchOf::default() };

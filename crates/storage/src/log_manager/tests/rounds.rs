@@ -1,0 +1,188 @@
+//! What a round of flushes syncs and writes, and what it leaves out: none of that may cost a record.
+
+use model::LeaderEpoch;
+use rustix::io::Errno;
+
+use super::*;
+use crate::log::tests::batches::BatchOf;
+use crate::log_manager::ManagedLog;
+
+/// One log, of which each batch has an entry in the indexes.
+struct Busy {
+    fs: SimFs,
+    logs: LogManager,
+    log: Arc<ManagedLog>,
+}
+
+impl Busy {
+    /// Its files are durable.
+    fn new() -> Self {
+        let busy = Self::on(SimFs::new());
+        busy.append(10);
+        busy.flush();
+        busy
+    }
+
+    fn on(fs: SimFs) -> Self {
+        fs.set_flushes_by_hand(true);
+        let logs = open(&fs, &["/a"]);
+        let config = LogConfig { flush_messages: 1, index_interval_bytes: 1, ..LogConfig::default() };
+        let log = logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap();
+        Self { fs, logs, log }
+    }
+
+    fn append(&self, value_len: usize) {
+        let mut log = self.log.lock().unwrap();
+        let batch = BatchOf { value_len, first_timestamp: log.log_end_offset().0, ..BatchOf::default() };
+        log.append_as_leader(&batch.valid(), LeaderEpoch(0), NOW).unwrap();
+    }
+
+    /// Gives how many files were synced while somebody waited: none if the log was settled just before.
+    fn flush(&self) -> u64 {
+        self.log.request_flush();
+        let flusher = self.log.dir().flusher();
+        let mut round = flusher.begin_round().unwrap();
+        let before = flusher.files_synced();
+        round.sync();
+        round.end();
+        flusher.files_synced() - before
+    }
+
+    fn assert_outlives_power_cuts(&self) {
+        let end = self.log.lock().unwrap().log_end_offset();
+        assert_eq!(self.log.lock().unwrap().durable_end(), end);
+        for seed in 0..8 {
+            let after = Self::on(self.fs.crash(seed));
+            let log = after.log.lock().unwrap();
+            assert_eq!(log.log_end_offset(), end, "seed {seed}");
+            for offset in (0..end.0).step_by(7) {
+                assert_eq!(log.read(Offset(offset), end, 1, true).unwrap().next_offset, Offset(offset + 1));
+            }
+        }
+    }
+
+    /// Bytes behind the last batch.
+    fn zeros(&self) -> u64 {
+        self.file_len("/a/t-0/00000000000000000000.log") - self.log.lock().unwrap().size_bytes()
+    }
+
+    fn file_len(&self, path: &str) -> u64 {
+        self.fs.file_len(Path::new(path)).unwrap_or(0)
+    }
+}
+
+#[test]
+fn a_round_that_finds_all_durable_syncs_nothing() {
+    let busy = Busy::new();
+    busy.append(10);
+    assert_eq!([busy.flush(), busy.flush()], [1, 0]);
+    busy.assert_outlives_power_cuts();
+    busy.append(10);
+    assert_eq!(busy.flush(), 1);
+    busy.assert_outlives_power_cuts();
+}
+
+#[test]
+fn nobody_waits_for_indexes_that_grew() {
+    let busy = Busy::new();
+    for _ in 0..2 {
+        busy.log.store_offsets().unwrap();
+        let index_len = || busy.file_len("/a/t-0/00000000000000000000.index");
+        let before = index_len();
+        while index_len() == before {
+            busy.append(10);
+            assert!(busy.flush() <= 1);
+        }
+        busy.assert_outlives_power_cuts();
+    }
+}
+
+#[test]
+fn the_journal_of_one_log_stays_small_and_has_all_while_its_files_take_turns() {
+    let busy = Busy::new();
+    for _ in 0..40 {
+        busy.append(10);
+        assert!(busy.flush() <= 1);
+        busy.assert_outlives_power_cuts();
+    }
+    for path in ["/a/.flush-journal.0", "/a/.flush-journal.1"] {
+        assert!((1..=4 << 10).contains(&busy.file_len(path)), "{path}: {}", busy.file_len(path));
+    }
+}
+
+#[test]
+fn large_batches_are_written_once() {
+    let busy = Busy::new();
+    for _ in 0..20 {
+        busy.append(60 << 10);
+        busy.flush();
+    }
+    assert_eq!(busy.file_len("/a/.flush-journal.0"), 0);
+    assert!(busy.zeros() < 8 << 10);
+    busy.assert_outlives_power_cuts();
+}
+
+#[test]
+fn a_log_ends_in_zeros_while_it_is_busy_and_no_longer() {
+    let ends: [fn(&Busy); 3] = [
+        |busy| (0..2).for_each(|_| busy.logs.write_checkpoints()),
+        |busy| busy.logs.close(1),
+        |busy| assert_eq!(busy.log.truncate_to(Offset(2)).unwrap(), Offset(2)),
+    ];
+    for end in ends {
+        let busy = Busy::new();
+        assert_eq!(busy.zeros(), 0);
+        (0..3).for_each(|_| busy.append(3_001));
+        assert!(busy.zeros() > 64);
+        let killed = Busy::on(busy.fs.crash_of_process());
+        assert_eq!((killed.zeros(), killed.log.lock().unwrap().log_end_offset()), (0, Offset(4)));
+        busy.flush();
+        busy.assert_outlives_power_cuts();
+        end(&busy);
+        assert_eq!(busy.zeros(), 0);
+    }
+}
+
+#[test]
+fn records_get_the_room_that_is_too_little_to_be_allocated_ahead() {
+    let busy = Busy::new();
+    busy.append(5_000);
+    busy.fs.set_capacity(Some(busy.fs.used_bytes() + 2_000));
+    busy.append(1_500);
+    assert!(busy.zeros() < 64);
+    busy.flush();
+    busy.fs.set_capacity(None);
+    busy.assert_outlives_power_cuts();
+}
+
+#[test]
+fn a_journal_that_cannot_be_written_is_done_without_unless_the_disk_is_broken() {
+    for (errno, is_broken) in [(Errno::NOSPC, false), (Errno::IO, true)] {
+        let busy = Busy::new();
+        busy.append(10);
+        busy.flush();
+        busy.append(10);
+        busy.fs.fail_write(0, errno);
+        busy.flush();
+        assert_eq!(busy.log.dir().is_offline(), is_broken);
+        if is_broken {
+            assert_eq!(busy.log.lock().unwrap().durable_end(), Offset(2));
+        } else {
+            busy.append(10);
+            busy.flush();
+            busy.assert_outlives_power_cuts();
+        }
+    }
+}
+
+#[test]
+fn a_journal_that_cannot_be_synced_makes_nothing_durable() {
+    let busy = Busy::new();
+    busy.append(10);
+    busy.flush();
+    busy.append(10);
+    busy.fs.fail_sync(0, Errno::IO);
+    assert_eq!([busy.flush(), busy.flush()], [0, 0]);
+    assert!(busy.log.dir().is_offline());
+    assert_eq!(busy.log.lock().unwrap().durable_end(), Offset(2));
+}
