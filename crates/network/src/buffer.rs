@@ -1,9 +1,10 @@
 //! Reused receive buffers.
 //!
 //! A first touch of fresh memory costs as much as the whole produce path, so frames are read into buffers that
-//! are given back when the last slice of the frame is dropped. What the pool keeps is bounded; an idle
-//! connection owns nothing.
+//! are given back when the last slice of the frame is dropped. What the pool keeps is bounded, and given up when
+//! nobody asks for it; an idle connection owns nothing.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -15,12 +16,15 @@ struct Class {
     len: usize,
     kept_max: usize,
     free: Mutex<Vec<Box<[u8]>>>,
+    /// One came back since `BufferPool::shrink`.
+    is_used: AtomicBool,
 }
 
-/// Buffers by size class. A batch of 64 KiB, 256 KiB or 1 MiB fits its class with room for the request around it.
+/// Buffers by size class. A batch of 64 KiB, 256 KiB or 1 MiB fits its class with room for the request around it; the two
+/// largest are for what a follower fetches of several partitions, 10 MiB at most unless that is configured.
 #[derive(Debug)]
 pub struct BufferPool {
-    classes: [Class; 4],
+    classes: [Class; 6],
 }
 
 impl BufferPool {
@@ -31,29 +35,56 @@ impl BufferPool {
     }
 
     fn new() -> Self {
-        let class = |len, kept_max| Class { len, kept_max, free: Mutex::new(Vec::new()) };
+        let class =
+            |len, kept_max| Class { len, kept_max, free: Mutex::default(), is_used: AtomicBool::new(false) };
         Self {
             classes: [
                 class(16 << 10, 128),
                 class(96 << 10, 64),
                 class(320 << 10, 16),
-                class((1 << 20) + (96 << 10), 8),
+                class(Self::PREPARED_MAX, 8),
+                class((4 << 20) + (96 << 10), 4),
+                class(11 << 20, 2),
             ],
         }
     }
 
-    /// The largest buffer that is handed out whole. A larger frame grows as its bytes arrive.
+    /// The largest buffer that is made on a frame's word. A larger one grows as its bytes arrive.
     pub const PREPARED_MAX: usize = (1 << 20) + (96 << 10);
 
-    /// A buffer of at least `len` bytes with old content in it. `len` is at most [`Self::PREPARED_MAX`];
-    /// a longer one gives a buffer of that size.
+    /// A buffer of at least `len` bytes with old content in it. For more than [`Self::PREPARED_MAX`] it may be one of that size.
     pub fn take(self: &Arc<Self>, len: usize) -> PooledBuffer {
-        let index = self.classes.iter().position(|class| class.len >= len).unwrap_or(self.classes.len() - 1);
-        let class = &self.classes[index];
-        let kept = class.free.lock().pop();
+        let bytes = self.kept(len).unwrap_or_else(|| self.kept_or_new(len.min(Self::PREPARED_MAX)));
+        PooledBuffer { bytes, pool: Arc::clone(self) }
+    }
+
+    /// Frees the buffers of the sizes that were not used since the last call. To be called every few seconds.
+    pub fn shrink(&self) {
+        for class in self.classes.iter().filter(|class| !class.is_used.swap(false, Ordering::Relaxed)) {
+            class.free.lock().clear();
+        }
+    }
+
+    fn class_for(&self, len: usize) -> Option<&Class> {
+        self.classes.iter().find(|class| class.len >= len)
+    }
+
+    fn kept(&self, len: usize) -> Option<Box<[u8]>> {
+        self.class_for(len)?.free.lock().pop()
+    }
+
+    fn kept_or_new(&self, len: usize) -> Box<[u8]> {
         // Fresh memory comes zeroed from the kernel page by page: what was claimed but never sent costs nothing.
-        let bytes = kept.unwrap_or_else(|| vec![0; class.len].into_boxed_slice());
-        PooledBuffer { bytes, class: index, pool: Some(self.clone()) }
+        self.kept(len).unwrap_or_else(|| vec![0; self.class_for(len).map_or(len, |class| class.len)].into())
+    }
+
+    fn give_back(&self, bytes: Box<[u8]>) {
+        let Some(class) = self.class_for(bytes.len()) else { return };
+        class.is_used.store(true, Ordering::Relaxed);
+        let mut free = class.free.lock();
+        if free.len() < class.kept_max {
+            free.push(bytes);
+        }
     }
 }
 
@@ -61,8 +92,7 @@ impl BufferPool {
 #[derive(Debug)]
 pub struct PooledBuffer {
     bytes: Box<[u8]>,
-    class: usize,
-    pool: Option<Arc<BufferPool>>,
+    pool: Arc<BufferPool>,
 }
 
 impl PooledBuffer {
@@ -74,17 +104,14 @@ impl PooledBuffer {
         self.bytes.len()
     }
 
-    /// Doubles the buffer, keeping the first `filled` bytes, up to `len_max`. Larger than the pool's classes, it is
-    /// not kept afterwards.
+    /// Makes room for twice as much, or for `len_max` if that is less, keeping the first `filled` bytes. Larger than the pool's
+    /// classes, it is not kept afterwards.
     pub fn grow(&mut self, filled: usize, len_max: usize) {
         let len = self.bytes.len().saturating_mul(2).min(len_max.max(self.bytes.len()));
-        let mut larger = vec![0; len].into_boxed_slice();
+        let mut larger = self.pool.kept_or_new(len);
         let keep = filled.min(self.bytes.len());
         larger[..keep].copy_from_slice(&self.bytes[..keep]);
-        let old = std::mem::replace(&mut self.bytes, larger);
-        if let Some(pool) = self.pool.take() {
-            drop(Self { bytes: old, class: self.class, pool: Some(pool) });
-        }
+        self.pool.give_back(std::mem::replace(&mut self.bytes, larger));
     }
 
     /// The first `len` bytes as shared slices.
@@ -102,13 +129,7 @@ impl AsRef<[u8]> for PooledBuffer {
 
 impl Drop for PooledBuffer {
     fn drop(&mut self) {
-        let Some(pool) = self.pool.take() else { return };
-        let class = &pool.classes[self.class];
-        let bytes = std::mem::take(&mut self.bytes);
-        let mut free = class.free.lock();
-        if free.len() < class.kept_max {
-            free.push(bytes);
-        }
+        self.pool.give_back(std::mem::take(&mut self.bytes));
     }
 }
 
@@ -138,9 +159,26 @@ mod tests {
         let mut buffer = pool.take(50 << 20);
         assert_eq!(buffer.capacity(), BufferPool::PREPARED_MAX);
         buffer.bytes_mut()[0] = 7;
-        buffer.grow(1, 50 << 20);
-        assert_eq!((buffer.capacity(), buffer.bytes_mut()[0]), (2 * BufferPool::PREPARED_MAX, 7));
+        while buffer.capacity() < 50 << 20 {
+            let before = buffer.capacity();
+            buffer.grow(1, 50 << 20);
+            assert!((before + 1..4 * before).contains(&buffer.capacity()));
+        }
+        assert_eq!((buffer.capacity(), buffer.bytes_mut()[0]), (50 << 20, 7));
         drop(buffer);
-        assert_eq!(pool.classes[3].free.lock().len(), 1, "only the first, right-sized buffer is kept");
+        assert_eq!(pool.take(50 << 20).capacity(), BufferPool::PREPARED_MAX);
+    }
+
+    #[test]
+    fn the_buffer_of_a_followers_fetch_is_kept_for_as_long_as_it_is_used() {
+        let pool = Arc::new(BufferPool::new());
+        pool.take(3 << 20).grow(0, 3 << 20);
+        for _ in 0..3 {
+            pool.shrink();
+            assert!(pool.take(3 << 20).capacity() >= 3 << 20);
+        }
+        pool.shrink();
+        pool.shrink();
+        assert_eq!(pool.take(3 << 20).capacity(), BufferPool::PREPARED_MAX);
     }
 }

@@ -3,31 +3,38 @@
 //! A request has two stages. Stage 1 runs here, in the connection's order. What it leaves to wait for (replication, a
 //! flush, new records) is a future, and a produce request's wait overlaps with the stage 1 of the requests behind it.
 //!
+//! Requests that have arrived together are answered with one send, and so are those that waited for the same flush: a send costs more
+//! than all else of a small request.
+//!
 //! A client that has used more than its quota is answered at once and then not read for a while (KIP-219).
 
 use std::collections::VecDeque;
 use std::fmt;
 use std::future::Future;
 use std::net::SocketAddr;
-use std::pin::Pin;
+use std::ops::ControlFlow;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
+use storage::fs::serving::together;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::frame::{FrameError, FrameLens, FrameReader};
 use super::limits::{Activity, ConnectionEntry, ConnectionSlot};
-use super::response::{Part, Response};
+use super::response::Response;
 use super::stream::Stream;
 use super::unsent::unsent_bytes;
 use crate::counters::requests::RequestStamp;
 
 /// Requests of one connection that may wait for their second stage at once; then it is no longer read.
 const IN_FLIGHT_MAX: usize = 64;
+/// Requests that have arrived are started together until they have so many bytes: the first waits a fraction of a millisecond.
+const TOGETHER_BYTES_MAX: usize = 192 << 10;
 
 /// How TLS begins: a handshake record of version 3.x. As the size of a frame it would be 369 MB.
 const TLS_HANDSHAKE: i32 = 0x1603;
@@ -86,6 +93,16 @@ enum InFlight {
     Waiting(ResponseFuture, Instant),
 }
 
+impl InFlight {
+    /// Whether the next request may start before anything is sent.
+    fn lets_others_start(&self) -> bool {
+        match self {
+            Self::Ready(response) => response.as_ref().is_some_and(Response::may_share_a_send),
+            Self::Waiting(..) => true,
+        }
+    }
+}
+
 /// Serves one connection until it ends. Errors of the peer are logged here, once.
 /// When `shutdown` is cancelled, the requests that were read are answered and no more are read. Gives whether the client turned
 /// out to speak TLS, to a listener that does not: it was told so.
@@ -104,7 +121,8 @@ pub async fn serve(
         in_flight: VecDeque::new(),
         exclusive: false,
         muted_until: None,
-        shutdown,
+        // Each look at a token takes its lock: not one that all connections share.
+        shutdown: shutdown.child_token(),
     };
     let end = tokio::select! {
         end = connection.run(&mut service) => end,
@@ -165,36 +183,26 @@ struct Connection<'a> {
 
 impl Connection<'_> {
     async fn run(&mut self, service: &mut impl Service) -> Result<(), End> {
+        let mut stopping = pin!(self.shutdown.clone().cancelled_owned());
+        let mut next = None;
         loop {
-            while let Some(InFlight::Ready(_)) = self.in_flight.front() {
-                if let Some(InFlight::Ready(response)) = self.in_flight.pop_front() {
-                    let mut response = response.ok_or(End::NoResponse)?;
-                    response.is_followed = !response.is_last && self.is_next_ready();
-                    let (mut stamp, len, is_last) = (response.stamp, response.len(), response.is_last);
-                    if let Some(stamp) = &mut stamp {
-                        stamp.turn_came();
-                    }
-                    self.mute(response.muted_for);
-                    self.send(response).await?;
-                    service.answered(stamp.as_ref(), len);
-                    if is_last {
-                        return Ok(());
-                    }
+            let started = next.take().map_or(Ok(()), |frame| together(|| self.start_arrived(service, frame)));
+            while let Some(response) = self.take_ready() {
+                if self.answer(service, response?).await?.is_break() {
+                    return Ok(());
                 }
             }
+            started?;
             self.exclusive &= !self.in_flight.is_empty();
             self.muted_until = self.muted_until.filter(|until| *until > Instant::now());
-            let reading = !self.exclusive
-                && self.in_flight.len() < IN_FLIGHT_MAX
-                && !self.shutdown.is_cancelled()
-                && self.muted_until.is_none();
+            let reading = self.may_read();
             // Requests that were read from the socket are still to be answered, whether the peer has gone or not.
             let may_end = self.muted_until.is_none() || self.reader.is_idle();
             self.note_activity();
             match self.in_flight.front_mut() {
                 None if self.muted_until.is_some() => tokio::select! {
                     () = unmuted(self.muted_until) => {}
-                    () = self.shutdown.cancelled() => return Ok(()),
+                    () = &mut stopping => return Ok(()),
                     closed = self.stream.closed(), if may_end => return closed.map_err(End::Write),
                 },
                 None => {
@@ -202,10 +210,10 @@ impl Connection<'_> {
                     let frame = tokio::select! {
                         biased;
                         frame = self.reader.next(self.stream, service.frame_lens(), progress) => frame?,
-                        () = self.shutdown.cancelled() => None,
+                        () = &mut stopping => None,
                     };
                     match frame {
-                        Some(frame) => self.start(service, frame)?,
+                        Some(frame) => next = Some(frame),
                         None => return Ok(()),
                     }
                 }
@@ -220,7 +228,7 @@ impl Connection<'_> {
                         }
                         frame = self.reader.next(self.stream, service.frame_lens(), || {}), if reading => {
                             match frame? {
-                                Some(frame) => self.start(service, frame)?,
+                                Some(frame) => next = Some(frame),
                                 None => return Ok(()),
                             }
                         }
@@ -230,6 +238,65 @@ impl Connection<'_> {
                 }
             }
         }
+    }
+
+    fn may_read(&self) -> bool {
+        !self.exclusive
+            && self.in_flight.len() < IN_FLIGHT_MAX
+            && self.muted_until.is_none()
+            && !self.shutdown.is_cancelled()
+    }
+
+    /// Starts a request and those that are there behind it, for as long as the response to the last one may wait for theirs.
+    fn start_arrived(&mut self, service: &mut impl Service, first: Bytes) -> Result<(), End> {
+        let mut bytes = first.len();
+        self.start(service, first)?;
+        while bytes < TOGETHER_BYTES_MAX
+            && self.in_flight.back().is_none_or(InFlight::lets_others_start)
+            && !self.reader.is_idle()
+            && self.may_read()
+            && let Some(frame) = self.reader.next_arrived(self.stream, service.frame_lens())?
+        {
+            bytes += frame.len();
+            self.start(service, frame)?;
+        }
+        Ok(())
+    }
+
+    /// The response whose turn it is, if it is there.
+    fn take_ready(&mut self) -> Option<Result<Response, End>> {
+        let InFlight::Ready(response) = self.in_flight.front_mut()? else { return None };
+        let mut response = response.take();
+        self.in_flight.pop_front();
+        if let Some(stamp) = response.as_mut().and_then(|response| response.stamp.as_mut()) {
+            stamp.turn_came();
+        }
+        Some(response.ok_or(End::NoResponse))
+    }
+
+    /// Sends a response, and with it those behind it that are ready. Breaks when it is the last of the connection.
+    async fn answer(
+        &mut self,
+        service: &mut impl Service,
+        mut response: Response,
+    ) -> Result<ControlFlow<()>, End> {
+        let (first, is_last) = ((response.stamp, response.len()), response.is_last);
+        let mut others = Vec::new();
+        while !is_last
+            && self.is_next_ready()
+            && let Some(Ok(next)) = self.take_ready()
+        {
+            others.push((next.stamp, next.len()));
+            response.parts.extend(next.parts);
+        }
+        self.mute(response.muted_for);
+        let progress = || self.entry.note(Activity::Sending);
+        progress();
+        response.send(self.stream, progress).await.map_err(End::Write)?;
+        for (stamp, len) in [first].into_iter().chain(others) {
+            service.answered(stamp.as_ref(), len);
+        }
+        Ok(if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     }
 
     /// Whether the next response can be sent now: what waited for one flush is answered together.
@@ -243,9 +310,7 @@ impl Connection<'_> {
             };
             *next = answered(response, *handled);
         }
-        // One that is read from a file first would keep this one back.
-        let is_bytes = |next: &Response| next.parts.iter().all(|part| matches!(part, Part::Bytes(_)));
-        matches!(next, InFlight::Ready(Some(next)) if is_bytes(next))
+        matches!(next, InFlight::Ready(Some(next)) if next.may_share_a_send())
     }
 
     fn start(&mut self, service: &mut impl Service, frame: Bytes) -> Result<(), End> {
@@ -274,12 +339,6 @@ impl Connection<'_> {
         if !muted_for.is_zero() {
             self.muted_until = self.muted_until.max(Instant::now().checked_add(muted_for));
         }
-    }
-
-    async fn send(&mut self, response: Response) -> Result<(), End> {
-        let progress = || self.entry.note(Activity::Sending);
-        progress();
-        response.send(self.stream, progress).await.map_err(End::Write)
     }
 
     fn note_activity(&self) {
@@ -311,101 +370,4 @@ async fn unmuted(muted_until: Option<Instant>) {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::HashMap;
-
-    use parking_lot::Mutex;
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    use tokio::net::{TcpListener, TcpStream};
-
-    use super::*;
-    use crate::limits::{ConnectionLimits, ConnectionRegistry, Share};
-
-    const LIMIT: Duration = Duration::from_secs(30);
-
-    /// Answers as many requests as there are replies, and remembers them.
-    struct Scripted(VecDeque<Reply>, Arc<Mutex<Vec<Bytes>>>);
-
-    impl Service for Scripted {
-        fn frame_lens(&self) -> FrameLens {
-            FrameLens::up_to(100)
-        }
-
-        fn call(&mut self, frame: Bytes) -> Reply {
-            self.1.lock().push(frame);
-            self.0.pop_front().unwrap()
-        }
-
-        fn answered(&mut self, _: Option<&RequestStamp>, _: usize) {}
-    }
-
-    /// A client, and what becomes of its connection: the requests that were read.
-    async fn serve_with<const N: usize>(
-        replies: [Reply; N],
-    ) -> (TcpStream, impl Future<Output = Vec<Bytes>>) {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-        let (stream, peer) = listener.accept().await.unwrap();
-        let registry = ConnectionRegistry::new(ConnectionLimits {
-            connections_max: 1,
-            sockets_max: 1,
-            per_listener_max: HashMap::new(),
-            connections_per_ip_max: 1,
-            per_ip_overrides: HashMap::new(),
-            idle_max: LIMIT,
-        });
-        let slot = registry.gate(&Arc::from("A"), Share::Common).admit(peer.ip()).await.unwrap();
-        let read = Arc::default();
-        let service = Scripted(replies.into(), Arc::clone(&read));
-        let served = serve(Stream::Plain(stream), peer, slot, CancellationToken::new(), service);
-        let served = tokio::spawn(served);
-        let ended = async move {
-            tokio::time::timeout(LIMIT, served).await.expect("the connection ends").unwrap();
-            read.lock().clone()
-        };
-        (client, ended)
-    }
-
-    fn frame(byte: u8) -> Vec<u8> {
-        [&[0, 0, 0, 8][..], &[byte; 8]].concat()
-    }
-
-    #[tokio::test]
-    async fn a_muted_client_is_answered_at_once_and_noticed_when_it_leaves() {
-        let muted_for = Duration::from_secs(3600);
-        let answer = Response { muted_for, ..Response::from_bytes(Bytes::from_static(b"answer")) };
-        let (mut client, ended) = serve_with([Reply::Now(answer)]).await;
-        client.write_all(&frame(1)).await.unwrap();
-        client.read_exact(&mut [0; 6]).await.unwrap();
-        drop(client);
-        assert_eq!(ended.await.len(), 1);
-    }
-
-    #[tokio::test]
-    async fn responses_that_are_ready_together_arrive_in_order_and_none_is_kept() {
-        let answer = |text: &'static [u8]| Response::from_bytes(Bytes::from_static(text));
-        let later = |text| Reply::Overlapping(Box::pin(async move { Some(answer(text)) }));
-        let replies = [later(b"one "), later(b"two "), Reply::Now(answer(b"three ")), later(b"four")];
-        let (mut client, ended) = serve_with(replies).await;
-        client.write_all(&[frame(1), frame(2), frame(3), frame(4)].concat()).await.unwrap();
-        let mut received = [0; 18];
-        client.read_exact(&mut received).await.unwrap();
-        assert_eq!(&received, b"one two three four");
-        drop(client);
-        assert_eq!(ended.await.len(), 4);
-    }
-
-    #[tokio::test]
-    async fn what_a_muted_client_has_sent_before_it_left_is_read_later() {
-        let muted_for = Duration::from_millis(50);
-        let replies =
-            [Reply::Nothing { muted_for }, Reply::Nothing { muted_for }, Reply::Nothing { muted_for }];
-        let (mut client, ended) = serve_with(replies).await;
-        let began = Instant::now();
-        client.write_all(&[frame(1), frame(2), frame(3)].concat()).await.unwrap();
-        drop(client);
-        let read: Vec<u8> = ended.await.iter().map(|frame| frame[0]).collect();
-        assert_eq!(read, [1, 2, 3]);
-        assert!(began.elapsed() >= 2 * muted_for);
-    }
-}
+mod tests;

@@ -2,20 +2,26 @@
 //!
 //! Cancel-safe: all progress is in [`FrameReader`], so a caller may drop the future and call again.
 
+use std::cell::RefCell;
 use std::io;
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf as _, Bytes, BytesMut};
 
 use super::buffer::{BufferPool, PooledBuffer};
 use super::stream::Stream;
 
 /// Bytes of the size field before each frame.
 const SIZE_LEN: usize = 4;
-/// What one read takes while the next frame's size is unknown: several small requests, or a batch's first page.
-const SCRATCH_LEN: usize = 4096;
+/// What one read takes while the next frame's size is unknown: several small requests, or a batch's first pages.
+const SCRATCH_LEN: usize = 16 << 10;
 /// After a frame longer than this, the next is expected to be long too: only its head is read into scratch.
 const LONG_FRAME: usize = 16 << 10;
+/// So much is also asked for behind the end of a frame: if it does not come the socket is empty, and no other call has to tell.
 const HEAD_LEN: usize = 64;
+
+thread_local! {
+    static SCRATCH: RefCell<Box<[u8]>> = RefCell::new(vec![0; SCRATCH_LEN].into());
+}
 
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
@@ -30,7 +36,7 @@ pub enum FrameError {
 /// Where a connection is within its stream of frames. Owns no buffer between frames.
 #[derive(Debug, Default)]
 pub struct FrameReader {
-    /// Bytes that were read beyond the last frame; shorter than one frame's head or a small frame.
+    /// Bytes that were read beyond the last frame; little more than one read into scratch.
     ahead: BytesMut,
     current: Option<Partial>,
     last_was_long: bool,
@@ -95,6 +101,24 @@ impl FrameReader {
         }
     }
 
+    /// As [`Self::next`], if all of the frame has arrived. That the peer has closed is for `next` to tell.
+    pub(crate) fn next_arrived(
+        &mut self,
+        stream: &Stream,
+        lens: FrameLens,
+    ) -> Result<Option<Bytes>, FrameError> {
+        loop {
+            if let Some(frame) = self.take_buffered(lens)? {
+                return Ok(Some(frame));
+            }
+            match self.read_some(stream) {
+                Ok(1..) => {}
+                Err(error) if error.kind() != io::ErrorKind::WouldBlock => return Err(error.into()),
+                Ok(0) | Err(_) => return Ok(None),
+            }
+        }
+    }
+
     /// A frame that is complete in what was already read.
     fn take_buffered(&mut self, lens: FrameLens) -> Result<Option<Bytes>, FrameError> {
         if self.current.is_none() && self.ahead.len() >= SIZE_LEN {
@@ -108,8 +132,10 @@ impl FrameReader {
             }
             self.last_was_long = len > LONG_FRAME;
             if self.ahead.len() >= SIZE_LEN + len {
-                let mut frame = self.ahead.split_to(SIZE_LEN + len);
-                return Ok(Some(frame.split_off(SIZE_LEN).freeze()));
+                self.ahead.advance(SIZE_LEN);
+                let is_all = self.ahead.len() == len;
+                let frame = if is_all { std::mem::take(&mut self.ahead) } else { self.ahead.split_to(len) };
+                return Ok(Some(frame.freeze()));
             }
             let mut buffer = BufferPool::shared().take(len);
             let filled = self.ahead.len() - SIZE_LEN;
@@ -125,18 +151,64 @@ impl FrameReader {
 
     fn read_some(&mut self, stream: &Stream) -> io::Result<usize> {
         let Some(partial) = &mut self.current else {
-            let mut scratch = [0u8; SCRATCH_LEN];
             let len = if self.last_was_long { HEAD_LEN } else { SCRATCH_LEN };
-            let read = stream.receive(&mut scratch[..len])?;
-            self.ahead.extend_from_slice(&scratch[..read]);
-            return Ok(read);
+            return SCRATCH.with_borrow_mut(|scratch| {
+                let read = stream.receive(&mut scratch[..len])?;
+                self.ahead.extend_from_slice(&scratch[..read]);
+                Ok(read)
+            });
         };
         if partial.filled == partial.buffer.capacity() {
             partial.buffer.grow(partial.filled, partial.len);
         }
-        let end = partial.len.min(partial.buffer.capacity());
-        let read = stream.receive(&mut partial.buffer.bytes_mut()[partial.filled..end])?;
-        partial.filled += read;
+        let behind = if self.last_was_long { HEAD_LEN } else { SCRATCH_LEN };
+        let end = (partial.len + behind).min(partial.buffer.capacity());
+        let bytes = partial.buffer.bytes_mut();
+        let read = stream.receive(&mut bytes[partial.filled..end])?;
+        let end = partial.filled + read;
+        partial.filled = end.min(partial.len);
+        self.ahead.extend_from_slice(&bytes[partial.filled..end]);
         Ok(read)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncWriteExt as _;
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn frames_of_all_sizes_come_whole_however_their_bytes_are_cut() {
+        let edges = [12, HEAD_LEN, SCRATCH_LEN, 96 << 10, BufferPool::PREPARED_MAX];
+        let lens =
+            edges.into_iter().flat_map(|edge| [edge - 4, 8, edge, edge + 1, 9, edge - 1]).chain([5 << 20, 8]);
+        let body = |(len, seed): (usize, usize)| (0..len).map(|at| ((at + seed) % 251) as u8).collect();
+        let bodies: Vec<Vec<u8>> = lens.zip(0..).map(body).collect();
+        let framed = |body: &Vec<u8>| [&(body.len() as u32).to_be_bytes()[..], body].concat();
+        let bytes = bodies.iter().map(framed).collect::<Vec<_>>().concat();
+        for cut in [1_001, SCRATCH_LEN + 3, bytes.len()] {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+            let server = Stream::Plain(listener.accept().await.unwrap().0);
+            let write = async {
+                for chunk in bytes.chunks(cut) {
+                    client.write_all(chunk).await.unwrap();
+                    tokio::task::yield_now().await;
+                }
+                drop(client);
+            };
+            let read = async {
+                let (mut reader, lens, mut frames) =
+                    (FrameReader::default(), FrameLens::up_to(8 << 20), Vec::new());
+                while let Some(frame) = reader.next(&server, lens, || {}).await.unwrap() {
+                    frames.push(frame);
+                    frames.extend(reader.next_arrived(&server, lens).unwrap());
+                }
+                frames
+            };
+            assert!(tokio::join!(write, read).1 == bodies, "cut each {cut} bytes");
+        }
     }
 }

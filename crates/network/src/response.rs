@@ -18,6 +18,9 @@ use crate::tls::TlsStream;
 /// Below this, copying a slice into the response costs less than a `sendfile` call.
 const SENDFILE_MIN: usize = 16 << 10;
 
+/// Small parts are gathered until they are so much, and leave with one send.
+const GATHERED_BYTES: usize = 64 << 10;
+
 /// So much is read into the page cache at once before it is sent.
 const FILL_BYTES: usize = 1 << 20;
 
@@ -31,6 +34,15 @@ pub enum Part {
     Slice(LogSlice),
 }
 
+impl Part {
+    fn len(&self) -> usize {
+        match self {
+            Self::Bytes(bytes) => bytes.len(),
+            Self::Slice(slice) => slice.len(),
+        }
+    }
+}
+
 /// One response frame, its size field included.
 #[derive(Debug, Default)]
 pub struct Response {
@@ -39,8 +51,6 @@ pub struct Response {
     pub stamp: Option<RequestStamp>,
     /// The connection ends behind it.
     pub is_last: bool,
-    /// Another response is sent right behind it: both may leave in one packet.
-    pub is_followed: bool,
     /// The client has used more than its quota: its next request is not read for so long.
     pub muted_for: Duration,
 }
@@ -52,15 +62,17 @@ impl Response {
 
     /// In bytes.
     pub fn len(&self) -> usize {
-        let lens = self.parts.iter().map(|part| match part {
-            Part::Bytes(bytes) => bytes.len(),
-            Part::Slice(slice) => slice.len(),
-        });
-        lens.sum()
+        self.parts.iter().map(Part::len).sum()
     }
 
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// Whether it is small, needs no disk, and changes nothing for the requests behind it.
+    pub(crate) fn may_share_a_send(&self) -> bool {
+        let is_small = matches!(&self.parts[..], [Part::Bytes(bytes)] if bytes.len() < SENDFILE_MIN);
+        is_small && !self.is_last && self.muted_for.is_zero()
     }
 
     /// Sends the whole frame. When this returns `Ok`, the kernel has taken every byte. `progress` hears when it took some after it had
@@ -73,21 +85,26 @@ impl Response {
             Stream::Plain(socket) => socket,
             Stream::Tls(stream) => return self.send_encrypted(stream, progress).await,
         };
-        let is_followed = self.is_followed;
-        let mut parts = self.parts.into_iter().peekable();
+        if let [Part::Bytes(bytes)] = &self.parts[..] {
+            return send_bytes(stream, bytes, false, &progress).await;
+        }
+        let small = self.parts.iter().map(Part::len).filter(|len| *len < SENDFILE_MIN);
+        let mut gathered = Vec::with_capacity(small.sum::<usize>().min(GATHERED_BYTES + SENDFILE_MIN));
+        let mut parts = self.parts.into_iter().filter(|part| part.len() > 0).peekable();
         while let Some(part) = parts.next() {
-            let more = is_followed || parts.peek().is_some();
+            let is_small = part.len() < SENDFILE_MIN;
+            if !is_small || gathered.len() >= GATHERED_BYTES {
+                send_bytes(stream, &gathered, true, &progress).await?;
+                gathered.clear();
+            }
             match part {
-                Part::Bytes(bytes) => send_bytes(stream, &bytes, more, &progress).await?,
-                Part::Slice(slice) if slice.len() >= SENDFILE_MIN => {
-                    send_file(stream, slice, &progress).await?;
-                }
-                Part::Slice(slice) => {
-                    send_bytes(stream, &read(slice, &progress).await?, more, &progress).await?;
-                }
+                Part::Bytes(bytes) if is_small => gathered.extend_from_slice(&bytes),
+                Part::Slice(slice) if is_small => gathered = read(slice, gathered, &progress).await?,
+                Part::Bytes(bytes) => send_bytes(stream, &bytes, parts.peek().is_some(), &progress).await?,
+                Part::Slice(slice) => send_file(stream, slice, &progress).await?,
             }
         }
-        Ok(())
+        send_bytes(stream, &gathered, false, &progress).await
     }
 }
 
@@ -101,7 +118,7 @@ impl Response {
                 Part::Slice(slice) => {
                     for from in (0..slice.len()).step_by(ENCRYPTED_BYTES) {
                         let to = slice.len().min(from + ENCRYPTED_BYTES);
-                        let bytes = read(slice.part(from..to), &progress).await?;
+                        let bytes = read(slice.part(from..to), Vec::new(), &progress).await?;
                         stream.send(&bytes, more || to < slice.len(), &progress).await?;
                     }
                 }
@@ -135,14 +152,11 @@ async fn send_bytes(
     Ok(())
 }
 
-async fn read(slice: LogSlice, progress: &impl Fn()) -> io::Result<Vec<u8>> {
-    let read = move |slice: &LogSlice| {
-        let mut bytes = Vec::with_capacity(slice.len());
-        slice.read_to(&mut bytes).map(|()| bytes)
-    };
-    match without_waiting(|| read(&slice)) {
-        Some(bytes) => bytes,
-        None => from_disk(move || read(&slice), progress).await,
+/// Gives `bytes` with those of the slice behind them.
+async fn read(slice: LogSlice, mut bytes: Vec<u8>, progress: &impl Fn()) -> io::Result<Vec<u8>> {
+    match without_waiting(|| slice.read_to(&mut bytes)) {
+        Some(read) => read.map(|()| bytes),
+        None => from_disk(move || slice.read_to(&mut bytes).map(|()| bytes), progress).await,
     }
 }
 
@@ -223,6 +237,25 @@ mod tests {
 
     /// More than the kernel keeps for both ends.
     const LARGE: usize = 32 << 20;
+
+    #[tokio::test]
+    async fn small_and_large_parts_arrive_in_their_order() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let server = Stream::Plain(listener.accept().await.unwrap().0);
+        let lens =
+            [3, 0, SENDFILE_MIN, 5].into_iter().chain([SENDFILE_MIN - 1; 9]).chain([GATHERED_BYTES, 0]);
+        let contents: Vec<Bytes> = lens.zip(0..).map(|(len, byte)| vec![byte; len].into()).collect();
+        let part = |(index, bytes): (usize, &Bytes)| match index % 2 {
+            1 if bytes.len() < SENDFILE_MIN => Part::Slice(LogSlice::of_bytes(bytes.clone())),
+            _ => Part::Bytes(bytes.clone()),
+        };
+        let response =
+            Response { parts: contents.iter().enumerate().map(part).collect(), ..Response::default() };
+        let mut received = vec![0; response.len()];
+        tokio::try_join!(response.send(&server, || {}), client.read_exact(&mut received)).unwrap();
+        assert!(received == contents.concat());
+    }
 
     #[tokio::test]
     async fn who_takes_more_of_a_large_response_is_heard_of() {

@@ -60,6 +60,7 @@ use std::time::Duration;
 use controller::{Controller, NewTopic};
 use metadata::MetadataImage;
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode};
+use network::buffer::BufferPool;
 use network::file_work;
 use protocol::messages::allocate_producer_ids::AllocateProducerIdsRequest;
 use replication::ReplicaManager;
@@ -286,6 +287,7 @@ impl Broker {
                 let log_manager = Arc::clone(&self.log_manager);
                 // A failure takes the directory offline, which is logged where it happens.
                 drop(file_work::begin(move || log_manager.write_checkpoints()).await);
+                BufferPool::shared().shrink();
                 self.groups.retry_loads(&self.image());
                 self.transactions.retry_loads(&self.image());
                 self.share_coordinator.retry_loads(&self.image());
