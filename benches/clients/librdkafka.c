@@ -1,7 +1,8 @@
 /* Load by librdkafka, as `benches compare librdkafka` builds and runs it; prints one JSON object.
  *
  *   produce BOOTSTRAP TOPIC ACKS CODEC BYTES   as fast as acknowledgements come, 1 KiB records in batches of at most 64 KiB
- *   paced BOOTSTRAP TOPIC ACKS RATE SECONDS    one record a request, RATE a second; the first second does not count
+ *   single BOOTSTRAP TOPIC ACKS COUNT          the same with one record a request
+ *   paced BOOTSTRAP TOPIC ACKS RATE SECONDS    RATE records a second, each sent at once; the first second does not count
  *   consume BOOTSTRAP TOPIC GROUP BYTES        a consumer group reads a topic from its start until it has so many bytes
  */
 #define _GNU_SOURCE
@@ -55,12 +56,14 @@ static rd_kafka_t *create(rd_kafka_type_t type, rd_kafka_conf_t *conf) {
     return client;
 }
 
-static rd_kafka_t *producer(const char *bootstrap, const char *acks, const char *codec, const char *linger_ms) {
+static rd_kafka_t *producer(const char *bootstrap, const char *acks, const char *codec, const char *linger_ms,
+                            const char *batch_records) {
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     set(conf, "bootstrap.servers", bootstrap);
     set(conf, "acks", acks);
     set(conf, "compression.type", codec);
     set(conf, "batch.size", "65536");
+    set(conf, "batch.num.messages", batch_records);
     set(conf, "linger.ms", linger_ms);
     set(conf, "queue.buffering.max.kbytes", "65536");
     rd_kafka_conf_set_dr_msg_cb(conf, delivered);
@@ -103,19 +106,26 @@ static void fill(char *value) {
                                line % 60, line * 7919u);
 }
 
-static void produce(char **arguments) {
+static void flood(rd_kafka_t *client, const char *topic, long long count) {
     char value[RECORD_BYTES + 1];
-    long long count = atoll(arguments[4]) / RECORD_BYTES;
-    rd_kafka_t *client = producer(arguments[0], arguments[2], arguments[3], "5");
     fill(value);
     long long begun = now_ns();
     for (long long number = 0; number < count; number++) {
-        send_one(client, arguments[1], value, 0);
+        send_one(client, topic, value, 0);
         if (number % 64 == 0)
             rd_kafka_poll(client, 0);
     }
     finish(client, count);
-    printf("{\"bytes\":%lld,\"seconds\":%.6f}\n", count * RECORD_BYTES, (double)(now_ns() - begun) / 1e9);
+    printf("{\"requests\":%lld,\"bytes\":%lld,\"seconds\":%.6f}\n", count, count * RECORD_BYTES,
+           (double)(now_ns() - begun) / 1e9);
+}
+
+static void produce(char **arguments) {
+    flood(producer(arguments[0], arguments[2], arguments[3], "5", "10000"), arguments[1], atoll(arguments[4]) / RECORD_BYTES);
+}
+
+static void single(char **arguments) {
+    flood(producer(arguments[0], arguments[2], "none", "0", "1"), arguments[1], atoll(arguments[3]));
 }
 
 static int by_size(const void *left, const void *right) {
@@ -128,7 +138,7 @@ static void paced(char **arguments) {
     long long rate = atoll(arguments[3]), count = rate * (atoll(arguments[4]) + 1);
     static const double shares[PERCENTILES] = {0.5, 0.99, 0.999};
     double micros[PERCENTILES];
-    rd_kafka_t *client = producer(arguments[0], arguments[2], "none", "0");
+    rd_kafka_t *client = producer(arguments[0], arguments[2], "none", "0", "10000");
     latencies = calloc((size_t)count, sizeof *latencies);
     if (rate <= 0 || !latencies)
         fail("paced", "no such rate");
@@ -162,6 +172,9 @@ static void consume(char **arguments) {
     set(conf, "group.id", arguments[2]);
     set(conf, "auto.offset.reset", "earliest");
     set(conf, "fetch.message.max.bytes", "1048576");
+    /* A consumer whose queue is full pauses for a second. */
+    set(conf, "queued.min.messages", "1000000");
+    set(conf, "queued.max.messages.kbytes", "1048576");
     rd_kafka_t *client = create(RD_KAFKA_CONSUMER, conf);
     rd_kafka_poll_set_consumer(client);
     rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(1);
@@ -190,11 +203,11 @@ int main(int count, char **arguments) {
         const char *name;
         int arguments;
         void (*run)(char **);
-    } loads[] = {{"produce", 5, produce}, {"paced", 5, paced}, {"consume", 4, consume}};
+    } loads[] = {{"produce", 5, produce}, {"single", 4, single}, {"paced", 5, paced}, {"consume", 4, consume}};
     for (size_t at = 0; at < sizeof loads / sizeof *loads; at++)
         if (count == loads[at].arguments + 2 && !strcmp(arguments[1], loads[at].name)) {
             loads[at].run(arguments + 2);
             return 0;
         }
-    fail("usage", "produce|paced|consume BOOTSTRAP TOPIC …, see the head of the source");
+    fail("usage", "produce|single|paced|consume BOOTSTRAP TOPIC …, see the head of the source");
 }

@@ -64,7 +64,7 @@ struct Compare {
     /// Bytes of the log in the recovery row, in GiB
     #[arg(long)]
     recovery_gib: Option<u64>,
-    /// Rows that begin later than so many minutes are left out (single: 90, other groups: 5)
+    /// Rows that begin later than so many minutes are left out (single, librdkafka: 90, other groups: 5)
     #[arg(long)]
     minutes_max: Option<u64>,
 }

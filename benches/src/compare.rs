@@ -37,8 +37,8 @@ pub fn run(settings: &Settings) -> anyhow::Result<String> {
     // Nothing holds more than one produce run and what a deleted topic has not given back yet.
     ensure_disk_holds(2 * settings.produce_bytes)?;
     let load_before = load_average();
-    if settings.systems.contains(&System::Ottla) {
-        crate::server::ottla_binary().context("Ottla's release build")?;
+    for system in [System::Ottla, System::Baseline].into_iter().filter(|it| settings.systems.contains(it)) {
+        crate::server::binary_of(system).with_context(|| format!("the program of {system}"))?;
     }
     let rows = settings.group.rows().iter().filter(|row| settings.chooses(row.key));
     let mut measured: Vec<Measured<'_>> = rows.map(Measured::new).collect();
@@ -98,11 +98,13 @@ fn undisturbed(
         if repetition > 0 && clock::now() >= deadline {
             break;
         }
+        // What the one before left unwritten is not this one's to wait for.
+        rustix::fs::sync();
         filler.fill()?;
         let before = Processors::now()?;
         let figures = (row.measure)(bench, system)?;
         let stolen_percent = Processors::now()?.stolen_percent_since(before);
-        eprintln!("{figures:.1?}, {stolen_percent:.1} % stolen");
+        eprintln!("{figures:.2?}, {stolen_percent:.1} % stolen");
         if best.as_ref().is_none_or(|best| stolen_percent < best.stolen_percent) {
             best = Some(Sample { figures, stolen_percent });
         }
@@ -136,9 +138,10 @@ fn turns(settings: &Settings, measured: &[Measured<'_>]) -> Vec<Turn> {
             }));
         }
     }
-    if settings.group.keeps_brokers() {
-        turns.sort_by_key(|turn| (turn.pair, turn.system as usize, turn.row));
-    }
+    turns.sort_by_key(|turn| {
+        let keeps_brokers = settings.group.keeps_brokers(measured[turn.row].row());
+        keeps_brokers.then_some((turn.pair, turn.system as usize, turn.row))
+    });
     turns
 }
 

@@ -37,7 +37,7 @@ pub use librdkafka::{ClientLoad, ClientReport};
 pub use log_life::{
     CompactionReport, DisturbanceReport, compaction, produce_beside_compaction, retention_pass,
 };
-pub use memory::{MemoryReport, create_idle_partitions, memory};
+pub use memory::{MemoryReport, create_idle_partitions, idle, memory};
 pub use produce::{ProducePlan, paced, produce};
 pub use recovery::{RecoveryPlan, recovery};
 pub use security::{fetch_through_tls, handshakes, memory_of_tls, produce_through_tls, produce_with_acls};

@@ -20,7 +20,7 @@ pub use cleanup::{end_after, end_on_interrupt};
 pub use cluster::{ClusterServers, NODES};
 pub use floor::FloorServer;
 pub use kafka::KafkaServer;
-pub use ottla::{OttlaServer, binary as ottla_binary};
+pub use ottla::{OttlaServer, binary as ottla_binary, binary_of};
 pub use store::StoreFolder;
 
 use crate::clock;
@@ -34,6 +34,8 @@ pub enum System {
     Floor,
     Ottla,
     Kafka,
+    /// Another build of Ottla, which `OTTLA_BASELINE_BIN` names
+    Baseline,
 }
 
 impl fmt::Display for System {
@@ -42,6 +44,7 @@ impl fmt::Display for System {
             Self::Floor => "floor",
             Self::Ottla => "Ottla",
             Self::Kafka => "Apache Kafka",
+            Self::Baseline => "baseline",
         })
     }
 }
@@ -68,7 +71,7 @@ impl Broker {
     /// When it does not come up.
     pub fn start_with(system: System, config: &[&str]) -> anyhow::Result<Self> {
         match system {
-            System::Ottla => OttlaServer::start_with(config).map(Self::Ottla),
+            System::Ottla | System::Baseline => OttlaServer::start_of(system, config).map(Self::Ottla),
             System::Kafka => KafkaServer::start_with(config).map(Self::Kafka),
             System::Floor => anyhow::bail!("the floor is no broker"),
         }

@@ -72,8 +72,8 @@ impl Bench {
                 let server = FloorServer::start(floor)?;
                 measure(Target { address: server.address(), pid: server.pid(), peer: Peer::Floor }, topic)
             }
-            System::Ottla => {
-                let server = OttlaServer::start()?;
+            System::Ottla | System::Baseline => {
+                let server = OttlaServer::start_of(system, &[])?;
                 measure(Target { address: server.address(), pid: server.pid(), peer: Peer::Kafka }, topic)
             }
             System::Kafka => {

@@ -53,13 +53,17 @@ impl Group {
     /// Rows that begin later than this are left out, and the report says so.
     #[must_use]
     pub fn limit(self) -> Duration {
-        Duration::from_secs(60 * if self == Self::Single { 90 } else { 5 })
+        Duration::from_secs(60 * if matches!(self, Self::Single | Self::Librdkafka) { 90 } else { 5 })
     }
 
-    /// Whether all rows of a system are measured before the next one: three brokers take long to start and to warm up, so
+    /// Whether all such rows of a system are measured before the next one: three brokers take long to start and to warm up, so
     /// they are kept.
-    pub(super) fn keeps_brokers(self) -> bool {
-        self != Self::Single
+    pub(super) fn keeps_brokers(self, row: &Row) -> bool {
+        match self {
+            Self::Single => false,
+            Self::Librdkafka => row.fresh_brokers,
+            _ => true,
+        }
     }
 
     pub(super) fn has(self, system: System) -> bool {

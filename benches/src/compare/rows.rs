@@ -129,12 +129,18 @@ pub(super) const SINGLE: &[Row] = &[
     Row {
         key: "memory",
         figures: &[
-            figure("RSS idle", "MiB", "≤ 6"),
+            figure("RSS idle", "MiB", "≤ 8"),
             figure("— of it anonymous", "MiB", ""),
             figure("— with 10,000 idle partitions", "MiB", "≤ 16"),
         ],
         fresh_brokers: true,
         measure: memory,
+    },
+    Row {
+        key: "idle",
+        figures: &[figure("CPU idle", "% of a core", "≤ 0.1"), figure("— RSS after that", "MiB", "≤ 8")],
+        fresh_brokers: true,
+        measure: idle,
     },
     Row {
         key: "recovery",
@@ -247,24 +253,30 @@ fn small(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
 }
 
 fn latency(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
-    paced(bench, system, Mode::Echo, Durability::PageCache)
+    paced(bench, system, Durability::PageCache, 16)
 }
 
 fn latency_durable(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
-    paced(bench, system, Mode::Flushed, Durability::Flushed)
+    paced(bench, system, Durability::Flushed, 16)
 }
 
-fn paced(bench: &mut Bench, system: System, floor: Mode, durability: Durability) -> anyhow::Result<Vec<f64>> {
+fn paced(
+    bench: &mut Bench,
+    system: System,
+    durability: Durability,
+    connections: u16,
+) -> anyhow::Result<Vec<f64>> {
+    let floor = if durability == Durability::Flushed { Mode::Flushed } else { Mode::Echo };
     let (duration, warm_up) = (bench.settings.latency_duration, bench.settings.latency_warm_up);
     bench.with_target(system, floor, |target, topic| {
         let load = PacedLoad {
             address: target.address,
             peer: target.peer,
             topic,
-            partitions: 16,
+            partitions: connections.into(),
             acks: if durability == Durability::Flushed { -1 } else { 1 },
             shape: BatchShape::single(1024),
-            connections: 16,
+            connections: connections.into(),
             requests_per_second: 10_000,
             duration,
             warm_up,
@@ -282,6 +294,11 @@ fn memory(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
     let report = measure::memory(system, bench.settings.idle_partitions)?;
     let kib = [report.idle.total_kib, report.idle.anonymous_kib, report.with_partitions.total_kib];
     Ok(kib.map(|kib| kib as f64 / 1024.0).to_vec())
+}
+
+fn idle(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
+    let (cpu, memory) = measure::idle(system, 10 * bench.settings.latency_duration)?;
+    Ok(vec![100.0 * cpu, memory.total_kib as f64 / 1024.0])
 }
 
 fn recovery(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {

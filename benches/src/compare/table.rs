@@ -6,6 +6,7 @@ use super::Settings;
 use super::rows::{Figure, Row};
 use crate::server::System;
 
+/// Each has a column, measured or not; a baseline has one if it was asked for.
 const SYSTEMS: [System; 3] = [System::Floor, System::Ottla, System::Kafka];
 
 /// All values of one row.
@@ -13,13 +14,13 @@ const SYSTEMS: [System; 3] = [System::Floor, System::Ottla, System::Kafka];
 pub(super) struct Measured<'a> {
     row: &'a Row,
     /// By system, then by pair: the row's figures.
-    samples: [Vec<Vec<f64>>; 3],
+    samples: [Vec<Vec<f64>>; 4],
     failures: Vec<(System, String)>,
 }
 
 impl<'a> Measured<'a> {
     pub(super) fn new(row: &'a Row) -> Self {
-        Self { row, samples: [const { Vec::new() }; 3], failures: Vec::new() }
+        Self { row, samples: [const { Vec::new() }; 4], failures: Vec::new() }
     }
 
     pub(super) fn row(&self) -> &'a Row {
@@ -45,10 +46,10 @@ impl<'a> Measured<'a> {
         median(&ratios)
     }
 
-    fn line(&self, index: usize, figure: &Figure) -> String {
-        let cells = SYSTEMS.map(|system| cell(&self.values(system, index)));
-        let ratios = [System::Floor, System::Kafka]
-            .map(|other| self.ratio(other, index).map_or(String::new(), |ratio| format!("{ratio:.2}")));
+    fn line(&self, index: usize, figure: &Figure, systems: &[System]) -> String {
+        let cells: Vec<String> = systems.iter().map(|system| cell(&self.values(*system, index))).collect();
+        let ratio = |other| self.ratio(other, index).map_or(String::new(), |ratio| format!("{ratio:.2}"));
+        let ratios: Vec<String> = others(systems).map(ratio).collect();
         format!(
             "| {} | {} | {} | {} | {} |",
             figure.name,
@@ -58,6 +59,10 @@ impl<'a> Measured<'a> {
             figure.aim
         )
     }
+}
+
+fn others(systems: &[System]) -> impl Iterator<Item = System> {
+    systems.iter().copied().filter(|system| *system != System::Ottla)
 }
 
 /// `conditions`: what else the machine did.
@@ -74,11 +79,15 @@ pub(super) fn render(settings: &Settings, measured: &[Measured], conditions: &st
         settings.pairs,
         kernel.trim()
     );
-    out.push_str("| figure | unit | floor | Ottla | Apache Kafka | Ottla : floor | Ottla : Kafka | aim |\n");
-    out.push_str("| --- | --- | --- | --- | --- | --- | --- | --- |\n");
+    let baseline = settings.systems.iter().copied().find(|system| *system == System::Baseline);
+    let systems: Vec<System> = SYSTEMS.into_iter().chain(baseline).collect();
+    let ratios = others(&systems).map(|other| format!("Ottla : {other}").replace("Apache ", ""));
+    let heads: Vec<String> = systems.iter().map(System::to_string).chain(ratios).collect();
+    let _ = writeln!(out, "| figure | unit | {} | aim |", heads.join(" | "));
+    let _ = writeln!(out, "{}|", "| --- ".repeat(heads.len() + 3));
     for row in measured {
         for (index, figure) in row.row.figures.iter().enumerate() {
-            let _ = writeln!(out, "{}", row.line(index, figure));
+            let _ = writeln!(out, "{}", row.line(index, figure, &systems));
         }
     }
     for row in measured {
@@ -143,7 +152,7 @@ mod tests {
             measured.push(System::Floor, &[floor]);
             measured.push(System::Ottla, &[ottla]);
         }
-        let line = measured.line(0, &ROW.figures[0]);
+        let line = measured.line(0, &ROW.figures[0], &SYSTEMS);
         assert_eq!(line, "| x | s | 2.00 (1.00–10.0) | 6.00 (2.00–20.0) | – | 2.00 |  |  |");
     }
 }

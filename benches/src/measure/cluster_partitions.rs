@@ -16,7 +16,8 @@ use crate::view;
 const PARTITIONS_PER_TOPIC: i32 = 2_000;
 const CREATED_WITHIN: Duration = Duration::from_secs(120);
 const LEADERS_WITHIN: Duration = Duration::from_secs(90);
-const IDLE_SPAN: Duration = Duration::from_secs(5);
+/// All that comes from time to time comes within it.
+const IDLE_SPAN: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug)]
 pub struct PartitionsReport {

@@ -1,4 +1,4 @@
-//! Resident memory of a broker that does nothing.
+//! Resident memory and CPU of a broker that does nothing.
 
 use std::time::Duration;
 
@@ -32,6 +32,19 @@ pub fn memory(system: System, partitions: i32) -> anyhow::Result<MemoryReport> {
     create_idle_partitions(target, partitions)?;
     settle(broker.pid())?;
     Ok(MemoryReport { idle, with_partitions: proc_stat::memory(broker.pid())? })
+}
+
+/// The share of a processor that a fresh broker takes within `span`, and its memory then: what runs from time to time has run.
+///
+/// # Errors
+/// When the broker does not come up.
+pub fn idle(system: System, span: Duration) -> anyhow::Result<(f64, Memory)> {
+    let broker = Broker::start(system)?;
+    settle(broker.pid())?;
+    let before = proc_stat::cpu_time(broker.pid())?;
+    std::thread::sleep(span);
+    let cpu = proc_stat::cpu_time(broker.pid())?.saturating_sub(before);
+    Ok((cpu.div_duration_f64(span), proc_stat::memory(broker.pid())?))
 }
 
 /// Waits until the broker has done what it does after a start or in the background of a request.

@@ -23,7 +23,7 @@ pub fn startup(system: System) -> anyhow::Result<Duration> {
             let server = KafkaServer::launch()?;
             first_acknowledged_produce(server.address(), server.started())
         }
-        System::Ottla | System::Floor => {
+        System::Ottla | System::Baseline | System::Floor => {
             let broker = Broker::start(system)?;
             first_acknowledged_produce(broker.address(), broker.started())
         }

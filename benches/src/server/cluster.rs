@@ -9,7 +9,7 @@ use anyhow::{Context as _, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use super::{System, cleanup, ottla_binary, temporary_dir, workspace};
+use super::{System, binary_of, cleanup, temporary_dir, workspace};
 use crate::{clock, proc_stat, view};
 
 pub const NODES: usize = 3;
@@ -148,7 +148,7 @@ impl ClusterServers {
             "group.initial.rebalance.delay.ms=0".to_owned(),
             "ottla.metrics.listener=127.0.0.1:0".to_owned(),
         ];
-        let mut command = Command::new(ottla_binary()?);
+        let mut command = Command::new(binary_of(self.system)?);
         command.arg("serve").arg("--data-dir").arg(self.node_dir(id));
         for setting in settings {
             command.args(["--override", &setting]);

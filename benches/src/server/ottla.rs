@@ -8,7 +8,7 @@ use std::time::Instant;
 use anyhow::{Context as _, ensure};
 use tempfile::TempDir;
 
-use super::{cleanup, free_port, ready_address, temporary_dir, workspace};
+use super::{System, cleanup, free_port, ready_address, temporary_dir, workspace};
 use crate::clock;
 
 /// A running broker; killed when dropped.
@@ -36,8 +36,16 @@ impl OttlaServer {
     /// # Errors
     /// When it does not come up.
     pub fn start_with(config: &[&str]) -> anyhow::Result<Self> {
+        Self::start_of(System::Ottla, config)
+    }
+
+    /// The same, of this build or of the baseline.
+    ///
+    /// # Errors
+    /// When it does not come up.
+    pub fn start_of(system: System, config: &[&str]) -> anyhow::Result<Self> {
         let config: Vec<String> = config.iter().map(ToString::to_string).collect();
-        let binary = binary()?;
+        let binary = binary_of(system)?;
         let dir = temporary_dir("ottla")?;
         let address = SocketAddr::from(([127, 0, 0, 1], free_port()?));
         let started = clock::now();
@@ -106,6 +114,18 @@ fn spawn(binary: &PathBuf, dir: &TempDir, address: SocketAddr, config: &[String]
         .stderr(Stdio::null())
         .spawn()
         .with_context(|| format!("{}", binary.display()))
+}
+
+/// The program of the baseline, or else Ottla's.
+///
+/// # Errors
+/// When there is none.
+pub fn binary_of(system: System) -> anyhow::Result<PathBuf> {
+    if system != System::Baseline {
+        return binary();
+    }
+    let path = std::env::var_os("OTTLA_BASELINE_BIN");
+    path.map(PathBuf::from).context("no baseline: set OTTLA_BASELINE_BIN to another build of ottla")
 }
 
 /// `OTTLA_BIN`, or the release build beside this program, which is built if it is not there.

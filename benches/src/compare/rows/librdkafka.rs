@@ -2,11 +2,11 @@
 
 use std::net::SocketAddr;
 
-use super::{Row, figure, large, throughput};
-use crate::admin::{self, Topic};
+use super::{Row, figure, with_broker};
+use crate::admin::{self, Durability, Topic};
 use crate::compare::Bench;
 use crate::floor::Mode;
-use crate::measure::{self, ClientLoad, ClientReport, ProducePlan};
+use crate::measure::{self, ClientLoad, ClientReport};
 use crate::proc_stat;
 use crate::server::System;
 
@@ -65,6 +65,24 @@ pub(in crate::compare) const LIBRDKAFKA: &[Row] = &[
         measure: |bench, system| produce(bench, system, Produce { is_read: true, ..Produce::DEFAULT }),
     },
     Row {
+        key: "rd-consume",
+        figures: &[figure("one broker, consume, 1 MiB per fetch: CPU", "s/GiB", "≤ 0.19")],
+        fresh_brokers: false,
+        measure: consume,
+    },
+    Row {
+        key: "rd-request",
+        figures: &[figure("one broker, request of one record, acks=1: CPU", "µs", "≤ 14")],
+        fresh_brokers: false,
+        measure: |bench, system| single(bench, system, "1"),
+    },
+    Row {
+        key: "rd-request-all",
+        figures: &[figure("— acks=all", "µs", "≤ 14")],
+        fresh_brokers: false,
+        measure: |bench, system| single(bench, system, "all"),
+    },
+    Row {
         key: "rd-latency",
         figures: &[
             figure("one broker, 10,000/s of one record, acks=all, one connection: p50", "µs", "≤ 250"),
@@ -86,13 +104,25 @@ pub(in crate::compare) const LIBRDKAFKA: &[Row] = &[
             figure("— p99", "µs", "≤ 1,500"),
         ],
         fresh_brokers: true,
-        measure: |bench, system| paced_replicated(bench, system, "1000"),
+        measure: |bench, system| paced_replicated(bench, system, "1000", false),
+    },
+    Row {
+        key: "rd-cluster-slow-cached",
+        figures: &[figure("— page cache: p50", "µs", ""), figure("— p99", "µs", "")],
+        fresh_brokers: true,
+        measure: |bench, system| paced_replicated(bench, system, "1000", true),
     },
     Row {
         key: "rd-cluster-latency",
         figures: &[figure("— 10,000/s: p50", "µs", ""), figure("— p99", "µs", "≤ 5,000")],
         fresh_brokers: true,
-        measure: |bench, system| paced_replicated(bench, system, "10000"),
+        measure: |bench, system| paced_replicated(bench, system, "10000", false),
+    },
+    Row {
+        key: "rd-cluster-latency-cached",
+        figures: &[figure("— page cache: p50", "µs", ""), figure("— p99", "µs", "")],
+        fresh_brokers: true,
+        measure: |bench, system| paced_replicated(bench, system, "10000", true),
     },
     Row {
         key: "rd-cluster-produce",
@@ -140,10 +170,8 @@ fn topic(name: &str, partitions: i32, replicas: i16, is_cached: bool) -> Topic {
 /// The floor gets the same bytes from our own load generator: librdkafka would ask it for more than it can answer.
 fn produce(bench: &mut Bench, system: System, load: Produce) -> anyhow::Result<Vec<f64>> {
     if system == System::Floor {
-        let plan = large(bench, String::new());
-        return bench.with_target(system, Mode::Produce, |target, topic| {
-            Ok(throughput(&measure::produce(target, &ProducePlan { topic, ..plan })?))
-        });
+        let is_plain = load.codec == "none" && load.partitions == 1 && !load.is_read;
+        return if is_plain { super::produce(bench, system) } else { Ok(Vec::new()) };
     }
     let bytes = bench.settings.produce_bytes.to_string();
     bench.with_target(system, Mode::Echo, |target, name| {
@@ -160,6 +188,37 @@ fn produce(bench: &mut Bench, system: System, load: Produce) -> anyhow::Result<V
     })
 }
 
+fn consume(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
+    if system == System::Floor {
+        return super::consume(bench, system);
+    }
+    let bytes = bench.settings.produce_bytes.to_string();
+    with_broker(bench, system, |target, name| {
+        admin::create_usable_topic(target.address, &topic(&name, 1, 1, false))?;
+        let bootstrap = target.address.to_string();
+        ClientLoad::start(&["produce", &bootstrap, &name, "all", "none", &bytes])?.finish()?;
+        let (report, cpu_seconds) = with_cpu(target.pid, &["consume", &bootstrap, &name, &name, &bytes])?;
+        Ok(of_gib(&report, cpu_seconds))
+    })
+}
+
+fn single(bench: &mut Bench, system: System, acks: &str) -> anyhow::Result<Vec<f64>> {
+    let count = bench.settings.small_requests.to_string();
+    with_broker(bench, system, |target, name| {
+        admin::create_usable_topic(target.address, &topic(&name, 1, 1, false))?;
+        let (report, cpu_seconds) =
+            with_cpu(target.pid, &["single", &target.address.to_string(), &name, acks, &count])?;
+        Ok(vec![cpu_seconds * 1e6 / report.requests as f64])
+    })
+}
+
+/// Runs a load, and says how many seconds of CPU the broker took meanwhile.
+fn with_cpu(pid: u32, load: &[&str]) -> anyhow::Result<(ClientReport, f64)> {
+    let before = proc_stat::cpu_time(pid)?;
+    let report = ClientLoad::start(load)?.finish()?;
+    Ok((report, proc_stat::cpu_time(pid)?.saturating_sub(before).as_secs_f64()))
+}
+
 fn of_gib(report: &ClientReport, cpu_seconds: f64) -> Vec<f64> {
     let mib = report.bytes as f64 / f64::from(1 << 20);
     vec![cpu_seconds * 1024.0 / mib, mib / report.seconds]
@@ -167,7 +226,12 @@ fn of_gib(report: &ClientReport, cpu_seconds: f64) -> Vec<f64> {
 
 fn paced(bench: &mut Bench, system: System, is_cached: bool) -> anyhow::Result<Vec<f64>> {
     if system == System::Floor {
-        return Ok(Vec::new());
+        return super::paced(
+            bench,
+            system,
+            if is_cached { Durability::PageCache } else { Durability::Flushed },
+            1,
+        );
     }
     let seconds = bench.settings.latency_duration.as_secs().to_string();
     bench.with_target(system, Mode::Echo, |target, name| {
@@ -187,8 +251,13 @@ fn replicated(bench: &mut Bench, system: System, is_cached: bool) -> anyhow::Res
     Ok((addresses.join(","), name))
 }
 
-fn paced_replicated(bench: &mut Bench, system: System, rate: &str) -> anyhow::Result<Vec<f64>> {
-    let (bootstrap, name) = replicated(bench, system, false)?;
+fn paced_replicated(
+    bench: &mut Bench,
+    system: System,
+    rate: &str,
+    is_cached: bool,
+) -> anyhow::Result<Vec<f64>> {
+    let (bootstrap, name) = replicated(bench, system, is_cached)?;
     let seconds = bench.settings.latency_duration.as_secs().to_string();
     let report = ClientLoad::start(&["paced", &bootstrap, &name, "all", rate, &seconds])?.finish()?;
     Ok(vec![report.p50, report.p99])
