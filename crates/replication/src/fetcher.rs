@@ -18,7 +18,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use model::{LeaderEpoch, Millis, Offset, Uuid};
 use parking_lot::Mutex;
-use storage::fs::serving::{may_wait, together};
+use storage::fs::serving::may_wait;
+use storage::wakeups::together;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 

@@ -22,15 +22,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::task::{Wake, Waker};
 use std::thread::{self, JoinHandle};
 
 use model::Offset;
 use parking_lot::{Condvar, Mutex};
 
-use crate::fs::{File, Fs, serving};
+use crate::fs::{File, Fs};
 use crate::journal::{Journal, Tail, Written};
 use crate::log_manager::BOOT_ID;
+use crate::wakeups;
 use settler::Settling;
 use sync_pool::SyncPool;
 
@@ -141,7 +141,8 @@ impl Flusher {
         if self.shared.fs.flushes_by_hand() {
             return;
         }
-        serving::wake(Waker::from(Arc::clone(&self.shared)));
+        let shared = Arc::clone(&self.shared);
+        wakeups::wake(move || _ = shared.work.notify_one());
         self.start();
     }
 
@@ -253,12 +254,6 @@ impl fmt::Debug for Flusher {
     }
 }
 
-impl Wake for Shared {
-    fn wake(self: Arc<Self>) {
-        self.work.notify_one();
-    }
-}
-
 impl Shared {
     fn run(self: &Arc<Self>) {
         while let Some(targets) = self.next_round() {
@@ -313,16 +308,15 @@ impl Shared {
             }
         };
         self.rounds.fetch_add(1, Ordering::Relaxed);
+        let journaled = || written.journaled.iter().filter_map(|index| handles.get(*index));
+        wakeups::together(|| journaled().for_each(|(target, handle)| target.journaled(handle.up_to)));
+        // These may wait for the disk.
         for (index, (target, handle)) in handles.iter().enumerate() {
-            if written.journaled.contains(&index) {
-                target.journaled(handle.up_to);
-            } else {
+            if !written.journaled.contains(&index) {
                 target.flushed(handle.up_to);
             }
         }
-        for (target, _) in written.journaled.iter().filter_map(|index| handles.get(*index)) {
-            target.begin_write_back();
-        }
+        journaled().for_each(|(target, _)| target.begin_write_back());
         self.settle(written.to_settle);
     }
 

@@ -26,6 +26,7 @@ pub mod sim_fs;
 mod time_index;
 mod txn_index;
 pub mod validate;
+pub mod wakeups;
 
 pub use fault::Fault;
 pub use log::{

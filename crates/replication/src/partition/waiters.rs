@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use model::Offset;
+use storage::wakeups;
 use tokio::sync::Notify;
 
 use super::FetchIsolation;
@@ -83,13 +84,9 @@ fn wake(list: &mut Vec<Waiter>, offset: Offset) {
     if list.is_empty() {
         return;
     }
-    list.retain(|waiter| {
-        let woken = waiter.offset <= offset;
-        if woken {
-            waiter.signal.notify_one();
-        }
-        !woken
-    });
+    for waiter in list.extract_if(.., |waiter| waiter.offset <= offset) {
+        wakeups::wake(move || waiter.signal.notify_one());
+    }
     give_back(list);
 }
 

@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use model::Offset;
 use parking_lot::Mutex;
+use storage::wakeups;
 use tokio::sync::Notify;
 
 use super::{FetchIsolation, Partition};
@@ -57,10 +58,13 @@ impl Watch {
         }
     }
 
-    fn wake(&self) {
+    fn wake(self: &Arc<Self>) {
         match &self.on_news {
             Some(on_news) => on_news.has_news(),
-            None => self.signal.notify_one(),
+            None => {
+                let watch = Arc::clone(self);
+                wakeups::wake(move || watch.signal.notify_one());
+            }
         }
     }
 }

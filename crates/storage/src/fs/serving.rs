@@ -9,12 +9,13 @@
 //! blocking pool  ── may_wait(work)  ─▶ the work may wait
 //! ```
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::io;
-use std::task::Waker;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+
+use crate::wakeups;
 
 /// Runs what it is given, once, while another thread goes on with the other tasks of this one.
 pub type HandOver = fn(&mut dyn FnMut());
@@ -26,8 +27,6 @@ thread_local! {
     /// Of a serving thread.
     static HAND_OVER: Cell<Option<HandOver>> = const { Cell::new(None) };
     static ATTEMPT: Cell<Attempt> = const { Cell::new(Attempt::None) };
-    /// Within [`together`]: who is woken at its end.
-    static TO_WAKE: RefCell<Option<Vec<Waker>>> = const { RefCell::new(None) };
 }
 
 /// Work that is to end where it would wait.
@@ -52,38 +51,11 @@ pub fn is_serving() -> bool {
 
 /// Runs `work`, which may wait for a disk. Whoever else is served by this thread does not wait with it.
 pub fn elsewhere<T>(work: impl FnOnce() -> T) -> T {
-    wake_now();
+    wakeups::wake_now();
     let Some(hand_over) = HAND_OVER.get() else { return work() };
     let (mut work, mut done) = (Some(work), None);
     hand_over(&mut || done = work.take().map(waiting));
     done.unwrap_or_else(|| unreachable!("the work was run"))
-}
-
-/// Runs `work`, which appends. The flushes that it asks for begin when it is done, or begins to wait, and so are one round: a round that
-/// began with the first append would only keep the others waiting.
-pub fn together<T>(work: impl FnOnce() -> T) -> T {
-    struct End;
-    impl Drop for End {
-        fn drop(&mut self) {
-            wake_now();
-        }
-    }
-    TO_WAKE.with_borrow_mut(|wakers| *wakers = wakers.take().or(Some(Vec::new())));
-    let _end = End;
-    work()
-}
-
-/// At once, or at the end of [`together`].
-pub(crate) fn wake(waker: Waker) {
-    TO_WAKE.with_borrow_mut(|wakers| match wakers {
-        Some(wakers) if wakers.iter().any(|other| other.will_wake(&waker)) => {}
-        Some(wakers) => wakers.push(waker),
-        None => waker.wake(),
-    });
-}
-
-fn wake_now() {
-    TO_WAKE.take().into_iter().flatten().for_each(Waker::wake);
 }
 
 /// Runs `work`, which reads, as far as it gets without a wait. `None`: on a serving thread it did not get through, and is to be
@@ -166,40 +138,12 @@ pub(crate) fn while_serving<T>(work: impl FnOnce() -> T) -> T {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::{Arc, Barrier};
+    use std::sync::Barrier;
     use std::thread;
 
     use parking_lot::Mutex;
 
-    use super::{begin, elsewhere, is_serving, lock, together, wake};
-
-    #[test]
-    fn a_flusher_is_woken_after_all_appends_or_before_a_wait_and_also_after_a_panic() {
-        struct Count(Mutex<Vec<()>>);
-        impl std::task::Wake for Count {
-            fn wake(self: Arc<Self>) {
-                self.0.lock().push(());
-            }
-        }
-        let count = Arc::new(Count(Mutex::default()));
-        let (ask, is_woken) = (|| wake(Arc::clone(&count).into()), || count.0.lock().drain(..).count() > 0);
-        together(|| {
-            ask();
-            assert!(!is_woken());
-        });
-        assert!(is_woken());
-        together(|| {
-            ask();
-            assert!(elsewhere(is_woken));
-        });
-        let panics = || {
-            ask();
-            panic!("in a test")
-        };
-        assert!(thread::scope(|scope| scope.spawn(|| together::<()>(panics)).join().is_err()) && is_woken());
-        ask();
-        assert!(is_woken());
-    }
+    use super::{begin, is_serving, lock};
 
     #[test]
     fn whoever_waits_long_for_a_lock_has_left_the_serving_thread() {

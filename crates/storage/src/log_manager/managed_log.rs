@@ -13,6 +13,7 @@ use super::log_dir::LogDir;
 use crate::flush::{FlushHandle, FlushTarget};
 use crate::fs::serving;
 use crate::log::{Log, PutAside, StorageError};
+use crate::wakeups;
 
 /// A log and what belongs to it. Nothing slow happens under its lock: flushes sync without it.
 pub struct ManagedLog {
@@ -333,7 +334,7 @@ impl FlushTarget for ManagedLog {
             return;
         }
         if let Some(listener) = self.listener() {
-            listener.flushed(up_to);
+            wakeups::together(|| listener.flushed(up_to));
         }
         self.prepare_space();
     }
