@@ -15,7 +15,7 @@
 //!       a frame each round       its logs are synced
 //! ```
 //!
-//! While the other file is not settled, and before what an earlier run left is, rounds sync the logs themselves.
+//! While the other file is not settled this one grows. At its limit, and before what an earlier run left is settled, rounds sync the logs themselves.
 
 mod blocks;
 mod frame;
