@@ -55,6 +55,9 @@ struct Compare {
     /// Alternating pairs (single: 5, quick: 2; other groups: 1)
     #[arg(long)]
     pairs: Option<usize>,
+    /// How often a measurement is repeated at most while the host takes processors away (3)
+    #[arg(long)]
+    repetitions: Option<usize>,
     /// Only rows whose key begins with one of these
     #[arg(long, value_delimiter = ',')]
     rows: Vec<String>,
@@ -126,6 +129,7 @@ impl Compare {
         end_after(settings.limit + Duration::from_secs(300));
         settings.pairs = self.pairs.unwrap_or(settings.pairs);
         settings.recovery_bytes = self.recovery_gib.map_or(settings.recovery_bytes, |gib| gib << 30);
+        settings.repetitions_max = self.repetitions.unwrap_or(settings.repetitions_max);
         settings.rows = self.rows;
         settings.systems = self.systems;
         println!("{}", compare::run(&settings)?);

@@ -23,10 +23,9 @@ use bench::Bench;
 use rows::Row;
 use table::Measured;
 
-/// A measurement during which the host took more of the processors away is repeated, so many times at most; the one that was disturbed
+/// A measurement during which the host took more of the processors away is repeated, as often as the settings allow; the one that was disturbed
 /// least counts.
 const STOLEN_PERCENT_MAX: f64 = 1.0;
-const REPETITIONS_MAX: usize = 3;
 
 /// Measures all rows that `settings` choose and returns the report as Markdown. Progress goes to standard error; what
 /// one system fails at is a gap in the table, with the reason below it, and so is what there was no time for.
@@ -94,7 +93,7 @@ fn undisturbed(
     deadline: Instant,
 ) -> anyhow::Result<Sample> {
     let mut best: Option<Sample> = None;
-    for repetition in 0..=REPETITIONS_MAX {
+    for repetition in 0..=bench.settings.repetitions_max {
         if repetition > 0 && clock::now() >= deadline {
             break;
         }

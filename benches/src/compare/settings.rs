@@ -16,6 +16,8 @@ pub struct Settings {
     /// Keys of the rows to measure; empty for all.
     pub rows: Vec<String>,
     pub pairs: usize,
+    /// Of a measurement that the host has disturbed.
+    pub repetitions_max: usize,
     /// Bytes of each produce run.
     pub produce_bytes: u64,
     /// Bytes that each consume run receives, of a log of `log_bytes`.
@@ -60,6 +62,7 @@ impl Settings {
             systems: vec![System::Floor, System::Ottla, System::Kafka],
             rows: Vec::new(),
             pairs: 5,
+            repetitions_max: 3,
             produce_bytes: 3 * GIB,
             fetch_bytes: 8 * GIB,
             log_bytes: 2 * GIB,
@@ -102,7 +105,7 @@ impl Settings {
             compaction_beside_bytes: 4 * GIB,
             cluster_bytes: GIB,
             cluster_warm_up_bytes: GIB / 2,
-            kafka_warm_up_bytes: GIB,
+            kafka_warm_up_bytes: 4 * GIB,
             ..Self::full()
         }
     }
