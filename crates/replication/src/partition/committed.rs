@@ -1,0 +1,110 @@
+//! Waiting until what a leader has appended is committed.
+
+use std::sync::Arc;
+
+use model::{LeaderEpoch, Offset};
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout_at};
+
+use super::open::OpenPartition;
+use super::{Partition, PartitionError};
+use crate::leader::Event;
+
+impl Partition {
+    /// Where what is written ends, if it is not committed only because this broker, the only one in the ISR, has not
+    /// fsynced it yet: that is asked for.
+    #[must_use]
+    pub fn commit_written(&self) -> Option<Offset> {
+        let mut state = self.lock();
+        let open = state.open.as_mut()?;
+        let leader = open.leader().filter(|leader| leader.waits_for_disk_alone())?;
+        let end = leader.log_end_offset();
+        let effects = open.step(Event::CommitAwaited);
+        self.carry_out(&mut state, effects);
+        Some(end)
+    }
+
+    /// Returns when everything before `end` is committed, in the leadership that there is now.
+    ///
+    /// # Errors
+    /// `TimedOut`, or the partition was deleted, failed or is led by another meanwhile.
+    pub async fn wait_for_high_watermark(
+        &self,
+        end: Offset,
+        deadline: Instant,
+    ) -> Result<(), PartitionError> {
+        let (_, leader_epoch) = self.leader();
+        self.wait_until_committed((leader_epoch, end), deadline).await
+    }
+
+    /// As [`Self::wait_for_high_watermark`], also while this broker's leadership is followed by its next one: nobody else has
+    /// written meanwhile. For a coordinator, whose shard goes on then as well.
+    ///
+    /// # Errors
+    /// As [`Self::wait_for_high_watermark`].
+    pub async fn wait_while_leading(&self, end: Offset, deadline: Instant) -> Result<(), PartitionError> {
+        let (_, mut epoch) = self.leader();
+        loop {
+            let waited = self.wait_until_committed((epoch, end), deadline).await;
+            match waited {
+                Err(PartitionError::NotLeader { leader_id, leader_epoch })
+                    if leader_id == Some(self.host.node_id) && leader_epoch.0 == epoch.0 + 1 =>
+                {
+                    epoch = leader_epoch;
+                }
+                waited => return waited,
+            }
+        }
+    }
+
+    /// Returns when what was appended in `leader_epoch` before `end` is committed. Once another leadership began, other
+    /// records may stand there.
+    ///
+    /// # Errors
+    /// As [`Self::wait_for_high_watermark`]; `NotEnoughReplicasAfterAppend` if the ISR has become too small since.
+    pub async fn wait_until_committed(
+        &self,
+        appended: (LeaderEpoch, Offset),
+        deadline: Instant,
+    ) -> Result<(), PartitionError> {
+        let signal = Arc::new(Notify::new());
+        loop {
+            if self.is_committed_or_register(appended, &signal)? {
+                return Ok(());
+            }
+            if timeout_at(deadline, signal.notified()).await.is_err() {
+                self.lock().waiters.unregister(&signal);
+                return Err(PartitionError::TimedOut);
+            }
+        }
+    }
+
+    fn is_committed_or_register(
+        &self,
+        (leader_epoch, end): (LeaderEpoch, Offset),
+        signal: &Arc<Notify>,
+    ) -> Result<bool, PartitionError> {
+        let mut state = self.lock();
+        self.check_leading(&state)?;
+        if state.leader_epoch() != leader_epoch {
+            let (leader_id, leader_epoch) = (state.image.leader, state.leader_epoch());
+            return Err(PartitionError::NotLeader { leader_id, leader_epoch });
+        }
+        let high_watermark = state.open.as_ref().map_or(Offset(0), OpenPartition::high_watermark);
+        if high_watermark < end {
+            state.waiters.register_committed(end, signal);
+            return Ok(false);
+        }
+        let leader = state.open.as_ref().and_then(OpenPartition::leader);
+        if leader.is_some_and(|leader| leader.isr().maximal_len() < leader.min_isr()) {
+            return Err(PartitionError::NotEnoughReplicasAfterAppend);
+        }
+        Ok(true)
+    }
+
+    /// Whether everything before `end` is committed.
+    #[must_use]
+    pub fn is_committed(&self, end: Offset) -> bool {
+        self.lock().open.as_ref().is_some_and(|open| open.high_watermark() >= end)
+    }
+}

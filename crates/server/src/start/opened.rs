@@ -1,0 +1,209 @@
+//! The first half of a start: the directories are locked, and the controller runs.
+
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use controller::Controller;
+use model::BrokerId;
+use network::task;
+use replication::{Host, IsrChanges, Leftovers, ReplicaManager, ReplicationThrottles};
+use storage::fs::serving::elsewhere;
+use storage::fs::{Fs, RealFs};
+use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Random};
+use tokio_util::sync::CancellationToken;
+
+use super::StartError;
+use super::controller_options::controller_options;
+use super::listening::{Bound, Ports};
+use super::taking_over::take_over;
+use crate::authorization::Authorization;
+use crate::broker::Settings;
+use crate::broker::connection_limits::connection_limits;
+use crate::broker::group_coordinator::GroupCoordinator;
+use crate::broker::lifecycle::Lifecycle;
+use crate::broker::live_configs::LiveConfigs;
+use crate::broker::observer::{MetadataFetcher, discover};
+use crate::broker::peers::Peers;
+use crate::broker::producer_ids::ProducerIds;
+use crate::broker::publisher::BrokerPublisher;
+use crate::broker::quorum::{follows_others, is_new, new_cluster_id, quorum_options};
+use crate::broker::replica_fetchers::ReplicaFetchers;
+use crate::broker::shards::Places;
+use crate::broker::share_coordinator::ShareCoordinator;
+use crate::broker::share_partitions::SharePartitions;
+use crate::broker::transaction_coordinator::{ShardHost, TransactionCoordinator};
+use crate::config::{CONTROLLER, Config, DynamicBrokerConfigs, keys};
+use crate::counters::Metrics;
+use crate::login::Gatekeeper;
+use crate::net::limits::ConnectionRegistry;
+
+/// What there is before the node is registered.
+#[derive(Clone)]
+pub(super) struct Opened {
+    pub(super) config: Arc<Config>,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) log_manager: Arc<LogManager>,
+    pub(super) live: Arc<LiveConfigs>,
+    pub(super) replicas: Arc<ReplicaManager>,
+    pub(super) connections: Arc<ConnectionRegistry>,
+    pub(super) gatekeeper: Gatekeeper,
+    pub(super) groups: Arc<GroupCoordinator>,
+    pub(super) transactions: Arc<TransactionCoordinator>,
+    pub(super) share_coordinator: Arc<ShareCoordinator>,
+    pub(super) share_partitions: Arc<SharePartitions>,
+    pub(super) lifecycle: Arc<Lifecycle>,
+    pub(super) fetchers: Arc<ReplicaFetchers>,
+    pub(super) producer_ids: Arc<ProducerIds>,
+    pub(super) controller: Arc<Controller>,
+    pub(super) authorization: Option<Arc<Authorization>>,
+    pub(super) shutdown: CancellationToken,
+}
+
+impl Opened {
+    pub(super) fn ports(&self) -> Ports {
+        Ports {
+            connections: Arc::clone(&self.connections),
+            controller: Arc::clone(&self.controller),
+            authorization: self.authorization.clone(),
+            frame_len_max: Settings::of(&self.config).request_bytes_max,
+            gatekeeper: self.gatekeeper.clone(),
+            shutdown: self.shutdown.clone(),
+        }
+    }
+}
+
+/// Locks the directories and starts the controller.
+pub(super) async fn open(config: &Arc<Config>, listeners: &[Bound]) -> Result<Opened, StartError> {
+    let metrics = Arc::new(Metrics::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
+    let fs: Arc<dyn Fs> = Arc::new(RealFs::observed(Arc::clone(&metrics.flushes) as _));
+    let node_id = BrokerId(config.node_id());
+    // A controller that follows others is of their cluster, unless it was formatted for one.
+    let is_told = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);
+    let peers = elsewhere(|| Peers::new(config));
+    let found = if is_told { Some(discover(config, &peers.controllers).await) } else { None };
+    let log_manager = Arc::new(open_logs(config, &fs, found.as_ref().map(|found| &*found.cluster_id))?);
+    let live = Arc::new(LiveConfigs::new(Arc::clone(config), peers));
+    let replicas = Arc::new(replica_manager(config, &log_manager, &live));
+    let connections = ConnectionRegistry::new(connection_limits(config, &DynamicBrokerConfigs::default()));
+    let places = Places { node_id, replicas: Arc::clone(&replicas), log_manager: Arc::clone(&log_manager) };
+    let groups = Arc::new(GroupCoordinator::new(config, places.clone()));
+    let lifecycle = Arc::new(Lifecycle::new(node_id));
+    let fetchers = Arc::new(ReplicaFetchers::new(config, Arc::clone(&replicas), Arc::clone(&live)));
+    let producer_ids = Arc::new(ProducerIds::default());
+    let host = ShardHost { producer_ids: Arc::clone(&producer_ids), live: Arc::clone(&live) };
+    let transactions = Arc::new(TransactionCoordinator::new(config, places.clone(), host));
+    let share_coordinator = Arc::new(ShareCoordinator::new(config, places, Arc::clone(&live)));
+    let share_partitions = Arc::new(SharePartitions::new(config, &live, &replicas));
+    let publisher = Arc::new(BrokerPublisher {
+        connections: Arc::clone(&connections),
+        live: Arc::clone(&live),
+        replicas: Arc::clone(&replicas),
+        log_manager: Arc::clone(&log_manager),
+        groups: Arc::clone(&groups),
+        lifecycle: Arc::clone(&lifecycle),
+        fetchers: Arc::clone(&fetchers),
+        transactions: Arc::clone(&transactions),
+        share_coordinator: Arc::clone(&share_coordinator),
+        share_partitions: Arc::clone(&share_partitions),
+        is_loaded: AtomicBool::new(false),
+        delete_delay: Duration::from_millis(
+            u64::try_from(config.get_long(keys::LOG_SEGMENT_DELETE_DELAY_MS)).unwrap_or(0),
+        ),
+    });
+    let reached: Vec<_> =
+        listeners.iter().filter(|bound| bound.of_controller).map(|bound| bound.endpoint.clone()).collect();
+    let quorum = quorum_options(config, &reached, live.peers.clone());
+    let options = controller_options(config, &log_manager, quorum);
+    let shutdown = CancellationToken::new();
+    let authorizer = config.authorizer().map_err(|problem| StartError::Failed(problem.to_string()))?;
+    let controller = if config.has_role(CONTROLLER) {
+        Controller::start(options, publisher).await?
+    } else {
+        let observer = Controller::observer(options, publisher);
+        let controllers = found.map(|found| found.controllers).unwrap_or_default();
+        follow_metadata(&live, &log_manager, (&observer, controllers), shutdown.clone());
+        observer
+    };
+    Ok(Opened {
+        config: Arc::clone(config),
+        log_manager,
+        gatekeeper: Gatekeeper::new(Arc::clone(config), Arc::clone(&live), Arc::clone(&metrics)),
+        metrics,
+        live,
+        replicas,
+        connections,
+        groups,
+        transactions,
+        share_coordinator,
+        share_partitions,
+        lifecycle,
+        fetchers,
+        producer_ids,
+        controller,
+        authorization: authorizer.map(|authorizer| Arc::new(Authorization::new(authorizer))),
+        shutdown,
+    })
+}
+
+/// A node that is no controller fetches the metadata from those that are.
+fn follow_metadata(
+    live: &LiveConfigs,
+    log_manager: &LogManager,
+    (observer, controllers): (&Arc<Controller>, Vec<(BrokerId, String, u16)>),
+    shutdown: CancellationToken,
+) {
+    let directory_id = log_manager.dirs().first().map(|dir| dir.id()).unwrap_or_default();
+    let peers = live.peers.clone();
+    let fetcher = MetadataFetcher::new(&live.config, directory_id, Arc::clone(observer), peers, controllers);
+    task::spawn(async move { shutdown.run_until_cancelled(fetcher.run()).await });
+}
+
+/// Takes over what Apache Kafka has left. Directories that are new become those of `cluster_id`, or else of the cluster that the voters make. A node that is no
+/// controller has no metadata log.
+fn open_logs(
+    config: &Config,
+    fs: &Arc<dyn Fs>,
+    cluster_id: Option<&str>,
+) -> Result<LogManager, LogManagerError> {
+    let options = LogManagerOptions {
+        log_dirs: config.log_dirs(),
+        metadata_log_dir: config.has_role(CONTROLLER).then(|| config.metadata_log_dir()),
+        node_id: BrokerId(config.node_id()),
+        cluster_id: match cluster_id {
+            Some(id) => is_new(config, &**fs).then(|| id.to_owned()),
+            None => new_cluster_id(config, &**fs),
+        },
+        random: &mut ThreadRandom,
+    };
+    let take_over = &mut |dir: &Path| take_over(config, fs, dir);
+    LogManager::open_and_take_over(Arc::clone(fs), options, take_over)
+}
+
+fn replica_manager(
+    config: &Config,
+    log_manager: &Arc<LogManager>,
+    live: &Arc<LiveConfigs>,
+) -> ReplicaManager {
+    ReplicaManager::new(Arc::new(Host {
+        remote: OnceLock::new(),
+        node_id: BrokerId(config.node_id()),
+        log_manager: Arc::clone(log_manager),
+        configs: Arc::clone(live) as _,
+        brokers: Arc::clone(live) as _,
+        isr_changes: IsrChanges::default(),
+        leftovers: Leftovers::default(),
+        throttles: ReplicationThrottles::default(),
+        lag_time_max_ms: config.get_long(keys::REPLICA_LAG_TIME_MAX_MS),
+    }))
+}
+
+#[derive(Debug)]
+struct ThreadRandom;
+
+impl Random for ThreadRandom {
+    fn next_u128(&mut self) -> u128 {
+        rand::random()
+    }
+}
