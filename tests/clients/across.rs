@@ -70,6 +70,23 @@ fn dump_log_finds_every_file_of_a_closed_partition_sound() {
     assert_eq!(output.matches("Dumping ").count(), snapshots.len(), "{output}");
 }
 
+/// Where busy logs end in zeros, a kill leaves them as the tool would meet them while the broker runs.
+#[test]
+fn dump_log_reads_the_segment_of_a_busy_partition_to_its_end() {
+    const RECORDS: usize = 20_000;
+    let mut ottla = Subject::start();
+    let topic = ottla.create_topic("busy", 1, &[]);
+    let lines = format!("{}\n", "x".repeat(1_000)).repeat(RECORDS);
+    let produce = ["-P", "-q", "-t", &topic, "-X", "acks=all"];
+    Tool::new("kcat").args(["-b", &ottla.bootstrap()]).args(produce).stdin(lines).succeeds();
+    ottla.kill();
+    let segments = with_extension(&ottla.log_dir().unwrap().join(format!("{topic}-0")), "log");
+    let dump = Tool::kafka("kafka-dump-log").arg("--files").arg(join(&segments)).stdout();
+    let last = dump.lines().rfind(|line| line.starts_with("baseOffset: ")).unwrap_or_default();
+    assert!(last.contains(&format!(" lastOffset: {} ", RECORDS - 1)), "{dump}");
+    assert!(!dump.contains("isvalid: false"), "{dump}");
+}
+
 /// Small segments, so that there are several, and an index entry for each batch.
 const CONFIGS: [&str; 2] = ["segment.bytes=1048576", "index.interval.bytes=0"];
 

@@ -59,6 +59,8 @@ pub trait FlushTarget: Send + Sync {
     fn flush_handle(&self) -> FlushHandle;
     /// Everything below `up_to` is durable in the log's own files.
     fn flushed(&self, up_to: Offset);
+    /// After `flushed`, if the journal had no room for a tail: may make the next such flushes shorter, and wait for the disk.
+    fn prepare_space(&self) {}
     /// Everything below `up_to` is durable: the tail is in the journal.
     fn journaled(&self, up_to: Offset);
     /// After `journaled`, once every log of the round was told: this may wait for the disk.
@@ -311,11 +313,10 @@ impl Shared {
         let journaled = || written.journaled.iter().filter_map(|index| handles.get(*index));
         wakeups::together(|| journaled().for_each(|(target, handle)| target.journaled(handle.up_to)));
         // These may wait for the disk.
-        for (index, (target, handle)) in handles.iter().enumerate() {
-            if !written.journaled.contains(&index) {
-                target.flushed(handle.up_to);
-            }
-        }
+        let own = || written.not_journaled(handles);
+        own().for_each(|(target, handle)| target.flushed(handle.up_to));
+        let refused = own().filter(|(_, handle)| handle.tail.as_ref().is_some_and(Tail::is_little));
+        refused.for_each(|(target, _)| target.prepare_space());
         journaled().for_each(|(target, _)| target.begin_write_back());
         self.settle(written.to_settle);
     }
@@ -329,8 +330,7 @@ impl Shared {
             return Err(offline());
         }
         let written = self.journal.lock().write(handles)?;
-        let own = handles.iter().enumerate().filter(|(index, _)| !written.journaled.contains(index));
-        let own: Vec<&(Arc<dyn FlushTarget>, FlushHandle)> = own.map(|(_, log)| log).collect();
+        let own: Vec<_> = written.not_journaled(handles).collect();
         let mut seen = HashSet::new();
         let files: Vec<Arc<dyn File>> = own
             .iter()

@@ -72,7 +72,7 @@ pub struct Tail {
 
 impl Tail {
     /// Whether it is worth to write it twice.
-    fn is_little(&self) -> bool {
+    pub(crate) fn is_little(&self) -> bool {
         let max = if self.last_batch_len <= SMALL_BATCH_BYTES_MAX {
             TAIL_OF_SMALL_BATCHES_MAX
         } else {
@@ -118,6 +118,14 @@ pub(crate) struct Written {
     pub(crate) journaled: BTreeSet<usize>,
     /// Logs to be synced some time soon, so that their file can be written to again.
     pub(crate) to_settle: Vec<Arc<dyn FlushTarget>>,
+}
+
+impl Written {
+    /// Those of a round's `targets` whose own files are synced.
+    pub(crate) fn not_journaled<'a, T>(&self, targets: &'a [T]) -> impl Iterator<Item = &'a T> {
+        let own = targets.iter().enumerate().filter(|(index, _)| !self.journaled.contains(index));
+        own.map(|(_, target)| target)
+    }
 }
 
 impl Journal {

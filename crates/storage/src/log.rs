@@ -21,6 +21,7 @@ mod config;
 mod copies;
 mod error;
 mod flushing;
+mod gaps;
 mod journaled;
 mod padding;
 pub(crate) mod place;
@@ -52,6 +53,8 @@ pub(crate) use cleaning::{Changed as CleaningChanged, CleaningPlan, SealedFile};
 pub use config::{CleanupPolicy, LogConfig, TieredConfig};
 pub use copies::{CopiedBatches, InvalidCopy};
 pub use error::{AppendError, StorageError};
+pub(crate) use gaps::Gaps;
+pub(crate) use padding::is_padding;
 use place::Place;
 pub use retention::{Expired, PutAside};
 pub(crate) use stored::Stored;
@@ -80,8 +83,8 @@ pub struct Log {
     producers: ProducerState,
     /// `None` before the first append.
     stored: Option<Box<Stored>>,
-    /// A follower's log has a batch that ends here and does not follow the one before it, as the leader's was compacted.
-    gap: Option<Offset>,
+    /// While there are any, `durable_end` counts up to the first of them only.
+    gaps: Option<Gaps>,
     /// Truncation or compaction failed halfway: what is in the files is not what is known here.
     failed: bool,
     /// See [`Log::side_files_are_hints`].
@@ -167,8 +170,16 @@ impl Log {
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
         let place = Arc::new(place);
-        let Loaded { log_start_offset, log_end_offset, recovery_point, epochs, producers, stored, report } =
-            load(&place, &config, (hint, trust), now)?;
+        let Loaded {
+            log_start_offset,
+            log_end_offset,
+            recovery_point,
+            gaps,
+            epochs,
+            producers,
+            stored,
+            report,
+        } = load(&place, &config, (hint, trust), now)?;
         let tiered = config.tiered.map(|_| Tiered::beginning_at(hint.log_start_offset.unwrap_or(Offset(0))));
         let log = Self {
             place,
@@ -181,7 +192,7 @@ impl Log {
             durable_end: recovery_point,
             flush_ceiling: AtomicI64::new(i64::MAX),
             settling_ceiling: AtomicI64::new(i64::MAX),
-            gap: None,
+            gaps,
             epochs,
             producers,
             stored,
@@ -253,10 +264,11 @@ impl Log {
         self.recovery_point
     }
 
-    /// Everything below is durable.
+    /// Everything below is durable. Behind offsets that are missing that takes a checkpoint too, which a
+    /// [`ManagedLog`](crate::ManagedLog) sees to.
     #[must_use]
     pub fn durable_end(&self) -> Offset {
-        self.durable_end
+        self.gaps.map_or(self.durable_end, |gaps| gaps.from.min(self.durable_end))
     }
 
     /// Of the segments from the log's start on, without their indexes.

@@ -17,6 +17,7 @@
 mod beginning;
 mod check;
 mod files;
+mod producers;
 mod set_aside;
 
 use std::sync::Arc;
@@ -27,17 +28,13 @@ use crate::checkpoint::{TextFileError, load_text};
 use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache};
 use crate::fs::{File, copy_range};
 use crate::log::place::Place;
-use crate::log::producers::{load_snapshot, remember_batches, remove_snapshots, replay};
-use crate::log::{LogConfig, OpenHint, StorageError, Stored};
+use crate::log::{Gaps, LogConfig, OpenHint, StorageError, Stored};
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use beginning::{is_in_mind, lost_its_beginning, remove_all, remove_deleted};
 use check::{Check, Window};
 use files::Files;
 use set_aside::{has_batch, set_aside, set_tail_aside};
-
-/// A producer that wrote nothing for so long does not send again what it wrote.
-const RESENT_WITHIN_MS: i64 = 60 * 60 * 1000;
 
 /// What opening a log took.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,6 +67,8 @@ pub(crate) struct Loaded {
     pub(crate) log_start_offset: Offset,
     pub(crate) log_end_offset: Offset,
     pub(crate) recovery_point: Offset,
+    /// Those behind the recovery point that the walk came across.
+    pub(crate) gaps: Option<Gaps>,
     pub(crate) epochs: LeaderEpochCache,
     pub(crate) producers: ProducerState,
     pub(crate) stored: Option<Box<Stored>>,
@@ -108,6 +107,7 @@ pub(crate) fn load(
         hint,
         report: RecoveryReport::default(),
         stored_epochs: LeaderEpochCache::default(),
+        gaps: None,
         walked: Vec::new(),
         scanned: Vec::new(),
         rewritten_from: Offset(i64::MAX),
@@ -171,6 +171,7 @@ impl Loaded {
             log_start_offset: start,
             log_end_offset: start,
             recovery_point: start,
+            gaps: None,
             epochs: LeaderEpochCache::default(),
             producers: ProducerState::default(),
             stored: None,
@@ -193,6 +194,7 @@ struct Recovery {
     report: RecoveryReport,
     /// As the checkpoint has them.
     stored_epochs: LeaderEpochCache,
+    gaps: Option<Gaps>,
     /// Base offsets of the segments that were walked through.
     walked: Vec<Offset>,
     /// Files that may have unsynced bytes.
@@ -295,7 +297,13 @@ impl Recovery {
             window: Window::default(),
             stopped_at: None,
         };
+        // Where the batch before ended, if it was looked at.
+        let mut before = (position == 0).then_some(start);
         while let Some(header) = check.next(segment.size)? {
+            if let Some(before) = before.filter(|_| self.trust != Trust::Closed) {
+                Gaps::add(&mut self.gaps, before.max(self.recovery_point), &header);
+            }
+            before = Some(header.next_offset());
             if let Some(epochs) = epochs.as_deref_mut() {
                 let start = self.epoch_start(header.partition_leader_epoch, end, header.base_offset);
                 note_epoch(epochs, header.partition_leader_epoch, start);
@@ -430,8 +438,17 @@ impl Recovery {
             stored.epochs_changed = true;
         }
         let stored = Some(Box::new(stored));
-        let report = self.report;
-        Ok(Loaded { log_start_offset, log_end_offset, recovery_point, epochs, producers, stored, report })
+        let (gaps, report) = (self.gaps, self.report);
+        Ok(Loaded {
+            log_start_offset,
+            log_end_offset,
+            recovery_point,
+            gaps,
+            epochs,
+            producers,
+            stored,
+            report,
+        })
     }
 
     /// What lies behind the recovery point may be in the page cache alone: what a sync has failed to write can still be read,
@@ -445,46 +462,5 @@ impl Recovery {
             written.map_err(|error| StorageError::io(&path, error))?;
         }
         Ok(())
-    }
-
-    /// From the last snapshot that can be trusted and the batches behind it. Fills the transaction indexes too.
-    fn load_producers(
-        &mut self,
-        place: &Place,
-        segments: &[Segment],
-        files: &Files,
-    ) -> Result<(Offset, ProducerState), StorageError> {
-        let failed = |error| StorageError::io(&place.dir, error);
-        let end = self.report.log_end_offset;
-        let trusted = self.trusted_below.min(self.rewritten_from).min(end);
-        let (usable, stale): (Vec<Offset>, Vec<Offset>) =
-            files.snapshots.iter().partition(|offset| **offset <= trusted);
-        remove_snapshots(place, &stale).map_err(failed)?;
-        let (from, mut producers) = load_snapshot(place, &usable).map_err(failed)?;
-        // Those that wrote later live until the next look, as Kafka has it.
-        producers.remove_expired(self.now, self.producer_id_expiration_ms);
-        let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
-        remember_batches(segments, from, &mut producers, since)?;
-        let aborted = replay(segments, from, end, &mut producers)?;
-        // A process can die between a marker and its entry.
-        let from_here = if self.trust == Trust::Written { Offset(0) } else { self.rewritten_from };
-        let mut pushed = Vec::new();
-        for entry in aborted.iter().filter(|entry| entry.last_offset >= from_here) {
-            let holder = segments.iter().rev().find(|segment| segment.base_offset <= entry.last_offset);
-            let Some(segment) = holder else { continue };
-            // By its marker: where its records begin a replay may know less exactly than the entry.
-            let known = segment.txn_index.load().map_err(failed)?.last().map(|last| last.last_offset);
-            if known < Some(entry.last_offset) {
-                pushed.push(segment.txn_index.push(*entry).map_err(failed)?);
-            }
-        }
-        if self.rewritten_from < self.recovery_point && !pushed.is_empty() {
-            // The next recovery believes what it says of transactions below the recovery point, if there are offset and
-            // time index: these are written later.
-            pushed.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;
-            place.fs.sync_dir(&place.dir).map_err(failed)?;
-        }
-        self.scanned.append(&mut pushed);
-        Ok((from, producers))
     }
 }

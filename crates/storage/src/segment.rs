@@ -242,6 +242,17 @@ impl Segment {
         Ok(None)
     }
 
+    /// The offset behind the last batch that lies wholly before `offset`; the base offset if there is none.
+    pub(crate) fn end_before(&self, offset: Offset) -> Result<Offset, StorageError> {
+        let from = self.index.position_before(Offset(offset.0 - 1)).map_err(|e| self.failed(e))?;
+        let (file, path) = (self.file()?, self.path());
+        let (mut scan, mut end) = (self.scan(&*file, &path, from, self.size), self.base_offset);
+        while let Some((_, header)) = scan.next()?.filter(|(_, header)| header.last_offset() < offset) {
+            end = header.next_offset();
+        }
+        Ok(end)
+    }
+
     /// Where the last batch ends that ends at or before `limit`, no batch being considered before the one at
     /// `start`; and the offset behind that batch, if there is one.
     pub(crate) fn cut(&self, start: u64, limit: u64) -> Result<(u64, Option<Offset>), StorageError> {
@@ -302,9 +313,9 @@ impl Segment {
         sealed.map_err(|error| self.failed(error))
     }
 
-    /// Keeps the batches before `offset`; returns the offset behind the last one if any is left.
-    pub(crate) fn truncate_to(&mut self, offset: Offset) -> Result<Option<Offset>, StorageError> {
-        let Some(first_to_go) = self.find(offset)? else { return Ok(None) };
+    /// Keeps the batches before `offset`.
+    pub(crate) fn truncate_to(&mut self, offset: Offset) -> Result<(), StorageError> {
+        let Some(first_to_go) = self.find(offset)? else { return Ok(()) };
         let position = first_to_go.position;
         let file = self.file()?;
         let cut = first_to_go.header.base_offset;
@@ -320,8 +331,7 @@ impl Segment {
         // The entry at the cut may have been displaced by a later batch's: look at what is left.
         (self.max_timestamp, self.has_seen_all) = (None, false);
         self.first_timestamp = None;
-        self.find_max_timestamp()?;
-        Ok(Some(cut))
+        self.find_max_timestamp()
     }
 
     /// Looks behind the last entry of the time index for larger timestamps, once: that may mean all of the segment.

@@ -1,4 +1,5 @@
-//! Space made ready ahead: zeros behind the active segment's last batch.
+//! Space made ready ahead, for small flushes that the journal cannot take: zeros behind the active segment's last batch. They are
+//! cut off as those of `padding.rs` are.
 //!
 //! A sync of bytes that were written over zeros need not store a new file length, so it is short. The zeros are
 //! written by the flusher's thread without the log's lock, in steps that grow while the log is in use. An append that
@@ -103,6 +104,9 @@ impl Log {
         if stored.preparing.as_ref().is_some_and(is_current) {
             stored.preparing = None;
             stored.file_len = stored.file_len.max(preparation.to);
+            if self.config.file_bytes() == 0 {
+                stored.padding.grow(preparation.to);
+            }
         }
     }
 }

@@ -15,7 +15,7 @@ use model::{LeaderEpoch, Millis, Offset};
 
 use super::place::{LOG_SUFFIX, remove_if_exists};
 use super::stored::Stored;
-use super::{AppendError, Log, StorageError};
+use super::{AppendError, Gaps, Log, StorageError};
 use crate::checkpoint::with_suffix;
 use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache};
 use crate::fs::Open;
@@ -124,7 +124,6 @@ impl Log {
 
     fn append_following(&mut self, batches: &Bytes, now: Millis) -> Result<AppendInfo, StorageError> {
         let headers = self.check_batches(batches)?;
-        self.note_gaps(&headers);
         let info = AppendInfo {
             base_offset: headers.first().map_or(self.log_end_offset, |first| first.base_offset),
             last_offset: headers.last().map_or(Offset(self.log_end_offset.0 - 1), BatchHeader::last_offset),
@@ -150,17 +149,6 @@ impl Log {
         }
         self.maybe_store_small_snapshot();
         Ok(info)
-    }
-
-    /// See `take_gap`.
-    fn note_gaps(&mut self, headers: &[BatchHeader]) {
-        let mut next = self.log_end_offset;
-        for header in headers {
-            if header.base_offset > next {
-                self.gap = Some(header.next_offset());
-            }
-            next = header.next_offset();
-        }
     }
 
     /// The headers of the whole batches, all of which follow each other and the log.
@@ -228,7 +216,7 @@ impl Log {
             elsewhere(|| self.roll(first.base_offset, now))?;
         }
         let epochs_before = self.assign_epochs(headers);
-        let written = self.write_in_segment(headers, (parts, bytes));
+        let written = self.write_in_segment(headers, (parts, bytes), now);
         if let Some(epochs) = epochs_before.filter(|_| written.is_err()) {
             // Otherwise the same batches would be refused when they come again.
             self.epochs = epochs;
@@ -249,6 +237,7 @@ impl Log {
         &mut self,
         headers: &[BatchHeader],
         (parts, bytes): (&[IoSlice<'_>], u64),
+        now: Millis,
     ) -> Result<(), StorageError> {
         self.store_epochs()?;
         let hold = self.config.flush_messages != i64::MAX;
@@ -258,11 +247,12 @@ impl Log {
             None => stored.active().file()?,
         };
         let position = stored.active().size;
-        stored.take_space(position + bytes);
-        let padding = if self.may_pad { stored.pad(&*file, bytes, &self.config) } else { &[] };
-        let written = match padding {
-            [] => file.write_at(parts, position),
-            zeros => file.write_at(&[parts, &[IoSlice::new(zeros)]].concat(), position),
+        let padding = if self.may_pad { stored.pad(&*file, bytes, &self.config, now) } else { [&[][..]; 2] };
+        let padding_bytes = padding.iter().map(|part| part.len() as u64).sum::<u64>();
+        stored.take_space(position + bytes + padding_bytes);
+        let written = match padding_bytes {
+            0 => file.write_at(parts, position),
+            _ => file.write_at(&[parts, &padding.map(IoSlice::new)].concat(), position),
         };
         if let Err(error) = written {
             let path = stored.active().path();
@@ -272,11 +262,12 @@ impl Log {
         if hold && stored.held.is_none() {
             stored.held = Some(file);
         }
-        stored.file_len = stored.file_len.max(position + bytes + padding.len() as u64);
+        stored.file_len = stored.file_len.max(position + bytes + padding_bytes);
         stored.unflushed_bytes += bytes;
         stored.bytes_since_snapshot += bytes;
         let mut next = self.log_end_offset;
         for header in headers {
+            Gaps::add(&mut self.gaps, next, header);
             stored.recent.push(next, stored.active().size);
             next = header.next_offset();
             stored.active_mut().add(header, self.config.index_interval_bytes);
@@ -426,7 +417,7 @@ impl Log {
         let Some(stored) = &mut self.stored else { return Ok(()) };
         let segment = Segment::new(&self.place, base_offset, now);
         let new_len = segment.create_file_of(self.config.file_bytes())?;
-        stored.stop_preparing();
+        stored.forget_zeros();
         let file_len = stored.file_len;
         let active = stored.active_mut();
         if active.size == 0 {
@@ -446,7 +437,7 @@ impl Log {
         stored.unsynced.dir(base_offset);
         stored.recent.clear();
         stored.held = None;
-        (stored.file_len, stored.is_padded) = (new_len, false);
+        stored.file_len = new_len;
         Ok(())
     }
 }

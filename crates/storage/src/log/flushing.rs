@@ -44,7 +44,7 @@ impl Log {
     }
 
     fn unsynced(&self, stored: &Stored) -> FlushHandle {
-        if self.gap.is_some() && !stored.unindexed.is_empty() {
+        if self.gaps.is_some() && !stored.unindexed.is_empty() {
             // The recovery point would have to pass the one and not the other. Whoever waits goes on waiting.
             return FlushHandle::nothing(Offset::NONE);
         }
@@ -68,10 +68,11 @@ impl Log {
         let (segment, position) = stored.durable_position?;
         let active = stored.active();
         let has_news = position < active.size && self.durable_end < self.log_end_offset;
-        // The round before took along what this one was asked for. Of a gap the checkpoint hears after a sync alone.
-        let is_done =
-            position == active.size && self.durable_end == self.log_end_offset && self.gap.is_none();
-        if segment != active.base_offset || !(has_news || is_done) || !stored.unsynced.can_wait() {
+        // The round before took along what this one was asked for.
+        let is_done = position == active.size && self.durable_end == self.log_end_offset;
+        // The checkpoint can hear of a gap only when the log's own files are synced.
+        let can_wait = stored.unsynced.can_wait() && self.gaps.is_none();
+        if segment != active.base_offset || !(has_news || is_done) || !can_wait {
             return None;
         }
         let len = usize::try_from(active.size - position).ok()?;
@@ -116,23 +117,6 @@ impl Log {
             stored.durable_position = position.filter(|_| ceiling == Offset(i64::MAX));
         }
         up_to
-    }
-
-    /// Where offsets are missing that recovery would miss after a power cut, if all before it is durable by now: the
-    /// checkpoint of the recovery point is to say so before anybody counts on what lies behind. Said once.
-    pub(crate) fn take_gap(&mut self) -> Option<Offset> {
-        let recovery_point = self.recovery_point;
-        self.gap.take_if(|gap| *gap <= recovery_point)
-    }
-
-    /// Whether `take_gap` has something to say.
-    pub(crate) fn has_due_gap(&self) -> bool {
-        self.gap.is_some_and(|gap| gap <= self.recovery_point)
-    }
-
-    /// The checkpoint could not be told of what `take_gap` gave.
-    pub(crate) fn put_gap_back(&mut self, gap: Offset) {
-        self.gap = self.gap.max(Some(gap));
     }
 
     /// Everything that a `flush_handle` up to `up_to` named is synced.
@@ -195,7 +179,7 @@ impl Log {
         self.store_epochs()?;
         self.store_snapshot(self.log_end_offset)?;
         let Some(stored) = &mut self.stored else { return Ok(()) };
-        stored.stop_preparing();
+        stored.forget_zeros();
         let file_len = stored.file_len;
         let active = stored.active_mut();
         let mut files = active.seal()?;

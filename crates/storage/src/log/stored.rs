@@ -8,6 +8,7 @@ use model::{Millis, Offset};
 use parking_lot::Mutex;
 
 use super::ahead::Floor;
+use super::padding::Padding;
 use crate::fs::File;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
@@ -22,8 +23,7 @@ pub(crate) struct Stored {
     pub(crate) held: Option<Arc<dyn File>>,
     /// Of the active segment's file: its batches and the zeros behind them. It is no longer than this.
     pub(crate) file_len: u64,
-    /// An append has left zeros there, see `padding.rs`.
-    pub(super) is_padded: bool,
+    pub(super) padding: Padding,
     /// What is being zeroed behind, from where to where.
     pub(super) preparing: Option<(Arc<Floor>, u64, u64)>,
     pub(super) step_bytes: u64,
@@ -58,7 +58,7 @@ impl Stored {
             segments,
             held: None,
             file_len,
-            is_padded: false,
+            padding: Padding::default(),
             preparing: None,
             step_bytes: 0,
             flushes: 0,

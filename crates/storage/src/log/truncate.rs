@@ -2,12 +2,12 @@
 
 use std::sync::atomic::Ordering;
 
-use model::{Batches, Millis, Offset};
+use model::{Millis, Offset};
 
 use super::{Log, StorageError};
 
 impl Log {
-    /// Removes records at and behind `offset`; a batch that holds it goes as a whole. Returns the new end. The
+    /// Removes records at and behind `offset`; a batch that holds it goes as a whole. Returns the new end, which lies before a gap there. The
     /// recovery point in the checkpoint must not lie behind `offset` when this is called, see
     /// `ManagedLog::truncate_to`.
     ///
@@ -32,6 +32,7 @@ impl Log {
         let end = self.truncate_segments(offset.max(self.log_start_offset))?;
         self.failed = failed_before;
         self.log_end_offset = end;
+        self.truncate_gaps();
         self.forget_copies_behind(end);
         // The start may lie within the batch that went.
         self.log_start_offset = self.log_start_offset.min(end);
@@ -62,7 +63,7 @@ impl Log {
         Ok(end)
     }
 
-    /// Where [`Self::truncate_to`] would have the log end: at `offset`, or where the batch begins that holds it.
+    /// Where [`Self::truncate_to`] would have the log end.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -71,23 +72,34 @@ impl Log {
         if from >= self.log_end_offset {
             return Ok(offset);
         }
-        let Some(slice) = self.read(from, self.log_end_offset, 0, true)?.slice else { return Ok(offset) };
-        let mut batch = Vec::new();
-        slice.read_to(&mut batch).map_err(|error| StorageError::io(&self.place.dir, error))?;
-        let first = Batches::new(&batch).next().and_then(Result::ok);
-        Ok(first.map_or(offset, |(header, _)| header.base_offset.min(offset)))
+        Ok(self.end_without(from)?.min(offset))
+    }
+
+    /// Where the log would end without the batches from `offset` on, which is not before its start: behind the last one that is left.
+    /// Not in a gap that compaction left behind that one: recovery would take the recovery point there for proof of a loss.
+    fn end_without(&self, offset: Offset) -> Result<Offset, StorageError> {
+        let Some(stored) = &self.stored else { return Ok(offset) };
+        let segment = &stored.segments[stored.segment_of(Offset(offset.0 - 1))];
+        let end = segment.end_before(offset)?;
+        if end >= self.log_start_offset {
+            return Ok(end);
+        }
+        // The start lies in the gap, where nothing is missed, or within the first batch that goes.
+        let first_to_go = segment.find(offset)?.map_or(offset, |found| found.header.base_offset);
+        Ok(first_to_go.min(self.log_start_offset))
     }
 
     fn truncate_segments(&mut self, offset: Offset) -> Result<Offset, StorageError> {
-        let Some(stored) = &mut self.stored else { return Ok(offset) };
-        stored.stop_preparing();
+        let end = self.end_without(offset)?;
+        let Some(stored) = &mut self.stored else { return Ok(end) };
+        stored.forget_zeros();
         // The later ones first: a crash in between leaves no gap.
         while stored.segments.len() > 1 && stored.active().base_offset >= offset {
             stored.active().remove()?;
             stored.segments.pop();
         }
-        let end = stored.active_mut().truncate_to(offset)?;
-        Ok(end.unwrap_or(offset))
+        stored.active_mut().truncate_to(offset)?;
+        Ok(end)
     }
 
     /// Throws everything away and begins anew at `offset`.
@@ -97,7 +109,7 @@ impl Log {
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Millis) -> Result<(), StorageError> {
         let failed_before = std::mem::replace(&mut self.failed, true);
         if let Some(mut stored) = self.stored.take() {
-            stored.stop_preparing();
+            stored.forget_zeros();
             for segment in stored.segments.iter().rev() {
                 segment.remove()?;
             }
@@ -107,7 +119,7 @@ impl Log {
         self.flush_ceiling.store(offset.0, Ordering::Relaxed);
         self.settling_ceiling.store(offset.0, Ordering::Relaxed);
         (self.log_start_offset, self.log_end_offset) = (offset, offset);
-        (self.recovery_point, self.durable_end) = (offset, offset);
+        (self.recovery_point, self.durable_end, self.gaps) = (offset, offset, None);
         self.clear_producers()?;
         self.create(offset, now)?;
         if let Some(stored) = &mut self.stored {

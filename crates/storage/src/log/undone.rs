@@ -20,7 +20,7 @@ impl Log {
     /// Cuts off what a failed write left, or notes that it is there.
     pub(super) fn undo_write(&mut self, file: &dyn File) {
         let Some(stored) = &mut self.stored else { return };
-        stored.stop_preparing();
+        stored.forget_zeros();
         stored.file_len = stored.active().size;
         stored.has_torn_end = elsewhere(|| file.set_len(stored.file_len)).is_err();
     }

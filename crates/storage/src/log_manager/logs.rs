@@ -159,10 +159,13 @@ impl LogManager {
         if !journaled.is_empty() {
             let appended = log.append_journaled(&journaled, now).map_err(failed)?;
             tracing::info!(%partition, appended, "batches taken from the flush journal");
+        }
+        let log = ManagedLog::new(log, partition.clone(), Arc::clone(dir), dir.high_watermark(partition));
+        // Older versions left batches behind gaps to the journal.
+        if !journaled.is_empty() && log.checkpoint_gaps() {
             dir.settle(&*self.fs, partition);
         }
-        let high_watermark = dir.high_watermark(partition);
-        Ok((Arc::new(ManagedLog::new(log, partition.clone(), Arc::clone(dir), high_watermark)), report))
+        Ok((Arc::new(log), report))
     }
 
     /// Whether the files of a closed log are those of `topic_id`. Files without an id are from before there were

@@ -35,7 +35,7 @@ pub struct ManagedLog {
     unflushed: Mutex<Option<(Offset, Millis)>>,
 }
 
-/// The owner of a log, as storage sees it. Called on the flusher's thread without a lock.
+/// The owner of a log, as storage sees it. Called on one of the flusher's threads, without a lock.
 pub trait LogListener: Send + Sync {
     /// Everything below `up_to` is durable.
     fn flushed(&self, up_to: Offset);
@@ -130,19 +130,20 @@ impl ManagedLog {
         }
     }
 
-    /// Has the checkpoint know of a gap that is durable. `false`: it does not, and nobody may count on what lies behind; the
-    /// next flush tries again, which `maintain` asks for, unless the directory is offline.
-    fn note_gap(&self, gap: Option<Offset>) -> bool {
-        let Some(gap) = gap else { return true };
+    /// Has the checkpoint know of gaps that are synced, which makes what lies behind them durable. `false`: it does not; the next
+    /// flush tries again, which `maintain` asks for, unless the directory is offline.
+    pub(super) fn checkpoint_gaps(&self) -> bool {
+        // Else the log could be truncated meanwhile, and get other gaps in the same place.
         let _structure = self.structure();
-        let stored = self.store_recovery_point(gap);
-        if let Err(error) = &stored {
-            self.dir.failed(error);
-            if let Ok(mut log) = self.lock() {
-                log.put_gap_back(gap);
-            }
+        let Some(wanted) = self.lock().ok().and_then(|log| log.checkpoint_for_gaps()) else { return true };
+        if let Err(error) = self.store_recovery_point(wanted) {
+            self.dir.failed(&error);
+            return false;
         }
-        stored.is_ok()
+        if let Ok(mut log) = self.lock() {
+            log.mark_gaps_checkpointed(wanted);
+        }
+        true
     }
 
     /// Notes in the checkpoint that everything below `offset` is compacted.
@@ -191,7 +192,7 @@ impl ManagedLog {
         // Compaction puts a segment in place: next time.
         let _structure = self.structure.try_lock()?;
         let mut log = self.lock().ok()?;
-        let (was_behind, has_due_gap) = (log.is_behind(), log.has_due_gap());
+        let (was_behind, has_due_gap) = (log.is_behind(), log.checkpoint_for_gaps().is_some());
         let caught_up = log.catch_up();
         let gone = if log.segment_count() > 1 {
             let checkpointed = self.dir.log_start_offset(&self.partition).unwrap_or(Offset(0));
@@ -201,7 +202,7 @@ impl ManagedLog {
         };
         let end = log.log_end_offset();
         let is_idle = self.end_at_last_look.swap(end.0, Ordering::Relaxed) == end.0;
-        let cut = if is_idle { log.cut_padding() } else { Ok(()) };
+        let cut = log.cut_unused_padding();
         let tidied = gone.as_ref().and(caught_up.as_ref()).and(cut.as_ref());
         if let Err(error) = tidied.and(log.maybe_store_snapshot().as_ref().map(drop)) {
             tracing::warn!(partition = %self.partition, %error, "log not tidied up");
@@ -247,17 +248,6 @@ impl ManagedLog {
         }
     }
 
-    /// Makes space ready behind the log's end, so that the next flushes are short.
-    fn prepare_space(&self) {
-        let Some(preparation) = self.lock().ok().and_then(|mut log| log.preparation()) else { return };
-        if let Err(error) = preparation.run() {
-            self.dir.take_offline(&error);
-        }
-        if let Ok(mut log) = self.lock() {
-            log.prepared(preparation);
-        }
-    }
-
     /// Who is told of flushes from now on.
     pub fn set_listener(&self, listener: Weak<dyn LogListener>) {
         *self.listener.write() = Some(listener);
@@ -266,6 +256,12 @@ impl ManagedLog {
     /// Has everything appended so far flushed; the listener is told. Does not wait.
     pub fn request_flush(self: &Arc<Self>) {
         self.dir.flusher().request(Arc::clone(self) as Arc<dyn FlushTarget>);
+    }
+
+    fn tell_flushed(&self, up_to: Offset) {
+        if let Some(listener) = self.listener() {
+            wakeups::together(|| listener.flushed(up_to));
+        }
     }
 
     fn listener(&self) -> Option<Arc<dyn LogListener>> {
@@ -320,23 +316,32 @@ impl FlushTarget for ManagedLog {
     fn settled(&self, up_to: Offset) {
         let Ok(mut log) = self.lock() else { return };
         log.mark_settled(up_to);
-        let gap = log.take_gap();
+        let has_due_gap = log.checkpoint_for_gaps().is_some();
         drop(log);
-        self.note_gap(gap);
+        // Somebody may wait since a flush that could not write the checkpoint.
+        if has_due_gap && self.checkpoint_gaps() {
+            self.tell_flushed(up_to);
+        }
     }
 
     fn flushed(&self, up_to: Offset) {
         let Ok(mut log) = self.lock() else { return };
         log.mark_flushed(up_to);
-        let gap = log.take_gap();
+        let has_due_gap = log.checkpoint_for_gaps().is_some();
         drop(log);
-        if !self.note_gap(gap) {
-            return;
+        if !has_due_gap || self.checkpoint_gaps() {
+            self.tell_flushed(up_to);
         }
-        if let Some(listener) = self.listener() {
-            wakeups::together(|| listener.flushed(up_to));
+    }
+
+    fn prepare_space(&self) {
+        let Some(preparation) = self.lock().ok().and_then(|mut log| log.preparation()) else { return };
+        if let Err(error) = preparation.run() {
+            self.dir.take_offline(&error);
         }
-        self.prepare_space();
+        if let Ok(mut log) = self.lock() {
+            log.prepared(preparation);
+        }
     }
 
     fn journaled(&self, up_to: Offset) {

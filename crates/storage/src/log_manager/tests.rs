@@ -1,5 +1,6 @@
 mod deletions;
 mod failing;
+mod gaps;
 mod journal;
 mod left_behind;
 mod missing_hints;

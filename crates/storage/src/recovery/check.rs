@@ -8,7 +8,7 @@ use model::{LeaderEpoch, Offset};
 
 use super::Trust;
 use crate::fs::File;
-use crate::log::StorageError;
+use crate::log::{StorageError, is_padding};
 
 /// Read at once where only headers are looked at.
 const HOP_BYTES: usize = 2 << 10;
@@ -111,7 +111,7 @@ impl Check<'_> {
         let read_ahead =
             if self.trust == Trust::Flushed && self.is_behind_flushed() { CHECK_BYTES } else { HOP_BYTES };
         let bytes = self.window.at(self.file, self.path, position, BATCH_HEADER_LEN, read_ahead)?;
-        if bytes.iter().take(BATCH_HEADER_LEN).all(|byte| *byte == 0) {
+        if is_padding(bytes.get(..BATCH_HEADER_LEN).unwrap_or(bytes)) {
             return Ok(Err(Mismatch::Empty));
         }
         let header = match BatchHeader::parse(bytes) {

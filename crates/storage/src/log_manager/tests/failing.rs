@@ -1,13 +1,11 @@
 //! Directories whose disk fails.
 
 use model::LeaderEpoch;
-use parking_lot::Mutex;
 use rustix::io::Errno;
 
 use super::*;
 use crate::log::AppendError;
 use crate::log::tests::batches::BatchOf;
-use crate::log_manager::LogListener;
 
 fn append(log: &crate::log_manager::ManagedLog) -> Result<(), AppendError> {
     let batch = BatchOf::default().valid();
@@ -87,40 +85,4 @@ fn a_failing_directory_of_the_metadata_stops_the_start_and_belongs_to_the_node_l
     fs.open(Path::new("/b"), Open::CreateNew).unwrap();
     assert!(with_metadata_in("/m", 1).unwrap().dirs()[1].is_offline());
     assert!(matches!(with_metadata_in("/b", 1), Err(LogManagerError::Io { .. })));
-}
-
-#[derive(Default)]
-struct Told(Mutex<Vec<Offset>>);
-
-impl LogListener for Told {
-    fn flushed(&self, up_to: Offset) {
-        self.0.lock().push(up_to);
-    }
-
-    fn failed(&self, _: &std::io::Error) {}
-}
-
-#[test]
-fn who_waits_for_a_flush_is_told_of_it_though_the_checkpoint_had_no_room_for_a_gap_at_first() {
-    let fs = SimFs::new();
-    fs.set_flushes_by_hand(true);
-    let logs = open(&fs, &["/a"]);
-    let log = create(&logs, &partition("orders", 0), 7);
-    let told = Arc::new(Told::default());
-    log.set_listener(Arc::downgrade(&told) as _);
-    // As the leader's log is compacted.
-    let batch = BatchOf { base_offset: 5, ..BatchOf::default() }.bytes();
-    log.lock().unwrap().append_as_follower(batch, NOW).unwrap();
-    let flush = |before_the_end: &dyn Fn()| {
-        let mut round = log.dir().flusher().begin_round().expect("somebody has asked for it");
-        round.sync();
-        before_the_end();
-        round.end();
-    };
-    log.request_flush();
-    flush(&|| fs.fail_operation(0, Errno::NOSPC));
-    assert_eq!(*told.0.lock(), [], "a power cut would take the record");
-    logs.write_checkpoints();
-    flush(&|| {});
-    assert_eq!(*told.0.lock(), [Offset(6)]);
 }

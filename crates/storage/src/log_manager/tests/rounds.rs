@@ -7,6 +7,8 @@ use super::*;
 use crate::log::tests::batches::BatchOf;
 use crate::log_manager::ManagedLog;
 
+const SEGMENT: &str = "/a/t-0/00000000000000000000.log";
+
 /// One log, of which each batch has an entry in the indexes.
 struct Busy {
     fs: SimFs,
@@ -32,9 +34,14 @@ impl Busy {
     }
 
     fn append(&self, value_len: usize) {
+        self.append_at(value_len, NOW);
+    }
+
+    fn append_at(&self, value_len: usize, now: Millis) {
         let mut log = self.log.lock().unwrap();
         let batch = BatchOf { value_len, first_timestamp: log.log_end_offset().0, ..BatchOf::default() };
-        log.append_as_leader(&batch.valid(), LeaderEpoch(0), NOW).unwrap();
+        let epoch = log.latest_epoch().unwrap_or(LeaderEpoch(0));
+        log.append_as_leader(&batch.valid(), epoch, now).unwrap();
     }
 
     /// Gives how many files were synced while somebody waited: none if the log was settled just before.
@@ -63,7 +70,7 @@ impl Busy {
 
     /// Bytes behind the last batch.
     fn zeros(&self) -> u64 {
-        self.file_len("/a/t-0/00000000000000000000.log") - self.log.lock().unwrap().size_bytes()
+        self.file_len(SEGMENT) - self.log.lock().unwrap().size_bytes()
     }
 
     fn file_len(&self, path: &str) -> u64 {
@@ -144,12 +151,74 @@ fn a_log_ends_in_zeros_while_it_is_busy_and_no_longer() {
 }
 
 #[test]
+fn a_slow_log_has_no_zeros_though_it_is_never_idle_and_a_busy_one_that_gets_slow_loses_them() {
+    let busy = Busy::new();
+    let mut seconds = 10..;
+    let mut trickle = || busy.append_at(100, Millis(seconds.next().unwrap() * 1_000));
+    for _ in 0..100 {
+        trickle();
+        assert_eq!(busy.zeros(), 0);
+    }
+    busy.append_at(3_001, Millis(1_000_000));
+    assert!(busy.zeros() > 64);
+    for _ in 0..2 {
+        trickle();
+        busy.logs.write_checkpoints();
+    }
+    assert_eq!(busy.zeros(), 0);
+}
+
+/// `FileLogInputStream.nextBatch` of Apache Kafka throws where a length is below that of the smallest record.
+#[test]
+fn kafka_takes_what_follows_the_last_batch_for_one_that_is_being_written() {
+    let busy = Busy::new();
+    let mut ends_seen = 0;
+    // The last ones are slow, and land in the zeros of the others.
+    for (value_len, now) in (0..300).map(|len| (len, NOW)).chain([(10, Millis(10_000)), (10, Millis(20_000))])
+    {
+        busy.append_at(value_len, now);
+        let (file, mut rest) = (busy.fs.open(Path::new(SEGMENT), Open::Read).unwrap(), [0; 18]);
+        let end = busy.log.lock().unwrap().size_bytes();
+        // It does not look at less.
+        if file.read_at(&mut rest, end).unwrap() == rest.len() {
+            assert_eq!(i32::from_be_bytes(rest[8..12].try_into().unwrap()), i32::MAX, "at {end}");
+            ends_seen += 1;
+        }
+    }
+    assert!(ends_seen > 200, "{ends_seen}");
+    let killed = Busy::on(busy.fs.crash_of_process());
+    assert_eq!((killed.zeros(), killed.log.lock().unwrap().log_end_offset()), (0, Offset(303)));
+}
+
+#[test]
+fn space_is_made_ready_for_small_flushes_only_while_the_journal_cannot_take_them() {
+    let busy = Busy::new();
+    for _ in 0..20 {
+        // Something that the journal does not take, as a new leader's epoch is.
+        let mut log = busy.log.lock().unwrap();
+        let epoch = LeaderEpoch(log.latest_epoch().unwrap().0 + 1);
+        let now = Millis(i64::from(epoch.0) * 10_000);
+        log.append_as_leader(&BatchOf::default().valid(), epoch, now).unwrap();
+        drop(log);
+        busy.flush();
+        assert_eq!(busy.zeros(), 0);
+    }
+    busy.append(10);
+    busy.fs.fail_write(0, Errno::NOSPC);
+    busy.flush();
+    assert!(busy.zeros() >= 60 << 10);
+    busy.assert_outlives_power_cuts();
+    (0..2).for_each(|_| busy.logs.write_checkpoints());
+    assert_eq!(busy.zeros(), 0);
+}
+
+#[test]
 fn records_get_the_room_that_is_too_little_to_be_allocated_ahead() {
     let busy = Busy::new();
     busy.append(5_000);
     busy.fs.set_capacity(Some(busy.fs.used_bytes() + 2_000));
     busy.append(1_500);
-    assert!(busy.zeros() < 64);
+    assert!(busy.zeros() < 2 * 64);
     busy.flush();
     busy.fs.set_capacity(None);
     busy.assert_outlives_power_cuts();

@@ -1,0 +1,51 @@
+//! Offsets that a log lacks by rights: it is a copy of one that was compacted.
+//!
+//! After a power cut recovery cannot tell a gap behind the recovery point from records that were lost, and ends the log there. So
+//! nothing behind a gap is durable, however well it is synced, until the checkpoint has a recovery point behind the gap too.
+//!
+//! ```text
+//! │ batches │ gap │ batches │ gap │ a batch │ batches │
+//!           ▲ from                          ▲ to
+//! ```
+
+use model::Offset;
+use model::batch::BatchHeader;
+
+use super::Log;
+
+/// The part of a log with gaps that the checkpoint does not know of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Gaps {
+    pub(super) from: Offset,
+    to: Offset,
+}
+
+impl Gaps {
+    /// Takes note of a batch that comes where the log ended at `end`.
+    pub(crate) fn add(gaps: &mut Option<Self>, end: Offset, batch: &BatchHeader) {
+        if batch.base_offset > end {
+            *gaps = Some(Self { from: gaps.map_or(end, |gaps| gaps.from), to: batch.next_offset() });
+        }
+    }
+}
+
+impl Log {
+    /// The recovery point that the checkpoint needs for all that is synced to be durable; `None` if it needs no other.
+    pub(crate) fn checkpoint_for_gaps(&self) -> Option<Offset> {
+        let gaps = self.gaps.filter(|gaps| gaps.from < self.recovery_point)?;
+        Some(gaps.to.min(self.recovery_point))
+    }
+
+    /// The checkpoint has what `checkpoint_for_gaps` gave, and the log was not truncated since.
+    pub(crate) fn mark_gaps_checkpointed(&mut self, up_to: Offset) {
+        let rest = self.gaps.filter(|gaps| up_to < gaps.to);
+        self.gaps = rest.map(|gaps| Gaps { from: gaps.from.max(up_to), ..gaps });
+    }
+
+    /// The log was cut at its end.
+    pub(super) fn truncate_gaps(&mut self) {
+        let end = self.log_end_offset;
+        let rest = self.gaps.filter(|gaps| gaps.from < end);
+        self.gaps = rest.map(|gaps| Gaps { to: gaps.to.min(end), ..gaps });
+    }
+}

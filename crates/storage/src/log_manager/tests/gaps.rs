@@ -1,0 +1,173 @@
+//! Copies of compacted logs: what lies behind a gap counts as durable only when a power cut would leave it.
+
+use parking_lot::Mutex;
+use rustix::io::Errno;
+
+use super::*;
+use crate::flush::FlushRound;
+use crate::log::tests::batches::BatchOf;
+use crate::log_manager::{LogListener, ManagedLog};
+
+struct Follower {
+    fs: SimFs,
+    logs: LogManager,
+    log: Arc<ManagedLog>,
+    told: Arc<Told>,
+}
+
+#[derive(Default)]
+struct Told(Mutex<Vec<Offset>>);
+
+impl LogListener for Told {
+    fn flushed(&self, up_to: Offset) {
+        self.0.lock().push(up_to);
+    }
+
+    fn failed(&self, _: &std::io::Error) {}
+}
+
+impl Follower {
+    /// Its first record is durable, and the checkpoint says so.
+    fn new() -> Self {
+        let follower = Self::on(SimFs::new());
+        follower.append(0);
+        follower.flush();
+        follower.logs.write_checkpoints();
+        follower.told.0.lock().clear();
+        follower
+    }
+
+    fn on(fs: SimFs) -> Self {
+        fs.set_flushes_by_hand(true);
+        let logs = open(&fs, &["/a"]);
+        let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+        let log = logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap();
+        let told = Arc::new(Told::default());
+        log.set_listener(Arc::downgrade(&told) as _);
+        Self { fs, logs, log, told }
+    }
+
+    fn append(&self, base_offset: i64) {
+        let batch = BatchOf { base_offset, ..BatchOf::default() }.bytes();
+        self.log.lock().unwrap().append_as_follower(batch, NOW).unwrap();
+    }
+
+    /// A round whose files are synced, and which has told nobody yet.
+    fn synced_round(&self) -> FlushRound {
+        self.log.request_flush();
+        let mut round = self.log.dir().flusher().begin_round().unwrap();
+        round.sync();
+        round
+    }
+
+    fn flush(&self) {
+        self.synced_round().end();
+    }
+
+    /// A flush that finds no room for the checkpoint.
+    fn flush_on_a_full_disk(&self) {
+        let round = self.synced_round();
+        self.fs.fail_operation(0, Errno::NOSPC);
+        round.end();
+        self.fs.heal();
+    }
+
+    fn assert_durable_up_to(&self, end: i64) {
+        assert_eq!(self.log.lock().unwrap().durable_end(), Offset(end));
+        for seed in 0..8 {
+            let left = Self::on(self.fs.crash(seed)).log.lock().unwrap().log_end_offset();
+            assert!(left >= Offset(end), "seed {seed}: the log ends at {left}, not {end}");
+        }
+    }
+}
+
+#[test]
+fn a_small_batch_behind_a_gap_is_not_left_to_the_journal() {
+    let follower = Follower::new();
+    follower.append(5);
+    follower.flush();
+    follower.assert_durable_up_to(6);
+    assert!(!follower.fs.exists(Path::new("/a/.flush-journal.0")));
+    follower.append(6);
+    follower.flush();
+    follower.assert_durable_up_to(7);
+    assert!(follower.fs.exists(Path::new("/a/.flush-journal.0")), "what follows is");
+}
+
+#[test]
+fn a_gap_that_comes_during_a_flush_does_not_hide_the_one_before() {
+    let follower = Follower::new();
+    follower.append(5);
+    let round = follower.synced_round();
+    follower.append(10);
+    round.end();
+    follower.assert_durable_up_to(6);
+    follower.flush();
+    follower.assert_durable_up_to(11);
+}
+
+#[test]
+fn who_waits_is_told_when_the_checkpoint_has_room_again() {
+    let by_the_next_look: fn(&Follower) = |follower| {
+        follower.logs.write_checkpoints();
+        let mut round = follower.log.dir().flusher().begin_round().expect("it was asked for");
+        round.sync();
+        round.end();
+    };
+    let by_the_settler: fn(&Follower) = |follower| {
+        let flusher = follower.log.dir().flusher();
+        flusher.request_sync(Arc::clone(&follower.log) as _);
+        assert!(flusher.begin_round().is_none());
+    };
+    for try_again in [by_the_next_look, by_the_settler] {
+        let follower = Follower::new();
+        follower.append(5);
+        follower.flush_on_a_full_disk();
+        follower.assert_durable_up_to(1);
+        assert_eq!(*follower.told.0.lock(), []);
+        try_again(&follower);
+        assert_eq!(*follower.told.0.lock(), [Offset(6)]);
+        follower.assert_durable_up_to(6);
+    }
+}
+
+#[test]
+fn a_gap_that_was_cut_off_holds_nothing_back() {
+    let follower = Follower::new();
+    follower.append(5);
+    assert_eq!(follower.log.truncate_to(Offset(1)).unwrap(), Offset(1));
+    follower.append(1);
+    follower.flush_on_a_full_disk();
+    follower.assert_durable_up_to(2);
+}
+
+#[test]
+fn a_log_that_is_cut_in_a_gap_ends_behind_its_last_batch_and_opens_again() {
+    for offset in 1..=5 {
+        let follower = Follower::new();
+        follower.append(5);
+        follower.flush();
+        assert_eq!(follower.log.truncate_to(Offset(offset)).unwrap(), Offset(1));
+        follower.assert_durable_up_to(1);
+        follower.flush();
+        follower.logs.write_checkpoints();
+        follower.assert_durable_up_to(1);
+    }
+}
+
+#[test]
+fn a_gap_is_not_forgotten_with_the_process() {
+    let boot_id = Path::new("/proc/sys/kernel/random/boot_id");
+    let fs = SimFs::new();
+    fs.create_dir_all(boot_id.parent().unwrap()).unwrap();
+    crate::checkpoint::store_text(&fs, boot_id, "first").unwrap();
+    let follower = Follower::on(fs);
+    follower.append(0);
+    follower.flush();
+    follower.logs.write_checkpoints();
+    follower.append(5);
+    let killed = Follower::on(follower.fs.crash_of_process());
+    killed.flush();
+    crate::checkpoint::store_text(&killed.fs, boot_id, "second").unwrap();
+    killed.assert_durable_up_to(6);
+}
