@@ -103,16 +103,10 @@ impl Log {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.snapshot_offset != offset) else {
             return Ok(None);
         };
-        let (fs, path) = (&*self.place.fs, self.place.path(offset, SNAPSHOT_SUFFIX));
-        let written = elsewhere(|| {
-            remove_if_exists(fs, &path)?;
-            let file = fs.open(&path, Open::CreateNew)?;
-            file.write_at(&[IoSlice::new(&self.producers.encode())], 0)?;
-            Ok(file)
-        });
+        let written = elsewhere(|| write_snapshot(&self.place, offset, &self.producers));
         // If it fails, the next attempt is as far away as if it had not.
         stored.bytes_since_snapshot = 0;
-        let file = written.map_err(|error| StorageError::io(&path, error))?;
+        let file = written?;
         stored.snapshot_offset = offset;
         Ok(Some(file))
     }
@@ -214,6 +208,22 @@ pub(crate) fn snapshots(names: &[String]) -> Vec<Offset> {
         parsed.filter(|(_, suffix)| *suffix == SNAPSHOT_SUFFIX).map(|(offset, _)| offset).collect();
     offsets.sort();
     offsets
+}
+
+/// Not durable when it returns.
+pub(crate) fn write_snapshot(
+    place: &Place,
+    offset: Offset,
+    producers: &ProducerState,
+) -> Result<Arc<dyn File>, StorageError> {
+    let path = place.path(offset, SNAPSHOT_SUFFIX);
+    let write = || {
+        remove_if_exists(&*place.fs, &path)?;
+        let file = place.fs.open(&path, Open::CreateNew)?;
+        file.write_at(&[IoSlice::new(&producers.encode())], 0)?;
+        Ok(file)
+    };
+    write().map_err(|error| StorageError::io(&path, error))
 }
 
 pub(crate) fn remove_snapshots(place: &Place, offsets: &[Offset]) -> io::Result<()> {

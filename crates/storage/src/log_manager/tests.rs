@@ -8,6 +8,7 @@ mod moving;
 mod opening;
 mod retention;
 mod rounds;
+mod snapshots;
 mod tiered;
 mod truncating;
 mod undeleted;

@@ -6,15 +6,17 @@ use super::files::Files;
 use super::{Recovery, Trust};
 use crate::log::StorageError;
 use crate::log::place::Place;
-use crate::log::producers::{load_snapshot, remember_batches, remove_snapshots, replay};
+use crate::log::producers::{load_snapshot, remember_batches, remove_snapshots, replay, write_snapshot};
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
+use crate::txn_index::AbortedTxn;
 
 /// A producer that wrote nothing for so long does not send again what it wrote.
 const RESENT_WITHIN_MS: i64 = 60 * 60 * 1000;
 
 impl Recovery {
-    /// From the last snapshot that can be trusted and the batches behind it. Fills the transaction indexes too.
+    /// From the last snapshot that can be trusted and the batches behind it. Fills the transaction indexes too, and gives each segment on
+    /// the way its snapshot again: once compaction has taken markers, a replay from an older one would find their transactions open.
     pub(super) fn load_producers(
         &mut self,
         place: &Place,
@@ -27,12 +29,41 @@ impl Recovery {
         let (usable, stale): (Vec<Offset>, Vec<Offset>) =
             files.snapshots.iter().partition(|offset| **offset <= trusted);
         remove_snapshots(place, &stale).map_err(failed)?;
-        let (from, mut producers) = load_snapshot(place, &usable).map_err(failed)?;
+        let (mut from, mut producers) = load_snapshot(place, &usable).map_err(failed)?;
         // Those that wrote later live until the next look, as Kafka has it.
         producers.remove_expired(self.now, self.producer_id_expiration_ms);
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
         remember_batches(segments, from, &mut producers, since)?;
-        let aborted = replay(segments, from, end, &mut producers)?;
+        let mut snapshot_offset = from;
+        for base_offset in segments.iter().skip(1).map(|segment| segment.base_offset) {
+            if base_offset <= from {
+                continue;
+            }
+            self.index_aborted(place, segments, &replay(segments, from, base_offset, &mut producers)?)?;
+            from = base_offset;
+            match write_snapshot(place, base_offset, &producers) {
+                Ok(file) => {
+                    snapshot_offset = base_offset;
+                    self.scanned.push(file);
+                }
+                // A full disk is no reason not to serve the log.
+                Err(error) if error.fault().passes() => tracing::warn!(%error, "an older snapshot has to do"),
+                Err(error) => return Err(error),
+            }
+        }
+        self.index_aborted(place, segments, &replay(segments, from, end, &mut producers)?)?;
+        Ok((snapshot_offset, producers))
+    }
+
+    /// Adds to the transaction indexes what they lack of `aborted`. Before a snapshot behind these is written: recovery looks for
+    /// them behind the snapshot alone.
+    fn index_aborted(
+        &mut self,
+        place: &Place,
+        segments: &[Segment],
+        aborted: &[AbortedTxn],
+    ) -> Result<(), StorageError> {
+        let failed = |error| StorageError::io(&place.dir, error);
         // A process can die between a marker and its entry.
         let from_here = if self.trust == Trust::Written { Offset(0) } else { self.rewritten_from };
         let mut pushed = Vec::new();
@@ -52,6 +83,6 @@ impl Recovery {
             place.fs.sync_dir(&place.dir).map_err(failed)?;
         }
         self.scanned.append(&mut pushed);
-        Ok((from, producers))
+        Ok(())
     }
 }
