@@ -115,6 +115,13 @@ fn produce(client: &mut RawClient, from: i64, to: i64) {
 }
 
 fn offset(client: &mut RawClient, timestamp: i64) -> i64 {
+    let (error_code, offset) = list_offset(client, timestamp);
+    assert_eq!(error_code, 0, "offset of {timestamp}");
+    offset
+}
+
+/// The error code, and the offset.
+fn list_offset(client: &mut RawClient, timestamp: i64) -> (i16, i64) {
     let partition =
         ListOffsetsPartition { timestamp, current_leader_epoch: -1, ..ListOffsetsPartition::default() };
     let topic =
@@ -126,8 +133,7 @@ fn offset(client: &mut RawClient, timestamp: i64) -> i64 {
         ..ListOffsetsRequest::default()
     };
     let answer = client.answer(&request, 11).topics[0].partitions[0].clone();
-    assert_eq!(answer.error_code, 0, "offset of {timestamp}");
-    answer.offset
+    (answer.error_code, answer.offset)
 }
 
 /// Some batches from `offset` on.
@@ -293,9 +299,9 @@ fn another_leader_goes_on_copying_and_a_replica_begins_where_the_disk_of_its_lea
     cluster.create(1, tiered_topic(3));
     until("the topic has a leader", || leader_of(&cluster, 1) > 0);
     let first = leader_of(&cluster, 1);
-    let knows_that_it_leads = |cluster: &Cluster, id| {
-        cluster.partitions(id, TOPIC).first().is_some_and(|partition| partition.leader_id == id)
-    };
+    // Its metadata says so a moment before its partition does; clients try again.
+    let knows_that_it_leads =
+        |cluster: &Cluster, id| list_offset(&mut cluster.client(id), EARLIEST_LOCAL).0 == 0;
     until("the leader knows", || knows_that_it_leads(&cluster, first));
     let mut client = cluster.client(first);
     produce(&mut client, 0, 200);
