@@ -218,7 +218,7 @@ fn records_get_the_room_that_is_too_little_to_be_allocated_ahead() {
     busy.append(5_000);
     busy.fs.set_capacity(Some(busy.fs.used_bytes() + 2_000));
     busy.append(1_500);
-    assert!(busy.zeros() < 2 * 64);
+    assert!(busy.zeros() < 12 + 64, "the end mark, and the rest of a page");
     busy.flush();
     busy.fs.set_capacity(None);
     busy.assert_outlives_power_cuts();
