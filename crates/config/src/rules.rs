@@ -76,8 +76,7 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
 }
 
 /// Who sets one of these relies on it: for a limit, or to be told something.
-const GUARDS_WITHOUT_EFFECT: [&str; 5] = [
-    keys::QUEUED_MAX_REQUEST_BYTES,
+const GUARDS_WITHOUT_EFFECT: [&str; 4] = [
     keys::CLIENT_QUOTA_CALLBACK_CLASS,
     keys::METRIC_REPORTERS,
     keys::KAFKA_METRICS_REPORTERS,

@@ -144,6 +144,15 @@ impl Check<'_> {
             let said = format!("{REQUIREMENT}{queued} must be larger or equal to {request}");
             self.refuse(&[queued, request], said, format!("make {queued} larger; -1 is no limit"));
         }
+        let budget = keys::OTTLA_MEMORY_BUDGET_BYTES;
+        if (0..16 << 20).contains(&self.number(budget)) {
+            let said = format!("{budget} must be at least 16777216 (16 MiB)");
+            self.refuse(
+                &[budget],
+                said,
+                "give the value in bytes, or -1 for a quarter of the available memory",
+            );
+        }
     }
 
     fn groups_stay_within_their_bounds(&mut self) {

@@ -70,6 +70,8 @@ pub struct Controller {
     first_records: Vec<MetadataRecord>,
     /// Commands are decided one after the other, so that nothing comes between a decision and its records.
     one_at_a_time: Arc<Semaphore>,
+    /// Ordinary commands queue here first, so that an urgent one waits for at most one of them.
+    ordinary_queue: Semaphore,
     /// Of the term in which this node is active.
     sessions: Mutex<Option<(LeaderEpoch, Sessions)>>,
     observers: Observers,
@@ -118,6 +120,7 @@ impl Controller {
             options,
             first_records,
             one_at_a_time: Arc::new(Semaphore::new(1)),
+            ordinary_queue: Semaphore::new(1),
             sessions: Mutex::new(None),
             observers: Observers::default(),
             measured: Measured::default(),
@@ -165,6 +168,23 @@ impl Controller {
     /// with the commit all the same, or the next command would be decided without these records.
     async fn command<T>(&self, decide: impl FnOnce(&MetadataImage) -> Decision<T>) -> Result<T, ApiError> {
         let asked = Instant::now();
+        let _admitted = self.ordinary_queue.acquire().await;
+        self.run_command(asked, decide).await
+    }
+
+    /// Like [`Self::command`], but ahead of the commands that clients have queued. For what brokers and the controller itself need.
+    async fn urgent_command<T>(
+        &self,
+        decide: impl FnOnce(&MetadataImage) -> Decision<T>,
+    ) -> Result<T, ApiError> {
+        self.run_command(Instant::now(), decide).await
+    }
+
+    async fn run_command<T>(
+        &self,
+        asked: Instant,
+        decide: impl FnOnce(&MetadataImage) -> Decision<T>,
+    ) -> Result<T, ApiError> {
         let turn = Arc::clone(&self.one_at_a_time).acquire_owned().await;
         let turn = turn.map_err(|_| ApiError::from(ErrorCode::NotController))?;
         let began = Instant::now();
@@ -341,7 +361,7 @@ impl Controller {
         broker_id: BrokerId,
         broker_epoch: BrokerEpoch,
     ) -> Result<i64, ApiError> {
-        self.command(|image| allocate_producer_ids::decide(image, broker_id, broker_epoch)).await?
+        self.urgent_command(|image| allocate_producer_ids::decide(image, broker_id, broker_epoch)).await?
     }
 
     /// Stops the quorum's node; the metadata log is closed. Another controller takes over at once if there is one.

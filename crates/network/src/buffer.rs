@@ -65,6 +65,11 @@ impl BufferPool {
         }
     }
 
+    /// Returns the size of the buffer that holds `len` bytes.
+    pub(crate) fn capacity_for(&self, len: usize) -> usize {
+        self.class_for(len).map_or(len, |class| class.len)
+    }
+
     fn class_for(&self, len: usize) -> Option<&Class> {
         self.classes.iter().find(|class| class.len >= len)
     }
@@ -75,7 +80,7 @@ impl BufferPool {
 
     fn kept_or_new(&self, len: usize) -> Box<[u8]> {
         // Fresh memory comes zeroed from the kernel page by page: what was claimed but never sent costs nothing.
-        self.kept(len).unwrap_or_else(|| vec![0; self.class_for(len).map_or(len, |class| class.len)].into())
+        self.kept(len).unwrap_or_else(|| vec![0; self.capacity_for(len)].into())
     }
 
     fn give_back(&self, bytes: Box<[u8]>) {
@@ -104,10 +109,23 @@ impl PooledBuffer {
         self.bytes.len()
     }
 
+    /// Returns the capacity after [`Self::grow`].
+    pub(crate) fn next_capacity(&self, len_max: usize) -> usize {
+        self.pool.capacity_for(self.bytes.len().saturating_mul(2).min(len_max.max(self.bytes.len())))
+    }
+
     /// Makes room for twice as much, or for `len_max` if that is less, keeping the first `filled` bytes. Larger than the pool's
     /// classes, it is not kept afterwards.
     pub fn grow(&mut self, filled: usize, len_max: usize) {
-        let len = self.bytes.len().saturating_mul(2).min(len_max.max(self.bytes.len()));
+        let len = self.next_capacity(len_max);
+        if self.pool.class_for(self.bytes.len()).is_none() {
+            // The allocator remaps a block of this size, so the old and the new buffer never exist together.
+            let mut bytes = std::mem::take(&mut self.bytes).into_vec();
+            bytes.reserve_exact(len - bytes.len());
+            bytes.resize(len, 0);
+            self.bytes = bytes.into();
+            return;
+        }
         let mut larger = self.pool.kept_or_new(len);
         let keep = filled.min(self.bytes.len());
         larger[..keep].copy_from_slice(&self.bytes[..keep]);

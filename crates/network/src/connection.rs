@@ -3,6 +3,9 @@
 //! A request has two stages. Stage 1 runs here, in the connection's order. What it leaves to wait for (replication, a
 //! flush, new records) is a future, and a produce request's wait overlaps with the stage 1 of the requests behind it.
 //!
+//! An expensive stage 1 is deferred to the compute pool. The connection then reads no further request, which keeps the order, but continues to
+//! answer earlier ones.
+//!
 //! Requests that have arrived together are answered with one send, and so are those that waited for the same flush: a send costs more
 //! than all else of a small request.
 //!
@@ -10,12 +13,12 @@
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::ops::ControlFlow;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -26,15 +29,19 @@ use tracing::{debug, warn};
 
 use super::frame::{FrameError, FrameLens, FrameReader};
 use super::limits::{Activity, ConnectionEntry, ConnectionSlot};
+use super::memory::Reservation;
 use super::response::Response;
 use super::stream::Stream;
 use super::unsent::unsent_bytes;
+use super::watchdog;
 use crate::counters::requests::RequestStamp;
 
 /// Requests of one connection that may wait for their second stage at once; then it is no longer read.
 const IN_FLIGHT_MAX: usize = 64;
 /// Requests that have arrived are started together until they have so many bytes: the first waits a fraction of a millisecond.
 const TOGETHER_BYTES_MAX: usize = 192 << 10;
+/// After this much work in stage 1, a connection lets the worker's other tasks run.
+const TIME_SLICE: Duration = Duration::from_millis(2);
 
 /// How TLS begins: a handshake record of version 3.x. As the size of a frame it would be 369 MB.
 const TLS_HANDSHAKE: i32 = 0x1603;
@@ -46,10 +53,16 @@ const NO_TLS: &[u8] = b"This listener does not speak TLS: see security.protocol\
 /// A response that is still waited for. `None` closes the connection.
 pub type ResponseFuture = Pin<Box<dyn Future<Output = Option<Response>> + Send>>;
 
+/// A first stage that has not finished yet.
+pub type ReplyFuture = Pin<Box<dyn Future<Output = Reply> + Send>>;
+
 /// The outcome of a request's first stage.
 pub enum Reply {
     Now(Response),
-    /// The second stage of a produce request: later requests may start meanwhile.
+    /// The first stage continues in this future. The next request starts after it.
+    Deferred(ReplyFuture),
+    /// The second stage of a produce request: later requests may start meanwhile. The frame no longer counts against the memory budget, so
+    /// the future should not keep a slice of a large one.
     Overlapping(ResponseFuture),
     /// Anything else that waits: the next request starts after it, as clients expect.
     Exclusive(ResponseFuture),
@@ -67,6 +80,7 @@ impl fmt::Debug for Reply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Now(_) => "Now",
+            Self::Deferred(_) => "Deferred",
             Self::Overlapping(_) => "Overlapping",
             Self::Exclusive(_) => "Exclusive",
             Self::Nothing { .. } => "Nothing",
@@ -94,6 +108,13 @@ enum InFlight {
 }
 
 impl InFlight {
+    fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        if let Self::Waiting(response, handled) = self {
+            *self = answered(ready!(response.as_mut().poll(context)), *handled);
+        }
+        Poll::Ready(())
+    }
+
     /// Whether the next request may start before anything is sent.
     fn lets_others_start(&self) -> bool {
         match self {
@@ -117,8 +138,11 @@ pub async fn serve(
     let mut connection = Connection {
         stream: &stream,
         entry: &entry,
-        reader: FrameReader::default(),
+        reader: FrameReader::metered(Arc::clone(entry.account())),
         in_flight: VecDeque::new(),
+        deferred: None,
+        frame_memory: None,
+        worked: Duration::ZERO,
         exclusive: false,
         muted_until: None,
         // Each look at a token takes its lock: not one that all connections share.
@@ -174,6 +198,12 @@ struct Connection<'a> {
     entry: &'a ConnectionEntry,
     reader: FrameReader,
     in_flight: VecDeque<InFlight>,
+    /// The unfinished first stage of the request after those in flight.
+    deferred: Option<ReplyFuture>,
+    /// Memory of the newest frame, while its request is deferred or exclusive.
+    frame_memory: Option<Box<Reservation>>,
+    /// Time spent in stage 1 since the connection last yielded.
+    worked: Duration,
     /// The last request in flight must be answered before the next one starts.
     exclusive: bool,
     /// No request is read before.
@@ -186,7 +216,11 @@ impl Connection<'_> {
         let mut stopping = pin!(self.shutdown.clone().cancelled_owned());
         let mut next = None;
         loop {
-            let started = next.take().map_or(Ok(()), |frame| together(|| self.start_arrived(service, frame)));
+            let started = match next.take() {
+                Some(frame) => together(|| self.start_arrived(service, frame)),
+                None if self.deferred.is_some() => poll_fn(|context| self.poll_deferred(context)).await,
+                None => Ok(()),
+            };
             while let Some(response) = self.take_ready() {
                 if self.answer(service, response?).await?.is_break() {
                     return Ok(());
@@ -199,7 +233,13 @@ impl Connection<'_> {
             // Requests that were read from the socket are still to be answered, whether the peer has gone or not.
             let may_end = self.muted_until.is_none() || self.reader.is_idle();
             self.note_activity();
+            if self.worked >= TIME_SLICE {
+                self.worked = Duration::ZERO;
+                tokio::task::yield_now().await;
+            }
             match self.in_flight.front_mut() {
+                // A producer with acks=0 may already have closed the connection, and its records must still be appended.
+                _ if self.deferred.is_some() => {}
                 None if self.muted_until.is_some() => tokio::select! {
                     () = unmuted(self.muted_until) => {}
                     () = &mut stopping => return Ok(()),
@@ -242,6 +282,7 @@ impl Connection<'_> {
 
     fn may_read(&self) -> bool {
         !self.exclusive
+            && self.deferred.is_none()
             && self.in_flight.len() < IN_FLIGHT_MAX
             && self.muted_until.is_none()
             && !self.shutdown.is_cancelled()
@@ -249,18 +290,31 @@ impl Connection<'_> {
 
     /// Starts a request and those that are there behind it, for as long as the response to the last one may wait for theirs.
     fn start_arrived(&mut self, service: &mut impl Service, first: Bytes) -> Result<(), End> {
-        let mut bytes = first.len();
-        self.start(service, first)?;
+        watchdog::arm();
+        let (mut bytes, began) = (first.len(), Instant::now());
+        let mut worked = self.start(service, first)? - began;
         while bytes < TOGETHER_BYTES_MAX
+            && worked < TIME_SLICE
             && self.in_flight.back().is_none_or(InFlight::lets_others_start)
             && !self.reader.is_idle()
             && self.may_read()
             && let Some(frame) = self.reader.next_arrived(self.stream, service.frame_lens())?
         {
             bytes += frame.len();
-            self.start(service, frame)?;
+            worked = self.start(service, frame)? - began;
         }
+        self.worked += worked;
         Ok(())
+    }
+
+    /// Resolves when the deferred first stage has finished, or the oldest response is ready.
+    fn poll_deferred(&mut self, context: &mut Context<'_>) -> Poll<Result<(), End>> {
+        if let Some(Poll::Ready(reply)) = self.deferred.as_mut().map(|reply| reply.as_mut().poll(context)) {
+            self.deferred = None;
+            return Poll::Ready(self.enqueue(reply, Instant::now()));
+        }
+        let Some(front) = self.in_flight.front_mut() else { return Poll::Pending };
+        front.poll(context).map(Ok)
     }
 
     /// The response whose turn it is, if it is there.
@@ -268,6 +322,9 @@ impl Connection<'_> {
         let InFlight::Ready(response) = self.in_flight.front_mut()? else { return None };
         let mut response = response.take();
         self.in_flight.pop_front();
+        if self.exclusive && self.in_flight.is_empty() {
+            self.frame_memory = None;
+        }
         if let Some(stamp) = response.as_mut().and_then(|response| response.stamp.as_mut()) {
             stamp.turn_came();
         }
@@ -292,6 +349,7 @@ impl Connection<'_> {
         self.mute(response.muted_for);
         let progress = || self.entry.note(Activity::Sending);
         progress();
+        let _memory = response.memory.take();
         response.send(self.stream, progress).await.map_err(End::Write)?;
         for (stamp, len) in [first].into_iter().chain(others) {
             service.answered(stamp.as_ref(), len);
@@ -301,36 +359,45 @@ impl Connection<'_> {
 
     /// Whether the next response can be sent now: what waited for one flush is answered together.
     fn is_next_ready(&mut self) -> bool {
-        let Some(next) = self.in_flight.front_mut() else { return false };
-        if let InFlight::Waiting(response, handled) = next {
-            // Whoever waits for it later leaves a waker of its own.
-            let Poll::Ready(response) = response.as_mut().poll(&mut Context::from_waker(Waker::noop()))
-            else {
-                return false;
-            };
-            *next = answered(response, *handled);
-        }
-        matches!(next, InFlight::Ready(Some(next)) if next.may_share_a_send())
+        // An exclusive request may queue for something that others need, and must not do so while a slow client stalls the send.
+        let is_exclusive = self.exclusive && self.in_flight.len() == 1;
+        let Some(next) = self.in_flight.front_mut().filter(|_| !is_exclusive) else { return false };
+        // A later poll registers the real waker.
+        next.poll(&mut Context::from_waker(Waker::noop())).is_ready()
+            && matches!(next, InFlight::Ready(Some(next)) if next.may_share_a_send())
     }
 
-    fn start(&mut self, service: &mut impl Service, frame: Bytes) -> Result<(), End> {
-        match service.call(frame) {
+    /// Runs stage 1 of a request. Returns the time at which it ended.
+    fn start(&mut self, service: &mut impl Service, frame: Bytes) -> Result<Instant, End> {
+        let memory = self.reader.take_reservation();
+        let reply = service.call(frame);
+        if matches!(reply, Reply::Deferred(_) | Reply::Exclusive(_)) {
+            self.frame_memory = memory.map(Box::new);
+        }
+        let now = Instant::now();
+        self.enqueue(reply, now).map(|()| now)
+    }
+
+    fn enqueue(&mut self, reply: Reply, now: Instant) -> Result<(), End> {
+        match reply {
             Reply::Now(mut response) => {
                 if let Some(stamp) = &mut response.stamp {
-                    stamp.answered_at_once(Instant::now(), self.in_flight.is_empty());
+                    stamp.answered_at_once(now, self.in_flight.is_empty());
                 }
                 self.in_flight.push_back(InFlight::Ready(Some(response)));
             }
-            Reply::Overlapping(future) => {
-                self.in_flight.push_back(InFlight::Waiting(future, Instant::now()));
-            }
+            Reply::Deferred(future) => self.deferred = Some(future),
+            Reply::Overlapping(future) => self.in_flight.push_back(InFlight::Waiting(future, now)),
             Reply::Exclusive(future) => {
-                self.in_flight.push_back(InFlight::Waiting(future, Instant::now()));
+                self.in_flight.push_back(InFlight::Waiting(future, now));
                 self.exclusive = true;
             }
             Reply::Nothing { muted_for } => self.mute(muted_for),
             Reply::Close(reason) => return Err(End::Refused(reason)),
             Reply::CloseQuietly(reason) => return Err(End::Told(reason)),
+        }
+        if self.deferred.is_none() && !self.exclusive {
+            self.frame_memory = None;
         }
         Ok(())
     }
@@ -342,7 +409,7 @@ impl Connection<'_> {
     }
 
     fn note_activity(&self) {
-        self.entry.note(if !self.in_flight.is_empty() {
+        self.entry.note(if !self.in_flight.is_empty() || self.deferred.is_some() {
             Activity::Working
         } else if self.reader.is_idle() || self.muted_until.is_some() {
             Activity::Idle

@@ -1,13 +1,17 @@
 //! Reads frames (int32 size, then that many bytes) off a socket, without ever trusting the size.
 //!
 //! Cancel-safe: all progress is in [`FrameReader`], so a caller may drop the future and call again.
+//!
+//! A listener's reader reserves memory for frames over 16 KiB as they arrive, and stops reading while the budget has none.
 
 use std::cell::RefCell;
 use std::io;
+use std::sync::Arc;
 
 use bytes::{Buf as _, Bytes, BytesMut};
 
 use super::buffer::{BufferPool, PooledBuffer};
+use super::memory::{Account, Kind, Reservation};
 use super::stream::Stream;
 
 /// Bytes of the size field before each frame.
@@ -40,6 +44,10 @@ pub struct FrameReader {
     ahead: BytesMut,
     current: Option<Partial>,
     last_was_long: bool,
+    /// `None`: frames do not count against the memory budget.
+    account: Option<Arc<Account>>,
+    /// Memory of the frame that was returned last.
+    reservation: Option<Reservation>,
 }
 
 #[derive(Debug)]
@@ -47,6 +55,33 @@ struct Partial {
     buffer: PooledBuffer,
     filled: usize,
     len: usize,
+    reservation: Option<Reservation>,
+}
+
+impl Partial {
+    fn new(len: usize, received: &[u8], account: Option<&Arc<Account>>) -> Self {
+        let pool = BufferPool::shared();
+        let account = account.filter(|_| len > LONG_FRAME);
+        let mut reservation = account.map(|account| account.reservation(Kind::Requests));
+        // Taking the whole buffer at once saves copies, but costs a client only four bytes. So it is done only while memory is plentiful.
+        let is_plentiful = account.map(|account| account.budget()).is_some_and(|budget| {
+            len <= BufferPool::PREPARED_MAX
+                && budget.used_bytes(Kind::Requests) + len < budget.share_bytes(Kind::Requests) / 4
+        });
+        let capacity = pool.capacity_for(len);
+        let takes_all =
+            reservation.as_mut().is_none_or(|memory| is_plentiful && memory.try_grow(capacity, capacity));
+        let mut buffer = pool.take(if takes_all { len } else { received.len().max(LONG_FRAME) });
+        buffer.bytes_mut()[..received.len()].copy_from_slice(received);
+        Self { buffer, filled: received.len(), len, reservation }
+    }
+
+    /// If the buffer is full, returns its reservation with the buffer's next and final capacity.
+    fn growth(&mut self) -> Option<(&mut Reservation, usize, usize)> {
+        let reservation = self.reservation.as_mut().filter(|_| self.filled == self.buffer.capacity())?;
+        let next = self.buffer.next_capacity(self.len);
+        (reservation.bytes() < next).then(|| (reservation, next, BufferPool::shared().capacity_for(self.len)))
+    }
 }
 
 /// How long a frame may be, in bytes.
@@ -65,6 +100,16 @@ impl FrameLens {
 }
 
 impl FrameReader {
+    /// Creates a reader whose large frames count against `account`.
+    pub(crate) fn metered(account: Arc<Account>) -> Self {
+        Self { account: Some(account), ..Self::default() }
+    }
+
+    /// Takes the reservation of the frame that was returned last. Small frames have none.
+    pub(crate) fn take_reservation(&mut self) -> Option<Reservation> {
+        self.reservation.take()
+    }
+
     /// True between frames: nothing of the next one has arrived.
     pub fn is_idle(&self) -> bool {
         self.current.is_none() && self.ahead.is_empty()
@@ -86,6 +131,10 @@ impl FrameReader {
         loop {
             if let Some(frame) = self.take_buffered(lens)? {
                 return Ok(Some(frame));
+            }
+            if let Some((reservation, bytes, final_bytes)) = self.current.as_mut().and_then(Partial::growth) {
+                reservation.grow(bytes, final_bytes).await;
+                is_begun = true;
             }
             if is_begun {
                 progress();
@@ -110,6 +159,11 @@ impl FrameReader {
         loop {
             if let Some(frame) = self.take_buffered(lens)? {
                 return Ok(Some(frame));
+            }
+            if let Some((reservation, bytes, final_bytes)) = self.current.as_mut().and_then(Partial::growth)
+                && !reservation.try_grow(bytes, final_bytes)
+            {
+                return Ok(None);
             }
             match self.read_some(stream) {
                 Ok(1..) => {}
@@ -137,14 +191,14 @@ impl FrameReader {
                 let frame = if is_all { std::mem::take(&mut self.ahead) } else { self.ahead.split_to(len) };
                 return Ok(Some(frame.freeze()));
             }
-            let mut buffer = BufferPool::shared().take(len);
-            let filled = self.ahead.len() - SIZE_LEN;
-            buffer.bytes_mut()[..filled].copy_from_slice(&self.ahead[SIZE_LEN..]);
+            self.current = Some(Partial::new(len, &self.ahead[SIZE_LEN..], self.account.as_ref()));
             self.ahead = BytesMut::new();
-            self.current = Some(Partial { buffer, filled, len });
         }
         match self.current.take_if(|partial| partial.filled == partial.len) {
-            Some(partial) => Ok(Some(partial.buffer.freeze(partial.len))),
+            Some(partial) => {
+                self.reservation = partial.reservation;
+                Ok(Some(partial.buffer.freeze(partial.len)))
+            }
             None => Ok(None),
         }
     }
@@ -178,6 +232,7 @@ mod tests {
     use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
+    use crate::memory::MemoryBudget;
 
     #[tokio::test]
     async fn frames_of_all_sizes_come_whole_however_their_bytes_are_cut() {
@@ -188,7 +243,10 @@ mod tests {
         let bodies: Vec<Vec<u8>> = lens.zip(0..).map(body).collect();
         let framed = |body: &Vec<u8>| [&(body.len() as u32).to_be_bytes()[..], body].concat();
         let bytes = bodies.iter().map(framed).collect::<Vec<_>>().concat();
-        for cut in [1_001, SCRATCH_LEN + 3, bytes.len()] {
+        let metered = |limit_bytes| FrameReader::metered(Account::new(&MemoryBudget::new(limit_bytes, None)));
+        let cuts = [1_001, SCRATCH_LEN + 3, bytes.len()].into_iter();
+        let readers = || [FrameReader::default(), metered(1 << 30), metered(1 << 20)];
+        for (cut, mut reader) in cuts.flat_map(|cut| readers().map(|reader| (cut, reader))) {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
             let server = Stream::Plain(listener.accept().await.unwrap().0);
@@ -200,11 +258,13 @@ mod tests {
                 drop(client);
             };
             let read = async {
-                let (mut reader, lens, mut frames) =
-                    (FrameReader::default(), FrameLens::up_to(8 << 20), Vec::new());
+                let (lens, mut frames) = (FrameLens::up_to(8 << 20), Vec::new());
                 while let Some(frame) = reader.next(&server, lens, || {}).await.unwrap() {
+                    let reserved = reader.take_reservation().map_or(LONG_FRAME, |memory| memory.bytes());
+                    assert!(reader.account.is_none() || reserved >= frame.len());
                     frames.push(frame);
                     frames.extend(reader.next_arrived(&server, lens).unwrap());
+                    reader.take_reservation();
                 }
                 frames
             };

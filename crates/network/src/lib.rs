@@ -7,6 +7,7 @@
 //! ```
 
 pub mod buffer;
+pub mod compute;
 pub mod connection;
 pub mod counters;
 pub mod creation_rates;
@@ -14,6 +15,7 @@ pub mod file_work;
 pub mod frame;
 pub mod limits;
 pub mod listener;
+pub mod memory;
 pub mod newcomers;
 pub mod peer;
 pub mod port_holder;
@@ -22,4 +24,5 @@ pub mod stream;
 pub mod task;
 pub mod tls;
 mod unsent;
+pub mod watchdog;
 pub mod web;

@@ -3,6 +3,8 @@
 //! A client that finds no place waits for one, as in Kafka (`ConnectionQuotas`). The listener on which brokers talk to each other
 //! always has a place: for it, the connection of another listener that was silent for longest is closed.
 
+mod eviction;
+
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -16,6 +18,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::creation_rates::CreationRates;
+use super::memory::{Account, MemoryBudget};
 
 /// How often silent connections are looked for.
 const REAP_INTERVAL: Duration = Duration::from_secs(1);
@@ -56,6 +59,8 @@ pub struct ConnectionRegistry {
     inner: Mutex<Inner>,
     slot_freed: Notify,
     pub creation_rates: CreationRates,
+    budget: Arc<MemoryBudget>,
+    evictions: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -96,6 +101,9 @@ pub struct ConnectionEntry {
     /// Milliseconds since `started` when bytes flowed last or work began, and the [`Activity`] in the two lowest bits.
     last: AtomicU64,
     is_leaving: AtomicBool,
+    account: Arc<Account>,
+    /// Set when the connection must close because other requests need its memory.
+    is_evicted: AtomicBool,
     /// Told to close, or to look whether it should.
     closing: Notify,
 }
@@ -125,14 +133,21 @@ enum Entrance {
 }
 
 impl ConnectionRegistry {
-    pub fn new(limits: ConnectionLimits) -> Arc<Self> {
+    pub fn new(limits: ConnectionLimits, budget: Arc<MemoryBudget>) -> Arc<Self> {
         Arc::new(Self {
             limits: ArcSwap::from_pointee(limits),
             started: Instant::now(),
             inner: Mutex::default(),
             slot_freed: Notify::new(),
             creation_rates: CreationRates::default(),
+            budget,
+            evictions: AtomicU64::new(0),
         })
+    }
+
+    /// Returns the memory budget that the connections share.
+    pub fn budget(&self) -> &Arc<MemoryBudget> {
+        &self.budget
     }
 
     /// New limits count at once: where there are more connections, those close that were silent for longest.
@@ -159,6 +174,7 @@ impl ConnectionRegistry {
     pub async fn reap(self: Arc<Self>) {
         loop {
             tokio::time::sleep(REAP_INTERVAL).await;
+            self.evict_slow_holders();
             let idle_max = self.limits.load().idle_max;
             for (_, entry) in &self.inner.lock().entries {
                 if entry.is_silent(idle_max) {
@@ -220,6 +236,8 @@ impl Gate {
             started: self.registry.started,
             last: AtomicU64::new(0),
             is_leaving: AtomicBool::new(false),
+            account: Account::new(&self.registry.budget),
+            is_evicted: AtomicBool::new(false),
             closing: Notify::new(),
         });
         entry.note(Activity::Idle);
@@ -279,6 +297,11 @@ fn count_down<K: Eq + std::hash::Hash>(counts: &mut HashMap<K, usize>, key: &K) 
 }
 
 impl ConnectionEntry {
+    /// Returns the connection's account in the memory budget.
+    pub fn account(&self) -> &Arc<Account> {
+        &self.account
+    }
+
     /// From now on the connection waits for this.
     pub fn note(&self, activity: Activity) {
         self.last.store((self.now_ms() << 2) | activity as u64, Ordering::Relaxed);
@@ -291,7 +314,7 @@ impl ConnectionEntry {
         loop {
             self.closing.notified().await;
             let (left, last) = (unsent(), self.last.load(Ordering::Relaxed));
-            if self.is_leaving() || left == 0 {
+            if self.is_leaving() || self.is_evicted.load(Ordering::Relaxed) || left == 0 {
                 return;
             }
             match before {
@@ -314,7 +337,7 @@ impl ConnectionEntry {
         let last = self.last.load(Ordering::Relaxed);
         let allowed = match last & ACTIVITY {
             0 => idle_max,
-            1 => FRAME_STALL,
+            1 if !self.account.is_delayed() => FRAME_STALL,
             2 => WRITE_STALL,
             _ => return false,
         };
@@ -349,13 +372,16 @@ mod tests {
 
     use super::*;
 
-    const LOCAL: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
+    pub(super) const LOCAL: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
     fn registry(connections_max: usize, connections_per_ip_max: usize) -> Arc<ConnectionRegistry> {
-        ConnectionRegistry::new(limits(connections_max, connections_per_ip_max))
+        ConnectionRegistry::new(
+            limits(connections_max, connections_per_ip_max),
+            MemoryBudget::new(1 << 30, None),
+        )
     }
 
-    fn limits(connections_max: usize, connections_per_ip_max: usize) -> ConnectionLimits {
+    pub(super) fn limits(connections_max: usize, connections_per_ip_max: usize) -> ConnectionLimits {
         ConnectionLimits {
             connections_max,
             sockets_max: 4,

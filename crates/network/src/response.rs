@@ -12,6 +12,7 @@ use tokio::net::TcpStream;
 
 use crate::counters::requests::RequestStamp;
 use crate::file_work;
+use crate::memory::Reservation;
 use crate::stream::Stream;
 use crate::tls::TlsStream;
 
@@ -53,6 +54,8 @@ pub struct Response {
     pub is_last: bool,
     /// The client has used more than its quota: its next request is not read for so long.
     pub muted_for: Duration,
+    /// Memory of the encoded bytes, if they are large. The connection holds it until they are sent.
+    pub memory: Option<Box<Reservation>>,
 }
 
 impl Response {

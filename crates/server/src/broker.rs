@@ -28,6 +28,7 @@ pub mod log_cleaner;
 mod log_dirs;
 pub(crate) mod log_life;
 pub mod markers;
+pub(crate) mod memory;
 pub(crate) mod observer;
 pub mod peers;
 mod placement;
@@ -60,7 +61,7 @@ use std::time::Duration;
 use controller::{Controller, NewTopic};
 use metadata::MetadataImage;
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode};
-use network::buffer::BufferPool;
+use network::compute::ComputePool;
 use network::file_work;
 use protocol::messages::allocate_producer_ids::AllocateProducerIdsRequest;
 use replication::ReplicaManager;
@@ -114,6 +115,7 @@ pub struct Broker {
     pub controller: Arc<Controller>,
     pub controller_channel: Arc<ControllerChannel>,
     pub connections: Arc<ConnectionRegistry>,
+    pub compute: Arc<ComputePool>,
     pub groups: Arc<GroupCoordinator>,
     pub log_cleaning: Arc<LogCleaning>,
     pub transactions: Arc<TransactionCoordinator>,
@@ -287,7 +289,7 @@ impl Broker {
                 let log_manager = Arc::clone(&self.log_manager);
                 // A failure takes the directory offline, which is logged where it happens.
                 drop(file_work::begin(move || log_manager.write_checkpoints()).await);
-                BufferPool::shared().shrink();
+                self.release_unused_memory();
                 self.groups.retry_loads(&self.image());
                 self.transactions.retry_loads(&self.image());
                 self.share_coordinator.retry_loads(&self.image());

@@ -1,6 +1,7 @@
 //! What a handler gets beside a request's body, and how it answers.
 
 mod origin;
+mod resources;
 mod rights;
 mod usage;
 
@@ -8,6 +9,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use network::counters::requests::RequestStamp;
 use network::file_work;
 use protocol::header::{begin_response, end_frame};
@@ -23,6 +25,7 @@ use crate::net::response::{Part, Response};
 
 pub use origin::Origin;
 pub(crate) use origin::java_host;
+pub(crate) use resources::{Resources, Scheduler};
 pub(crate) use rights::denial;
 pub(crate) use usage::Usage;
 
@@ -52,14 +55,18 @@ pub struct RequestContext {
     pub connection: u64,
     /// `None`: the request counts for no quota.
     pub(crate) usage: Option<Arc<Usage>>,
+    pub(crate) resources: Arc<Resources>,
 }
 
 /// The response of a reply, once it is there.
-pub(crate) async fn settle(reply: Reply) -> Option<Response> {
-    match reply {
-        Reply::Now(response) => Some(response),
-        Reply::Overlapping(response) | Reply::Exclusive(response) => response.await,
-        Reply::Nothing { .. } | Reply::Close(_) | Reply::CloseQuietly(_) => None,
+pub(crate) async fn settle(mut reply: Reply) -> Option<Response> {
+    loop {
+        match reply {
+            Reply::Now(response) => return Some(response),
+            Reply::Deferred(deferred) => reply = deferred.await,
+            Reply::Overlapping(response) | Reply::Exclusive(response) => return response.await,
+            Reply::Nothing { .. } | Reply::Close(_) | Reply::CloseQuietly(_) => return None,
+        }
     }
 }
 
@@ -178,8 +185,9 @@ impl RequestContext {
             }
         };
         if splices.is_empty() {
-            return Some(Response { stamp: Some(self.stamp), muted_for, ..Response::from_bytes(bytes) });
+            return Some(self.response(bytes, muted_for));
         }
+        let memory = self.resources.for_response(bytes.len());
         assert_eq!(splices.len(), slices.len(), "every splice has its slice");
         let mut parts = Vec::with_capacity(2 * splices.len() + 1);
         let mut sent = 0;
@@ -192,7 +200,13 @@ impl RequestContext {
         if sent < bytes.len() {
             parts.push(Part::Bytes(bytes.slice(sent..)));
         }
-        Some(Response { parts, stamp: Some(self.stamp), muted_for, ..Response::default() })
+        Some(Response { parts, stamp: Some(self.stamp), muted_for, memory, ..Response::default() })
+    }
+
+    /// Wraps a whole encoded frame as the response to this request.
+    pub(crate) fn response(&self, frame: Bytes, muted_for: Duration) -> Response {
+        let memory = self.resources.for_response(frame.len());
+        Response { stamp: Some(self.stamp), muted_for, memory, ..Response::from_bytes(frame) }
     }
 
     /// Counts the error codes of a response. For one that is not encoded: [`Self::encode`] does it too.

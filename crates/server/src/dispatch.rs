@@ -2,6 +2,10 @@
 //!
 //! An unknown API, a version that is not served, or a request that cannot be decoded closes the connection, as with
 //! Apache Kafka; ApiVersions alone answers a version that it does not know.
+//!
+//! Cheap requests are handled on the spot. Others first wait for memory, and then run in the compute pool (`cost.rs`).
+
+mod cost;
 
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
@@ -10,8 +14,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
+use network::compute::{Lane, Tenant};
 use network::counters::requests::{RequestKind, RequestStamp};
 use network::counters::traffic::OpenConnection;
+use network::memory::Account;
 use protocol::{ApiKey, Decoder, RequestPrefix};
 use security::Principal;
 use tokio::time::Instant;
@@ -22,7 +28,7 @@ use crate::broker::Broker;
 use crate::broker::controller_channel::{AnswerHere, Caller};
 use crate::broker::share_partitions::SharePartitions;
 use crate::config::keys;
-use crate::context::{Origin, RequestContext, Usage, settle};
+use crate::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
 use crate::handlers::on_controller;
 use crate::login::Identified;
 use crate::net::connection::{Reply, Service};
@@ -45,6 +51,7 @@ pub struct ClientService {
     peer: IpAddr,
     origin: Arc<Origin>,
     connection: Connection,
+    tenant: Arc<Tenant>,
     frame_len_max: usize,
     /// Whoever has logged in.
     principal: Arc<Principal>,
@@ -78,13 +85,19 @@ impl Drop for Connection {
 
 impl ClientService {
     #[must_use]
-    pub fn new(broker: Arc<Broker>, listener_name: Arc<str>, peer: SocketAddr) -> Self {
+    pub fn new(
+        broker: Arc<Broker>,
+        listener_name: Arc<str>,
+        peer: SocketAddr,
+        account: Arc<Account>,
+    ) -> Self {
         let frame_len_max = broker.settings.request_bytes_max;
         let traffic = broker.metrics.listener(&listener_name).map(Arc::clone).map(OpenConnection::new);
         let on_controller = broker.config.is_controller_listener(&listener_name);
         Self {
             origin: Origin::new(peer),
             connection: Connection::new(&broker),
+            tenant: Tenant::new(&broker.compute, account),
             principal: Principal::anonymous(),
             authorization: broker.authorization.clone(),
             audit: broker.live.audit.clone(),
@@ -103,7 +116,8 @@ impl ClientService {
     fn of_controller(broker: &Arc<Broker>, caller: Caller) -> Self {
         let names = broker.config.get_list(keys::CONTROLLER_LISTENER_NAMES);
         let listener_name = names.first().map_or("", String::as_str);
-        let service = Self::new(Arc::clone(broker), listener_name.into(), (caller.host, 0).into());
+        let account = Account::new(broker.connections.budget());
+        let service = Self::new(Arc::clone(broker), listener_name.into(), (caller.host, 0).into(), account);
         let is_forwarded = caller.principal.is_some();
         let authorization = service.authorization.clone().filter(|_| is_forwarded);
         let audit = service.audit.clone().filter(|_| is_forwarded);
@@ -132,12 +146,67 @@ impl ClientService {
         Some(Bytes::from(bytes).slice(FRAME_SIZE_LEN..))
     }
 
-    /// The whole frame, if another node answers it.
-    fn for_the_active_controller(&self, frame: &Bytes) -> Option<Bytes> {
-        let api = RequestPrefix::peek(frame).and_then(|prefix| ApiKey::from_code(prefix.api_key))?;
-        let is_forwarded =
-            !self.on_controller && on_controller::is_forwarded(api) && !self.broker.controller.is_active();
-        is_forwarded.then(|| frame.clone())
+    /// Starts a request: on this thread if it is cheap, otherwise in the compute pool.
+    fn start(&self, frame: Bytes) -> Result<Reply, String> {
+        let (received, frame_len) = (Instant::now(), frame.len());
+        let (context, mut input) = self.context(frame.clone(), received)?;
+        let (api_key, lane) = (context.api_key, cost::lane(frame_len));
+        // A produce request reserves memory itself, by its number of partitions.
+        let is_inline = cost::is_inline(&self.broker, api_key, frame_len)
+            && (matches!(api_key, ApiKey::Produce | ApiKey::ApiVersions)
+                || context.resources.try_hold(cost::handler_bytes(frame_len)));
+        if !is_inline {
+            return Ok(self.defer(context, input, frame));
+        }
+        let ending = Ending::of(&context, lane);
+        input.limit_budget(cost::INLINE_DECODED_BYTES_MAX);
+        match self.handler(&context, frame.clone())(context, input) {
+            // Decoding comes before any effect, so the request can start again.
+            Err(protocol::Error::Budget) if frame_len > cost::INLINE_BYTES_MAX => {
+                let (context, input) = self.context(frame.clone(), received)?;
+                Ok(self.defer(context, input, frame))
+            }
+            handled => {
+                Ok(ending.finish(&self.broker, handled.map_err(|error| not_understood(api_key, error))?))
+            }
+        }
+    }
+
+    /// Waits for the request's memory, and then handles it in the compute pool.
+    fn defer(&self, context: RequestContext, input: Decoder, frame: Bytes) -> Reply {
+        let (lane, bytes) = (cost::lane(frame.len()), cost::handler_bytes(frame.len()));
+        let (ending, handle) = (Ending::of(&context, lane), self.handler(&context, frame));
+        let deferred = async move {
+            context.resources.hold(bytes).await;
+            let api_key = context.api_key;
+            context.scheduler().defer(
+                lane,
+                Box::pin(async move {
+                    handle(context, input)
+                        .unwrap_or_else(|error| Reply::Close(not_understood(api_key, error)))
+                }),
+            )
+        };
+        ending.finish(&self.broker, Reply::Deferred(Box::pin(deferred)))
+    }
+
+    /// Returns the function that handles the request here, or forwards `frame` to the active controller.
+    fn handler(
+        &self,
+        context: &RequestContext,
+        frame: Bytes,
+    ) -> impl FnOnce(RequestContext, Decoder) -> protocol::wire::Result<Reply> + use<> {
+        let (may_forward, peer) =
+            (!self.on_controller && on_controller::is_forwarded(context.api_key), self.peer);
+        move |context, input| {
+            if may_forward
+                && !context.broker.controller.is_active()
+                && !forwarding::is_of_this_node(&context, input.clone())
+            {
+                return Ok(forwarding::forward(context, input, frame, peer));
+            }
+            handlers::route(context, input)
+        }
     }
 
     fn context(&self, frame: Bytes, received: Instant) -> Result<(RequestContext, Decoder), String> {
@@ -152,6 +221,7 @@ impl ClientService {
         }
         let frame_len = frame.len();
         let mut input = Decoder::new(frame);
+        input.limit_budget(cost::decoded_bytes_max(self.broker.connections.budget()));
         // The header of an ApiVersions request is readable in any version.
         let header_version = if served.contains(&api_version) { api_version } else { *served.end() };
         let header = api_key
@@ -174,8 +244,45 @@ impl ClientService {
             audit: self.audit.clone(),
             connection: self.connection.id,
             usage: quotas.and_then(|quotas| Usage::of(quotas, api_key, frame_len, received)),
+            resources: Resources::new(&self.tenant),
         };
         Ok((context, input))
+    }
+}
+
+fn not_understood(api_key: ApiKey, error: protocol::Error) -> String {
+    let remedy = match error {
+        protocol::Error::Budget => ", or than ottla.memory.budget.bytes allows; split the request",
+        _ => "",
+    };
+    format!("{} request: {error}{remedy}", api_key.name())
+}
+
+/// What is needed of a request after its handler has returned.
+struct Ending {
+    scheduler: Scheduler,
+    lane: Lane,
+    stamp: RequestStamp,
+}
+
+impl Ending {
+    fn of(context: &RequestContext, lane: Lane) -> Self {
+        Self { scheduler: context.scheduler(), lane, stamp: context.stamp }
+    }
+
+    /// Schedules the rest of the request, and counts one that ends without a response.
+    fn finish(self, broker: &Arc<Broker>, reply: Reply) -> Reply {
+        match self.scheduler.continue_after(self.lane, reply) {
+            Reply::Deferred(deferred) => {
+                let broker = Arc::clone(broker);
+                Reply::Deferred(Box::pin(async move { self.finish(&broker, deferred.await) }))
+            }
+            reply @ Reply::Nothing { .. } => {
+                broker.metrics.requests.answered(&self.stamp);
+                reply
+            }
+            reply => reply,
+        }
     }
 }
 
@@ -205,28 +312,7 @@ impl Service for ClientService {
         if let Some(traffic) = &self.traffic {
             traffic.received(FRAME_SIZE_LEN + frame.len());
         }
-        let (mut stamp, mut usage) = (None, None);
-        let whole = self.for_the_active_controller(&frame);
-        let routed = self.context(frame, Instant::now()).and_then(|(context, input)| {
-            let name = context.api_key.name();
-            stamp = Some(context.stamp);
-            usage.clone_from(&context.usage);
-            if let Some(whole) = whole {
-                let (_, again) = self.context(whole.clone(), context.stamp.received)?;
-                if !forwarding::is_of_this_node(&context, again) {
-                    return Ok(forwarding::forward(context, input, whole, self.peer));
-                }
-            }
-            handlers::route(context, input).map_err(|error| format!("{name} request: {error}"))
-        });
-        let mut reply = routed.unwrap_or_else(Reply::Close);
-        if let Some(usage) = usage {
-            reply = usage.watch(reply);
-        }
-        if let (Reply::Nothing { .. }, Some(stamp)) = (&reply, stamp) {
-            self.broker.metrics.requests.answered(&stamp);
-        }
-        reply
+        self.start(frame).unwrap_or_else(Reply::Close)
     }
 
     fn answered(&mut self, stamp: Option<&RequestStamp>, len: usize) {

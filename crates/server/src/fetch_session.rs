@@ -11,6 +11,8 @@
 //! (n, -1)               closes session n, sessionless
 //! (n,  e)               incremental; e must be one more than the last
 //! ```
+//!
+//! Sessions count against the memory budget. One that does not fit is not cached, and its client continues with full requests.
 
 mod partitions;
 
@@ -19,6 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use model::{ErrorCode, Millis, Offset, Uuid};
+use network::memory::{Account, Kind, MemoryBudget, Reservation};
 use parking_lot::Mutex;
 use replication::{FetchIsolation, Watch};
 use storage::fs::serving::lock;
@@ -27,6 +30,8 @@ pub use partitions::{FetchOutcome, SessionPartition, SessionPartitions, Urgency}
 
 /// A session that was not used for this long gives way to any new one.
 const EVICTION_MS: i64 = 120_000;
+/// An unused session of this size is closed after [`EVICTION_MS`] even if no new one needs its memory.
+const LARGE_SESSION_BYTES: usize = 1 << 20;
 
 pub const INITIAL_EPOCH: i32 = 0;
 pub const FINAL_EPOCH: i32 = -1;
@@ -66,6 +71,8 @@ pub struct FetchSession {
     pub watch: Arc<Watch>,
     /// When all partitions were looked at last.
     pub looked_at: Millis,
+    /// `None` until the session is cached.
+    memory: Option<Reservation>,
 }
 
 /// The head of a fetch request.
@@ -76,6 +83,8 @@ pub struct FetchMetadata {
     pub uses_topic_ids: bool,
     pub is_from_follower: bool,
     pub isolation: FetchIsolation,
+    /// The most partitions that the session may have.
+    pub partitions_max: usize,
 }
 
 /// The sessions of a broker, at most `max.incremental.fetch.session.cache.slots`.
@@ -85,6 +94,7 @@ pub struct FetchSessionCache {
     sessions: Mutex<HashMap<i32, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>>,
     /// Sessions that had to make room for others.
     pub evictions: AtomicU64,
+    account: Arc<Account>,
 }
 
 /// What a request is about.
@@ -104,8 +114,13 @@ impl FetchContext {
 }
 
 impl FetchSessionCache {
-    pub fn new(slots_max: usize) -> Self {
-        Self { slots_max, sessions: Mutex::default(), evictions: AtomicU64::new(0) }
+    pub fn new(slots_max: usize, budget: &Arc<MemoryBudget>) -> Self {
+        Self {
+            slots_max,
+            sessions: Mutex::default(),
+            evictions: AtomicU64::new(0),
+            account: Account::new(budget),
+        }
     }
 
     pub fn len(&self) -> usize {
@@ -140,21 +155,67 @@ impl FetchSessionCache {
             if request.session_id != INVALID_SESSION_ID {
                 self.close(request.session_id);
             }
-            let session = FetchSession::new(request, wishes, now);
-            if request.epoch == FINAL_EPOCH || session.partitions.is_empty() {
+            let mut session = FetchSession::new(request, wishes, now);
+            if request.epoch == FINAL_EPOCH
+                || session.partitions.is_empty()
+                || !self.reserve(&mut session, request, now)
+            {
                 return Ok(FetchContext::without_session(session));
             }
             return Ok(self.open(session, now, next_id));
         }
         let session = self.sessions.lock().get(&request.session_id).cloned();
         let session = session.ok_or(ErrorCode::FetchSessionIdNotFound)?;
-        let is_empty = lock(&session).merge(request, wishes, forgotten, now)?;
+        let mut locked = lock(&session);
+        let is_empty = locked.merge(request, wishes, forgotten, now)?;
+        let fits = self.reserve(&mut locked, request, now);
+        drop(locked);
+        if !fits {
+            self.close(request.session_id);
+            return Err(ErrorCode::FetchSessionIdNotFound);
+        }
         if is_empty {
             // A session without partitions is of no use to anybody: the reader starts over with a full fetch.
             self.close(request.session_id);
             return Ok(FetchContext { session, is_full: true, session_id: INVALID_SESSION_ID });
         }
         Ok(FetchContext { session, is_full: false, session_id: request.session_id })
+    }
+
+    /// Reserves the memory that `session` has grown by, evicting stale or less valuable sessions if necessary. Returns whether it fits.
+    fn reserve(&self, session: &mut FetchSession, request: FetchMetadata, now: Millis) -> bool {
+        let bytes = session.partitions.heap_bytes();
+        let missing_bytes = bytes.saturating_sub(session.reserved_bytes());
+        if missing_bytes == 0 {
+            return true;
+        }
+        if session.partitions.len() > request.partitions_max
+            || bytes > self.account.budget().reservation_bytes_max(Kind::FetchSessions)
+        {
+            return false;
+        }
+        let empty = || self.account.reservation(Kind::FetchSessions);
+        while !session.memory.get_or_insert_with(empty).try_add(missing_bytes) {
+            let (evicted, _) = make_room(&mut self.sessions.lock(), 0, session, now);
+            if evicted.is_none() {
+                return false;
+            }
+            self.evictions.fetch_add(1, Ordering::Relaxed);
+        }
+        true
+    }
+
+    /// Closes large sessions that their clients have abandoned. Returns the memory that they held, in bytes.
+    pub fn expire_large_sessions(&self, now: Millis) -> usize {
+        let is_expired =
+            |session: &FetchSession| session.is_stale(now) && session.reserved_bytes() >= LARGE_SESSION_BYTES;
+        let expired: Vec<_> = self
+            .sessions
+            .lock()
+            .extract_if(|_, session| session.try_lock().is_some_and(|session| is_expired(&session)))
+            .collect();
+        self.evictions.fetch_add(expired.len() as u64, Ordering::Relaxed);
+        expired.iter().map(|(_, session)| session.lock().reserved_bytes()).sum()
     }
 
     fn open(&self, session: FetchSession, now: Millis, mut next_id: impl FnMut() -> i32) -> FetchContext {
@@ -199,8 +260,13 @@ fn make_room(
         .filter_map(|(id, session)| {
             // One that is locked is in use, and may be so until a disk has answered.
             let session = session.try_lock()?;
-            let stale = now.0.saturating_sub(session.last_used.0) > EVICTION_MS;
-            Some((!stale, session.privileged, session.partitions.len(), session.last_used, *id))
+            Some((
+                !session.is_stale(now),
+                session.privileged,
+                session.partitions.len(),
+                session.last_used,
+                *id,
+            ))
         })
         .min();
     match victim {
@@ -234,7 +300,16 @@ impl FetchSession {
             partitions,
             watch: Arc::default(),
             looked_at: now,
+            memory: None,
         }
+    }
+
+    fn is_stale(&self, now: Millis) -> bool {
+        now.0.saturating_sub(self.last_used.0) > EVICTION_MS
+    }
+
+    fn reserved_bytes(&self) -> usize {
+        self.memory.as_ref().map_or(0, Reservation::bytes)
     }
 
     /// Whether nothing is left of it.

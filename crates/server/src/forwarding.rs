@@ -108,7 +108,7 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
         muted_for = muted_for.max(Duration::from_millis(said));
         *place = i32::try_from(muted_for.as_millis()).unwrap_or(i32::MAX).to_be_bytes();
     }
-    Some(Response { stamp: Some(context.stamp), muted_for, ..Response::from_bytes(frame.freeze()) })
+    Some(context.response(frame.freeze(), muted_for))
 }
 
 /// Where in a frame the answer says how long its client has to wait: behind size and header, which may have tags.

@@ -6,7 +6,7 @@ mod joining;
 mod listening;
 mod opened;
 mod own_name;
-mod program_pages;
+mod runtimes;
 mod stopping;
 mod systemd;
 mod taking_over;
@@ -15,9 +15,9 @@ use std::io;
 use std::sync::Arc;
 
 use controller::ControllerError;
-use network::task;
-use storage::fs::serving;
+use network::{memory, task};
 use storage::log_manager::LogManagerError;
+use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
@@ -32,6 +32,7 @@ use crate::http::{HttpBindError, HttpServer};
 use joining::join;
 use listening::{Bound, accept_brokers, accept_controllers, bind_all};
 use opened::{Opened, open};
+use runtimes::Runtimes;
 use stopping::{CLOSE_MAX, shut_down, stop_signal};
 pub use taking_over::former_kafka_node;
 
@@ -60,22 +61,14 @@ pub enum StartError {
 /// A listener, a log directory or the metadata log cannot be used.
 pub fn run(config: Config) -> Result<(), StartError> {
     raise_limit();
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .on_thread_start(|| serving::begin(hand_over))
-        .build()?;
-    let served = runtime.block_on(serve(config));
-    runtime.shutdown_timeout(CLOSE_MAX);
+    memory::tune_allocator();
+    let runtimes = Runtimes::new()?;
+    let served = runtimes.serving.block_on(serve(config, runtimes.control.handle()));
+    runtimes.shut_down(CLOSE_MAX);
     served
 }
 
-/// A worker that must wait gives its other tasks to another thread.
-#[expect(clippy::disallowed_methods, reason = "the one place: storage has its waits go by here")]
-fn hand_over(work: &mut dyn FnMut()) {
-    tokio::task::block_in_place(work);
-}
-
-async fn serve(config: Config) -> Result<(), StartError> {
+async fn serve(config: Config, control: &Handle) -> Result<(), StartError> {
     let started = Instant::now();
     let config = Arc::new(config);
     let listeners = bind_all(&config).await?;
@@ -83,7 +76,7 @@ async fn serve(config: Config) -> Result<(), StartError> {
     let stop = stop_signal()?;
     tokio::pin!(stop);
     let opened = tokio::select! {
-        opened = open(&config, &listeners) => opened?,
+        opened = open(&config, &listeners, control) => opened?,
         () = &mut stop => return Ok(()),
     };
     let connections = TaskTracker::new();
@@ -91,7 +84,10 @@ async fn serve(config: Config) -> Result<(), StartError> {
         listeners.into_iter().partition(|bound| bound.of_controller);
     let shown = if config.has_role(BROKER) { &brokers } else { &controllers };
     let mut ready = ready_info(&opened, shown, http.as_ref(), console.as_ref());
-    let serving = accept_controllers(&opened.ports(), controllers, &connections)?;
+    let serving = {
+        let _control = control.enter();
+        accept_controllers(&opened.ports(), controllers, &connections)?
+    };
     let gatekeeper = opened.gatekeeper.clone();
     let broker = tokio::select! {
         broker = join(opened.clone(), &brokers) => broker?,
@@ -111,6 +107,7 @@ async fn serve(config: Config) -> Result<(), StartError> {
     serving.get_or_init(|| Arc::clone(&broker));
     let shutdown = broker.shutdown.clone();
     task::spawn(async move { shutdown.run_until_cancelled(gatekeeper.renew_certificates()).await });
+    run_control_tasks(&broker, control);
     run_tasks(&broker, &connections);
     if let Some(http) = &http {
         http.serving(&broker);
@@ -125,7 +122,6 @@ async fn serve(config: Config) -> Result<(), StartError> {
             ready.started_in_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
             announce_ready(&ready);
             systemd::tell(systemd::READY);
-            program_pages::give_back().await;
             std::future::pending::<()>().await;
         } => None,
     };
@@ -133,11 +129,9 @@ async fn serve(config: Config) -> Result<(), StartError> {
     failure.map_or(Ok(()), |reason| Err(StartError::Failed(reason)))
 }
 
-/// What runs beside the connections, by role.
-fn run_tasks(broker: &Arc<Broker>, connections: &TaskTracker) {
-    task::spawn(Arc::clone(broker).keep_house());
-    // Its last lines are written before the logs close.
-    connections.spawn(Arc::clone(broker).write_audit());
+/// Starts the tasks that keep this node in the cluster, on the control runtime.
+fn run_control_tasks(broker: &Arc<Broker>, control: &Handle) {
+    let _control = control.enter();
     if broker.config.has_role(CONTROLLER) {
         task::spawn(Arc::clone(broker).fence_gone_brokers());
         let (duties, shutdown) = (Arc::clone(&broker.controller).run_duties(), broker.shutdown.clone());
@@ -146,14 +140,23 @@ fn run_tasks(broker: &Arc<Broker>, connections: &TaskTracker) {
         task::spawn(async move { member.shutdown.run_until_cancelled(member.keep_place_in_quorum()).await });
     }
     if broker.is_broker() {
+        let alive = Arc::clone(broker);
+        task::spawn(async move { alive.keep_alive().await });
+    }
+}
+
+/// Starts the other background tasks of the node's roles.
+fn run_tasks(broker: &Arc<Broker>, connections: &TaskTracker) {
+    task::spawn(Arc::clone(broker).keep_house());
+    // Its last lines are written before the logs close.
+    connections.spawn(Arc::clone(broker).write_audit());
+    if broker.is_broker() {
         task::spawn(cruise_control::report(Arc::clone(broker)));
         task::spawn(Arc::clone(broker).keep_in_sync());
         task::spawn(Arc::clone(&broker.log_cleaning).keep_threads());
         task::spawn(Arc::clone(broker).enforce_retention());
         task::spawn(Arc::clone(broker).look_after_files());
         task::spawn(Arc::clone(broker).move_replicas());
-        let alive = Arc::clone(broker);
-        task::spawn(async move { alive.keep_alive().await });
         task::spawn(Arc::clone(&broker.groups).run_timers());
         task::spawn(Arc::clone(&broker.transactions).run_timers());
         task::spawn(Arc::clone(&broker.share_coordinator).run_timers());

@@ -18,7 +18,7 @@ mod rewrite;
 
 use bytes::Bytes;
 use model::batch::check_crc;
-use model::compression::{DECOMPRESSED_BYTES_MAX, decompress};
+use model::compression::{CompressionError, DECOMPRESSED_BYTES_MAX, decompress};
 use model::{BATCH_HEADER_LEN, BatchError, BatchHeader, Compression, LOG_OVERHEAD, Millis, TimestampType};
 
 pub use error::InvalidBatch;
@@ -73,6 +73,25 @@ impl ValidationRules {
             zstd_allowed,
         }
     }
+
+    /// Returns the most bytes that one batch may have when it is decompressed.
+    #[must_use]
+    pub fn decompressed_bytes_max(&self) -> usize {
+        let limit = usize::try_from(self.max_message_bytes).unwrap_or(0).saturating_mul(DECOMPRESSED_FACTOR);
+        limit.clamp(DECOMPRESSED_BYTES_MIN, DECOMPRESSED_BYTES_MAX)
+    }
+}
+
+/// Codec work that validation may still do, in uncompressed bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Allowance {
+    pub decompressed_bytes: usize,
+    /// For topics with a codec of their own.
+    pub recompressed_bytes: usize,
+}
+
+impl Allowance {
+    pub const UNLIMITED: Self = Self { decompressed_bytes: usize::MAX, recompressed_bytes: usize::MAX };
 }
 
 /// A batch that passed: final but for offset and leader epoch.
@@ -98,27 +117,61 @@ const MAGIC: i8 = 2;
 /// # Errors
 /// What is wrong with it; nothing of it may be appended.
 pub fn validate(records: &Bytes, rules: &ValidationRules, now: Millis) -> Result<ValidBatch, InvalidBatch> {
+    let mut allowance = Allowance::UNLIMITED;
+    let validated = validate_within(records, rules, now, &mut allowance);
+    validated.unwrap_or_else(|| unreachable!("no batch exceeds an unlimited allowance"))
+}
+
+/// Like [`validate`], and deducts the work from `allowance`. Returns `None` if the batch needs more than that.
+pub fn validate_within(
+    records: &Bytes,
+    rules: &ValidationRules,
+    now: Millis,
+    allowance: &mut Allowance,
+) -> Option<Result<ValidBatch, InvalidBatch>> {
+    try_validate(records, rules, now, allowance).transpose()
+}
+
+fn try_validate(
+    records: &Bytes,
+    rules: &ValidationRules,
+    now: Millis,
+    allowance: &mut Allowance,
+) -> Result<Option<ValidBatch>, InvalidBatch> {
     let (header, codec) = only_batch(records, rules)?;
     let batch = records.slice(..header.size());
+    let is_limited = allowance.decompressed_bytes < rules.decompressed_bytes_max();
+    if codec != Compression::None && is_limited && batch.len() > allowance.decompressed_bytes / 2 {
+        // It is unlikely to fit, and the attempt would be wasted.
+        return Ok(None);
+    }
     check_batch(&header, &batch, rules)?;
     let mut plain = Vec::new();
     let block = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
     let block = if codec == Compression::None {
         block
     } else {
-        let limit = usize::try_from(rules.max_message_bytes).unwrap_or(0).saturating_mul(DECOMPRESSED_FACTOR);
-        let limit = limit.clamp(DECOMPRESSED_BYTES_MIN, DECOMPRESSED_BYTES_MAX);
-        decompress(codec, block, limit, &mut plain)
-            .map_err(|error| InvalidBatch::InvalidRecord(error.to_string()))?;
+        let limit = rules.decompressed_bytes_max().min(allowance.decompressed_bytes);
+        let decompressed = decompress(codec, block, limit, &mut plain);
+        allowance.decompressed_bytes =
+            allowance.decompressed_bytes.saturating_sub(plain.len().max(block.len()));
+        match decompressed {
+            Err(CompressionError::TooLarge { .. }) if is_limited => return Ok(None),
+            other => other.map_err(|error| InvalidBatch::InvalidRecord(error.to_string()))?,
+        }
         check_sizes(&plain, header.records_count, rules.max_decompressed_message_bytes)?;
         &plain
     };
     let max_timestamp = check_records(&header, block, rules, now)?;
     let stored = Stored::new(rules, now, codec, max_timestamp);
+    if stored.recompresses() {
+        let Some(left) = allowance.recompressed_bytes.checked_sub(block.len()) else { return Ok(None) };
+        allowance.recompressed_bytes = left;
+    }
     let valid = stored.of(header, &batch, block)?;
     match over(valid.bytes.len(), rules.segment_bytes) {
         Some((size, limit)) => Err(InvalidBatch::LargerThanSegment { size, limit }),
-        None => Ok(valid),
+        None => Ok(Some(valid)),
     }
 }
 

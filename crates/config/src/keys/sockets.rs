@@ -41,9 +41,12 @@ config_keys! {
         int().default("100").at_least(0).low();
     /// Requests that may wait for a thread in Apache Kafka.
     QUEUED_MAX_REQUESTS = "queued.max.requests", int().default("500").at_least(1).high().no_effect();
-    /// Bytes of requests that may be in memory before this broker stops reading from sockets; -1 for no
-    /// limit.
-    QUEUED_MAX_REQUEST_BYTES = "queued.max.request.bytes", long().default("-1").medium().no_effect();
+    /// Bytes of requests that may be in memory before this broker stops reading large requests. It can only lower
+    /// the requests' share of ottla.memory.budget.bytes; -1 leaves that share as it is.
+    QUEUED_MAX_REQUEST_BYTES = "queued.max.request.bytes", long().default("-1").medium();
+    /// Memory for requests, responses, fetch sessions and decompression, in bytes; at least 16 MiB. When it is used up,
+    /// large requests wait. -1 selects a quarter of the container's or machine's memory, between 32 MiB and 4 GiB.
+    OTTLA_MEMORY_BUDGET_BYTES = "ottla.memory.budget.bytes", long().default("-1").at_least(-1).medium();
     /// Network threads in Apache Kafka. The runtime here has one worker per core.
     NUM_NETWORK_THREADS = "num.network.threads",
         int().default("3").at_least(1).cluster_wide().high().no_effect();

@@ -29,7 +29,7 @@ impl Controller {
             let next_offset = self.node.next_offset().max(Offset(image.offset().0 + 1));
             register_broker::decide(image, self.rules(), &broker, next_offset)
         };
-        self.command(decide).await?
+        self.urgent_command(decide).await?
     }
 
     /// Gives partitions other ISRs, as the broker that leads them asks. The results are in the order of `changes`.
@@ -41,7 +41,7 @@ impl Controller {
         broker: (BrokerId, BrokerEpoch),
         changes: Vec<IsrChange>,
     ) -> Result<Vec<Result<IsrChanged, ApiError>>, ApiError> {
-        self.command(|image| alter_partition::decide(image, self.rules(), broker, &changes)).await?
+        self.urgent_command(|image| alter_partition::decide(image, self.rules(), broker, &changes)).await?
     }
 
     /// Brokers are known to be gone, though their sessions have not ended. Those of other epochs are passed over.
@@ -49,7 +49,7 @@ impl Controller {
     /// # Errors
     /// NOT_CONTROLLER; or the records could not be committed.
     pub async fn fence_brokers(&self, brokers: &[(BrokerId, BrokerEpoch)]) -> Result<(), ApiError> {
-        self.command(|image| fence_brokers::decide(image, self.rules(), brokers)).await
+        self.urgent_command(|image| fence_brokers::decide(image, self.rules(), brokers)).await
     }
 
     /// A broker lives. When this returns, what follows from it is committed.
@@ -79,20 +79,20 @@ impl Controller {
         if let Some(cordoned) = &heartbeat.cordoned_log_dirs
             && broker.cordoned_log_dirs.as_deref().unwrap_or_default() != cordoned.as_slice()
         {
-            self.command(|image| cordon_log_dirs::decide(image, (id, epoch), cordoned)).await?;
+            self.urgent_command(|image| cordon_log_dirs::decide(image, (id, epoch), cordoned)).await?;
         }
         let rules = self.rules();
         match transition {
             Transition::Stay => {}
             Transition::Unfence => {
-                self.command(|image| unfence_broker::decide(image, rules, (id, epoch))).await?;
+                self.urgent_command(|image| unfence_broker::decide(image, rules, (id, epoch))).await?;
                 tracing::info!(broker = %id, "broker is caught up and no longer fenced");
             }
             Transition::Fence | Transition::ShutDown => {
-                self.command(|image| fence_brokers::decide(image, rules, &[(id, epoch)])).await?;
+                self.urgent_command(|image| fence_brokers::decide(image, rules, &[(id, epoch)])).await?;
             }
             Transition::StartControlledShutdown => {
-                self.command(|image| controlled_shutdown::decide(image, rules, (id, epoch))).await?;
+                self.urgent_command(|image| controlled_shutdown::decide(image, rules, (id, epoch))).await?;
                 let image = self.image();
                 self.with_sessions(term, &image, |sessions| sessions.shutdown_started(id, image.offset()));
                 tracing::info!(broker = %id, "broker is about to stop, others lead its partitions");

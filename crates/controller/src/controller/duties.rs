@@ -55,7 +55,7 @@ impl Controller {
                 self.balance_leaders().await;
             }
             if unclean.has_come(interval) {
-                let elected = self.command(|image| elect_uncleanly::decide(image, self.rules())).await;
+                let elected = self.urgent_command(|image| elect_uncleanly::decide(image, self.rules())).await;
                 report("partitions were without a leader and have one now", elected);
             }
             if tokens.has_come(interval) {
@@ -63,8 +63,9 @@ impl Controller {
             }
             if internal.has_come(interval) {
                 let (wanted, random) = (&options.internal_topics, self.options.random);
-                let raised =
-                    self.command(|image| raise_internal_topics::decide(image, self.rules(), wanted, random));
+                let raised = self.urgent_command(|image| {
+                    raise_internal_topics::decide(image, self.rules(), wanted, random)
+                });
                 report("partitions of internal topics get more replicas", raised.await);
             }
         }
@@ -72,7 +73,7 @@ impl Controller {
 
     /// Gives leadership back to preferred leaders that are in sync again.
     pub async fn balance_leaders(&self) {
-        let balanced = self.command(|image| balance_leaders::decide(image, self.rules())).await;
+        let balanced = self.urgent_command(|image| balance_leaders::decide(image, self.rules())).await;
         report("partitions were given back to their preferred leaders", balanced);
     }
 
@@ -80,7 +81,7 @@ impl Controller {
     async fn forget_deleted_topics(&self) {
         let now = (self.options.clock)();
         if self.image().deleted_topics().any(|deleted| deleted.until <= now) {
-            let forgotten = self.command(|image| undelete_topic::forget(image, now)).await;
+            let forgotten = self.urgent_command(|image| undelete_topic::forget(image, now)).await;
             if let Err(error) = forgotten.as_ref().map(drop)
                 && error.code != ErrorCode::NotController
             {
@@ -106,7 +107,7 @@ impl Controller {
             return;
         }
         let ids: Vec<BrokerId> = expired.iter().map(|(id, _)| *id).collect();
-        match self.command(|image| fence_brokers::decide(image, self.rules(), &expired)).await {
+        match self.urgent_command(|image| fence_brokers::decide(image, self.rules(), &expired)).await {
             Ok(()) => tracing::warn!(brokers = ?ids, "fenced: no heartbeat within broker.session.timeout.ms"),
             // Another controller has taken over, or there is no majority for one.
             Err(error) if error.code == ErrorCode::NotController => {}

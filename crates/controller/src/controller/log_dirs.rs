@@ -19,7 +19,7 @@ impl Controller {
         online: &[Uuid],
         lost: &[(Uuid, i32)],
     ) -> Result<(), ApiError> {
-        self.command(|image| log_dirs_offline::decide(image, self.rules(), broker, online, lost)).await
+        self.urgent_command(|image| log_dirs_offline::decide(image, self.rules(), broker, online, lost)).await
     }
 
     /// As [`Self::log_dirs_offline`], by the directories that have failed. Nothing happens if all have: the broker stops.
@@ -44,7 +44,7 @@ impl Controller {
             }
             log_dirs_offline::decide(image, self.rules(), broker, &online, &lost)
         };
-        self.command(decide).await
+        self.urgent_command(decide).await
     }
 
     /// Notes where the replicas of a broker are.
@@ -56,6 +56,7 @@ impl Controller {
         broker: BrokerId,
         assignments: &[DirectoryAssignment],
     ) -> Result<(), ApiError> {
-        self.command(|image| assign_replicas_to_dirs::decide(image, self.rules(), broker, assignments)).await
+        self.urgent_command(|image| assign_replicas_to_dirs::decide(image, self.rules(), broker, assignments))
+            .await
     }
 }

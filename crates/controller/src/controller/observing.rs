@@ -73,6 +73,7 @@ impl Controller {
             options,
             first_records: Vec::new(),
             one_at_a_time: Arc::new(Semaphore::new(1)),
+            ordinary_queue: Semaphore::new(1),
             sessions: Mutex::new(None),
             observers: Observers::default(),
             measured: Measured::default(),

@@ -36,6 +36,7 @@ impl Controller {
             options,
             first_records,
             one_at_a_time: Arc::new(Semaphore::new(1)),
+            ordinary_queue: Semaphore::new(1),
             sessions: Mutex::new(None),
             observers: Observers::default(),
             measured: Measured::default(),

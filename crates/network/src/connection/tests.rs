@@ -8,6 +8,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
 use crate::limits::{ConnectionLimits, ConnectionRegistry, Share};
+use crate::memory::MemoryBudget;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -32,14 +33,15 @@ async fn serve_with<const N: usize>(replies: [Reply; N]) -> (TcpStream, impl Fut
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let (stream, peer) = listener.accept().await.unwrap();
-    let registry = ConnectionRegistry::new(ConnectionLimits {
+    let limits = ConnectionLimits {
         connections_max: 1,
         sockets_max: 1,
         per_listener_max: HashMap::new(),
         connections_per_ip_max: 1,
         per_ip_overrides: HashMap::new(),
         idle_max: LIMIT,
-    });
+    };
+    let registry = ConnectionRegistry::new(limits, MemoryBudget::new(1 << 30, None));
     let slot = registry.gate(&Arc::from("A"), Share::Common).admit(peer.ip()).await.unwrap();
     let read = Arc::default();
     let service = Scripted(replies.into(), Arc::clone(&read));
@@ -131,4 +133,24 @@ async fn nothing_is_handled_behind_the_last_response() {
     client.read_to_end(&mut received).await.unwrap();
     assert_eq!(received, b"answeranswer");
     assert_eq!(ended.await.len(), 2);
+}
+
+#[tokio::test]
+async fn a_deferred_request_holds_back_later_requests_but_not_earlier_responses() {
+    let answer = |text| Response::from_bytes(Bytes::from_static(text));
+    let (finish, finished) = tokio::sync::oneshot::channel::<Reply>();
+    let (mut client, ended) = serve_with([
+        Reply::Overlapping(Box::pin(async move { Some(answer(b"one")) })),
+        Reply::Deferred(Box::pin(async move { finished.await.unwrap() })),
+        Reply::Now(answer(b"three")),
+    ])
+    .await;
+    client.write_all(&[frame(1), frame(2), frame(3)].concat()).await.unwrap();
+    client.shutdown().await.unwrap();
+    client.read_exact(&mut [0; 3]).await.unwrap();
+    finish.send(Reply::Now(answer(b"two "))).unwrap();
+    let mut received = Vec::new();
+    client.read_to_end(&mut received).await.unwrap();
+    assert_eq!(received, b"two three");
+    assert_eq!(ended.await.len(), 3);
 }

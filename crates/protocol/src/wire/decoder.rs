@@ -26,6 +26,11 @@ impl Decoder {
         Self { bytes, budget }
     }
 
+    /// Lowers the heap memory that decoding may still take to at most `bytes`.
+    pub fn limit_budget(&mut self, bytes: usize) {
+        self.budget = self.budget.min(bytes);
+    }
+
     pub fn remaining(&self) -> usize {
         self.bytes.len()
     }

@@ -16,7 +16,7 @@ use protocol::header::{decode_response, encode_request};
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::envelope::EnvelopeRequest;
 use protocol::records::data::default_principal_data::DefaultPrincipalData;
-use protocol::{Message as _, Request, Wire as _};
+use protocol::{ApiKey, Message as _, Request, Wire as _};
 use security::Principal;
 use tokio::time::Instant;
 
@@ -29,7 +29,7 @@ const ATTEMPT_MAX: Duration = Duration::from_secs(30);
 /// How long a change that was made through another node is waited for here.
 const CATCH_UP_MAX: Duration = Duration::from_secs(2);
 /// Connections to places where controllers are or were.
-const CLIENTS_MAX: usize = 16;
+const CLIENTS_MAX: usize = 48;
 const CREATE_TOPICS_VERSION: i16 = 7;
 /// In the answer to an envelope: the offset up to which the controller had applied its metadata.
 pub(crate) const METADATA_OFFSET_TAG: u32 = 20_000;
@@ -48,13 +48,34 @@ pub(crate) trait AnswerHere: fmt::Debug + Send + Sync {
     fn answer(&self, caller: Caller, request: Bytes) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>>;
 }
 
+/// Selects the connection to the controller. A connection answers in order, so each purpose has its own: a heartbeat must not wait behind a
+/// client's request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Purpose {
+    Heartbeats,
+    Broker,
+    Clients,
+}
+
+impl Purpose {
+    fn of<Q: Request>() -> Self {
+        match ApiKey::from_code(Q::API_KEY) {
+            Some(ApiKey::BrokerHeartbeat) => Self::Heartbeats,
+            Some(ApiKey::Envelope | ApiKey::CreateTopics) => Self::Clients,
+            _ => Self::Broker,
+        }
+    }
+}
+
+/// Host and port of a controller, and the connection's purpose.
+type Route = ((String, u16), Purpose);
+
 /// The way to the active controller, whichever node it is.
 #[derive(Debug)]
 pub struct ControllerChannel {
     node_id: BrokerId,
     controller: Arc<Controller>,
-    /// By host and port.
-    clients: Mutex<HashMap<(String, u16), Arc<PeerClient>>>,
+    clients: Mutex<HashMap<Route, Arc<PeerClient>>>,
     /// What answers when the active controller is in this process.
     here: OnceLock<Box<dyn AnswerHere>>,
     security: PeerSecurity,
@@ -108,7 +129,7 @@ impl ControllerChannel {
         let response = if self.controller.is_active() {
             self.ask_here(version, request).await?
         } else {
-            let client = self.client()?;
+            let client = self.client(Purpose::of::<Q>())?;
             let sent = client.send_within(ATTEMPT_MAX, version, request).await;
             sent.map_err(|error| Failed(error.to_string()))?
         };
@@ -129,7 +150,7 @@ impl ControllerChannel {
     }
 
     /// The client of the active controller, on another node.
-    fn client(&self) -> Result<Arc<PeerClient>, Failed> {
+    fn client(&self, purpose: Purpose) -> Result<Arc<PeerClient>, Failed> {
         let Some((leader, _)) = self.controller.leader() else {
             return Err(Failed("no controller is active".to_owned()));
         };
@@ -139,8 +160,9 @@ impl ControllerChannel {
         let Some(place) = self.controller.address_of(leader) else {
             return Err(Failed(format!("controller {leader} is active, and its address is not known")));
         };
+        let route = (place, purpose);
         let mut clients = self.clients.lock();
-        if let Some(client) = clients.get(&place) {
+        if let Some(client) = clients.get(&route) {
             return Ok(Arc::clone(client));
         }
         if clients.len() >= CLIENTS_MAX {
@@ -148,10 +170,10 @@ impl ControllerChannel {
         }
         let options = PeerOptions {
             security: self.security.clone(),
-            ..PeerOptions::new(&place.0, place.1, &format!("broker-{}", self.node_id))
+            ..PeerOptions::new(&route.0.0, route.0.1, &format!("broker-{}", self.node_id))
         };
         let client = Arc::new(PeerClient::new(options));
-        clients.insert(place, Arc::clone(&client));
+        clients.insert(route, Arc::clone(&client));
         Ok(client)
     }
 
@@ -163,7 +185,7 @@ impl ControllerChannel {
         client_address: &[u8],
         principal: &Principal,
     ) -> Option<Bytes> {
-        let client = self.client().ok()?;
+        let client = self.client(Purpose::of::<EnvelopeRequest>()).ok()?;
         let request = EnvelopeRequest {
             request_data: frame.clone(),
             request_principal: principal_data(principal),
@@ -202,8 +224,10 @@ impl ControllerChannel {
         };
         match self.send(ATTEMPT_MAX, CREATE_TOPICS_VERSION, &asked).await {
             Ok(response) => {
+                let answers: HashMap<&str, _> =
+                    response.topics.iter().map(|answer| (&*answer.name, answer)).collect();
                 let result = |topic: &NewTopic| {
-                    let answer = response.topics.iter().find(|answer| *answer.name == *topic.name);
+                    let answer = answers.get(&*topic.name);
                     let code = answer.map_or(ErrorCode::UnknownServerError, |answer| {
                         ErrorCode::from_code(answer.error_code)
                     });

@@ -9,7 +9,9 @@ use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage, TopicImage};
 use model::BrokerId;
 use network::{file_work, task};
 use replication::ReplicaManager;
+use storage::fs::serving::elsewhere;
 use storage::log_manager::LogManager;
+use tokio::runtime::Handle;
 
 use super::connection_limits::{connection_limits, creation_limits};
 use super::group_coordinator::GroupCoordinator;
@@ -39,10 +41,22 @@ pub struct BrokerPublisher {
     pub is_loaded: AtomicBool,
     /// The delay before files of a replica that moved away are removed. Those of a deleted topic stay as long as it can come back.
     pub delete_delay: Duration,
+    /// The serving runtime, which runs the tasks that a change starts.
+    pub runtime: Handle,
 }
 
 impl ImagePublisher for BrokerPublisher {
     fn publish(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        // The caller is the control runtime's only worker, and a change takes locks that client requests may hold.
+        elsewhere(|| {
+            let _serving = self.runtime.enter();
+            self.apply(image, delta);
+        });
+    }
+}
+
+impl BrokerPublisher {
+    fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
         self.live.image.store(Arc::clone(image));
         self.lifecycle.image_changed(image, delta);
         if !self.is_loaded.swap(true, Ordering::AcqRel) {
@@ -90,9 +104,7 @@ impl ImagePublisher for BrokerPublisher {
             }
         }
     }
-}
 
-impl BrokerPublisher {
     fn update_connection_limits(&self, image: &MetadataImage) {
         let config = &self.live.config;
         let dynamic = DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));

@@ -10,9 +10,11 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use network::memory::{Account, Kind, MemoryBudget, Reservation};
 use storage::log::LogSlice;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+/// The limit, unless the share of the memory budget is smaller.
 const BYTES_MAX: usize = 64 << 20;
 /// Of what is free, for one response.
 const SHARE: usize = 8;
@@ -21,6 +23,9 @@ const SHARE: usize = 8;
 pub(crate) struct ResponseMemory {
     /// In bytes.
     free: Arc<Semaphore>,
+    bytes_max: usize,
+    /// Reports the use to the memory budget.
+    account: Arc<Account>,
 }
 
 /// Room that somebody has waited for.
@@ -30,6 +35,7 @@ pub(crate) type Room = OwnedSemaphorePermit;
 struct Held {
     bytes: Box<[u8]>,
     _room: Option<Room>,
+    _reported: Reservation,
 }
 
 impl AsRef<[u8]> for Held {
@@ -38,13 +44,12 @@ impl AsRef<[u8]> for Held {
     }
 }
 
-impl Default for ResponseMemory {
-    fn default() -> Self {
-        Self { free: Arc::new(Semaphore::new(BYTES_MAX)) }
-    }
-}
-
 impl ResponseMemory {
+    pub(crate) fn new(budget: &Arc<MemoryBudget>) -> Self {
+        let bytes_max = budget.share_bytes(Kind::RemoteReads).min(BYTES_MAX);
+        Self { free: Arc::new(Semaphore::new(bytes_max)), bytes_max, account: Account::new(budget) }
+    }
+
     /// The first batches of `slice`, as many as a response may have that has `response_bytes` already; what is in a file stays there.
     /// `room` is used up, or given back.
     ///
@@ -62,7 +67,7 @@ impl ResponseMemory {
         let share = (free / SHARE).saturating_sub(response_bytes);
         let len = whole_batches(slice, share);
         // A batch that is larger than all of it goes alone.
-        let needed = len.min(BYTES_MAX);
+        let needed = len.min(self.bytes_max);
         let had = room.take();
         if response_bytes > 0 && len > share {
             return Err(needed);
@@ -72,13 +77,13 @@ impl ResponseMemory {
             drop(had.split(had_bytes.saturating_sub(needed)));
             room.merge(had);
         }
-        Ok(held(bytes.get(..len).unwrap_or_default(), Some(room)))
+        Ok(self.held(bytes.get(..len).unwrap_or_default(), Some(room)))
     }
 
     /// As [`Self::hold`], for records that their reader has by now, whether there is room or not: all of them, which others bound.
     pub(crate) fn hold_all(&self, slice: LogSlice) -> LogSlice {
         match slice.in_memory() {
-            Some(bytes) => held(&bytes, self.take(bytes.len().min(self.free.available_permits()))),
+            Some(bytes) => self.held(&bytes, self.take(bytes.len().min(self.free.available_permits()))),
             None => slice,
         }
     }
@@ -98,11 +103,12 @@ impl ResponseMemory {
     fn take(&self, bytes: usize) -> Option<Room> {
         Arc::clone(&self.free).try_acquire_many_owned(u32::try_from(bytes).ok()?).ok()
     }
-}
 
-/// A copy: few bytes may be a part of many that came with them, and would keep them all in memory.
-fn held(bytes: &[u8], room: Option<Room>) -> LogSlice {
-    LogSlice::of_bytes(Bytes::from_owner(Held { bytes: bytes.into(), _room: room }))
+    /// Copies `bytes`: they may be a small slice of a large download, and would keep all of it in memory.
+    fn held(&self, bytes: &[u8], room: Option<Room>) -> LogSlice {
+        let reported = self.account.reservation(Kind::RemoteReads).with_allocated(bytes.len());
+        LogSlice::of_bytes(Bytes::from_owner(Held { bytes: bytes.into(), _room: room, _reported: reported }))
+    }
 }
 
 /// The length of as many whole batches as fit into `bytes_max`, one at least.
@@ -130,6 +136,10 @@ mod tests {
 
     const MIB: usize = 1 << 20;
 
+    fn memory() -> ResponseMemory {
+        ResponseMemory::new(&MemoryBudget::new(1 << 30, None))
+    }
+
     /// Ten batches of a MiB and a little more each.
     fn ten() -> LogSlice {
         let value = vec![0; MIB];
@@ -143,7 +153,7 @@ mod tests {
 
     #[test]
     fn what_many_clients_do_not_take_is_bounded_and_each_gets_less() {
-        let (memory, slice) = (ResponseMemory::default(), ten());
+        let (memory, slice) = (memory(), ten());
         let mut responses = Vec::new();
         while let Ok(held) = memory.hold(&slice, 0, &mut None) {
             assert!(slice.in_memory().unwrap().starts_with(&held.in_memory().unwrap()));
@@ -158,7 +168,7 @@ mod tests {
 
     #[test]
     fn one_response_of_many_partitions_has_no_more_than_its_share() {
-        let (memory, slice) = (ResponseMemory::default(), ten());
+        let (memory, slice) = (memory(), ten());
         let (mut responses, mut bytes) = (Vec::new(), 0);
         while let Ok(held) = memory.hold(&slice, bytes, &mut None) {
             bytes += held.len();
@@ -169,7 +179,7 @@ mod tests {
 
     #[tokio::test]
     async fn who_waits_for_room_has_its_turn_before_those_who_come_later() {
-        let (memory, slice) = (ResponseMemory::default(), ten());
+        let (memory, slice) = (memory(), ten());
         let mut responses = Vec::new();
         let needed = loop {
             match memory.hold(&slice, 0, &mut None) {
@@ -190,7 +200,7 @@ mod tests {
     fn a_batch_that_is_larger_than_all_room_is_sent_alone() {
         let mut batch = BatchBuilder::new();
         batch.push(0, None, Some(&vec![0; BYTES_MAX]), &[] as &[(&str, Option<&[u8]>)]);
-        let (memory, slice) = (ResponseMemory::default(), LogSlice::of_bytes(batch.build()));
+        let (memory, slice) = (memory(), LogSlice::of_bytes(batch.build()));
         let held = memory.hold(&slice, 0, &mut None).unwrap();
         assert_eq!(held.len(), slice.len());
         assert!(memory.hold(&slice, 0, &mut None).is_err());

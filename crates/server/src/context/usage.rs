@@ -9,13 +9,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use network::compute::Job;
 use protocol::ApiKey;
 use tokio::time::Instant;
 
 use super::RequestContext;
 use crate::broker::client_quotas::{Client, ClientQuotas, QuotaKind};
-use crate::net::connection::{Reply, ResponseFuture};
-use crate::net::response::Response;
+use crate::net::connection::Reply;
 
 /// What only brokers ask of each other. Their work is nobody's.
 const OF_BROKERS: [ApiKey; 6] = [
@@ -62,16 +62,21 @@ impl Usage {
     }
 
     /// The first stage is over. What the request waits for is no work, but what is done in between is.
-    pub(crate) fn watch(self: Arc<Self>, reply: Reply) -> Reply {
+    pub(super) fn watch(self: &Arc<Self>, reply: Reply) -> Reply {
         if !self.is_timed {
             return reply;
         }
         self.end_turn();
         match reply {
-            Reply::Overlapping(response) => Reply::Overlapping(Box::pin(Watched { usage: self, response })),
-            Reply::Exclusive(response) => Reply::Exclusive(Box::pin(Watched { usage: self, response })),
+            Reply::Overlapping(response) => Reply::Overlapping(self.timed(response)),
+            Reply::Exclusive(response) => Reply::Exclusive(self.timed(response)),
             other => other,
         }
+    }
+
+    /// Wraps `response` so that its polls count as work.
+    pub(super) fn timed<T: 'static>(self: &Arc<Self>, response: Job<T>) -> Job<T> {
+        if self.is_timed { Box::pin(Watched { usage: Arc::clone(self), response }) } else { response }
     }
 
     /// Work on another thread, for which the request waits.
@@ -109,13 +114,13 @@ fn nanos(duration: Duration) -> u64 {
 }
 
 /// Measures the turns of a response that is waited for.
-struct Watched {
+struct Watched<T> {
     usage: Arc<Usage>,
-    response: ResponseFuture,
+    response: Job<T>,
 }
 
-impl Future for Watched {
-    type Output = Option<Response>;
+impl<T> Future for Watched<T> {
+    type Output = T;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         self.usage.begin_turn();

@@ -11,6 +11,9 @@ use replication::Watching;
 
 use super::{FetchKey, FetchWish};
 
+/// Memory per slot: the slot, its entries in the map and lists, and the result that a waiting request holds for it.
+const SLOT_BYTES: usize = 512;
+
 /// What decides whether a partition is part of an incremental response.
 #[derive(Clone, Copy, Debug)]
 pub struct FetchOutcome {
@@ -91,6 +94,8 @@ pub struct SessionPartitions {
     servings: u64,
     /// How many there are not.
     unknown: usize,
+    /// Total length of the partitions' topic names.
+    name_bytes: usize,
 }
 
 impl SessionPartitions {
@@ -102,6 +107,18 @@ impl SessionPartitions {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.by_key.is_empty()
+    }
+
+    /// Returns the number of partitions that the next request has to check.
+    #[must_use]
+    pub fn due_len(&self) -> usize {
+        self.due.len()
+    }
+
+    /// Returns an estimate of the memory in use. Slots of forgotten partitions stay allocated.
+    #[must_use]
+    pub fn heap_bytes(&self) -> usize {
+        self.slots.len() * SLOT_BYTES + self.name_bytes
     }
 
     /// The request names the partition.
@@ -133,6 +150,7 @@ impl SessionPartitions {
         });
         if let Some(place) = self.slots.get_mut(slot as usize) {
             *place = Some(partition);
+            self.name_bytes += key.topic.len();
             self.by_key.insert(key, slot);
             self.mark(slot);
         }
@@ -142,6 +160,7 @@ impl SessionPartitions {
         if let Some(slot) = self.by_key.remove(key) {
             let forgotten = self.slots[slot as usize].take();
             self.unknown -= usize::from(forgotten.is_some_and(|partition| partition.is_unknown));
+            self.name_bytes -= key.topic.len();
             self.free.push(slot);
         }
     }

@@ -22,7 +22,12 @@ fn request(session_id: i32, epoch: i32) -> FetchMetadata {
         uses_topic_ids: true,
         is_from_follower: false,
         isolation: FetchIsolation::HighWatermark,
+        partitions_max: 100_000,
     }
+}
+
+fn cache_of(slots: usize) -> FetchSessionCache {
+    FetchSessionCache::new(slots, &MemoryBudget::new(1 << 32, None))
 }
 
 fn idle(high_watermark: i64) -> FetchOutcome {
@@ -65,7 +70,7 @@ fn look(context: &FetchContext, outcome: impl Fn(i32) -> FetchOutcome) -> Vec<(i
 
 #[test]
 fn partitions_are_looked_at_when_they_have_news_and_told_when_something_changed() {
-    let cache = FetchSessionCache::new(10);
+    let cache = cache_of(10);
     let first = open(&cache, 3);
     assert!(first.is_full && first.session_id == 5);
     assert_eq!(look(&first, |_| idle(0)).len(), 3);
@@ -83,7 +88,7 @@ fn partitions_are_looked_at_when_they_have_news_and_told_when_something_changed(
 
 #[test]
 fn what_failed_is_looked_at_again_and_told_once_it_is_well() {
-    let cache = FetchSessionCache::new(10);
+    let cache = cache_of(10);
     look(&open(&cache, 2), |_| idle(3));
     let failed = FetchOutcome { error: ErrorCode::NotLeaderOrFollower, ..idle(-1) };
     let second = next(&cache, 1, &[(key(1), wish(0))]);
@@ -94,7 +99,7 @@ fn what_failed_is_looked_at_again_and_told_once_it_is_well() {
 
 #[test]
 fn who_was_served_waits_for_the_others() {
-    let cache = FetchSessionCache::new(10);
+    let cache = cache_of(10);
     look(&open(&cache, 3), |partition| if partition == 0 { with_records() } else { idle(0) });
     let second = next(&cache, 1, &[]);
     assert_eq!(look(&second, |_| with_records()), [(0, true)], "there was more");
@@ -117,7 +122,7 @@ fn a_slot_that_changed_hands_is_looked_at_once() {
 
 #[test]
 fn epochs_ids_and_topic_ids_are_checked() {
-    let cache = FetchSessionCache::new(10);
+    let cache = cache_of(10);
     open(&cache, 2);
     let begin = |request| cache.begin(request, vec![], &[], Millis(1), || 6).map(|_| ());
     assert_eq!(begin(request(5, 2)), Err(ErrorCode::InvalidFetchSessionEpoch));
@@ -130,7 +135,7 @@ fn epochs_ids_and_topic_ids_are_checked() {
 
 #[test]
 fn forgetting_all_partitions_closes_the_session() {
-    let cache = FetchSessionCache::new(10);
+    let cache = cache_of(10);
     open(&cache, 2);
     let context = cache.begin(request(5, 1), vec![], &[key(0), key(1)], Millis(1), || 6).unwrap();
     assert_eq!((context.session_id, cache.len()), (0, 0));
@@ -138,7 +143,7 @@ fn forgetting_all_partitions_closes_the_session() {
 
 #[test]
 fn a_full_cache_gives_up_only_stale_sessions() {
-    let cache = FetchSessionCache::new(1);
+    let cache = cache_of(1);
     open(&cache, 2);
     let more = |now| {
         cache.begin(request(0, 0), vec![(key(0), wish(0)); 1], &[], Millis(now), || 6).unwrap().session_id
@@ -160,7 +165,7 @@ fn urgencies(context: &FetchContext, error: impl Fn(i32) -> ErrorCode) -> (Vec<U
 
 #[test]
 fn an_error_is_urgent_once() {
-    let cache = FetchSessionCache::new(10);
+    let cache = cache_of(10);
     let refused = |_| ErrorCode::NotLeaderOrFollower;
     assert_eq!(urgencies(&open(&cache, 1), refused).0, [Urgency::AtOnce]);
     assert_eq!(urgencies(&next(&cache, 1, &[]), refused).0, [Urgency::Waits], "was told");
@@ -170,7 +175,7 @@ fn an_error_is_urgent_once() {
 
 #[test]
 fn a_partition_that_there_is_not_waits_for_the_others() {
-    let cache = FetchSessionCache::new(10);
+    let cache = cache_of(10);
     let missing = |partition| if partition == 0 { ErrorCode::UnknownTopicId } else { ErrorCode::None };
     let both = (vec![Urgency::WaitsForOthers, Urgency::Waits], true);
     assert_eq!(urgencies(&open(&cache, 2), missing), both);
@@ -180,4 +185,42 @@ fn a_partition_that_there_is_not_waits_for_the_others() {
     second.session.lock().partitions.forget(&key(1));
     assert!(!second.session.lock().partitions.has_known(), "one is left, which there is not");
     assert_eq!(urgencies(&next(&cache, 2, &[]), missing), (vec![Urgency::AtOnce], false));
+}
+
+/// Tries to open session `id`, and returns the id in the response.
+fn open_as(cache: &FetchSessionCache, id: i32, request: FetchMetadata, partitions: i32) -> i32 {
+    let wishes = (0..partitions).map(|index| (key(index), wish(0)));
+    cache.begin(request, wishes, &[], Millis(0), || id).unwrap().session_id
+}
+
+#[test]
+fn sessions_stay_within_their_memory_and_followers_come_first() {
+    // Room for 2,048 partitions.
+    let budget = MemoryBudget::new(16 << 20, None);
+    let cache = FetchSessionCache::new(10, &budget);
+    assert_eq!(open_as(&cache, 1, request(0, 0), 1025), 0, "over half of the share");
+    assert_eq!([1, 2, 3].map(|id| open_as(&cache, id, request(0, 0), 900)), [1, 2, 0]);
+    assert_eq!(open_as(&cache, 4, FetchMetadata { is_from_follower: true, ..request(0, 0) }, 900), 4);
+    assert_eq!((cache.len(), budget.used_bytes(Kind::FetchSessions)), (2, 1800 * 512));
+}
+
+#[test]
+fn a_session_cannot_have_far_more_partitions_than_the_cluster() {
+    let cache = cache_of(10);
+    let limited = |id, epoch| FetchMetadata { partitions_max: 3, ..request(id, epoch) };
+    assert_eq!([4, 3].map(|partitions| open_as(&cache, 5, limited(0, 0), partitions)), [0, 5]);
+    let grown = cache.begin(limited(5, 1), [(key(3), wish(0))], &[], Millis(0), || 6);
+    assert_eq!((grown.err(), cache.len()), (Some(ErrorCode::FetchSessionIdNotFound), 0));
+}
+
+#[test]
+fn an_abandoned_session_expires_only_if_it_is_large() {
+    let cache = cache_of(10);
+    assert_eq!(
+        [(1, 3000), (2, 3)].map(|(id, partitions)| open_as(&cache, id, request(0, 0), partitions)),
+        [1, 2]
+    );
+    assert_eq!(cache.expire_large_sessions(Millis(EVICTION_MS)), 0);
+    assert_eq!(cache.expire_large_sessions(Millis(EVICTION_MS + 1)), 3000 * 512);
+    assert_eq!(cache.partition_count(), 3);
 }

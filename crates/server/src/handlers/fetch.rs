@@ -29,6 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{BrokerEpoch, BrokerId, ErrorCode, Offset};
+use network::compute::Lane;
 use network::file_work;
 use protocol::Decoder;
 use protocol::messages::fetch::{
@@ -57,6 +58,10 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 4..=18;
 const TOPIC_IDS_SINCE: i16 = 13;
 /// From here on consumers know that a follower may answer.
 const FOLLOWERS_SINCE: i16 = 11;
+/// A small request that makes its session check more partitions than this continues in the compute pool.
+const INLINE_PARTITIONS_MAX: usize = 1000;
+/// Partitions that a session may have beyond those of the cluster: a client's metadata may be stale.
+const UNKNOWN_PARTITIONS_MAX: usize = 1000;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: FetchRequest = context.decode(input)?;
@@ -69,24 +74,33 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
             return Ok(context.reply(&FetchResponse { error_code: error.code(), ..FetchResponse::default() }));
         }
     };
-    let mut fetch = Fetch::new(context, &request, session);
+    let is_expensive = session.session.lock().partitions.due_len() > INLINE_PARTITIONS_MAX;
+    let fetch = Fetch::new(context, &request, session);
+    let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+    if is_expensive && !fetch.context.resources.is_offloaded() {
+        return Ok(fetch.context.scheduler().defer(Lane::Light, Box::pin(async move { start(fetch, wait) })));
+    }
+    Ok(start(fetch, wait))
+}
+
+/// Answers with what the partitions have now, or waits up to `wait` for more.
+fn start(mut fetch: Fetch, wait: Duration) -> Reply {
     fetch.look();
     if fetch.is_done() {
-        return Ok(match fetch.respond() {
+        return match fetch.respond() {
             Some(response) => Reply::Now(response),
             None => Reply::Close("fetch response cannot be encoded".to_owned()),
-        });
+        };
     }
-    let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
     let wait = fetch.remote_wait().map_or(wait, |remote| wait.max(remote));
     let deadline = Instant::now() + wait;
-    Ok(Reply::Exclusive(Box::pin(async move {
+    Reply::Exclusive(Box::pin(async move {
         let broker = Arc::clone(&fetch.context.broker);
         let wait = broker.metrics.waiting.begin(Operation::Fetch);
         let fetch = fetch.wait(deadline).await;
         drop(wait);
         fetch.respond()
-    })))
+    }))
 }
 
 /// Kafka's answer to an isolation level that it does not know: since topics have ids, of the request as a whole.
@@ -140,6 +154,7 @@ fn begin_session(context: &RequestContext, request: &FetchRequest) -> Result<Fet
         uses_topic_ids: context.api_version >= TOPIC_IDS_SINCE,
         is_from_follower: replica(request).is_some(),
         isolation: isolation(request),
+        partitions_max: context.broker.image().partition_count() + UNKNOWN_PARTITIONS_MAX,
     };
     let next_id = || rand::random::<i32>() & i32::MAX;
     context.broker.fetch_sessions.begin(metadata, wishes, &forgotten, clock::now(), next_id)

@@ -5,24 +5,23 @@
 //! - acks=0 has no response; an error closes the connection, which is how such a producer learns of it.
 //! - 7: zstd is allowed. 8 (KIP-467): which records of a batch were refused, and why. 10 (KIP-951): the current leader
 //!   and its address with NOT_LEADER_OR_FOLLOWER. 13 (KIP-516): topics by id.
-//!
-//! Validation decompresses on the thread that serves the connection, which takes milliseconds for a batch of a megabyte; other
-//! connections go on on other threads. To hand large batches to another thread, stage 1 would have to be awaited before the
-//! connection's next request is begun: the order of a producer's batches is that of stage 1.
-//!
+//! - Stage 1 moves to the compute pool if its batches take long to decompress (`validation.rs`).
 //! - Of our own: copies of another cluster's batches, which keep their offsets (`copies.rs`).
 //! - 11, 12 (KIP-890): the coordinator is asked before the first batch of a transaction in a partition is appended; from
 //!   12 on it adds the partition to the transaction then. The connection's next request waits meanwhile.
 
 mod copies;
 mod transactions;
+mod validation;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
 use model::{ErrorCode, LeaderEpoch, Millis, Offset};
+use network::compute::{JobOptions, Lane};
 use protocol::messages::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
     PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceResponse,
@@ -31,14 +30,13 @@ use protocol::{Decoder, Records, UnknownTags};
 use replication::{Partition, PartitionError, Topic};
 use security::acl::ResourceType;
 use storage::log::AppendError;
-use storage::validate::{InvalidBatch, NO_KEY, ValidationRules, validate};
+use storage::validate::{Allowance, InvalidBatch, NO_KEY, ValidationRules};
 use tokio::time::Instant;
 
 use super::endpoints;
 use crate::broker::topics::is_internal;
 use crate::clock;
 use crate::context::RequestContext;
-use crate::counters::UnknownPartitions;
 use crate::counters::waiting::Operation;
 use crate::net::connection::Reply;
 use crate::net::response::Response;
@@ -49,39 +47,75 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 3..=13;
 const ZSTD_SINCE: i16 = 7;
 /// The one client that may write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
+/// Memory per topic or partition of a request, until it is answered.
+const ENTRY_BYTES: usize = 384;
+/// A request that needs at most this much reserves no memory.
+const FREE_BYTES_MAX: usize = 8 << 10;
+/// A response with more entries than this is built in the compute pool.
+const INLINE_ENTRIES_MAX: usize = 2000;
+/// Memory for the error message of one record.
+const RECORD_ERROR_BYTES: usize = 640;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: ProduceRequest = context.decode(input)?;
-    let acks = request.acks;
-    let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let refused = refuse_all(&context, &request);
-    let to_verify = if refused.is_none() { ToVerify::of(&context, &request) } else { None };
-    if let Some(to_verify) = to_verify {
-        if acks == 0 {
-            return Ok(Reply::Close("a transaction begins with acks=0".to_owned()));
-        }
-        return Ok(Reply::Exclusive(Box::pin(async move {
-            let not_verified = to_verify.verify(&context.broker).await;
-            let (response, pending) = append_all(&context, request, Ok(&not_verified));
-            wait(context, response, pending, Instant::now() + timeout).await
-        })));
+    let Some(to_verify) = refused.is_none().then(|| ToVerify::of(&context, &request)).flatten() else {
+        return Ok(start(context, request, refused.map_or_else(|| Ok(Refused::new()), Err)));
+    };
+    if request.acks == 0 {
+        return Ok(Reply::Close("a transaction begins with acks=0".to_owned()));
     }
-    let all_verified = Refused::new();
-    let (mut response, pending) = append_all(&context, request, refused.map_or(Ok(&all_verified), Err));
+    Ok(Reply::Deferred(context.scheduler().timed(Box::pin(async move {
+        let not_verified = to_verify.verify(&context.broker).await;
+        start(context, request, Ok(not_verified))
+    }))))
+}
+
+/// Runs stage 1 on this thread for as long as it does not yield, and the rest in the compute pool.
+fn start(context: RequestContext, request: ProduceRequest, refused: Result<Refused, ErrorCode>) -> Reply {
+    let scheduler = context.scheduler();
+    let mut stage = Box::pin(first_stage(context, request, refused));
+    match stage.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(reply) => reply,
+        Poll::Pending => scheduler.defer(Lane::Heavy, stage),
+    }
+}
+
+async fn first_stage(
+    mut context: RequestContext,
+    request: ProduceRequest,
+    refused: Result<Refused, ErrorCode>,
+) -> Reply {
+    let (acks, timeout) =
+        (request.acks, Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)));
+    let entries: usize = request.topic_data.iter().map(|topic| 1 + topic.partition_data.len()).sum();
+    let name_bytes: usize = request.topic_data.iter().map(|topic| topic.name.len()).sum();
+    let bytes = entries * ENTRY_BYTES + name_bytes + context.client_id.len();
+    context.resources.hold(if bytes > FREE_BYTES_MAX { bytes } else { 0 }).await;
+    let (mut response, pending) =
+        append_all(&context, request, refused.as_ref().map_err(|error| *error)).await;
     fill_endpoints(&context, &mut response);
     if acks == 0 {
         context.count_errors(&response);
         let errors = response.responses.iter().flat_map(|topic| &topic.partition_responses);
-        return Ok(match errors.map(|partition| partition.error_code).find(|code| *code != 0) {
+        return match errors.map(|partition| partition.error_code).find(|code| *code != 0) {
             Some(code) => Reply::Close(format!("produce with acks=0 failed: {}", ErrorCode::from_code(code))),
             None => Reply::Nothing { muted_for: context.charge_unanswered() },
-        });
+        };
     }
     if pending.is_empty() {
-        return Ok(context.reply(&response));
+        return context.reply(&response);
     }
-    let deadline = Instant::now() + timeout;
-    Ok(Reply::Overlapping(Box::pin(wait(context, response, pending, deadline))))
+    // These strings are slices of the frame. Copying them frees it while the records are replicated: otherwise frames that wait for a follower
+    // could hold the memory that the follower's fetch needs.
+    context.client_id = context.client_id.as_str().into();
+    response.responses.iter_mut().for_each(|topic| topic.name = topic.name.as_str().into());
+    let resources = (entries > INLINE_ENTRIES_MAX).then(|| Arc::clone(&context.resources));
+    let response = Box::pin(wait(context, response, pending, Instant::now() + timeout));
+    let Some(resources) = resources else { return Reply::Overlapping(response) };
+    // It must not wait for response memory: the responses queued behind it may be what holds that.
+    let job = resources.offload(JobOptions { lane: Lane::Heavy, needs_response_memory: false }, response);
+    Reply::Overlapping(Box::pin(async move { job.await.flatten() }))
 }
 
 /// Stage 2: waits until what was appended is committed.
@@ -114,13 +148,13 @@ struct Pending {
     end: (LeaderEpoch, Offset),
 }
 
-/// Stage 1: appends what can be appended. The response is complete but for what is pending.
-fn append_all(
+/// Appends what can be appended. The response is complete but for what is pending.
+async fn append_all(
     context: &RequestContext,
     request: ProduceRequest,
     refused: Result<&Refused, ErrorCode>,
 ) -> (ProduceResponse, Vec<Pending>) {
-    let mut pending = Vec::new();
+    let (mut pending, mut allowance) = (Vec::new(), validation::TURN);
     let mut responses = Vec::with_capacity(request.topic_data.len());
     // Kafka has no answer for a topic of which nothing is sent.
     let asked = request.topic_data.into_iter().filter(|topic| !topic.partition_data.is_empty());
@@ -137,7 +171,7 @@ fn append_all(
             let refusal = refused.and_then(|refused| refused.get(&place()));
             let appended = match &appender {
                 Ok(_) if let Some(refusal) = refusal => Err(not_verified(partition_data.index, refusal)),
-                Ok(appender) => appender.append(&partition_data),
+                Ok(appender) => appender.append(&partition_data, &mut allowance).await,
                 Err(error) => {
                     context.broker.metrics.unknown_partitions.produce.add(1);
                     Err(failed(partition_data.index, *error))
@@ -205,7 +239,7 @@ struct Appender<'a> {
     topic: &'a Topic,
     rules: ValidationRules,
     is_awaited: bool,
-    unknown: &'a UnknownPartitions,
+    context: &'a RequestContext,
 }
 
 type Appended = (PartitionProduceResponse, Option<(Arc<Partition>, (LeaderEpoch, Offset))>);
@@ -213,26 +247,30 @@ type Appended = (PartitionProduceResponse, Option<(Arc<Partition>, (LeaderEpoch,
 impl<'a> Appender<'a> {
     fn new(context: &'a RequestContext, topic: &'a Topic, is_awaited: bool) -> Self {
         let rules = ValidationRules::of(&topic.config(), context.api_version >= ZSTD_SINCE);
-        let unknown = &context.broker.metrics.unknown_partitions;
-        Self { topic, rules, is_awaited, unknown }
+        Self { topic, rules, is_awaited, context }
     }
 
-    fn append(&self, data: &PartitionProduceData) -> Result<Appended, PartitionProduceResponse> {
+    async fn append(
+        &self,
+        data: &PartitionProduceData,
+        allowance: &mut Allowance,
+    ) -> Result<Appended, PartitionProduceResponse> {
         let Some(partition) = self.topic.partition(data.index) else {
-            self.unknown.produce.add(1);
+            self.context.broker.metrics.unknown_partitions.produce.add(1);
             return Err(failed(data.index, ErrorCode::UnknownTopicOrPartition));
         };
-        let appended = self.append_to(&partition, data);
+        let appended = self.append_to(&partition, data, allowance).await;
         let counters = &partition.counters;
         counters.produce_requests.add(1);
         counters.failed_produce_requests.add(u64::from(appended.is_err()));
         appended
     }
 
-    fn append_to(
+    async fn append_to(
         &self,
         partition: &Arc<Partition>,
         data: &PartitionProduceData,
+        allowance: &mut Allowance,
     ) -> Result<Appended, PartitionProduceResponse> {
         let no_records = Bytes::new();
         let records = match &data.records {
@@ -240,12 +278,12 @@ impl<'a> Appender<'a> {
             Records::Null | Records::Elsewhere(_) => &no_records,
         };
         let records_len = records.len();
-        let now = clock::now();
         if let Some(log_start_offset) = copies::log_start_offset(data) {
             return copies::append(partition, data.index, records.clone(), log_start_offset);
         }
-        let batch = validate(records, &self.rules, now)
-            .map_err(|invalid| self.refused(partition, data.index, &invalid, now))?;
+        let validated = validation::validate(self.context, records, &self.rules, allowance).await;
+        let now = clock::now();
+        let batch = validated.map_err(|invalid| self.refused(partition, data.index, &invalid, now))?;
         let info = partition
             .append_as_leader(&batch, self.is_awaited, now)
             .map_err(|error| not_appended(partition, data.index, &error, now))?;
@@ -281,7 +319,10 @@ impl<'a> Appender<'a> {
             invalid,
             InvalidBatch::BaseOffset(_) | InvalidBatch::InvalidRecord(_) | InvalidBatch::Records { .. }
         );
-        let record_errors = invalid.record_errors().iter().map(|(batch_index, message)| {
+        // A few compressed bytes can hold a thousand invalid records. The error code and message stand without the details.
+        let record_errors =
+            invalid.record_errors().iter().take_while(|_| self.context.reserve(RECORD_ERROR_BYTES));
+        let record_errors = record_errors.map(|(batch_index, message)| {
             let message = match message.as_str() {
                 NO_KEY => format!("{NO_KEY} in topic partition {}-{index}", self.topic.name).into(),
                 other => other.into(),

@@ -10,6 +10,7 @@ mod groups;
 mod process;
 mod replicas;
 mod requests;
+mod resources;
 mod tiered;
 mod traffic;
 
@@ -18,6 +19,7 @@ pub use groups::*;
 pub use process::*;
 pub use replicas::*;
 pub use requests::*;
+pub use resources::*;
 pub use tiered::*;
 pub use traffic::*;
 
@@ -43,8 +45,16 @@ pub struct Metric {
 
 /// All metrics, in the order of the documentation.
 pub fn all() -> impl Iterator<Item = &'static Metric> {
-    let lists =
-        [TRAFFIC, REQUESTS_AND_CONNECTIONS, REPLICAS, CLUSTER, GROUPS_AND_TRANSACTIONS, PROCESS, TIERED];
+    let lists = [
+        TRAFFIC,
+        REQUESTS_AND_CONNECTIONS,
+        REPLICAS,
+        CLUSTER,
+        GROUPS_AND_TRANSACTIONS,
+        PROCESS,
+        TIERED,
+        RESOURCES,
+    ];
     lists.into_iter().flatten().copied()
 }
 

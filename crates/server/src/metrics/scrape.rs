@@ -7,6 +7,7 @@ mod jmx;
 mod process;
 mod quotas;
 mod requests;
+mod resources;
 mod shares;
 mod tiered;
 mod topics;
@@ -80,6 +81,7 @@ impl Scraper {
         families.set(catalog::BROKER_STATE, &[], state(broker));
         if let Some(broker) = broker {
             requests::collect(broker, &mut memory, now, &mut families);
+            resources::collect(broker, &mut families);
             quotas::collect(broker, &mut families);
             topics::collect(broker, &mut memory, now, &mut families);
             cluster::collect(broker, &mut memory.quorum, now, &mut families);

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use controller::Controller;
 use model::{BrokerEpoch, BrokerId};
 use network::counters::requests::RequestStamp;
+use network::memory::Account;
 use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::quorum::{QUORUM_API_KEY, QuorumRequest, kind};
@@ -25,12 +26,16 @@ use crate::net::connection::{Reply, Service};
 use crate::net::frame::FrameLens;
 use crate::net::response::Response;
 
+/// Larger frames are not decoded here: the control runtime must stay responsive, and no broker sends one.
+const HEARTBEAT_BYTES_MAX: usize = 64 << 10;
+
 pub(super) struct ControllerService {
     controller: Arc<Controller>,
     /// Set when the node is registered.
     broker: Arc<OnceLock<Arc<Broker>>>,
     listener_name: Arc<str>,
     peer: SocketAddr,
+    account: Arc<Account>,
     frame_len_max: usize,
     principal: Arc<Principal>,
     clients: Option<ClientService>,
@@ -46,7 +51,7 @@ impl ControllerService {
         controller: Arc<Controller>,
         broker: Arc<OnceLock<Arc<Broker>>>,
         listener_name: Arc<str>,
-        peer: SocketAddr,
+        (peer, account): (SocketAddr, Arc<Account>),
         frame_len_max: usize,
         authorization: Option<Arc<Authorization>>,
     ) -> Self {
@@ -55,6 +60,7 @@ impl ControllerService {
             broker,
             listener_name,
             peer,
+            account,
             frame_len_max,
             principal: Principal::anonymous(),
             clients: None,
@@ -81,7 +87,9 @@ impl ControllerService {
 
     fn note_heartbeat(&mut self, frame: &Bytes) {
         // What cannot be read is refused where it is answered.
-        if let Ok(heartbeat) = read_request_of::<BrokerHeartbeatRequest>(frame.clone()) {
+        if frame.len() <= HEARTBEAT_BYTES_MAX
+            && let Ok(heartbeat) = read_request_of::<BrokerHeartbeatRequest>(frame.clone())
+        {
             let id = BrokerId(heartbeat.broker_id);
             self.heartbeats_of = Some((id, BrokerEpoch(heartbeat.broker_epoch)));
             if let Some(broker) = self.broker.get() {
@@ -94,6 +102,8 @@ impl ControllerService {
         if !self.is_controller() {
             return Reply::Close("a controller needs ClusterAction on the cluster".to_owned());
         }
+        // Quorum traffic never waits for memory that clients hold.
+        self.account.exempt();
         let request = match read_request_of::<QuorumRequest>(frame) {
             Ok(request) => request,
             Err(error) => return Reply::Close(format!("message of a controller: {error}")),
@@ -126,8 +136,8 @@ impl Service for ControllerService {
         if self.clients.is_none()
             && let Some(broker) = self.broker.get()
         {
-            let mut service =
-                ClientService::new(Arc::clone(broker), Arc::clone(&self.listener_name), self.peer);
+            let (listener_name, account) = (Arc::clone(&self.listener_name), Arc::clone(&self.account));
+            let mut service = ClientService::new(Arc::clone(broker), listener_name, self.peer, account);
             service.identify(&self.principal);
             self.clients = Some(service);
         }

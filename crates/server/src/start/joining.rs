@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use controller::BrokerRegistration;
 use model::{BrokerEpoch, BrokerId};
+use network::compute::ComputePool;
 use network::file_work;
 use replication::ReplicaManager;
 use storage::log_manager::LogManager;
@@ -12,6 +13,7 @@ use tokio::sync::{Semaphore, watch};
 use super::StartError;
 use super::listening::Bound;
 use super::opened::Opened;
+use super::runtimes::cores;
 use crate::broker::controller_channel::ControllerChannel;
 use crate::broker::dead_letters::DeadLetters;
 use crate::broker::end_offsets::EndOffsets;
@@ -71,7 +73,10 @@ pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Brok
         replicas,
         controller,
         controller_channel: channel,
+        fetch_sessions: FetchSessionCache::new(slots, opened.connections.budget()),
+        response_memory: ResponseMemory::new(opened.connections.budget()),
         connections: opened.connections,
+        compute: ComputePool::new(cores()),
         groups,
         log_cleaning,
         transactions,
@@ -81,8 +86,6 @@ pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Brok
         share_partitions: opened.share_partitions,
         streams_topics: StreamsTopics::default(),
         initializing: Initializing::default(),
-        fetch_sessions: FetchSessionCache::new(slots),
-        response_memory: ResponseMemory::default(),
         metrics: opened.metrics,
         lifecycle: opened.lifecycle,
         gone_brokers: GoneBrokers::default(),

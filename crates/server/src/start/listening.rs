@@ -108,8 +108,9 @@ pub(super) fn accept_controllers(
             let (controller, broker) = (Arc::clone(&controller), Arc::clone(&broker));
             let name = Arc::clone(&bound.name);
             let authorization = authorization.clone();
+            let client = (peer, Arc::clone(slot.entry().account()));
             let service =
-                ControllerService::new(controller, broker, name, peer, frame_len_max, authorization);
+                ControllerService::new(controller, broker, name, client, frame_len_max, authorization);
             let shutdown = shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {
@@ -141,7 +142,8 @@ pub(super) fn accept_brokers(
         let (broker, connections) = (Arc::clone(broker), connections.clone());
         let shutdown = broker.shutdown.clone();
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {
-            let service = ClientService::new(Arc::clone(&broker), Arc::clone(&bound.name), peer);
+            let account = Arc::clone(slot.entry().account());
+            let service = ClientService::new(Arc::clone(&broker), Arc::clone(&bound.name), peer, account);
             let shutdown = broker.shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {

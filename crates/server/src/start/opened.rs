@@ -12,6 +12,8 @@ use replication::{Host, IsrChanges, Leftovers, ReplicaManager, ReplicationThrott
 use storage::fs::serving::elsewhere;
 use storage::fs::{Fs, RealFs};
 use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Random};
+use tokio::runtime::Handle;
+use tokio_util::context::TokioContext;
 use tokio_util::sync::CancellationToken;
 
 use super::StartError;
@@ -24,6 +26,7 @@ use crate::broker::connection_limits::connection_limits;
 use crate::broker::group_coordinator::GroupCoordinator;
 use crate::broker::lifecycle::Lifecycle;
 use crate::broker::live_configs::LiveConfigs;
+use crate::broker::memory::memory_budget;
 use crate::broker::observer::{MetadataFetcher, discover};
 use crate::broker::peers::Peers;
 use crate::broker::producer_ids::ProducerIds;
@@ -74,8 +77,12 @@ impl Opened {
     }
 }
 
-/// Locks the directories and starts the controller.
-pub(super) async fn open(config: &Arc<Config>, listeners: &[Bound]) -> Result<Opened, StartError> {
+/// Locks the directories and starts the controller on the `control` runtime.
+pub(super) async fn open(
+    config: &Arc<Config>,
+    listeners: &[Bound],
+    control: &Handle,
+) -> Result<Opened, StartError> {
     let metrics = Arc::new(Metrics::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
     let fs: Arc<dyn Fs> = Arc::new(RealFs::observed(Arc::clone(&metrics.flushes) as _));
     let node_id = BrokerId(config.node_id());
@@ -86,7 +93,7 @@ pub(super) async fn open(config: &Arc<Config>, listeners: &[Bound]) -> Result<Op
     let log_manager = Arc::new(open_logs(config, &fs, found.as_ref().map(|found| &*found.cluster_id))?);
     let live = Arc::new(LiveConfigs::new(Arc::clone(config), peers));
     let replicas = Arc::new(replica_manager(config, &log_manager, &live));
-    let connections = ConnectionRegistry::new(connection_limits(config, &DynamicBrokerConfigs::default()));
+    let connections = connection_registry(config);
     let places = Places { node_id, replicas: Arc::clone(&replicas), log_manager: Arc::clone(&log_manager) };
     let groups = Arc::new(GroupCoordinator::new(config, places.clone()));
     let lifecycle = Arc::new(Lifecycle::new(node_id));
@@ -108,9 +115,8 @@ pub(super) async fn open(config: &Arc<Config>, listeners: &[Bound]) -> Result<Op
         share_coordinator: Arc::clone(&share_coordinator),
         share_partitions: Arc::clone(&share_partitions),
         is_loaded: AtomicBool::new(false),
-        delete_delay: Duration::from_millis(
-            u64::try_from(config.get_long(keys::LOG_SEGMENT_DELETE_DELAY_MS)).unwrap_or(0),
-        ),
+        delete_delay: delete_delay(config),
+        runtime: Handle::current(),
     });
     let reached: Vec<_> =
         listeners.iter().filter(|bound| bound.of_controller).map(|bound| bound.endpoint.clone()).collect();
@@ -119,10 +125,11 @@ pub(super) async fn open(config: &Arc<Config>, listeners: &[Bound]) -> Result<Op
     let shutdown = CancellationToken::new();
     let authorizer = config.authorizer().map_err(|problem| StartError::Failed(problem.to_string()))?;
     let controller = if config.has_role(CONTROLLER) {
-        Controller::start(options, publisher).await?
+        TokioContext::new(Controller::start(options, publisher), control.clone()).await?
     } else {
         let observer = Controller::observer(options, publisher);
         let controllers = found.map(|found| found.controllers).unwrap_or_default();
+        let _control = control.enter();
         follow_metadata(&live, &log_manager, (&observer, controllers), shutdown.clone());
         observer
     };
@@ -145,6 +152,17 @@ pub(super) async fn open(config: &Arc<Config>, listeners: &[Bound]) -> Result<Op
         authorization: authorizer.map(|authorizer| Arc::new(Authorization::new(authorizer))),
         shutdown,
     })
+}
+
+fn connection_registry(config: &Config) -> Arc<ConnectionRegistry> {
+    ConnectionRegistry::new(
+        connection_limits(config, &DynamicBrokerConfigs::default()),
+        memory_budget(config),
+    )
+}
+
+fn delete_delay(config: &Config) -> Duration {
+    Duration::from_millis(u64::try_from(config.get_long(keys::LOG_SEGMENT_DELETE_DELAY_MS)).unwrap_or(0))
 }
 
 /// A node that is no controller fetches the metadata from those that are.

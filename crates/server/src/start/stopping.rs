@@ -13,6 +13,8 @@ use crate::broker::Broker;
 
 /// How long requests in flight may take at a stop before their connections are cut.
 const DRAIN_MAX: Duration = Duration::from_secs(10);
+/// How long requests in the compute pool may continue at a stop before they are abandoned.
+const COMPUTE_DRAIN_MAX: Duration = Duration::from_secs(1);
 /// How long the metadata log may take to close, and then what else still runs. All that was promised is on the disk by then.
 pub(super) const CLOSE_MAX: Duration = Duration::from_secs(10);
 
@@ -40,6 +42,9 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
     broker.fetchers.stop();
     broker.transactions.stop();
     connections.close();
+    if tokio::time::timeout(COMPUTE_DRAIN_MAX, connections.wait()).await.is_err() {
+        broker.compute.close();
+    }
     if tokio::time::timeout(DRAIN_MAX, connections.wait()).await.is_err() {
         tracing::warn!(connections = connections.len(), "connections cut with requests in flight");
     }

@@ -36,6 +36,10 @@ impl Stored {
         }
     }
 
+    pub(super) fn recompresses(&self) -> bool {
+        self.codec.is_some()
+    }
+
     /// `block` holds the records of `batch`, uncompressed.
     pub(super) fn of(
         &self,

@@ -9,6 +9,8 @@ metrics! {
     PROCESS_CPU = Counter "process_cpu_seconds_total" [];
     /// Memory of this process that is in RAM.
     PROCESS_RESIDENT = Gauge "process_resident_memory_bytes" [];
+    /// The part of the resident memory that is not backed by a file: heap and stacks, without mapped segments and program code.
+    PROCESS_ANONYMOUS = Gauge "ottla_process_anonymous_memory_bytes" [];
     /// Address space of this process.
     PROCESS_VIRTUAL = Gauge "process_virtual_memory_bytes" [];
     /// Open file descriptors.

@@ -15,6 +15,7 @@ pub(super) fn collect(runtime: &Handle, memory: &mut Memory, now: Millis, famili
     let stat = ProcessStat::read();
     families.set_if_known(catalog::PROCESS_CPU, stat.cpu_seconds);
     families.set_if_known(catalog::PROCESS_RESIDENT, stat.resident_bytes);
+    families.set_if_known(catalog::PROCESS_ANONYMOUS, stat.anonymous_bytes);
     families.set_if_known(catalog::PROCESS_VIRTUAL, stat.virtual_bytes);
     families.set_if_known(catalog::PROCESS_FDS, stat.open_fds);
     families.set_if_known(catalog::PROCESS_FDS_MAX, stat.max_fds);

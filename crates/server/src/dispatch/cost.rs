@@ -1,0 +1,82 @@
+//! Estimates the cost of a request from its API and size, before it is decoded.
+
+use network::compute::Lane;
+use network::memory::{Kind, MemoryBudget};
+use protocol::ApiKey;
+use protocol::wire::{BUDGET_BASE, BUDGET_FACTOR};
+
+use crate::broker::Broker;
+
+/// Requests up to this size may run on the thread that serves the connection. They have at most about a thousand entries.
+pub(super) const INLINE_BYTES_MAX: usize = 8 << 10;
+/// The same for produce requests, whose bytes are mostly records. [`INLINE_DECODED_BYTES_MAX`] limits their entries.
+const INLINE_PRODUCE_BYTES_MAX: usize = 2 << 20;
+/// Heap memory that decoding may take on the thread that serves the connection.
+pub(super) const INLINE_DECODED_BYTES_MAX: usize = INLINE_BYTES_MAX * BUDGET_FACTOR + BUDGET_BASE;
+/// Metadata requests run inline while the cluster has at most this many partitions.
+const INLINE_METADATA_PARTITIONS_MAX: usize = 1000;
+/// Larger requests use the heavy lane.
+const LIGHT_BYTES_MAX: usize = 64 << 10;
+/// Requests up to this size never wait for handler memory, so that heartbeats pass when the budget is exhausted.
+const FREE_BYTES_MAX: usize = 512;
+/// Handler memory per byte of a request: the decoded request, working state, and a response entry for each entry of the request.
+const HANDLER_BYTES_FACTOR: usize = 64;
+/// Handler memory per byte of the decoded request, for requests so large that [`HANDLER_BYTES_FACTOR`] is capped by the budget.
+const HANDLER_BYTES_PER_DECODED_BYTE: usize = 8;
+
+/// Returns whether the request is cheap enough for the thread that serves its connection.
+pub(super) fn is_inline(broker: &Broker, api_key: ApiKey, frame_len: usize) -> bool {
+    match api_key {
+        ApiKey::ApiVersions => true,
+        ApiKey::Produce => frame_len <= INLINE_PRODUCE_BYTES_MAX,
+        _ if frame_len > INLINE_BYTES_MAX => false,
+        ApiKey::Metadata => {
+            broker.image().partition_count() <= INLINE_METADATA_PARTITIONS_MAX
+                && !broker.connections.budget().is_exhausted(Kind::Responses)
+        }
+        // Frequent requests whose work and response are proportional to the request.
+        ApiKey::Fetch
+        | ApiKey::ListOffsets
+        | ApiKey::FindCoordinator
+        | ApiKey::Heartbeat
+        | ApiKey::ConsumerGroupHeartbeat
+        | ApiKey::ShareGroupHeartbeat
+        | ApiKey::StreamsGroupHeartbeat
+        | ApiKey::OffsetCommit
+        | ApiKey::ShareFetch
+        | ApiKey::ShareAcknowledge
+        | ApiKey::InitProducerId
+        | ApiKey::AddPartitionsToTxn
+        | ApiKey::AddOffsetsToTxn
+        | ApiKey::TxnOffsetCommit
+        | ApiKey::EndTxn
+        | ApiKey::GetTelemetrySubscriptions
+        | ApiKey::PushTelemetry
+        // Requests between nodes, which must not queue behind clients.
+        | ApiKey::WriteTxnMarkers
+        | ApiKey::WriteShareGroupState
+        | ApiKey::OffsetForLeaderEpoch
+        | ApiKey::BrokerHeartbeat
+        | ApiKey::BrokerRegistration
+        | ApiKey::AlterPartition
+        | ApiKey::AllocateProducerIds
+        | ApiKey::FetchSnapshot
+        | ApiKey::UpdateRaftVoter => true,
+        _ => false,
+    }
+}
+
+pub(super) fn lane(frame_len: usize) -> Lane {
+    if frame_len <= LIGHT_BYTES_MAX { Lane::Light } else { Lane::Heavy }
+}
+
+/// Returns the memory to reserve before the request is decoded.
+pub(super) fn handler_bytes(frame_len: usize) -> usize {
+    if frame_len <= FREE_BYTES_MAX { 0 } else { frame_len.saturating_mul(HANDLER_BYTES_FACTOR) }
+}
+
+/// Returns the most heap memory that one decoded request may take.
+pub(super) fn decoded_bytes_max(budget: &MemoryBudget) -> usize {
+    (budget.reservation_bytes_max(Kind::Handlers) / HANDLER_BYTES_PER_DECODED_BYTE)
+        .max(INLINE_DECODED_BYTES_MAX)
+}

@@ -1,0 +1,24 @@
+//! The memory budget and the compute pool.
+
+use network::compute::Lane;
+use network::memory::Kind;
+
+use super::super::catalog;
+use super::super::families::Families;
+use crate::broker::Broker;
+
+pub(super) fn collect(broker: &Broker, families: &mut Families) {
+    let budget = broker.connections.budget();
+    families.set(catalog::MEMORY_BUDGET, &[], budget.limit_bytes());
+    families.set(catalog::MEMORY_USED_PEAK, &[], budget.peak_bytes());
+    families.set(catalog::MEMORY_EVICTIONS, &[], broker.connections.evictions());
+    for kind in Kind::ALL {
+        families.set(catalog::MEMORY_SHARE, &[kind.name()], budget.share_bytes(kind));
+        families.set(catalog::MEMORY_USED, &[kind.name()], budget.used_bytes(kind));
+        families.set(catalog::MEMORY_WAITING, &[kind.name()], budget.waiting(kind));
+    }
+    for lane in Lane::ALL {
+        families.set(catalog::COMPUTE_WAITING, &[lane.name()], broker.compute.waiting(lane));
+        families.set(catalog::COMPUTE_BUSY, &[lane.name()], broker.compute.busy(lane).as_secs_f64());
+    }
+}

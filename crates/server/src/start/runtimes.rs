@@ -1,0 +1,61 @@
+//! The node's two tokio runtimes.
+//!
+//! The *serving* runtime handles clients and replication. The *control* runtime runs the metadata quorum, the controller listeners and broker
+//! heartbeats on a thread of its own, so that no amount of client work can make a live node look dead.
+
+use std::io;
+use std::num::NonZero;
+use std::time::Duration;
+
+use network::watchdog;
+use storage::fs::serving;
+use tokio::runtime::{Builder, Runtime};
+
+/// With a second worker, the watchdog can keep connections served on a single core too.
+const SERVING_WORKERS_MIN: usize = 2;
+
+pub(super) struct Runtimes {
+    pub(super) serving: Runtime,
+    pub(super) control: Runtime,
+}
+
+impl Runtimes {
+    pub(super) fn new() -> io::Result<Self> {
+        let mut serving = builder();
+        if cores() < SERVING_WORKERS_MIN {
+            serving.worker_threads(SERVING_WORKERS_MIN);
+        }
+        let serving = serving.build()?;
+        // Multi-threaded, because `block_in_place` needs that.
+        let control = builder().worker_threads(1).thread_name("control").build()?;
+        control.spawn(watchdog::watch(serving.handle().clone()));
+        Ok(Self { serving, control })
+    }
+
+    /// Stops both runtimes, waiting at most `timeout` for the blocking work of each.
+    pub(super) fn shut_down(self, timeout: Duration) {
+        // The control worker can be running on a thread of the serving runtime's blocking pool, after a hand-over within the publisher.
+        self.control.shutdown_timeout(timeout);
+        self.serving.shutdown_timeout(timeout);
+    }
+}
+
+/// Returns the number of CPU cores that the process may use.
+pub(super) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZero::get)
+}
+
+fn builder() -> Builder {
+    let mut builder = Builder::new_multi_thread();
+    builder.enable_all().on_thread_start(|| serving::begin(hand_over));
+    builder
+}
+
+/// Runs `work` while another thread takes over this worker's tasks.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the only use: storage and the compute pool call it through `serving::elsewhere`"
+)]
+fn hand_over(work: &mut dyn FnMut()) {
+    tokio::task::block_in_place(work);
+}
