@@ -24,6 +24,7 @@ mod log_lines;
 mod logins;
 mod metrics;
 mod network;
+mod overload;
 mod protocol;
 mod quotas;
 mod registration;

@@ -32,15 +32,14 @@ pub(super) const ATTACKS: &[Attack] = &[
         }
     }),
     ("large frames on many connections", |target| {
-        // A buffer doubles as bytes arrive, and the allocator may keep the smaller ones: the limit has room for twice what is sent.
         std::thread::scope(|scope| {
-            for _ in 0..10 {
+            for _ in 0..8 {
                 scope.spawn(|| {
                     let mut client = target.client();
-                    drop(client.send(&(20i32 << 20).to_be_bytes()));
+                    drop(client.send(&(40i32 << 20).to_be_bytes()));
                     let block = vec![0; 1 << 20];
-                    // All but the last MiB, and then never more.
-                    (0..19).for_each(|_| drop(client.send(&block)));
+                    // All but the last byte, and then never more.
+                    (0..39).for_each(|_| drop(client.send(&block)));
                     std::thread::sleep(Duration::from_millis(500));
                 });
             }

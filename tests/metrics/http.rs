@@ -6,18 +6,18 @@ use std::time::Duration;
 
 /// An answer.
 #[derive(Debug)]
-pub(super) struct Answer {
-    pub(super) status: u16,
-    pub(super) head: String,
-    pub(super) body: String,
+pub(crate) struct Answer {
+    pub(crate) status: u16,
+    pub(crate) head: String,
+    pub(crate) body: String,
 }
 
-pub(super) fn get(address: SocketAddr, path: &str) -> Answer {
+pub(crate) fn get(address: SocketAddr, path: &str) -> Answer {
     get_by("HTTP/1.1", address, path)
 }
 
 /// With a version of HTTP: in 1.0 nobody cuts an answer into pieces.
-pub(super) fn get_by(version: &str, address: SocketAddr, path: &str) -> Answer {
+pub(crate) fn get_by(version: &str, address: SocketAddr, path: &str) -> Answer {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
     write!(stream, "GET {path} {version}\r\nHost: {address}\r\nConnection: close\r\n\r\n").unwrap();

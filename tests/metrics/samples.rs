@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 /// Name and labels, and the value.
 #[derive(Debug)]
-pub(super) struct Samples(Vec<(String, BTreeMap<String, String>, f64)>);
+pub(crate) struct Samples(Vec<(String, BTreeMap<String, String>, f64)>);
 
 impl Samples {
     /// Panics where a line is not a sample, or a sample is there twice.
-    pub(super) fn parse(text: &str) -> Self {
+    pub(crate) fn parse(text: &str) -> Self {
         let lines = text.lines().filter(|line| !line.starts_with('#'));
         let samples: Vec<_> =
             lines.map(|line| parse_line(line).unwrap_or_else(|| panic!("{line}"))).collect();
@@ -18,31 +18,31 @@ impl Samples {
         Self(samples)
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
     /// The sample with exactly these labels.
-    pub(super) fn get(&self, name: &str, labels: &[(&str, &str)]) -> Option<f64> {
+    pub(crate) fn get(&self, name: &str, labels: &[(&str, &str)]) -> Option<f64> {
         let is_it = |(n, l, _): &&(String, BTreeMap<String, String>, f64)| {
             n == name && l.len() == labels.len() && has(l, labels)
         };
         self.0.iter().find(is_it).map(|(_, _, value)| *value)
     }
 
-    pub(super) fn value(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
+    pub(crate) fn value(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
         self.get(name, labels).unwrap_or_else(|| panic!("no sample {name} {labels:?}"))
     }
 
     /// Whether there is a sample, or a histogram, with at least these labels.
-    pub(super) fn any(&self, name: &str, labels: &[&str]) -> bool {
+    pub(crate) fn any(&self, name: &str, labels: &[&str]) -> bool {
         let bucket = format!("{name}_bucket");
         let is_it = |found: &str| found == name || found == bucket;
         self.0.iter().any(|(n, l, _)| is_it(n) && labels.iter().all(|label| l.contains_key(*label)))
     }
 
     /// Over all samples that have these labels among theirs.
-    pub(super) fn sum(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
+    pub(crate) fn sum(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
         let found = self.0.iter().filter(|(n, l, _)| n == name && has(l, labels));
         found.map(|(_, _, value)| value).sum()
     }

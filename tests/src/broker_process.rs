@@ -40,9 +40,15 @@ impl BrokerProcess {
     /// As [`Self::start`], with so many file descriptors; a restart has as many as the test.
     #[must_use]
     pub fn start_with_descriptors(count: u32, overrides: &[&str]) -> Self {
+        Self::start_with_limit(&format!("--nofile={count}"), overrides)
+    }
+
+    /// Like [`Self::start`], under a resource limit given as an option of `prlimit`. A restart is not limited.
+    #[must_use]
+    pub fn start_with_limit(limit: &str, overrides: &[&str]) -> Self {
         let dir = tempfile::Builder::new().prefix("ottla-test-").tempdir().expect("a temporary directory");
         let mut limited = Command::new("prlimit");
-        limited.arg(format!("--nofile={count}")).arg(binary());
+        limited.arg(limit).arg(binary());
         let overrides = overrides.iter().map(ToString::to_string).collect();
         Self::launch_by(limited, DataDir::Owned(dir), overrides, 0)
     }
