@@ -24,6 +24,7 @@ use crate::commands::{allocate_producer_ids, delete_topics, undelete_topic};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::fencing::Sessions;
+use crate::limits::{self, CommandSize};
 use crate::measured::Measured;
 use crate::node::Node;
 use crate::partition_change::image_with;
@@ -212,6 +213,23 @@ impl Controller {
         Ok(answer)
     }
 
+    /// Runs a command whose size a client chooses, within the limits of [`crate::limits`].
+    async fn client_command<T>(
+        &self,
+        size: CommandSize,
+        decide: impl FnOnce(&MetadataImage) -> Decision<T>,
+    ) -> Result<T, ApiError> {
+        size.check()?;
+        let decided = self.command(|image| {
+            let Decision { records, answer } = decide(image);
+            match limits::check_records(&records) {
+                Ok(()) => Decision { records, answer: Ok(answer) },
+                Err(error) => Decision { records: Vec::new(), answer: Err(error) },
+            }
+        });
+        decided.await?
+    }
+
     /// Creates topics, or says what would come of it. The results are in the order of `topics`.
     pub async fn create_topics(
         &self,
@@ -222,7 +240,8 @@ impl Controller {
             num_partitions: self.options.num_partitions,
             replication_factor: self.options.default_replication_factor,
         };
-        let decided = self.command(|image| {
+        let size = CommandSize::nested(&topics, |topic| topic.configs.len() + topic.assignments.len());
+        let decided = self.client_command(size, |image| {
             let mut decision = create_topics::decide(
                 image,
                 &topics,
@@ -241,7 +260,9 @@ impl Controller {
     /// Deletes topics by id. The results are in the order of `topics`.
     pub async fn delete_topics(&self, topics: Vec<Uuid>) -> Vec<Result<(), ApiError>> {
         let now = (self.options.clock)();
-        let decided = self.command(|image| delete_topics::decide(image, self.rules(), now, &topics));
+        let decided = self.client_command(CommandSize::flat(&topics), |image| {
+            delete_topics::decide(image, self.rules(), now, &topics)
+        });
         decided.await.unwrap_or_else(|error| vec![Err(error); topics.len()])
     }
 
@@ -268,7 +289,8 @@ impl Controller {
         topics: Vec<MorePartitions>,
         validate_only: bool,
     ) -> Vec<Result<(), ApiError>> {
-        let decided = self.command(|image| {
+        let size = CommandSize::nested(&topics, |topic| topic.assignments.as_ref().map_or(0, Vec::len));
+        let decided = self.client_command(size, |image| {
             let mut decision = create_partitions::decide(image, self.rules(), &topics, self.options.random);
             if validate_only {
                 decision.records.clear();
@@ -335,7 +357,8 @@ impl Controller {
         alter: alter_configs::Alter,
     ) -> Vec<Result<(), ApiError>> {
         let controllers = self.controllers();
-        let decided = self.command(|image| {
+        let size = CommandSize::nested(&resources, |(_, changes)| changes.len());
+        let decided = self.client_command(size, |image| {
             let nodes = Nodes { image, controllers: &controllers };
             let mut records = Vec::new();
             let mut answer = Vec::with_capacity(resources.len());

@@ -12,6 +12,7 @@ mod decision;
 mod export;
 mod fencing;
 mod kafka_entry;
+mod limits;
 mod measured;
 mod node;
 mod partition_change;
@@ -48,6 +49,7 @@ pub use controller::{
 };
 pub use export::{ExportError, MetadataExport};
 pub use fencing::BrokerHeartbeat;
+pub use limits::ENTRIES_MAX;
 pub use measured::{Measured, Recent};
 pub use published::ImagePublisher;
 pub use quorum::{

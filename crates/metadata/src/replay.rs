@@ -64,8 +64,13 @@ impl MetadataImage {
         records: &[MetadataRecord],
         offset: Offset,
     ) -> Result<MetadataDelta, ReplayError> {
-        let mut replay =
-            Replay { image: self.clone(), edits: BTreeMap::new(), delta: MetadataDelta::default() };
+        let mut replay = Replay {
+            image: self.clone(),
+            edits: BTreeMap::new(),
+            created_names: BTreeSet::new(),
+            deleted_by_name: None,
+            delta: MetadataDelta::default(),
+        };
         records.iter().try_for_each(|record| replay.record(record))?;
         replay.finish_topics();
         *self = replay.image;
@@ -80,6 +85,10 @@ struct Replay {
     /// Topics that these records touch. They go into the image at the end, so that a topic of 10,000 partitions is
     /// copied once and not 10,000 times.
     edits: BTreeMap<Uuid, TopicEdit>,
+    /// Names of the topics in `edits` that are new and not removed again.
+    created_names: BTreeSet<Arc<str>>,
+    /// Ids of the image's deleted topics by name, built when the first topic is created. May list ids that have left the image.
+    deleted_by_name: Option<BTreeMap<Arc<str>, BTreeSet<Uuid>>>,
     delta: MetadataDelta,
 }
 
@@ -149,17 +158,27 @@ impl Replay {
         let name: Arc<str> = record.name.as_str().into();
         let exists = self.image.topics_by_name.contains_key(&name)
             || self.image.topics_by_id.contains_key(&record.topic_id)
-            || self.edits.iter().any(|(id, edit)| {
-                !edit.is_removed
-                    && (*id == record.topic_id || (edit.before.is_none() && edit.topic.name == name))
-            });
+            || self.created_names.contains(&name)
+            || self.edits.get(&record.topic_id).is_some_and(|edit| !edit.is_removed);
         if exists {
             return Err(ReplayError::TopicExists(name));
         }
         self.image.deleted_topics.remove_mut(&record.topic_id);
         // What others keep under its name is not for this topic.
-        let namesakes = self.image.deleted_topics.values().filter(|deleted| deleted.topic.name == name);
+        let deleted_by_name = self.deleted_by_name.get_or_insert_with(|| {
+            let mut by_name: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+            for (id, deleted) in &self.image.deleted_topics {
+                by_name.entry(Arc::clone(&deleted.topic.name)).or_default().insert(*id);
+            }
+            by_name
+        });
+        let namesakes = deleted_by_name
+            .get(&name)
+            .into_iter()
+            .flatten()
+            .filter_map(|id| self.image.deleted_topics.get(id));
         self.delta.topics_gone.extend(namesakes.map(|deleted| Arc::clone(&deleted.topic)));
+        self.created_names.insert(Arc::clone(&name));
         let topic = TopicImage { id: record.topic_id, name, partitions: Vec::new() };
         let edit = TopicEdit { topic, before: None, partitions: BTreeSet::new(), is_removed: false };
         self.edits.insert(record.topic_id, edit);
@@ -242,6 +261,7 @@ impl Replay {
         edit.is_removed = true;
         let last = Arc::new(edit.topic.clone());
         let before = edit.before.clone();
+        self.created_names.remove(&last.name);
         if let Some(topic) = before {
             self.image.topics_by_name.remove_mut(&last.name);
             self.image.topics_by_id.remove_mut(&id);
@@ -255,6 +275,9 @@ impl Replay {
         }
         match kept_until(record) {
             Some(until) => {
+                if let Some(by_name) = &mut self.deleted_by_name {
+                    by_name.entry(Arc::clone(&last.name)).or_default().insert(id);
+                }
                 let deleted = DeletedTopic { topic: last, configs: configs.unwrap_or_default(), until };
                 self.image.deleted_topics.insert_mut(id, Arc::new(deleted));
             }
@@ -332,10 +355,10 @@ impl Replay {
             .ok_or(ReplayError::ResourceType(record.resource_type))?;
         let resource = ConfigResource::new(kind, record.resource_name.as_str());
         let mut config = self.image.configs.get(&resource).cloned().unwrap_or_default();
+        // Removed first: while the image shares the map, `set` would copy it for every record.
+        self.image.configs.remove_mut(&resource);
         config.set(&record.name, record.value.as_deref());
-        if config.is_empty() {
-            self.image.configs.remove_mut(&resource);
-        } else {
+        if !config.is_empty() {
             self.image.configs.insert_mut(resource.clone(), config);
         }
         self.delta.configs_changed.insert(resource);

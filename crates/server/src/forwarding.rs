@@ -5,9 +5,11 @@
 //!        ◀────────────────────── the response, as it is ◀──────────────────┘
 //! ```
 //!
-//! While no controller is active the client waits. After `FORWARD_MAX` it gets what this node says by itself:
-//! NOT_CONTROLLER. A client that has used more than its quota waits here, also for what the controller says.
+//! While no controller is active the client waits. After `FORWARD_MAX` this node runs the handler itself, which changes nothing:
+//! every controller command fails with NOT_CONTROLLER before it looks at its entries, and the client retries. A client that
+//! exceeds its quota is throttled here, including for the throttle time that the controller reports.
 
+use std::collections::HashSet;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -17,6 +19,7 @@ use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsReques
 use protocol::{ApiKey, Decoder, Message as _};
 use tokio::time::Instant;
 
+use crate::broker::controller_channel::Forwarded;
 use crate::context::{RequestContext, settle};
 use crate::handlers;
 use crate::net::connection::Reply;
@@ -25,6 +28,8 @@ use crate::net::response::Response;
 /// Below the time-out of requests that clients have by default, 30 s.
 const FORWARD_MAX: Duration = Duration::from_secs(25);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// Added to the retry interval for each KiB of the request, so that retries resend at most about 1 MiB a second.
+const RETRY_INTERVAL_PER_KIB: Duration = Duration::from_millis(1);
 /// Whose answers do not begin with `throttle_time_ms`.
 const THROTTLE_TIME_ELSEWHERE: [ApiKey; 4] = [
     ApiKey::CreateDelegationToken,
@@ -44,19 +49,24 @@ pub(crate) fn forward(context: RequestContext, input: Decoder, frame: Bytes, pee
         }
         let deadline = Instant::now() + FORWARD_MAX;
         let address = octets(peer);
+        let retry_interval =
+            RETRY_INTERVAL + RETRY_INTERVAL_PER_KIB * u32::try_from(frame.len() >> 10).unwrap_or(u32::MAX);
         loop {
             if context.broker.controller.is_active() {
                 break;
             }
-            if let Some(answer) =
-                context.broker.controller_channel.forward(&frame, &address, &context.principal).await
-            {
-                return response(&context, &answer);
+            match context.broker.controller_channel.forward(&frame, &address, &context.principal).await {
+                Forwarded::Answered(answer) => return response(&context, &answer),
+                Forwarded::Malformed => break,
+                Forwarded::Failed => {}
             }
-            if Instant::now() + RETRY_INTERVAL >= deadline {
+            // While no controller is known nothing is sent, so polling is cheap.
+            let pause =
+                if context.broker.controller.leader().is_some() { retry_interval } else { RETRY_INTERVAL };
+            if Instant::now() + pause >= deadline {
                 break;
             }
-            tokio::time::sleep(RETRY_INTERVAL).await;
+            tokio::time::sleep(pause).await;
         }
         settle(handlers::route(context, input).ok()?).await
     }))
@@ -66,9 +76,11 @@ pub(crate) fn forward(context: RequestContext, input: Decoder, frame: Bytes, pee
 /// Who may ask for delegation tokens is known by the listener.
 pub(crate) fn is_of_this_node(context: &RequestContext, mut input: Decoder) -> bool {
     let own = context.broker.node_id.0.to_string();
-    let is_here = |kind: i8, name: &str, is_refused: &dyn Fn() -> bool| match kind {
+    // Validation is expensive and runs before authorization. A repeated resource is refused wherever it is handled.
+    let mut validated = HashSet::new();
+    let mut is_here = |kind: i8, name: &str, is_refused: &dyn Fn() -> bool| match kind {
         BROKER_LOGGER => true,
-        BROKER => (!name.is_empty() && name != own) || is_refused(),
+        BROKER => (!name.is_empty() && name != own) || (validated.insert(name.is_empty()) && is_refused()),
         _ => false,
     };
     match context.api_key {

@@ -31,11 +31,12 @@ pub(crate) fn decide(
     alterations: &[QuotaAlteration],
 ) -> Decision<Vec<(QuotaEntity, Result<(), ApiError>)>> {
     let mut by_entity: Vec<(&QuotaEntity, Result<Vec<MetadataRecord>, ApiError>)> = Vec::new();
+    let mut positions: BTreeMap<&QuotaEntity, usize> = BTreeMap::new();
     for alteration in alterations {
-        let decided = alter(image, alteration);
-        match by_entity.iter_mut().find(|(entity, _)| **entity == alteration.entity) {
+        let position = *positions.entry(&alteration.entity).or_insert(by_entity.len());
+        match by_entity.get_mut(position) {
             Some((entity, result)) => *result = Err(duplicate(entity)),
-            None => by_entity.push((&alteration.entity, decided)),
+            None => by_entity.push((&alteration.entity, alter(image, alteration))),
         }
     }
     let mut records = Vec::new();

@@ -1,6 +1,6 @@
 //! Sets, extends and removes configuration of topics, brokers, groups and client metrics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{
     ConfigResource, ConfigResourceKind, ELIGIBLE_LEADER_REPLICAS_VERSION, MetadataImage, MetadataRecord,
@@ -155,11 +155,13 @@ fn changed_list(
         text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
     };
     let mut list = parts(set);
-    for part in parts(change.value.as_deref().unwrap_or_default()) {
-        list.retain(|old| change.operation == ConfigOperation::Append || *old != part);
-        if change.operation == ConfigOperation::Append && !list.contains(&part) {
-            list.push(part);
-        }
+    let changed = parts(change.value.as_deref().unwrap_or_default());
+    if change.operation == ConfigOperation::Append {
+        let mut present: BTreeSet<String> = list.iter().cloned().collect();
+        list.extend(changed.into_iter().filter(|part| present.insert(part.clone())));
+    } else {
+        let removed: BTreeSet<String> = changed.into_iter().collect();
+        list.retain(|part| !removed.contains(part));
     }
     Ok(list.join(","))
 }

@@ -11,7 +11,7 @@ use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Uuid};
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::{PartitionChange, image_with};
+use crate::partition_change::PartitionChange;
 
 /// What the leader of a partition asks for.
 #[derive(Clone, Debug)]
@@ -51,9 +51,10 @@ pub(crate) fn decide(
     let answer = changes.iter().map(|change| {
         let partition = check(image, id, change)?;
         let record = alter(image, rules, change, partition);
-        let after = record.as_ref().map(|record| image_with(image, std::slice::from_ref(record)));
-        let after = after.as_ref().unwrap_or(image).topic_by_id(change.topic_id);
-        let after = after.and_then(|topic| topic.partition(change.partition)).map_or(partition, |it| it);
+        let mut after = partition.clone();
+        if let Some(MetadataRecord::PartitionChange(record)) = &record {
+            after.apply_change(record);
+        }
         records.extend(record);
         if after.leader_epoch != partition.leader_epoch {
             // The move of the partition is over with it, and the leader was not part of where it went.
@@ -62,7 +63,7 @@ pub(crate) fn decide(
         Ok(IsrChanged {
             leader: after.leader,
             leader_epoch: after.leader_epoch,
-            isr: after.isr.clone(),
+            isr: after.isr,
             recovery: after.leader_recovery_state,
             partition_epoch: after.partition_epoch,
         })

@@ -1,5 +1,6 @@
 //! Creates topics.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -63,8 +64,9 @@ pub(crate) fn decide(
     }
     let maker = Maker { image, defaults, rules, random };
     // The names of one request are not compared with each other, as in Kafka; they are different ones.
+    let names = TopicNames::new(image);
     let answer = topics.iter().map(|topic| {
-        check_name(image, &topic.name)?;
+        names.check(&topic.name)?;
         let (made, answer) = maker.make(topic)?;
         records.extend(made);
         Ok(answer)
@@ -94,23 +96,41 @@ fn collision_name(name: &str) -> String {
     name.replace('.', "_")
 }
 
-pub(crate) fn check_name(image: &MetadataImage, name: &str) -> Result<(), ApiError> {
-    if image.topic(name).is_some() {
-        return Err(ApiError::new(ErrorCode::TopicAlreadyExists, format!("Topic '{name}' already exists.")));
+/// Checks new names against the topics of an image.
+pub(crate) struct TopicNames<'a> {
+    image: &'a MetadataImage,
+    /// Existing names by their [`collision_name`], built on first use.
+    by_collision_name: OnceCell<BTreeMap<String, &'a str>>,
+}
+
+impl<'a> TopicNames<'a> {
+    pub(crate) fn new(image: &'a MetadataImage) -> Self {
+        Self { image, by_collision_name: OnceCell::new() }
     }
-    let wanted = collision_name(name);
-    let collides = |other: &str| {
+
+    /// Fails if a topic has this name, or one that differs only in `.` and `_`.
+    pub(crate) fn check(&self, name: &str) -> Result<(), ApiError> {
+        if self.image.topic(name).is_some() {
+            return Err(ApiError::new(
+                ErrorCode::TopicAlreadyExists,
+                format!("Topic '{name}' already exists."),
+            ));
+        }
+        let can_collide = |name: &str| name.contains(['.', '_']);
+        if !can_collide(name) {
+            return Ok(());
+        }
+        let existing = self.by_collision_name.get_or_init(|| {
+            let mut names = BTreeMap::new();
+            for topic in self.image.topics().filter(|topic| can_collide(&topic.name)) {
+                names.entry(collision_name(&topic.name)).or_insert(&*topic.name);
+            }
+            names
+        });
+        let Some(other) = existing.get(&collision_name(name)) else { return Ok(()) };
         let message = format!("Topic '{name}' collides with existing topic: {other}");
         Err(ApiError::new(ErrorCode::InvalidTopicException, message))
-    };
-    // Only names with one of the two characters can collide.
-    if name.contains(['.', '_']) {
-        let other = image.topics().find(|topic| collision_name(&topic.name) == wanted);
-        if let Some(other) = other {
-            return collides(&other.name);
-        }
     }
-    Ok(())
 }
 
 struct Maker<'a> {

@@ -1,5 +1,7 @@
 //! Deletes topics, with what was configured for them. For some time they can come back, see `undelete_topic`.
 
+use std::collections::BTreeSet;
+
 use metadata::{ConfigResource, MetadataImage, MetadataRecord, remove_topic};
 use model::{ApiError, ErrorCode, Millis, Uuid};
 
@@ -18,12 +20,13 @@ pub(crate) fn decide(
 ) -> Decision<Vec<Result<(), ApiError>>> {
     let mut records: Vec<MetadataRecord> = Vec::new();
     let mut answer = Vec::with_capacity(topics.len());
-    for (index, id) in topics.iter().enumerate() {
+    let mut seen = BTreeSet::new();
+    for id in topics {
         let Some(topic) = image.topic_by_id(*id) else {
             answer.push(Err(ErrorCode::UnknownTopicId.into()));
             continue;
         };
-        if topics.iter().take(index).any(|earlier| earlier == id) {
+        if !seen.insert(id) {
             answer.push(Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic id.")));
             continue;
         }

@@ -11,7 +11,7 @@ use metadata::{
 };
 use model::{ApiError, ErrorCode, Millis, Uuid};
 
-use super::create_topics::{CreatedTopic, check_name};
+use super::create_topics::{CreatedTopic, TopicNames};
 use crate::decision::Decision;
 
 pub(crate) fn decide(
@@ -25,7 +25,7 @@ pub(crate) fn decide(
             format!("No deleted topic with id {id} can come back: its time (file.delete.delay.ms) is over.");
         return refuse(ApiError::new(ErrorCode::UnknownTopicId, message));
     };
-    if let Err(error) = check_name(image, &deleted.topic.name) {
+    if let Err(error) = TopicNames::new(image).check(&deleted.topic.name) {
         return refuse(error);
     }
     let partitions: Vec<_> = deleted.topic.partitions.iter().map(|last| Arc::new(next(last))).collect();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use metadata::MetadataImage;
 use metadata::{KRAFT_VERSION, QuotaEntity};
 use model::{ApiError, BrokerId};
 
@@ -13,6 +14,8 @@ use crate::commands::elect_leaders::{self, ElectionType};
 use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::unregister_broker;
 use crate::commands::update_features::{self, FeatureUpdate, Here};
+use crate::decision::Decision;
+use crate::limits::{CommandSize, ENTRIES_MAX};
 
 impl Controller {
     /// Sets and removes quotas, or says what would come of it. One result for each entity.
@@ -21,7 +24,8 @@ impl Controller {
         alterations: &[QuotaAlteration],
         validate_only: bool,
     ) -> Vec<(QuotaEntity, Result<(), ApiError>)> {
-        let decided = self.command(|image| {
+        let size = CommandSize::nested(alterations, |one| one.entity.len() + one.values.len());
+        let decided = self.client_command(size, |image| {
             let mut decision = alter_client_quotas::decide(image, alterations);
             if validate_only {
                 decision.records.clear();
@@ -38,7 +42,9 @@ impl Controller {
         &self,
         alterations: &[ScramAlteration],
     ) -> BTreeMap<Arc<str>, Result<(), ApiError>> {
-        let decided = self.command(|image| alter_scram_credentials::decide(image, alterations));
+        let decided = self.client_command(CommandSize::flat(alterations), |image| {
+            alter_scram_credentials::decide(image, alterations)
+        });
         decided.await.unwrap_or_else(|error| {
             alterations.iter().map(|one| (Arc::clone(&one.user), Err(error.clone()))).collect()
         })
@@ -50,8 +56,10 @@ impl Controller {
         election: ElectionType,
         partitions: &[(String, i32)],
     ) -> Vec<Result<(), ApiError>> {
-        let decided = self.command(|image| elect_leaders::decide(image, self.rules(), election, partitions));
-        decided.await.unwrap_or_else(|error| vec![Err(error); partitions.len()])
+        self.in_batches(partitions, |image, batch| {
+            elect_leaders::decide(image, self.rules(), election, batch)
+        })
+        .await
     }
 
     /// Moves partitions, or takes moves back. The results are in the order of `reassignments`.
@@ -60,10 +68,28 @@ impl Controller {
         reassignments: &[Reassignment],
         allow_replication_factor_change: bool,
     ) -> Vec<Result<(), ApiError>> {
-        let decided = self.command(|image| {
-            reassign_partitions::decide(image, self.rules(), reassignments, allow_replication_factor_change)
-        });
-        decided.await.unwrap_or_else(|error| vec![Err(error); reassignments.len()])
+        self.in_batches(reassignments, |image, batch| {
+            reassign_partitions::decide(image, self.rules(), batch, allow_replication_factor_change)
+        })
+        .await
+    }
+
+    /// Runs one command per [`ENTRIES_MAX`] entries, so that other commands get their turn in between. For requests that may
+    /// legitimately name every partition of a large cluster.
+    async fn in_batches<E>(
+        &self,
+        entries: &[E],
+        decide: impl Fn(&MetadataImage, &[E]) -> Decision<Vec<Result<(), ApiError>>>,
+    ) -> Vec<Result<(), ApiError>> {
+        let mut results = Vec::with_capacity(entries.len());
+        for batch in entries.chunks(ENTRIES_MAX) {
+            if !results.is_empty() {
+                tokio::task::yield_now().await;
+            }
+            let decided = self.command(|image| decide(image, batch)).await;
+            results.extend(decided.unwrap_or_else(|error| vec![Err(error); batch.len()]));
+        }
+        results
     }
 
     /// Changes levels of features, or says what would come of it.
@@ -80,7 +106,7 @@ impl Controller {
             kraft_version: self.kraft_version(),
             levels: self.options.feature_levels,
         };
-        let decided = self.command(|image| {
+        let decided = self.client_command(CommandSize::flat(updates), |image| {
             let mut decision = update_features::decide(image, self.rules(), here, updates);
             if validate_only {
                 decision.records.clear();

@@ -8,6 +8,7 @@ use crate::commands::alter_partition::{self, IsrChange, IsrChanged};
 use crate::commands::register_broker::{self, BrokerRegistration};
 use crate::commands::{controlled_shutdown, cordon_log_dirs, fence_brokers, unfence_broker};
 use crate::fencing::{BrokerHeartbeat, Sessions, Transition};
+use crate::limits::check_node_lists;
 
 /// How the controller sees a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +26,7 @@ impl Controller {
     /// # Errors
     /// DUPLICATE_BROKER_REGISTRATION, INVALID_REGISTRATION, UNSUPPORTED_VERSION; or the records could not be committed.
     pub async fn register_broker(&self, broker: BrokerRegistration) -> Result<BrokerEpoch, ApiError> {
+        check_node_lists(&[broker.log_dirs.len(), broker.endpoints.len(), broker.features.len()])?;
         let decide = |image: &MetadataImage| {
             let next_offset = self.node.next_offset().max(Offset(image.offset().0 + 1));
             register_broker::decide(image, self.rules(), &broker, next_offset)
@@ -59,6 +61,10 @@ impl Controller {
     pub async fn broker_heartbeat(&self, heartbeat: &BrokerHeartbeat) -> Result<HeartbeatAnswer, ApiError> {
         let term = self.node.term().map_err(not_done)?;
         let image = self.image();
+        check_node_lists(&[
+            heartbeat.offline_log_dirs.len(),
+            heartbeat.cordoned_log_dirs.as_ref().map_or(0, Vec::len),
+        ])?;
         let BrokerHeartbeat { id, epoch, .. } = *heartbeat;
         let Some(broker) = image.broker(id) else {
             let message = format!("No broker registration found for broker id {id}");

@@ -9,6 +9,7 @@ use security::Principal;
 use super::Controller;
 use crate::commands::change_delegation_token::{self, TokenChange};
 use crate::commands::create_delegation_token::{self, NewDelegationToken};
+use crate::limits::CommandSize;
 
 impl Controller {
     /// Creates a token, and gives its id.
@@ -20,7 +21,7 @@ impl Controller {
         wanted: &NewDelegationToken,
     ) -> Result<(Arc<str>, DelegationToken), ApiError> {
         let (lifetimes, now) = (self.options.token_lifetimes, (self.options.clock)());
-        self.command(|image| {
+        self.client_command(CommandSize::flat(&wanted.renewers), |image| {
             create_delegation_token::decide(image, wanted, lifetimes, now, self.options.random)
         })
         .await?

@@ -5,6 +5,7 @@ use std::time::Duration;
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
 
 use super::Controller;
+use crate::limits::check_node_lists;
 use crate::node::Node;
 use crate::raft::RaftNode;
 use crate::voters::{Voter, kraft_version};
@@ -47,6 +48,7 @@ impl Controller {
     /// DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION with `kraft.version` 0; REQUEST_TIMED_OUT when it cannot be
     /// reached or does not catch up.
     pub async fn add_voter(&self, new: Voter, timeout: Duration) -> Result<(), ApiError> {
+        check_node_lists(&[new.listeners.len()])?;
         self.active()?.add_voter(new, timeout).await
     }
 
@@ -63,6 +65,7 @@ impl Controller {
     /// # Errors
     /// VOTER_NOT_FOUND, INVALID_REQUEST, UNSUPPORTED_VERSION, REQUEST_TIMED_OUT.
     pub async fn update_voter(&self, changed: Voter, supported: (i16, i16)) -> Result<(), ApiError> {
+        check_node_lists(&[changed.listeners.len()])?;
         self.active()?.update_voter(changed, supported, CHANGE_MAX).await
     }
 

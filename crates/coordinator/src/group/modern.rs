@@ -9,6 +9,7 @@ pub(super) mod metadata_hash;
 pub(super) mod owned;
 pub(super) mod record;
 mod served;
+pub(super) mod subscription;
 pub(super) mod target;
 
 pub(super) use context::Context;

@@ -115,10 +115,6 @@ impl GroupOffsets {
         })
     }
 
-    pub(super) fn of_topic(&self, topic: &str) -> &[(i32, CommittedOffset)] {
-        self.topics.get(topic).map_or(&[], Vec::as_slice)
-    }
-
     fn check(&self, group_id: &str) {
         assert!(!self.topics.is_empty(), "group {group_id} has an entry without offsets");
         for (topic, partitions) in &self.topics {

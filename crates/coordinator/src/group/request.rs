@@ -5,6 +5,7 @@
 
 mod share;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Uuid};
@@ -115,8 +116,8 @@ pub enum GroupRequest {
     ClusterChanged(Cluster),
     ListGroups {
         /// Lower case, without underscores; empty: all. Likewise `types`.
-        states: Vec<String>,
-        types: Vec<String>,
+        states: Arc<BTreeSet<String>>,
+        types: Arc<BTreeSet<String>>,
     },
     DeleteGroup {
         group_id: Str,

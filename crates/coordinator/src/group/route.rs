@@ -5,6 +5,7 @@ mod consumer;
 mod share;
 mod streams;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{ErrorCode, Millis, Uuid};
@@ -394,12 +395,10 @@ impl GroupShard {
         described
     }
 
-    fn list(&self, states: &[String], types: &[String]) -> GroupResponse {
+    fn list(&self, states: &BTreeSet<String>, types: &BTreeSet<String>) -> GroupResponse {
         let is_asked_for = |group: &ListedGroup| {
-            let is_state = |state: &String| state.eq_ignore_ascii_case(&group.group_state);
-            let is_type = |kind: &String| **kind == *group.group_type;
-            (states.is_empty() || states.iter().any(is_state))
-                && (types.is_empty() || types.iter().any(is_type))
+            (states.is_empty() || states.contains(&group.group_state.to_ascii_lowercase()))
+                && (types.is_empty() || types.contains(&*group.group_type))
         };
         let classic = self.classic_groups().map(ClassicGroup::listed);
         let modern = self.modern_groups().map(|(_, group)| group.listed());

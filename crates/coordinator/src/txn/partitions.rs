@@ -43,7 +43,8 @@ impl TxnShard {
         producer: Producer,
         partitions: &[TopicPartition],
     ) -> TxnEffect {
-        let code = |partition: &TopicPartition| match self.open_for(transactional_id, producer) {
+        let open = self.open_for(transactional_id, producer);
+        let code = |partition: &TopicPartition| match open {
             Ok(current) if current.partitions.contains(partition) => ErrorCode::None,
             Ok(_) => ErrorCode::TransactionAbortable,
             Err(error) => error,

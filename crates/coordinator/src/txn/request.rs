@@ -1,6 +1,7 @@
 //! What the transaction shard is asked and answers. Requests are version-neutral: what depends on the version of an API
 //! was turned into a named flag by the handler.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{ErrorCode, Millis, ProducerEpoch, ProducerId, TopicPartition};
@@ -57,7 +58,7 @@ pub struct InitProducerId {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ListFilter {
     pub states: Option<Vec<TransactionState>>,
-    pub producer_ids: Vec<ProducerId>,
+    pub producer_ids: Arc<BTreeSet<ProducerId>>,
     /// Only transactions that began longer ago than this.
     pub longer_than_ms: Option<i64>,
 }

@@ -93,7 +93,7 @@ impl PartitionImage {
 
     /// A leader named in the change means a new leader epoch, even if it is the old leader; any change means a new
     /// partition epoch.
-    pub(crate) fn apply_change(&mut self, record: &PartitionChangeRecord) {
+    pub fn apply_change(&mut self, record: &PartitionChangeRecord) {
         let set = |list: &mut Vec<BrokerId>, new: &Option<Vec<i32>>| {
             if let Some(new) = new {
                 *list = brokers(new);

@@ -67,10 +67,16 @@ impl AclFilter {
     pub fn matches(&self, acl: &Acl) -> bool {
         self.resource_type.is_none_or(|wanted| wanted == acl.resource_type)
             && self.matches_pattern(acl)
-            && self.principal.as_ref().is_none_or(|wanted| **wanted == *acl.principal.to_string())
+            && self.principal.as_ref().is_none_or(|wanted| is_principal(wanted, acl))
             && self.host.as_ref().is_none_or(|wanted| **wanted == *acl.host.as_str())
             && self.operation.is_none_or(|wanted| wanted == acl.operation)
             && self.permission.is_none_or(|wanted| wanted == acl.permission)
+    }
+
+    /// Returns the resource name that every matching ACL has, if the filter fixes it.
+    #[must_use]
+    pub fn exact_resource_name(&self) -> Option<&str> {
+        self.resource_name.as_deref().filter(|_| !matches!(self.patterns, Patterns::Match))
     }
 
     fn matches_pattern(&self, acl: &Acl) -> bool {
@@ -96,6 +102,12 @@ fn known<T>(
     unknown: UnknownFilter,
 ) -> Result<Option<T>, UnknownFilter> {
     if code == ANY { Ok(None) } else { from_code(code).map(Some).ok_or(unknown) }
+}
+
+/// Compares `Type:name` with the ACL's principal without formatting it.
+fn is_principal(text: &str, acl: &Acl) -> bool {
+    let name = text.strip_prefix(&*acl.principal.kind).and_then(|rest| rest.strip_prefix(':'));
+    name == Some(&*acl.principal.name)
 }
 
 #[cfg(test)]

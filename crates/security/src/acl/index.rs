@@ -17,11 +17,13 @@ use super::{Acl, AclFilter, ResourceType};
 use crate::Principal;
 
 /// The ACLs of one principal and one pattern: a handful.
-type Entries = Arc<[Arc<Acl>]>;
+type Entries = Arc<Vec<Arc<Acl>>>;
 
 #[derive(Clone, Debug, Default)]
 pub struct AclIndex {
     by_id: RedBlackTreeMapSync<Uuid, Arc<Acl>>,
+    /// Number of ids under which each ACL is stored.
+    copies: HashTrieMapSync<Arc<Acl>, usize>,
     by_type: [OfType; ResourceType::ALL.len()],
 }
 
@@ -38,15 +40,24 @@ impl PartialEq for AclIndex {
     }
 }
 
+impl OfType {
+    /// Removes and returns a principal's ACLs. Changing them while the map still refers to them would copy them each time.
+    fn take_patterns(&mut self, principal: &Principal) -> Patterns<Entries> {
+        let patterns = self.by_principal.get(principal).cloned().unwrap_or_default();
+        self.by_principal.remove_mut(principal);
+        patterns
+    }
+}
+
 impl AclIndex {
     /// Adds an ACL; one that had the id goes.
     pub fn insert(&mut self, id: Uuid, acl: Acl) {
         self.remove(id);
         let acl = Arc::new(acl);
         let of_type = &mut self.by_type[place(acl.resource_type)];
-        let mut patterns = of_type.by_principal.get(&acl.principal).cloned().unwrap_or_default();
+        let mut patterns = of_type.take_patterns(&acl.principal);
         patterns.change(acl.pattern_type, &acl.resource_name, |entries| {
-            *entries = entries.iter().chain([&acl]).cloned().collect();
+            Arc::make_mut(entries).push(Arc::clone(&acl));
             true
         });
         of_type.by_principal.insert_mut(acl.principal.clone(), patterns);
@@ -54,6 +65,7 @@ impl AclIndex {
             *count += 1;
             true
         });
+        self.copies.insert_mut(Arc::clone(&acl), self.copies.get(&acl).map_or(1, |copies| copies + 1));
         self.by_id.insert_mut(id, acl);
     }
 
@@ -61,15 +73,17 @@ impl AclIndex {
     pub fn remove(&mut self, id: Uuid) -> bool {
         let Some(acl) = self.by_id.get(&id).cloned() else { return false };
         self.by_id.remove_mut(&id);
+        match self.copies.get(&acl).copied() {
+            Some(copies) if copies > 1 => self.copies.insert_mut(Arc::clone(&acl), copies - 1),
+            _ => drop(self.copies.remove_mut(&acl)),
+        }
         let of_type = &mut self.by_type[place(acl.resource_type)];
-        let mut patterns = of_type.by_principal.get(&acl.principal).cloned().unwrap_or_default();
+        let mut patterns = of_type.take_patterns(&acl.principal);
         patterns.change(acl.pattern_type, &acl.resource_name, |entries| {
-            *entries = entries.iter().filter(|entry| !Arc::ptr_eq(entry, &acl)).cloned().collect();
+            Arc::make_mut(entries).retain(|entry| !Arc::ptr_eq(entry, &acl));
             !entries.is_empty()
         });
-        if patterns.is_empty() {
-            of_type.by_principal.remove_mut(&acl.principal);
-        } else {
+        if !patterns.is_empty() {
             of_type.by_principal.insert_mut(acl.principal.clone(), patterns);
         }
         of_type.counts.change(acl.pattern_type, &acl.resource_name, |count| {
@@ -97,10 +111,7 @@ impl AclIndex {
     /// Whether an equal ACL is there, under any id.
     #[must_use]
     pub fn contains(&self, acl: &Acl) -> bool {
-        let patterns = self.by_type[place(acl.resource_type)].by_principal.get(&acl.principal);
-        patterns.is_some_and(|patterns| {
-            patterns.of(&acl.resource_name).flat_map(|it| &**it).any(|it| **it == *acl)
-        })
+        self.copies.contains_key(acl)
     }
 
     /// In the order of their ids.
@@ -121,7 +132,7 @@ impl AclIndex {
         name: &'a str,
     ) -> impl Iterator<Item = &'a Arc<Acl>> {
         let patterns = self.patterns(principal, resource_type);
-        patterns.into_iter().flat_map(move |patterns| patterns.of(name)).flat_map(|entries| &**entries)
+        patterns.into_iter().flat_map(move |patterns| patterns.of(name)).flat_map(|entries| entries.iter())
     }
 
     /// Whether there is an ACL of the resource, whoever it is for.

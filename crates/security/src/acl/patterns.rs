@@ -27,10 +27,11 @@ impl<V: Clone + Default> Patterns<V> {
             PatternType::Literal => &mut self.literal,
             PatternType::Prefixed => &mut self.prefixed,
         };
-        let mut value = map.get(name).cloned().unwrap_or_default();
-        if change(&mut value) {
-            map.insert_mut(Arc::clone(name), value);
-        } else {
+        if !map.contains_key(name) {
+            map.insert_mut(Arc::clone(name), V::default());
+        }
+        // In place: a value is copied only if an older index still shares it.
+        if map.get_mut(name).is_some_and(|value| !change(value)) {
             map.remove_mut(name);
         }
     }

@@ -84,6 +84,15 @@ pub struct ControllerChannel {
 /// Why an attempt led to nothing; another may.
 struct Failed(String);
 
+/// The outcome of one attempt to forward a request.
+pub(crate) enum Forwarded {
+    Answered(Bytes),
+    /// The controller cannot decode or answer the request. Sending it again would fail the same way.
+    Malformed,
+    /// No controller answered. A retry may succeed.
+    Failed,
+}
+
 impl ControllerChannel {
     /// `security` is that of the controllers' listeners.
     pub(crate) fn new(node_id: BrokerId, controller: Arc<Controller>, security: PeerSecurity) -> Self {
@@ -184,8 +193,8 @@ impl ControllerChannel {
         frame: &Bytes,
         client_address: &[u8],
         principal: &Principal,
-    ) -> Option<Bytes> {
-        let client = self.client(Purpose::of::<EnvelopeRequest>()).ok()?;
+    ) -> Forwarded {
+        let Ok(client) = self.client(Purpose::of::<EnvelopeRequest>()) else { return Forwarded::Failed };
         let request = EnvelopeRequest {
             request_data: frame.clone(),
             request_principal: principal_data(principal),
@@ -196,11 +205,13 @@ impl ControllerChannel {
             Ok(response) => response,
             Err(error) => {
                 tracing::debug!(%error, "request not forwarded");
-                return None;
+                return Forwarded::Failed;
             }
         };
-        if response.error_code != ErrorCode::None.code() {
-            return None;
+        match ErrorCode::from_code(response.error_code) {
+            ErrorCode::None => {}
+            ErrorCode::UnsupportedVersion | ErrorCode::InvalidRequest => return Forwarded::Malformed,
+            _ => return Forwarded::Failed,
         }
         let offset = response.unknown_tags.get(METADATA_OFFSET_TAG).and_then(|tag| tag.first_chunk::<8>());
         if let Some(offset) = offset {
@@ -208,7 +219,7 @@ impl ControllerChannel {
             // A client that asks this node next finds what it made; a node that is far behind says so otherwise.
             drop(tokio::time::timeout(CATCH_UP_MAX, applied).await);
         }
-        response.response_data
+        response.response_data.map_or(Forwarded::Failed, Forwarded::Answered)
     }
 
     /// Creates topics. The results are in the order of `topics`.

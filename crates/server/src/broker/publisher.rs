@@ -99,9 +99,12 @@ impl BrokerPublisher {
                     self.update_connection_limits(image);
                     self.update_cordons(image);
                 }
-                ConfigResourceKind::ClientMetrics => self.live.telemetry.update(image),
                 _ => {}
             }
+        }
+        // Once per delta: an update rebuilds every subscription.
+        if delta.configs_changed.iter().any(|resource| resource.kind == ConfigResourceKind::ClientMetrics) {
+            self.live.telemetry.update(image);
         }
     }
 

@@ -21,6 +21,7 @@ use protocol::messages::add_partitions_to_txn::{
 use protocol::{Decoder, UnknownTags};
 use security::acl::ResourceType;
 
+use super::entries::truncate_topic_name;
 use super::transactions;
 use crate::broker::Broker;
 use crate::context::RequestContext;
@@ -105,7 +106,7 @@ async fn ask(
 
 fn partitions(topics: &[AddPartitionsToTxnTopic]) -> Vec<TopicPartition> {
     let of_topic = |topic: &AddPartitionsToTxnTopic| {
-        let name: Arc<str> = Arc::from(&*topic.name);
+        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.name));
         let ids = topic.partitions.iter().map(|&index| TopicPartition::new(Arc::clone(&name), index));
         ids.collect::<Vec<_>>()
     };

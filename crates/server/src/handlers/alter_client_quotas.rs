@@ -27,15 +27,17 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
 
 async fn alter(context: RequestContext, request: AlterClientQuotasRequest) -> AlterClientQuotasResponse {
     let mut alterations = Vec::with_capacity(request.entries.len());
+    // The controller refuses a larger request, so its host names are not worth resolving.
+    let resolves_hosts = request.entries.len() <= controller::ENTRIES_MAX;
     for entry in &request.entries {
-        alterations.push(alteration(entry).await);
+        alterations.push(alteration(entry, resolves_hosts).await);
     }
     let altered = context.broker.controller.alter_client_quotas(&alterations, request.validate_only).await;
     let entries = altered.into_iter().map(|(entity, result)| response(&entity, result));
     AlterClientQuotasResponse { entries: entries.collect(), ..AlterClientQuotasResponse::default() }
 }
 
-async fn alteration(entry: &RequestEntryData) -> QuotaAlteration {
+async fn alteration(entry: &RequestEntryData, resolves_hosts: bool) -> QuotaAlteration {
     let parts = entry.entity.iter().map(|part| {
         (Arc::from(&*part.entity_type), part.entity_name.as_ref().map(|name| Arc::from(&**name)))
     });
@@ -43,7 +45,7 @@ async fn alteration(entry: &RequestEntryData) -> QuotaAlteration {
     let values = entry.ops.iter().map(|op| (Arc::from(&*op.key), (!op.remove).then_some(op.value)));
     let values = values.collect();
     let is_ip_known = match entity.name(IP) {
-        Some(Some(name)) => is_known(name).await,
+        Some(Some(name)) if resolves_hosts => is_known(name).await,
         _ => true,
     };
     QuotaAlteration { entity, values, is_ip_known }

@@ -12,6 +12,7 @@ use protocol::messages::alter_configs::{
 use protocol::{Decoder, UnknownTags};
 
 use super::changed_configs::{Key, carry_out, check_names, target};
+use super::entries::occurrences;
 use super::{config_rights, switching_on};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -27,6 +28,7 @@ async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterCo
     let mut not_yet = switching_on::refused(&context, &request).await;
     let keys: Vec<Key> =
         request.resources.iter().map(|it| (it.resource_type, it.resource_name.clone())).collect();
+    let counts = occurrences(&keys);
     let wanted = request.resources.iter().zip(&keys).map(|(resource, key)| {
         // Log levels are changed one by one only.
         if resource.resource_type == ConfigResourceKind::BrokerLogger.id() {
@@ -41,7 +43,7 @@ async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterCo
         {
             return Err(error);
         }
-        let (target, settings) = (target(&context, &keys, key)?, settings(resource)?);
+        let (target, settings) = (target(&context, &counts, key)?, settings(resource)?);
         judge(&context, &target, &settings)?;
         Ok(Some((target, settings)))
     });

@@ -12,7 +12,9 @@ use protocol::messages::alter_partition_reassignments::{
 };
 use protocol::{Decoder, Str};
 
+use super::entries::truncate_topic_name;
 use super::errors::code_and_message;
+use super::response_budget::ResponseBudget;
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
@@ -26,10 +28,18 @@ async fn alter(
     context: RequestContext,
     request: AlterPartitionReassignmentsRequest,
 ) -> AlterPartitionReassignmentsResponse {
+    // Each partition gets a copy of its topic's name, which an error message may quote.
+    let name_bytes =
+        request.topics.iter().map(|topic| truncate_topic_name(&topic.name).len() * topic.partitions.len());
+    if let Err(error) = ResponseBudget::default().take(3 * name_bytes.sum::<usize>()) {
+        let (error_code, error_message) = code_and_message(Err(error));
+        return AlterPartitionReassignmentsResponse { error_code, error_message, ..Default::default() };
+    }
     let reassignments: Vec<Reassignment> = request
         .topics
         .iter()
-        .flat_map(|topic| topic.partitions.iter().map(move |partition| (&topic.name, partition)))
+        .map(|topic| (truncate_topic_name(&topic.name), &topic.partitions))
+        .flat_map(|(name, partitions)| partitions.iter().map(move |partition| (name, partition)))
         .map(|(topic, partition)| Reassignment {
             topic: topic.to_string(),
             partition: partition.partition_index,

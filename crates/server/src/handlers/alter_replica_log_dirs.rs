@@ -15,6 +15,7 @@ use protocol::messages::alter_replica_log_dirs::{
 };
 use storage::log_manager::LogDir;
 
+use super::entries::truncate_topic_name;
 use crate::context::RequestContext;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
@@ -26,10 +27,12 @@ pub(super) fn handle(
     let mut results: BTreeMap<Str, Vec<AlterReplicaLogDirPartitionResult>> = BTreeMap::new();
     for dir in &request.dirs {
         let target = find(context, &dir.path);
-        for topic in &dir.topics {
+        for topic in dir.topics.iter().filter(|topic| !topic.partitions.is_empty()) {
+            let name = truncate_topic_name(&topic.name);
+            let results = results.entry(topic.name.clone()).or_default();
             for index in &topic.partitions {
-                let error = target.and_then(|target| place(context, &topic.name, *index, target)).err();
-                results.entry(topic.name.clone()).or_default().push(AlterReplicaLogDirPartitionResult {
+                let error = target.and_then(|target| place(context, name, *index, target)).err();
+                results.push(AlterReplicaLogDirPartitionResult {
                     partition_index: *index,
                     error_code: error.map_or(0, ErrorCode::code),
                     ..AlterReplicaLogDirPartitionResult::default()

@@ -1,7 +1,7 @@
 //! What AlterConfigs and IncrementalAlterConfigs have in common: which resource is meant, who changes it, and an answer
 //! for each.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use controller::ConfigChange;
 use metadata::{ConfigResource, ConfigResourceKind};
@@ -45,10 +45,14 @@ pub(super) async fn carry_out(
 
 /// What is to be changed, if it can be and is named once. A broker is asked for its own settings alone; a controller for those of
 /// any broker, and for its own loggers.
-pub(super) fn target(context: &RequestContext, keys: &[Key], key: &Key) -> Result<ConfigResource, ApiError> {
+pub(super) fn target(
+    context: &RequestContext,
+    counts: &HashMap<&Key, usize>,
+    key: &Key,
+) -> Result<ConfigResource, ApiError> {
     let own = context.broker.node_id;
     let refuse = |message: String| Err(ApiError::new(ErrorCode::InvalidRequest, message));
-    if keys.iter().filter(|other| *other == key).count() > 1 {
+    if counts.get(key).is_some_and(|count| *count > 1) {
         return refuse("Each resource must appear at most once.".to_owned());
     }
     let (kind, name) = key;

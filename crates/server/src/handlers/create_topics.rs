@@ -20,6 +20,7 @@ use protocol::{Decoder, Str};
 use security::acl::{Operation, ResourceType};
 
 use super::mutation_quota::MutationQuota;
+use super::response_budget::ResponseBudget;
 use crate::broker::topics::{CLUSTER_METADATA, validate_topic_name};
 use crate::config::{DynamicBrokerConfigs, describe_topic};
 use crate::context::RequestContext;
@@ -56,6 +57,7 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
     let mut quota = MutationQuota::new(&context, STRICT_QUOTA_SINCE);
     let mut created = create_within(&mut quota, &context, wanted, request.validate_only).await.into_iter();
     let mut answered = HashSet::new();
+    let mut budget = ResponseBudget::default();
     let mut topics = Vec::with_capacity(request.topics.len());
     for (index, topic) in request.topics.iter().enumerate() {
         let missing = || Err(ErrorCode::UnknownServerError.into());
@@ -65,7 +67,7 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
         };
         // A name that was given twice is answered once.
         if answered.insert(&topic.name) {
-            topics.push(answer(&context, topic, result));
+            topics.push(answer(&context, topic, result, &mut budget));
         }
     }
     let throttle_time_ms = quota.throttle_time_ms();
@@ -149,6 +151,7 @@ fn answer(
     context: &RequestContext,
     topic: &CreatableTopic,
     result: Result<CreatedTopic, ApiError>,
+    budget: &mut ResponseBudget,
 ) -> CreatableTopicResult {
     let created = match result {
         Ok(created) => created,
@@ -162,23 +165,26 @@ fn answer(
             };
         }
     };
-    if !context.may_quietly(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
-        return CreatableTopicResult {
-            name: topic.name.clone(),
-            topic_id: created.id,
-            error_message: None,
-            topic_config_error_code: ErrorCode::TopicAuthorizationFailed.code(),
-            configs: Some(Vec::new()),
-            ..CreatableTopicResult::default()
-        };
-    }
+    let configs = match describe_configs(context, topic, budget) {
+        Ok(configs) => configs,
+        Err(error) => {
+            return CreatableTopicResult {
+                name: topic.name.clone(),
+                topic_id: created.id,
+                error_message: None,
+                topic_config_error_code: error.code(),
+                configs: Some(Vec::new()),
+                ..CreatableTopicResult::default()
+            };
+        }
+    };
     CreatableTopicResult {
         name: topic.name.clone(),
         topic_id: created.id,
         error_message: None,
         num_partitions: created.partitions,
         replication_factor: created.replication_factor,
-        configs: Some(configs(context, topic)),
+        configs: Some(configs),
         ..CreatableTopicResult::default()
     }
 }
@@ -200,6 +206,23 @@ fn configs(context: &RequestContext, topic: &CreatableTopic) -> Vec<CreatableTop
             ..CreatableTopicConfigs::default()
         })
         .collect()
+}
+
+/// Returns the new topic's configuration if the client may describe it and the budget covers it.
+fn describe_configs(
+    context: &RequestContext,
+    topic: &CreatableTopic,
+    budget: &mut ResponseBudget,
+) -> Result<Vec<CreatableTopicConfigs>, ErrorCode> {
+    if !context.may_quietly(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
+        return Err(ErrorCode::TopicAuthorizationFailed);
+    }
+    let configs = configs(context, topic);
+    let text_bytes =
+        |config: &CreatableTopicConfigs| config.name.len() + config.value.as_deref().map_or(0, str::len);
+    let bytes = configs.iter().map(|config| size_of_val(config) + 2 * text_bytes(config));
+    budget.take(bytes.sum()).map_err(|error| error.code)?;
+    Ok(configs)
 }
 
 fn overrides(topic: &CreatableTopic) -> ConfigImage {

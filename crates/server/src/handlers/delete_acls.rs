@@ -13,6 +13,7 @@ use protocol::messages::delete_acls::{
 use security::acl::{Acl, AclFilter, UnknownFilter};
 
 use super::errors::code_and_message;
+use super::response_budget::ResponseBudget;
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
@@ -34,11 +35,11 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }
     if context.broker.authorization.is_none() {
         let disabled = ApiError::new(ErrorCode::SecurityDisabled, "No Authorizer is configured.");
-        return Ok(context.reply(&response(vec![Err(disabled); request.filters.len()])));
+        return Ok(context.reply(&response(&context, vec![Err(disabled); request.filters.len()])));
     }
     Ok(context.clone().reply_later(async move {
         let filters: Vec<_> = request.filters.iter().map(filter).collect();
-        response(context.broker.controller.delete_acls(&filters).await)
+        response(&context, context.broker.controller.delete_acls(&filters).await)
     }))
 }
 
@@ -49,13 +50,27 @@ fn filter(wanted: &DeleteAclsFilter) -> Result<AclFilter, UnknownFilter> {
     AclFilter::new(resource, (principal, host, wanted.operation, wanted.permission_type))
 }
 
-fn response(results: Vec<DeletedAcls>) -> DeleteAclsResponse {
+fn response(_context: &RequestContext, results: Vec<DeletedAcls>) -> DeleteAclsResponse {
+    let mut budget = ResponseBudget::default();
     let results = results.into_iter().map(|result| {
+let result = result.and_then(|acls| match budget.take(acls.iter().map(|acl| estimated_bytes(acl)).sum()) {
+    Ok(()) => Ok(acls),
+    Err(error) => {
+        let message = "The matching ACLs were deleted, but listing them exceeds the broker's memory budget.";
+        Err(ApiError::new(error.code, message))
+    }
+});
         let matching_acls = result.iter().flatten().map(|acl| matching(acl)).collect();
         let (error_code, error_message) = code_and_message(result.map(drop));
         DeleteAclsFilterResult { error_code, error_message, matching_acls, ..Default::default() }
     });
     DeleteAclsResponse { filter_results: results.collect(), ..DeleteAclsResponse::default() }
+}
+
+/// Estimates the memory of a listed ACL. Text counts twice: once in the response and once encoded.
+fn estimated_bytes(acl: &Acl) -> usize {
+    let text = [&*acl.resource_name, &acl.principal.kind, &acl.principal.name, acl.host.as_str()];
+    size_of::<DeleteAclsMatchingAcl>() + 2 * text.map(str::len).iter().sum::<usize>()
 }
 
 fn matching(acl: &Acl) -> DeleteAclsMatchingAcl {

@@ -3,7 +3,6 @@
 //!
 //! Version 3 has room for a message, which Kafka too fills in for streams groups only.
 
-use std::collections::HashSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -15,6 +14,7 @@ use protocol::messages::delete_groups::{DeletableGroupResult, DeleteGroupsReques
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
+use super::entries::retain_first;
 use super::groups;
 use crate::broker::Broker;
 use crate::context::RequestContext;
@@ -27,8 +27,7 @@ const AT_ONCE: usize = 100;
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: DeleteGroupsRequest = context.decode(input)?;
     // A group that is named twice is answered once.
-    let mut seen = HashSet::new();
-    request.groups_names.retain(|name| seen.insert(name.clone()));
+    retain_first(&mut request.groups_names, Str::clone);
     let broker = Arc::clone(&context.broker);
     let delete = |group_id: &Str| {
         if context.may(ResourceType::Group, group_id) {

@@ -3,6 +3,7 @@
 //! Version 5 added messages, and refuses beyond the client's quota (KIP-599); 6 (KIP-516) deletion by topic id. Returns when
 //! the deletion is committed; the files go after `log.segment.delete.delay.ms`.
 
+use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
 
 use metadata::MetadataImage;
@@ -13,6 +14,7 @@ use protocol::messages::delete_topics::{
 use protocol::{Decoder, Str};
 use security::acl::{Operation, ResourceType};
 
+use super::entries::occurrences;
 use super::mutation_quota::MutationQuota;
 use crate::config::keys;
 use crate::context::RequestContext;
@@ -29,14 +31,15 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
 
 async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> DeleteTopicsResponse {
     let image = context.broker.image();
-    let asked: Vec<DeleteTopicState> = if context.api_version >= TOPIC_IDS_SINCE {
+    let topics: Vec<DeleteTopicState> = if context.api_version >= TOPIC_IDS_SINCE {
         request.topics
     } else {
         request.topic_names.into_iter().map(by_name).collect()
     };
     let is_enabled = context.broker.config.get_bool(keys::DELETE_TOPIC_ENABLE);
     let deletes_any = context.may_on_cluster(Operation::Delete);
-    let asked = Asked { context: &context, image: &image, topics: asked, is_enabled, deletes_any };
+    let counts = occurrences(topics.iter().map(|topic| (topic.name.as_deref(), topic.topic_id)));
+    let asked = Asked { context: &context, image: &image, counts, is_enabled, deletes_any };
     let mut quota = MutationQuota::new(&context, STRICT_QUOTA_SINCE);
     let mut within_quota = |(name, id): (Str, Uuid)| -> Found {
         let partitions = image.topic_by_id(id).map_or(0, |topic| topic.partitions.len());
@@ -44,10 +47,11 @@ async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> Delete
         Ok((name, id))
     };
     let found: Vec<Found> =
-        asked.topics.iter().map(|topic| asked.find(topic).and_then(&mut within_quota)).collect();
+        topics.iter().map(|topic| asked.find(topic).and_then(&mut within_quota)).collect();
     let ids: Vec<Uuid> = found.iter().filter_map(|found| found.as_ref().ok().map(|(_, id)| *id)).collect();
     let mut deleted = context.broker.controller.delete_topics(ids).await.into_iter();
     let mut responses = Vec::with_capacity(found.len());
+    let mut reported = HashSet::new();
     for found in found {
         let response = match found {
             Ok((name, id)) => {
@@ -57,8 +61,10 @@ async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> Delete
             Err(Some((name, id, error))) => result(name, id, Err(error)),
             Err(None) => continue,
         };
-        // What is wrong with a topic that was named several times is said once.
-        if response.error_code == 0 || !responses.contains(&response) {
+        // A topic that was named several times gets each of its errors once.
+        let error =
+            (response.name.clone(), response.topic_id, response.error_code, response.error_message.clone());
+        if response.error_code == 0 || reported.insert(error) {
             responses.push(response);
         }
     }
@@ -74,7 +80,8 @@ type Found = Result<(Str, Uuid), Option<(Option<Str>, Uuid, ApiError)>>;
 struct Asked<'a> {
     context: &'a RequestContext,
     image: &'a MetadataImage,
-    topics: Vec<DeleteTopicState>,
+    /// Occurrences in the request of each pair of name and topic id.
+    counts: HashMap<(Option<&'a str>, Uuid), usize>,
     is_enabled: bool,
     deletes_any: bool,
 }
@@ -86,6 +93,7 @@ impl Asked<'_> {
         if !self.is_enabled {
             return refuse(ErrorCode::TopicDeletionDisabled, "Topic deletion is disabled.");
         }
+        let is_repeated = self.count(name.map(Str::as_str), id) > 1;
         match name {
             Some(_) if !id.is_zero() => {
                 refuse(ErrorCode::InvalidRequest, "You may not specify both topic name and topic id.")
@@ -93,8 +101,8 @@ impl Asked<'_> {
             None if id.is_zero() => {
                 refuse(ErrorCode::InvalidRequest, "Neither topic name nor id were specified.")
             }
-            Some(_) if self.times(topic) > 1 => refuse(ErrorCode::InvalidRequest, "Duplicate topic name."),
-            None if self.times(topic) > 1 => refuse(ErrorCode::InvalidRequest, "Duplicate topic id."),
+            Some(_) if is_repeated => refuse(ErrorCode::InvalidRequest, "Duplicate topic name."),
+            None if is_repeated => refuse(ErrorCode::InvalidRequest, "Duplicate topic id."),
             Some(name) if !self.is_seen(name) => refuse(ErrorCode::TopicAuthorizationFailed, DENIED),
             Some(name) => match self.image.topic(name) {
                 None => refuse(
@@ -102,7 +110,7 @@ impl Asked<'_> {
                     "This server does not host this topic-partition.",
                 ),
                 Some(_) if !self.may_delete(name) => refuse(ErrorCode::TopicAuthorizationFailed, DENIED),
-                Some(found) if self.times(&by_id(found.id)) > 0 => {
+                Some(found) if self.count(None, found.id) > 0 => {
                     let message = "The provided topic name maps to an ID that was already supplied.";
                     let error = ApiError::new(ErrorCode::InvalidRequest, message);
                     Err(Some((Some(name.clone()), found.id, error)))
@@ -116,7 +124,7 @@ impl Asked<'_> {
                     Err(Some((name, id, ApiError::new(ErrorCode::TopicAuthorizationFailed, DENIED))))
                 }
                 // The answer is given where it is named.
-                Some(found) if self.times(&by_name(Str::from(&*found.name))) == 1 => Err(None),
+                Some(found) if self.count(Some(&found.name), Uuid::ZERO) == 1 => Err(None),
                 Some(found) => Ok((Str::from(&*found.name), id)),
             },
         }
@@ -131,17 +139,13 @@ impl Asked<'_> {
         self.deletes_any || self.context.may_also(Operation::Describe, ResourceType::Topic, name)
     }
 
-    fn times(&self, topic: &DeleteTopicState) -> usize {
-        self.topics.iter().filter(|other| *other == topic).count()
+    fn count(&self, name: Option<&str>, id: Uuid) -> usize {
+        self.counts.get(&(name, id)).copied().unwrap_or(0)
     }
 }
 
 fn by_name(name: Str) -> DeleteTopicState {
     DeleteTopicState { name: Some(name), ..DeleteTopicState::default() }
-}
-
-fn by_id(topic_id: Uuid) -> DeleteTopicState {
-    DeleteTopicState { name: None, topic_id, ..DeleteTopicState::default() }
 }
 
 fn result(name: Option<Str>, topic_id: Uuid, result: Result<(), ApiError>) -> DeletableTopicResult {

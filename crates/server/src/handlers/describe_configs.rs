@@ -3,8 +3,10 @@
 //! Version 1 (KIP-226): sources and synonyms. 3 (KIP-569): types and documentation. Broker loggers are `root` and one
 //! for each crate.
 
+use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
+use indexmap::IndexMap;
 use metadata::{ConfigImage, ConfigResource, ConfigResourceKind};
 use model::{ApiError, ErrorCode};
 use protocol::Str;
@@ -14,6 +16,7 @@ use protocol::messages::describe_configs::{
 };
 
 use super::config_rights;
+use super::response_budget::ResponseBudget;
 use crate::broker::topics::validate_topic_name;
 use crate::config::{
     ConfigSource, DescribedConfig, DynamicBrokerConfigs, describe_broker, describe_client_metrics,
@@ -25,27 +28,81 @@ use crate::logging::log_levels;
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=4;
 
 pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) -> DescribeConfigsResponse {
-    let results = request.resources.iter().map(|resource| {
-        let (error, configs) = match describe(context, resource) {
-            Ok(configs) => (None, configs),
-            Err(error) => (Some(error), Vec::new()),
-        };
-        let is_wanted = |config: &DescribedConfig| match &resource.configuration_keys {
-            // An empty list asks for all, as Kafka's clients rely on.
-            Some(names) if !names.is_empty() => names.iter().any(|name| *name == *config.name.as_str()),
-            _ => true,
-        };
-        DescribeConfigsResult {
-            error_code: error.as_ref().map_or(0, |error| error.code.code()),
-            // Empty rather than null where there is nothing to say, as with Apache Kafka.
-            error_message: Some(error.and_then(|error| error.message).map(Str::from).unwrap_or_default()),
-            resource_type: resource.resource_type,
-            resource_name: resource.resource_name.clone(),
-            configs: configs.into_iter().filter(is_wanted).map(|config| row(&request, config)).collect(),
-            ..DescribeConfigsResult::default()
+    // Each resource is described once, however many entries name it.
+    let mut entries: IndexMap<(i8, &Str), Vec<(usize, &DescribeConfigsResource)>> = IndexMap::new();
+    for (index, resource) in request.resources.iter().enumerate() {
+        entries.entry((resource.resource_type, &resource.resource_name)).or_default().push((index, resource));
+    }
+    let mut budget = ResponseBudget::default();
+    let mut results = Vec::with_capacity(entries.len());
+    for mut entries in entries.into_values() {
+        // Only the first entry that asks for all keys is answered: each would repeat the whole configuration.
+        let mut has_all_keys = false;
+        entries.retain(|(_, entry)| {
+            requested_keys(entry).is_some() || !std::mem::replace(&mut has_all_keys, true)
+        });
+        let Some((_, resource)) = entries.first() else { continue };
+        let rows = budget
+            .take(0)
+            .and_then(|()| describe(context, resource))
+            .map(|configs| configs.into_iter().map(|config| row(&request, config)).collect::<Vec<_>>());
+        for (index, entry) in entries {
+            let rows = rows.as_deref().map_err(ApiError::clone);
+            results.push((index, result(entry, rows.and_then(|rows| select(rows, entry, &mut budget)))));
         }
-    });
-    DescribeConfigsResponse { results: results.collect(), ..DescribeConfigsResponse::default() }
+    }
+    results.sort_unstable_by_key(|(index, _)| *index);
+    let results = results.into_iter().map(|(_, result)| result).collect();
+    DescribeConfigsResponse { results, ..DescribeConfigsResponse::default() }
+}
+
+/// Returns `None` for all keys. An empty list also asks for all, which Kafka's clients rely on.
+fn requested_keys(entry: &DescribeConfigsResource) -> Option<&[Str]> {
+    entry.configuration_keys.as_deref().filter(|names| !names.is_empty())
+}
+
+/// Copies the rows that `entry` asks for, if the budget covers them.
+fn select(
+    rows: &[DescribeConfigsResourceResult],
+    entry: &DescribeConfigsResource,
+    budget: &mut ResponseBudget,
+) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
+    let names: Option<HashSet<&Str>> = requested_keys(entry).map(|names| names.iter().collect());
+    let selected: Vec<_> =
+        rows.iter().filter(|row| names.as_ref().is_none_or(|names| names.contains(&row.name))).collect();
+    budget.take(selected.iter().map(|row| estimated_bytes(row)).sum())?;
+    Ok(selected.into_iter().cloned().collect())
+}
+
+/// Estimates the memory of a row. Text counts twice: once in the row and once encoded.
+fn estimated_bytes(row: &DescribeConfigsResourceResult) -> usize {
+    let len = |text: &Option<Str>| text.as_deref().map_or(0, str::len);
+    let synonyms = row
+        .synonyms
+        .iter()
+        .map(|synonym| size_of_val(synonym) + 2 * (synonym.name.len() + len(&synonym.value)));
+    size_of_val(row)
+        + 2 * (row.name.len() + len(&row.value) + len(&row.documentation))
+        + synonyms.sum::<usize>()
+}
+
+fn result(
+    entry: &DescribeConfigsResource,
+    rows: Result<Vec<DescribeConfigsResourceResult>, ApiError>,
+) -> DescribeConfigsResult {
+    let (error, configs) = match rows {
+        Ok(rows) => (None, rows),
+        Err(error) => (Some(error), Vec::new()),
+    };
+    DescribeConfigsResult {
+        error_code: error.as_ref().map_or(0, |error| error.code.code()),
+        // Without an error the message is empty rather than null, as in Apache Kafka.
+        error_message: Some(error.and_then(|error| error.message).map(Str::from).unwrap_or_default()),
+        resource_type: entry.resource_type,
+        resource_name: entry.resource_name.clone(),
+        configs,
+        ..DescribeConfigsResult::default()
+    }
 }
 
 fn describe(
@@ -129,7 +186,7 @@ fn row(request: &DescribeConfigsRequest, config: DescribedConfig) -> DescribeCon
     let synonyms = config.synonyms.into_iter().filter(|_| request.include_synonyms);
     // Loggers have an empty one, asked for or not.
     let documentation =
-        config.doc.filter(|doc| request.include_documentation || doc.is_empty()).map(Str::from);
+        config.doc.filter(|doc| request.include_documentation || doc.is_empty()).map(Str::from_static);
     DescribeConfigsResourceResult {
         name: config.name.into(),
         value: config.value.map(Into::into),

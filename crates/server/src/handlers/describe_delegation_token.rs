@@ -3,6 +3,7 @@
 //! Everybody sees the tokens that he owns, has asked for or may renew; others with Describe on the token, or DescribeTokens on its
 //! owner.
 
+use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
@@ -38,11 +39,12 @@ pub(super) fn handle(
 /// `owners`: `None` for the tokens of all.
 fn described(
     context: &RequestContext,
-    owners: Option<Vec<Principal>>,
+    owners: Option<HashSet<Principal>>,
 ) -> Result<Vec<DescribedDelegationToken>, ApiError> {
     let tokens = tokens(context)?;
     let is_asked_for = |token: &DelegationToken| {
-        owners.as_ref().is_none_or(|owners| owners.iter().any(|owner| token.concerns(owner)))
+        let mut concerned = [&token.owner, &token.requester].into_iter().chain(&token.renewers);
+        owners.as_ref().is_none_or(|owners| concerned.any(|principal| owners.contains(principal)))
     };
     let is_seen = |id: &str, token: &DelegationToken| {
         let sees_tokens_of = |owner: &Principal| {

@@ -3,10 +3,11 @@
 //! Version 3 added a top-level error, 4 (KIP-827) total and usable bytes of the volume, 5 (KIP-1066) whether the
 //! directory is cordoned. The copy of a log that moves is marked, with how far it is behind. A directory that failed is reported with KAFKA_STORAGE_ERROR.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
+use indexmap::IndexSet;
 use model::{ErrorCode, Millis, Offset};
 use protocol::messages::describe_log_dirs::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
@@ -26,8 +27,9 @@ type Placed = BTreeMap<PathBuf, BTreeMap<String, Vec<DescribeLogDirsPartition>>>
 pub(super) fn handle(context: &RequestContext, request: DescribeLogDirsRequest) -> DescribeLogDirsResponse {
     let mut placed = Placed::new();
     let now = clock::now();
+    let requested = requested_partitions(&request);
     for topic in context.broker.replicas.topics() {
-        for partition in wanted(&request, &topic) {
+        for partition in wanted(requested.as_ref(), &topic) {
             place(context, &partition, now, &mut placed);
         }
     }
@@ -38,10 +40,22 @@ pub(super) fn handle(context: &RequestContext, request: DescribeLogDirsRequest) 
     DescribeLogDirsResponse { results: results.collect(), ..DescribeLogDirsResponse::default() }
 }
 
-fn wanted(request: &DescribeLogDirsRequest, topic: &Topic) -> Vec<std::sync::Arc<Partition>> {
-    let Some(topics) = &request.topics else { return topic.partitions() };
-    let asked = topics.iter().filter(|asked| *asked.topic == *topic.name).flat_map(|asked| &asked.partitions);
-    asked.filter_map(|index| topic.partition(*index)).collect()
+/// Distinct partition indexes by topic name, in the order of the request.
+type Requested<'a> = HashMap<&'a str, IndexSet<i32>>;
+
+/// Returns `None` if the request asks for all partitions.
+fn requested_partitions(request: &DescribeLogDirsRequest) -> Option<Requested<'_>> {
+    let mut requested = Requested::new();
+    for topic in request.topics.as_ref()? {
+        requested.entry(&topic.topic).or_default().extend(&topic.partitions);
+    }
+    Some(requested)
+}
+
+fn wanted(requested: Option<&Requested<'_>>, topic: &Topic) -> Vec<std::sync::Arc<Partition>> {
+    let Some(requested) = requested else { return topic.partitions() };
+    let indexes = requested.get(&*topic.name).into_iter().flatten();
+    indexes.filter_map(|index| topic.partition(*index)).collect()
 }
 
 fn place(context: &RequestContext, partition: &Partition, now: Millis, placed: &mut Placed) {

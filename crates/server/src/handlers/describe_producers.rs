@@ -1,15 +1,20 @@
 //! DescribeProducers, version 0 (KIP-664): the producers that a partition remembers, whether this broker leads it or follows.
 
+use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
-use model::{ErrorCode, Offset};
+use model::{ApiError, ErrorCode, Offset};
+use protocol::Str;
 use protocol::messages::describe_producers::{
     DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, ProducerState, TopicResponse,
 };
-use replication::Topic;
+use replication::{Partition, Topic};
 use security::acl::ResourceType;
 use storage::producer_state::ProducerEntry;
 
+use super::entries::truncate_topic_name;
+use super::response_budget::ResponseBudget;
 use crate::broker::topics::validate_topic_name;
 use crate::clock;
 use crate::context::{RequestContext, denial};
@@ -20,50 +25,70 @@ pub(super) fn handle(
     context: &RequestContext,
     request: DescribeProducersRequest,
 ) -> DescribeProducersResponse {
-    let topics = request.topics.into_iter().map(|topic| {
-        let local = context.broker.replicas.topic(&topic.name);
-        let is_valid = validate_topic_name(&topic.name).is_ok();
-        let is_allowed = !is_valid || context.may(ResourceType::Topic, &topic.name);
-        let partitions = topic
-            .partition_indexes
-            .iter()
-            .map(|index| match is_allowed {
-                true => describe(&topic.name, local.as_deref(), *index),
-                false => PartitionResponse {
-                    partition_index: *index,
-                    error_code: ErrorCode::TopicAuthorizationFailed.code(),
-                    error_message: denial(ResourceType::Topic).message.map(Into::into),
-                    ..PartitionResponse::default()
-                },
-            })
-            .collect();
+    let mut budget = ResponseBudget::default();
+    let mut answered: HashMap<Str, HashSet<i32>> = HashMap::new();
+    let topics = request.topics.into_iter().map(|mut topic| {
+        // A partition may have many producers, so it is described once per request.
+        let answered = answered.entry(topic.name.clone()).or_default();
+        topic.partition_indexes.retain(|index| answered.insert(*index));
+        let indexes = topic.partition_indexes.iter().copied();
+        let partitions = match find_topic(context, truncate_topic_name(&topic.name)) {
+            Ok(local) => {
+                indexes.map(|index| describe(local.partition(index).as_deref(), index, &mut budget)).collect()
+            }
+            Err(ApiError { code, message }) => {
+                // The message may quote the name, and is encoded once per partition.
+                let message =
+                    message.filter(|text| budget.take(text.len() * indexes.len()).is_ok()).map(Str::from);
+                indexes.map(|index| failed(index, code, message.clone())).collect()
+            }
+        };
         TopicResponse { name: topic.name, partitions, ..TopicResponse::default() }
     });
     DescribeProducersResponse { topics: topics.collect(), ..DescribeProducersResponse::default() }
 }
 
-fn describe(name: &str, topic: Option<&Topic>, partition_index: i32) -> PartitionResponse {
-    let refused = |error: ErrorCode, message: Option<&str>| PartitionResponse {
+fn find_topic(context: &RequestContext, name: &str) -> Result<Arc<Topic>, ApiError> {
+    validate_topic_name(name).map_err(|message| ApiError::new(ErrorCode::InvalidTopicException, message))?;
+    if !context.may(ResourceType::Topic, name) {
+        return Err(denial(ResourceType::Topic));
+    }
+    let message = "This server does not host this topic-partition.";
+    context
+        .broker
+        .replicas
+        .topic(name)
+        .ok_or_else(|| ApiError::new(ErrorCode::UnknownTopicOrPartition, message))
+}
+
+fn failed(partition_index: i32, error: ErrorCode, error_message: Option<Str>) -> PartitionResponse {
+    PartitionResponse {
         partition_index,
         error_code: error.code(),
-        error_message: message.map(Into::into),
+        error_message,
         ..PartitionResponse::default()
-    };
-    if let Err(message) = validate_topic_name(name) {
-        return refused(ErrorCode::InvalidTopicException, Some(&message));
     }
-    let Some(partition) = topic.and_then(|topic| topic.partition(partition_index)) else {
-        let message = topic.is_none().then_some("This server does not host this topic-partition.");
-        return refused(ErrorCode::UnknownTopicOrPartition, message);
+}
+
+fn describe(
+    partition: Option<&Partition>,
+    partition_index: i32,
+    budget: &mut ResponseBudget,
+) -> PartitionResponse {
+    let Some(partition) = partition else {
+        return failed(partition_index, ErrorCode::UnknownTopicOrPartition, None);
     };
     let producers = partition.open_local(clock::now()).and_then(|log| Ok(log.lock()?.producers()));
     match producers {
         Ok(mut producers) => {
+            if let Err(error) = budget.take(2 * size_of::<ProducerState>() * producers.len()) {
+                return failed(partition_index, error.code, error.message.map(Str::from));
+            }
             producers.sort_by_key(|producer| producer.producer_id);
             let active_producers = producers.iter().map(state).collect();
             PartitionResponse { partition_index, active_producers, ..PartitionResponse::default() }
         }
-        Err(error) => refused(error.error_code(), None),
+        Err(error) => failed(partition_index, error.error_code(), None),
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! 1 (KIP-1226): how many records are not done with yet. A partition without a state has start offset −1, and no error.
 
+use std::collections::HashSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -31,8 +32,11 @@ type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
 pub(super) async fn handle(
     context: RequestContext,
-    request: DescribeShareGroupOffsetsRequest,
+    mut request: DescribeShareGroupOffsetsRequest,
 ) -> DescribeShareGroupOffsetsResponse {
+    // An entry without topics lists every partition of the group, so only the first such entry is answered.
+    let mut listed = HashSet::new();
+    request.groups.retain(|group| group.topics.is_some() || listed.insert(group.group_id.clone()));
     let is_served = groups::serves_share_groups(&context);
     let groups = request.groups.into_iter().map(|group| {
         let context = context.clone();

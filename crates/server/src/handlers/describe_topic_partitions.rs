@@ -37,15 +37,18 @@ pub(super) fn handle(
         None => (Str::default(), 0),
     };
     let mut denied: BTreeSet<Str> = BTreeSet::new();
-    let names: BTreeSet<Str> = if request.topics.is_empty() {
-        let is_seen = |name: &str| context.may_quietly(Operation::Describe, ResourceType::Topic, name);
-        let topics = image.topics_from(&first_topic).filter(|topic| is_seen(&topic.name));
-        topics.map(|topic| Str::from(&*topic.name)).collect()
+    // Lazy, so that a page costs what it contains and not what the cluster has.
+    let names: Box<dyn Iterator<Item = Str>> = if request.topics.is_empty() {
+        let topics = image.topics_from(&first_topic);
+        let topics =
+            topics.filter(|topic| context.may_quietly(Operation::Describe, ResourceType::Topic, &topic.name));
+        Box::new(topics.map(|topic| Str::from(&*topic.name)))
     } else {
         let asked = request.topics.into_iter().map(|topic| topic.name).filter(|name| *name >= first_topic);
-        let (allowed, others) = asked.partition(|name| context.may(ResourceType::Topic, name));
+        let (allowed, others): (BTreeSet<Str>, _) =
+            asked.partition(|name| context.may(ResourceType::Topic, name));
         denied = others;
-        allowed
+        Box::new(allowed.into_iter())
     };
     let limit = context.broker.config.get_int(keys::MAX_REQUEST_PARTITION_SIZE_LIMIT);
     let limit = limit.min(request.response_partition_limit).max(1);

@@ -12,6 +12,7 @@ use protocol::messages::describe_transactions::{
 use protocol::{Decoder, Str, UnknownTags};
 use security::acl::ResourceType;
 
+use super::entries::retain_first;
 use super::transactions::{self, Outcome};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -19,7 +20,8 @@ use crate::net::connection::Reply;
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
-    let request: DescribeTransactionsRequest = context.decode(input)?;
+    let mut request: DescribeTransactionsRequest = context.decode(input)?;
+    retain_first(&mut request.transactional_ids, Str::clone);
     let transactions = &context.broker.transactions;
     let describe = |transactional_id: &Str| {
         if !context.may(ResourceType::TransactionalId, transactional_id) {

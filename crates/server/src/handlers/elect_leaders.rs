@@ -12,7 +12,9 @@ use protocol::messages::elect_leaders::{
 };
 use protocol::{Decoder, Str};
 
+use super::entries::truncate_topic_name;
 use super::errors::code_and_message;
+use super::response_budget::ResponseBudget;
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
@@ -34,10 +36,18 @@ async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLe
         other => return unknown_type(other, named),
     };
     let topics = named.unwrap_or_else(|| all(&context));
-    let partitions: Vec<(String, i32)> = topics
-        .iter()
-        .flat_map(|(name, indexes)| indexes.iter().map(|index| (name.to_string(), *index)))
-        .collect();
+    // Each partition gets a copy of its topic's name, which an error message may quote.
+    let name_bytes = topics.iter().map(|(name, indexes)| truncate_topic_name(name).len() * indexes.len());
+    if let Err(error) = ResponseBudget::default().take(3 * name_bytes.sum::<usize>()) {
+        // Version 0 has no top-level error code.
+        let error_code = if context.api_version == 0 { 0 } else { error.code.code() };
+        return ElectLeadersResponse { error_code, ..ElectLeadersResponse::default() };
+    }
+    let mut partitions: Vec<(String, i32)> = Vec::new();
+    for (name, indexes) in &topics {
+        let name = truncate_topic_name(name);
+        partitions.extend(indexes.iter().map(|index| (name.to_owned(), *index)));
+    }
     let mut elected = context.broker.controller.elect_leaders(election, &partitions).await.into_iter();
     let results = topics.iter().map(|(topic, indexes)| {
         let results = indexes.iter().zip(elected.by_ref());

@@ -15,6 +15,7 @@ use protocol::{Decoder, UnknownTags};
 
 use super::broker_loggers;
 use super::changed_configs::{Key, carry_out, check_names, target};
+use super::entries::occurrences;
 use super::{config_rights, switching_on};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -33,6 +34,7 @@ async fn alter(
     let mut not_yet = switching_on::refused(&context, &request).await;
     let keys: Vec<Key> =
         request.resources.iter().map(|it| (it.resource_type, it.resource_name.clone())).collect();
+    let counts = occurrences(&keys);
     let wanted = request.resources.iter().zip(&keys).map(|(resource, key)| {
         config_rights::check_change(&context, resource.resource_type, &resource.resource_name)?;
         check_names(resource.configs.iter().map(|config| &config.name))?;
@@ -42,7 +44,7 @@ async fn alter(
         {
             return Err(error);
         }
-        let target = target(&context, &keys, key)?;
+        let target = target(&context, &counts, key)?;
         if target.kind == ConfigResourceKind::BrokerLogger {
             broker_loggers::alter(resource, request.validate_only)?;
             return Ok(None);

@@ -3,7 +3,9 @@
 //! 4 (KIP-518): only groups in some states. 5 (KIP-848): only groups of some types. Both go by names in any case.
 //! While a shard is loading there is an error and no group: a part of them would be taken for all.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use coordinator::group::{GroupRequest, GroupResponse};
 use model::ErrorCode;
@@ -35,8 +37,8 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
 }
 
 /// Lower case, without what Kafka's own constants have between their words.
-fn names(filter: &[Str]) -> Vec<String> {
-    filter.iter().map(|name| name.to_lowercase().replace('_', "")).collect()
+fn names(filter: &[Str]) -> Arc<BTreeSet<String>> {
+    Arc::new(filter.iter().map(|name| name.to_lowercase().replace('_', "")).collect())
 }
 
 fn respond(outcomes: Vec<Outcome>) -> ListGroupsResponse {

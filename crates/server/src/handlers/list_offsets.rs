@@ -24,6 +24,7 @@ use security::acl::ResourceType;
 use storage::log::{Log, TimestampOffset};
 use tokio::time::{Instant, timeout_at};
 
+use super::entries::retain_first;
 use super::fetch::is_isolation_level;
 use crate::broker::tiering::LookUpError;
 use crate::clock;
@@ -110,6 +111,8 @@ fn by_time(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<ByTime
             found.push(((topic.name.clone(), asked.partition_index), partition, time));
         }
     }
+    // A repeated partition is refused later, so one lookup for it is already more than needed.
+    retain_first(&mut found, |(key, ..)| key.clone());
     found
 }
 
@@ -137,29 +140,30 @@ fn answer(
         return refused_all(request);
     }
     let isolation = isolation(&request);
-    let mut seen = BTreeSet::new();
-    let mut twice = BTreeSet::new();
+    let mut counts: HashMap<Str, HashMap<i32, usize>> = HashMap::new();
     for topic in &request.topics {
+        let counts = counts.entry(topic.name.clone()).or_default();
         for partition in &topic.partitions {
-            let key = (topic.name.clone(), partition.partition_index);
-            if !seen.insert(key.clone()) {
-                twice.insert(key);
-            }
+            *counts.entry(partition.partition_index).or_default() += 1;
         }
     }
     let topics = request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
         let local = context.broker.replicas.topic(&topic.name);
         let is_allowed = context.may(ResourceType::Topic, &topic.name);
+        let counts = counts.get(&topic.name);
         let answer = |asked: &ListOffsetsPartition| {
             if !is_allowed {
                 return refused(asked, ErrorCode::TopicAuthorizationFailed);
             }
-            if twice.contains(&(topic.name.clone(), asked.partition_index)) {
+            if counts.and_then(|counts| counts.get(&asked.partition_index)).is_some_and(|count| *count > 1) {
                 return refused(asked, ErrorCode::InvalidRequest);
             }
-            let remote = remote.get(&(topic.name.clone(), asked.partition_index));
+
             match local.as_ref().and_then(|local| local.partition(asked.partition_index)) {
-                Some(partition) => look_up(context, &partition, asked, (isolation, remote)),
+                Some(partition) => {
+                    let remote = remote.get(&(topic.name.clone(), asked.partition_index));
+                    look_up(context, &partition, asked, (isolation, remote))
+                }
                 None => refused(asked, ErrorCode::UnknownTopicOrPartition),
             }
         };

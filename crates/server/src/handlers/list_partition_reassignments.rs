@@ -1,7 +1,9 @@
 //! ListPartitionReassignments, version 0 (KIP-455): the moves that are not over yet.
 
+use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
+use indexmap::IndexMap;
 use metadata::{PartitionImage, TopicImage};
 use model::BrokerId;
 use protocol::Str;
@@ -21,13 +23,16 @@ pub(super) fn handle(
     let image = context.broker.image();
     let topics: Vec<OngoingTopicReassignment> = match request.topics {
         None => image.topics().filter_map(|topic| ongoing(topic, |_| true)).collect(),
-        Some(topics) => topics
-            .iter()
-            .filter_map(|asked| {
-                let topic = image.topic(&asked.name)?;
-                ongoing(topic, |index| asked.partition_indexes.contains(&index))
-            })
-            .collect(),
+        Some(topics) => {
+            let mut requested: IndexMap<Str, HashSet<i32>> = IndexMap::new();
+            for topic in topics {
+                requested.entry(topic.name).or_default().extend(topic.partition_indexes);
+            }
+            let ongoing = |(name, indexes): (&Str, &HashSet<i32>)| {
+                ongoing(image.topic(name)?, |index| indexes.contains(&index))
+            };
+            requested.iter().filter_map(ongoing).collect()
+        }
     };
     ListPartitionReassignmentsResponse {
         error_message: None,

@@ -5,6 +5,7 @@
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use coordinator::txn::{ListFilter, ListedTransaction, TransactionState, TxnRequest, TxnResponse};
 use futures_util::future::join_all;
@@ -34,10 +35,12 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     let mut named = HashSet::new();
     unknown_state_filters
         .retain(|name| TransactionState::from_name(name).is_none() && named.insert(name.clone()));
-    let states = request.state_filters.iter().filter_map(|name| TransactionState::from_name(name));
+    let is_requested =
+        |state: &TransactionState| request.state_filters.iter().any(|name| *name == state.name());
+    let states = TransactionState::ALL.into_iter().filter(is_requested);
     let filter = ListFilter {
         states: (!request.state_filters.is_empty()).then(|| states.collect()),
-        producer_ids: request.producer_id_filters.iter().copied().map(ProducerId).collect(),
+        producer_ids: Arc::new(request.producer_id_filters.iter().copied().map(ProducerId).collect()),
         longer_than_ms: Some(request.duration_filter).filter(|&ms| ms >= 0),
     };
     let transactions = &context.broker.transactions;

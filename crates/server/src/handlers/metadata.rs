@@ -162,7 +162,8 @@ impl View<'_> {
         let mut answers = Vec::with_capacity(topics.len());
         for topic in topics {
             let name = topic.name.as_deref();
-            if !seen.insert((topic.topic_id.0, name)) {
+            // The name is ignored when an id is given.
+            if !seen.insert((topic.topic_id.0, name.filter(|_| topic.topic_id.is_zero()))) {
                 continue;
             }
             answers.push(match name {

@@ -10,6 +10,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use coordinator::group::{CommitOffsets, GroupRequest, GroupResponse, Membership, OffsetToCommit};
+use coordinator::runtime::Submitted;
 use indexmap::IndexMap;
 use model::{ErrorCode, LeaderEpoch, Offset, Uuid};
 use protocol::messages::offset_commit::{
@@ -43,9 +44,11 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
         let (asked, unknown): (Vec<_>, Vec<_>) = topic.partitions.into_iter().partition(is_known);
         let name = known.as_ref().map_or(topic.name, |known| Str::from(&*known.name));
         let topic_id = known.as_ref().map_or(topic.topic_id, |known| known.id);
-        for partition in unknown {
-            answers.add((name.clone(), topic_id), partition.partition_index, error);
-        }
+        answers.add(
+            (name.clone(), topic_id),
+            unknown.iter().map(|partition| partition.partition_index),
+            error,
+        );
         partitions.extend(asked.into_iter().map(|partition| OffsetToCommit {
             topic: name.clone(),
             topic_id,
@@ -70,11 +73,14 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
             generation_or_member_epoch: request.generation_id_or_member_epoch,
         },
     };
-    let submitted = context.broker.groups.submit(&request.group_id, GroupRequest::CommitOffsets(commit));
+    let submitted = match groups::reserve_offset_records(&context, &request.group_id, asked.len()) {
+        Ok(()) => context.broker.groups.submit(&request.group_id, GroupRequest::CommitOffsets(commit)),
+        Err(error) => Submitted::Done(Err(error)),
+    };
     Ok(groups::answer(context, submitted, move |outcome| {
         let errors = errors(outcome, asked.len());
         for ((topic, partition), error) in asked.into_iter().zip(errors) {
-            answers.add(topic, partition, error);
+            answers.add(topic, [partition], error);
         }
         answers.response()
     }))
@@ -96,12 +102,16 @@ struct Answers {
 }
 
 impl Answers {
-    fn add(&mut self, topic: (Str, Uuid), partition_index: i32, error: ErrorCode) {
-        self.topics.entry(topic).or_default().push(OffsetCommitResponsePartition {
+    fn add(&mut self, topic: (Str, Uuid), indexes: impl IntoIterator<Item = i32>, error: ErrorCode) {
+        let result = |partition_index| OffsetCommitResponsePartition {
             partition_index,
             error_code: error.code(),
             ..OffsetCommitResponsePartition::default()
-        });
+        };
+        let mut results = indexes.into_iter().map(result).peekable();
+        if results.peek().is_some() {
+            self.topics.entry(topic).or_default().extend(results);
+        }
     }
 
     fn response(self) -> OffsetCommitResponse {

@@ -32,12 +32,12 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
             true => (image.topic(&topic.name), ErrorCode::UnknownTopicOrPartition),
             false => (None, ErrorCode::TopicAuthorizationFailed),
         };
-        for partition in topic.partitions.iter().map(|partition| partition.partition_index) {
-            if known.is_some_and(|known| known.partition(partition).is_some()) {
-                partitions.push((topic.name.clone(), partition));
-            } else {
-                add(&mut answers, topic.name.clone(), partition, error);
-            }
+        let indexes = topic.partitions.iter().map(|partition| partition.partition_index);
+        let (existing, refused): (Vec<i32>, Vec<i32>) =
+            indexes.partition(|index| known.is_some_and(|known| known.partition(*index).is_some()));
+        partitions.extend(existing.into_iter().map(|index| (topic.name.clone(), index)));
+        if !refused.is_empty() {
+            add(&mut answers, topic.name, &refused, error);
         }
     }
     if request.group_id.is_empty() {
@@ -56,17 +56,17 @@ fn respond(outcome: Outcome, partitions: Vec<(Str, i32)>, mut answers: Answers) 
         Ok(other) => return failed(groups::unexpected(&other)),
     };
     for ((topic, partition), error) in partitions.into_iter().zip(errors) {
-        add(&mut answers, topic, partition, error);
+        add(&mut answers, topic, &[partition], error);
     }
     response(answers)
 }
 
-fn add(answers: &mut Answers, topic: Str, partition_index: i32, error: ErrorCode) {
-    answers.entry(topic).or_default().push(OffsetDeleteResponsePartition {
-        partition_index,
+fn add(answers: &mut Answers, topic: Str, indexes: &[i32], error: ErrorCode) {
+    answers.entry(topic).or_default().extend(indexes.iter().map(|index| OffsetDeleteResponsePartition {
+        partition_index: *index,
         error_code: error.code(),
         ..OffsetDeleteResponsePartition::default()
-    });
+    }));
 }
 
 fn response(answers: Answers) -> OffsetDeleteResponse {

@@ -9,6 +9,8 @@
 
 mod versions;
 
+use std::cell::OnceCell;
+use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
 
 use coordinator::group::{FetchOffsets, FetchedOffset, GroupRequest, GroupResponse};
@@ -22,6 +24,7 @@ use protocol::messages::offset_fetch::{
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
+use super::entries::truncate_topic_name;
 use super::groups::{self, Outcome};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -33,7 +36,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     let request: OffsetFetchRequest = context.decode(input)?;
     let (version, image) = (context.api_version, context.broker.image());
     let requires_stable = request.require_stable;
-    let asked = versions::groups(version, request).into_iter();
+    let asked = without_repeats(versions::groups(version, request)).into_iter();
     let asked: Vec<Asked> = asked.map(|group| Asked::new(&context, group, &image)).collect();
     let submit = |asked: &Asked| {
         if !context.may(ResourceType::Group, &asked.group_id) {
@@ -51,10 +54,31 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     let client = context.clone();
     Ok(groups::answer_all(context, submitted, move |outcomes| {
         let groups = asked.into_iter().zip(outcomes);
-        let answers = groups.map(|(asked, outcome)| asked.answer(outcome, &client, &image));
+        let deleted = OnceCell::new();
+        let answers = groups.map(|(asked, outcome)| asked.answer(outcome, &client, &image, &deleted));
         versions::response(version, answers.collect())
     }))
 }
+
+/// Drops the partitions, and the entries for a whole group, that the request has named before. A committed offset has up to
+/// `offset.metadata.max.bytes` of metadata, which each repetition would copy.
+fn without_repeats(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchRequestGroup> {
+    let mut whole_groups = HashSet::new();
+    let mut seen: HashMap<Str, HashMap<(Str, Uuid), HashSet<i32>>> = HashMap::new();
+    groups.retain_mut(|group| {
+        let Some(topics) = &mut group.topics else { return whole_groups.insert(group.group_id.clone()) };
+        let seen = seen.entry(group.group_id.clone()).or_default();
+        for topic in topics {
+            let seen = seen.entry((topic.name.clone(), topic.topic_id)).or_default();
+            topic.partition_indexes.retain(|index| seen.insert(*index));
+        }
+        true
+    });
+    groups
+}
+
+/// Names of the deleted topics that can still be restored, collected on first use.
+type DeletedNames<'a> = OnceCell<HashSet<&'a str>>;
 
 /// What is asked of one group.
 struct Asked {
@@ -97,16 +121,18 @@ impl Asked {
     fn partitions(&self) -> Option<Vec<(Str, i32)>> {
         let mut partitions = Vec::new();
         for topic in self.topics.as_ref()? {
-            partitions.extend(topic.partition_indexes.iter().map(|index| (topic.name.clone(), *index)));
+            let name = Str::from(truncate_topic_name(&topic.name));
+            partitions.extend(topic.partition_indexes.iter().map(|index| (name.clone(), *index)));
         }
         Some(partitions)
     }
 
-    fn answer(
+    fn answer<'a>(
         self,
         outcome: Outcome,
         client: &RequestContext,
-        image: &MetadataImage,
+        image: &'a MetadataImage,
+        deleted: &DeletedNames<'a>,
     ) -> OffsetFetchResponseGroup {
         let fetched = match outcome {
             Ok(GroupResponse::FetchOffsets(fetched)) => fetched,
@@ -122,7 +148,7 @@ impl Asked {
                 (topics, ErrorCode::None)
             }
         };
-        let topics = topics.into_iter().map(|topic| without_deleted(topic, image));
+        let topics = topics.into_iter().map(|topic| without_deleted(topic, image, deleted));
         let refused = self.refused.iter().map(|(topic, error)| refused(topic, *error));
         OffsetFetchResponseGroup {
             group_id: self.group_id,
@@ -164,10 +190,15 @@ fn as_asked(
 }
 
 /// What is kept for a topic that was deleted and may come back is nobody's until it does.
-fn without_deleted(mut topic: OffsetFetchResponseTopics, image: &MetadataImage) -> OffsetFetchResponseTopics {
+fn without_deleted<'a>(
+    mut topic: OffsetFetchResponseTopics,
+    image: &'a MetadataImage,
+    deleted: &DeletedNames<'a>,
+) -> OffsetFetchResponseTopics {
+    let collect = || image.deleted_topics().map(|deleted| &*deleted.topic.name).collect();
     let is_deleted = image.deleted_topic_count() > 0
         && image.topic(&topic.name).is_none()
-        && image.deleted_topics().any(|deleted| *deleted.topic.name == *topic.name);
+        && deleted.get_or_init(collect).contains(&*topic.name);
     for partition in topic.partitions.iter_mut().filter(|_| is_deleted) {
         partition.committed_offset = -1;
         partition.committed_leader_epoch = -1;

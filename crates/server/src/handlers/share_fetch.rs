@@ -35,6 +35,8 @@ use respond::respond;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
 const RECORD_LIMIT_MODE: i8 = 1;
+/// Partitions in a session that do not exist. A session outlives its requests, so without a limit it could grow forever.
+const UNKNOWN_PARTITIONS_MAX: usize = 1_000;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: ShareFetchRequest = context.decode(input)?;
@@ -106,8 +108,22 @@ fn begin(
     };
     if stage != Stage::Ends {
         update(&mut member.session.lock(), topics, request);
+        if !topics.is_empty() && unknown_partitions(context, &member.session.lock()) > UNKNOWN_PARTITIONS_MAX
+        {
+            // The client opens a new session with its current assignment.
+            shares.end_session(&member.group.id, &member.member_id);
+            return Err(ErrorCode::ShareSessionNotFound);
+        }
     }
     Ok(member)
+}
+
+fn unknown_partitions(context: &RequestContext, session: &ShareSession) -> usize {
+    let image = context.broker.image();
+    let is_unknown = |(topic_id, index): PartitionKey| {
+        image.topic_by_id(topic_id).is_none_or(|topic| topic.partition(index).is_none())
+    };
+    session.in_turn().filter(|(key, _)| is_unknown(*key)).count()
 }
 
 fn update(session: &mut ShareSession, topics: &[FetchTopic], request: &ShareFetchRequest) {

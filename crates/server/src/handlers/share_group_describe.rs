@@ -13,6 +13,7 @@ use protocol::messages::share_group_describe::{
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
+use super::entries::retain_first;
 use super::groups::{self, Outcome};
 use super::operations;
 use crate::context::RequestContext;
@@ -21,7 +22,8 @@ use crate::net::connection::Reply;
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=1;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
-    let request: ShareGroupDescribeRequest = context.decode(input)?;
+    let mut request: ShareGroupDescribeRequest = context.decode(input)?;
+    retain_first(&mut request.group_ids, Str::clone);
     if !groups::serves_share_groups(&context) {
         let failed =
             request.group_ids.into_iter().map(|group_id| failed(group_id, ErrorCode::UnsupportedVersion));

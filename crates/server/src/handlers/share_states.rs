@@ -2,6 +2,7 @@
 //!
 //! Kafka has no answer for a request that is about nothing.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use coordinator::runtime::Submitted;
@@ -14,6 +15,12 @@ use crate::broker::share_states::api::{Answer, AskedPartition as _, PartitionAns
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
+/// Occurrences of one partition in a request. Brokers batch their requests, so a few are normal, but each one reads or
+/// rewrites the partition's whole state.
+const REPEATS_MAX: usize = 16;
+/// Finding a partition's shard hashes the group id. With a longer id, partitions that do not exist are refused first.
+const LONG_GROUP_ID_BYTES: usize = 256;
+
 pub(super) fn handle<Q: StateApi>(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: Q = context.decode(input)?;
     let (group_id, topics) = request.into_parts();
@@ -23,8 +30,20 @@ pub(super) fn handle<Q: StateApi>(context: RequestContext, input: Decoder) -> pr
     let group_id: Arc<str> = Arc::from(&*group_id);
     let coordinator = Arc::clone(&context.broker.share_coordinator);
     // All are handed over here, in the connection's order, before any is waited for.
-    let submit = |topic_id, partition: Q::Partition| {
+    let mut counts: HashMap<_, usize> = HashMap::new();
+    let image = context.broker.image();
+    let mut submit = |topic_id, partition: Q::Partition| {
         let index = partition.index();
+        let count = counts.entry((topic_id, index)).or_default();
+        *count += 1;
+        if *count > REPEATS_MAX {
+            let message = "The partition occurs too often in one request. Retry.";
+            return (index, Err(ApiError::new(ErrorCode::CoordinatorLoadInProgress, message)));
+        }
+        let exists = || image.topic_by_id(topic_id).is_some_and(|topic| topic.partition(index).is_some());
+        if group_id.len() > LONG_GROUP_ID_BYTES && !exists() {
+            return (index, Err(ErrorCode::UnknownTopicOrPartition.into()));
+        }
         let key = SharePartitionKey { group_id: Arc::clone(&group_id), topic_id, partition: index };
         (index, partition.request(key.clone()).map(|request| coordinator.submit(&key, request)))
     };

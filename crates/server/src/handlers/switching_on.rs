@@ -9,7 +9,9 @@ use model::ApiError;
 use protocol::messages::alter_configs::AlterConfigsRequest;
 use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
 use protocol::{ApiKey, Decoder, Message as _, Str};
+use security::acl::{Operation, ResourceType};
 
+use super::entries::retain_first;
 use crate::config::keys::topic::REMOTE_STORAGE_ENABLE;
 use crate::context::RequestContext;
 
@@ -54,7 +56,11 @@ pub(super) async fn refused(
     let mut refused = HashMap::new();
     let Some(tiering) = context.broker.tiering.get() else { return refused };
     let image = context.broker.image();
-    for name in request.topics() {
+    let mut names = request.topics();
+    retain_first(&mut names, |name| *name);
+    // The check can take seconds. A client without permission is refused anyway.
+    names.retain(|name| context.may_quietly(Operation::AlterConfigs, ResourceType::Topic, name));
+    for name in names {
         let configs = image.configs(&ConfigResource::topic(&**name));
         let is_on = configs.and_then(|configs| configs.get(REMOTE_STORAGE_ENABLE)) == Some("true");
         let Some(topic) = image.topic(name).filter(|_| !is_on) else { continue };

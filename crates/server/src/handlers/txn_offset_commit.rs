@@ -46,9 +46,8 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
             match groups::find_to_commit(&context, &image, (&topic.name, topic.topic_id), TOPIC_IDS_SINCE) {
                 Ok(known) => known,
                 Err(error) => {
-                    for partition in &topic.partitions {
-                        answers.add((topic.name.clone(), topic.topic_id), partition.partition_index, error);
-                    }
+                    let indexes = topic.partitions.iter().map(|partition| partition.partition_index);
+                    answers.add((topic.name.clone(), topic.topic_id), indexes, error);
                     continue;
                 }
             };
@@ -56,7 +55,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
         for partition in &topic.partitions {
             let index = partition.partition_index;
             if known.partition(index).is_none() {
-                answers.add((name.clone(), known.id), index, ErrorCode::UnknownTopicOrPartition);
+                answers.add((name.clone(), known.id), [index], ErrorCode::UnknownTopicOrPartition);
                 continue;
             }
             partitions.push(OffsetToCommit {
@@ -77,12 +76,15 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     let respond = move |outcome: Outcome| {
         let errors = errors(outcome, asked.len(), api_version);
         for ((topic, partition), error) in asked.into_iter().zip(errors) {
-            answers.add(topic, partition, error);
+            answers.add(topic, [partition], error);
         }
         answers.response()
     };
     if request.group_id.is_empty() {
         return Ok(context.reply(&respond(Err(ErrorCode::InvalidGroupId))));
+    }
+    if let Err(error) = groups::reserve_offset_records(&context, &request.group_id, partitions.len()) {
+        return Ok(context.reply(&respond(Err(error))));
     }
     let group_id = request.group_id.clone();
     let verification = to_verify(&context, &request);
@@ -183,12 +185,16 @@ struct Answers {
 }
 
 impl Answers {
-    fn add(&mut self, topic: (Str, Uuid), partition_index: i32, error: ErrorCode) {
-        self.topics.entry(topic).or_default().push(TxnOffsetCommitResponsePartition {
+    fn add(&mut self, topic: (Str, Uuid), indexes: impl IntoIterator<Item = i32>, error: ErrorCode) {
+        let result = |partition_index| TxnOffsetCommitResponsePartition {
             partition_index,
             error_code: error.code(),
             ..TxnOffsetCommitResponsePartition::default()
-        });
+        };
+        let mut results = indexes.into_iter().map(result).peekable();
+        if results.peek().is_some() {
+            self.topics.entry(topic).or_default().extend(results);
+        }
     }
 
     fn response(self) -> TxnOffsetCommitResponse {

@@ -15,6 +15,7 @@ use protocol::messages::write_txn_markers::{
 use protocol::{Decoder, Str, UnknownTags};
 use tokio::time::Instant;
 
+use super::entries::truncate_topic_name;
 use crate::broker::Broker;
 use crate::broker::markers::{AppendedMarker, TransactionEnd};
 use crate::config::keys;
@@ -53,8 +54,9 @@ fn append(broker: &Broker, marker: WritableTxnMarker) -> (i64, Vec<Topic>) {
     };
     let asked = marker.topics.into_iter().filter(|topic| !topic.partition_indexes.is_empty());
     let topics = asked.map(|topic| {
+        let name = truncate_topic_name(&topic.name);
         let append = |index: i32| {
-            let id = TopicPartition::new(&*topic.name, index);
+            let id = TopicPartition::new(name, index);
             // There are no such versions.
             if end.transaction_version < 0 {
                 return (index, Err(ErrorCode::UnknownServerError));

@@ -5,6 +5,7 @@ use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
 use crate::group::GroupConfig;
 use crate::group::modern::epoch::{JOIN_EPOCH, LEAVE_EPOCH, LEAVE_STATIC_EPOCH};
+use crate::group::modern::subscription::validate_topic_count;
 
 /// # Errors
 /// INVALID_REQUEST or UNSUPPORTED_ASSIGNOR.
@@ -27,6 +28,7 @@ pub(in crate::group) fn validate(
     if is_blank(request.rack_id.as_deref()) {
         return refuse("RackId can't be empty.");
     }
+    validate_topic_count(request.subscribed_topic_names.as_deref())?;
     match request.member_epoch {
         JOIN_EPOCH => {
             if request.rebalance_timeout_ms == -1 {

@@ -1,5 +1,7 @@
 //! OffsetCommit and TxnOffsetCommit: who may commit, and what.
 
+use std::collections::HashSet;
+
 use model::{ErrorCode, Millis, Offset, ProducerEpoch, ProducerId};
 
 use super::CommittedOffset;
@@ -57,16 +59,23 @@ pub(in crate::group) fn commit(
 ) {
     let mut records = Vec::with_capacity(commit.partitions.len());
     let mut codes = Vec::with_capacity(commit.partitions.len());
-    for partition in &commit.partitions {
+    // Backwards, so that a repeated partition writes only its last offset.
+    let mut written = HashSet::new();
+    for partition in commit.partitions.iter().rev() {
         if is_too_long(partition.metadata.as_deref(), step.config.offset_metadata_bytes_max) {
             codes.push(ErrorCode::OffsetMetadataTooLarge);
+            continue;
+        }
+        codes.push(ErrorCode::None);
+        if !written.insert((&partition.topic, partition.partition)) {
             continue;
         }
         let offset = committed_offset(partition, step.now, commit.retention_ms);
         let (group_id, topic) = (&commit.member.group_id, &partition.topic);
         records.push(records::offset_commit(group_id, topic, partition.partition, &offset));
-        codes.push(ErrorCode::None);
     }
+    records.reverse();
+    codes.reverse();
     let response = GroupResponse::CommitOffsets(codes);
     if records.is_empty() {
         return step.reply(ticket, response);

@@ -1,5 +1,6 @@
 //! OffsetDelete, and what goes with a group or a topic.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -38,12 +39,16 @@ pub(in crate::group) fn delete_offsets(
 ) -> Deleted {
     let mut tombstones = Vec::new();
     let mut codes = Vec::with_capacity(partitions.len());
+    let mut seen = BTreeSet::new();
     for (topic, partition) in partitions {
         if is_subscribed(topic) {
             codes.push(ErrorCode::GroupSubscribedToTopic);
             continue;
         }
         codes.push(ErrorCode::None);
+        if !seen.insert((topic, partition)) {
+            continue;
+        }
         if offsets.get(group_id, topic, *partition).is_some()
             || offsets.is_pending(group_id, topic, *partition)
         {
@@ -74,11 +79,16 @@ impl Offsets {
     ) -> Vec<CoordinatorRecord> {
         let all = self.groups().chain(self.pending.values().flatten());
         let mut partitions: BTreeSet<(&Arc<str>, &Arc<str>, i32)> = BTreeSet::new();
+        let mut deleted: BTreeMap<&str, BTreeSet<Uuid>> = BTreeMap::new();
+        for (topic, topic_id) in topics {
+            deleted.entry(topic).or_default().insert(*topic_id);
+        }
         for (group_id, offsets) in all {
-            for (topic, topic_id) in topics {
-                for (partition, offset) in offsets.of_topic(topic) {
+            for (topic, committed) in &offsets.topics {
+                let Some(topic_ids) = deleted.get(&**topic) else { continue };
+                for (partition, offset) in committed {
                     // Old records do not name the topic by id. Another id: a topic of this name was made anew.
-                    if offset.topic_id.is_zero() || offset.topic_id == *topic_id {
+                    if offset.topic_id.is_zero() || topic_ids.contains(&offset.topic_id) {
                         partitions.insert((group_id, topic, *partition));
                     }
                 }

@@ -8,8 +8,12 @@ use crate::group::request::{FetchOffsets, FetchedOffset};
 
 impl Offsets {
     pub(in crate::group) fn fetch(&self, request: &FetchOffsets) -> Vec<FetchedOffset> {
+        let group_id = &*request.group_id;
+        let producer_ids = self.open_transactions.get(group_id).filter(|_| request.requires_stable);
+        let pending: Vec<_> =
+            producer_ids.into_iter().flatten().filter_map(|id| self.pending.get(id)?.get(group_id)).collect();
         let is_unstable = |topic: &str, partition: i32| {
-            request.requires_stable && self.is_pending(&request.group_id, topic, partition)
+            pending.iter().any(|offsets| offsets.get(topic, partition).is_some())
         };
         let offsets = self.of_group(&request.group_id);
         match &request.partitions {

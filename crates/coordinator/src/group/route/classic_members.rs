@@ -1,5 +1,6 @@
 //! Requests of the classic protocol to consumer groups.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::{ErrorCode, Millis};
@@ -106,9 +107,14 @@ impl GroupShard {
     ) {
         let Some(group) = self.consumer(&request.group_id) else { return };
         let mut left: Vec<Arc<str>> = Vec::new();
+        let mut seen = BTreeSet::new();
         let members = request.members.iter().map(|identity| {
             let found = group.hard.member_to_remove(identity).and_then(|member_id| {
-                if left.contains(&member_id) { Err(ErrorCode::UnknownMemberId) } else { Ok(member_id) }
+                if seen.insert(Arc::clone(&member_id)) {
+                    Ok(member_id)
+                } else {
+                    Err(ErrorCode::UnknownMemberId)
+                }
             });
             let error = match found {
                 Ok(member_id) => {

@@ -4,6 +4,7 @@ use model::{ApiError, ErrorCode};
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 
 use crate::group::modern::epoch::{JOIN_EPOCH, LEAVE_EPOCH};
+use crate::group::modern::subscription::validate_topic_count;
 
 /// As long as a UUID, in the units in which Java counts.
 const MEMBER_ID_UNITS_MAX: usize = 36;
@@ -33,5 +34,5 @@ pub(in crate::group) fn validate(request: &ShareGroupHeartbeatRequest) -> Result
     if request.member_epoch < LEAVE_EPOCH {
         return refuse("MemberEpoch is invalid.");
     }
-    Ok(())
+    validate_topic_count(request.subscribed_topic_names.as_deref())
 }

@@ -1,8 +1,10 @@
 //! Whether a streams group takes offsets from a member, and gives it some.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use model::ErrorCode;
+use protocol::Str;
 
 use super::group::Hard;
 use super::member::Member;
@@ -31,8 +33,10 @@ impl Hard {
             return Err(ErrorCode::UnsupportedVersion);
         }
         // The member learns of its new epoch by a heartbeat, while a commit may be on its way.
-        let is_owner = epoch < member.current.epoch
-            && commit.partitions.iter().all(|partition| self.ran_then(member, epoch, partition));
+        let is_owner = epoch < member.current.epoch && {
+            let readers = self.topology.as_ref().map(|topology| topology.readers()).unwrap_or_default();
+            commit.partitions.iter().all(|partition| Self::ran_then(&readers, member, epoch, partition))
+        };
         match epoch == member.current.epoch || is_owner {
             true => Ok(()),
             // A producer that speaks older versions of TxnOffsetCommit does not know the other error, and gives up.
@@ -42,9 +46,13 @@ impl Hard {
     }
 
     /// Whether the member had the task of a partition in that epoch already, and still has it.
-    fn ran_then(&self, member: &Member, epoch: i32, partition: &OffsetToCommit) -> bool {
-        let reader = self.topology.as_ref().and_then(|topology| topology.reader_of(&partition.topic));
-        let Some(reader) = reader else { return false };
+    fn ran_then(
+        readers: &HashMap<&Str, &Str>,
+        member: &Member,
+        epoch: i32,
+        partition: &OffsetToCommit,
+    ) -> bool {
+        let Some(&reader) = readers.get(&partition.topic) else { return false };
         let task = Task { subtopology: Arc::from(&**reader), partition: partition.partition };
         let current = &member.current;
         let since = current.assigned.active.get(&task).or_else(|| current.revoking.active.get(&task));

@@ -5,6 +5,7 @@ mod partition_counts;
 mod refusal;
 
 use std::collections::BTreeSet;
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use model::{ApiError, ErrorCode};
@@ -72,11 +73,15 @@ impl Topology {
             .collect()
     }
 
-    /// The id of the subtopology that reads a topic.
-    pub(super) fn reader_of(&self, topic: &str) -> Option<&Str> {
-        let reads =
-            |subtopology: &&record::Subtopology| sources(subtopology).any(|source| **source == *topic);
-        self.0.subtopologies.iter().find(reads).map(|subtopology| &subtopology.subtopology_id)
+    /// Maps each source topic to the id of the first subtopology that reads it.
+    pub(super) fn readers(&self) -> HashMap<&Str, &Str> {
+        let mut readers = HashMap::new();
+        for subtopology in &self.0.subtopologies {
+            for topic in sources(subtopology) {
+                readers.entry(topic).or_insert(&subtopology.subtopology_id);
+            }
+        }
+        readers
     }
 }
 

@@ -1,6 +1,7 @@
 //! What is wrong with a StreamsGroupHeartbeat by itself, with Kafka's messages.
 
 use model::{ApiError, ErrorCode};
+use protocol::Str;
 use protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, Topology};
 
 use super::topology::invalid;
@@ -14,6 +15,9 @@ pub(in crate::group) fn validate(request: &StreamsGroupHeartbeatRequest) -> Resu
     let mut subtopologies = request.topology.iter().flat_map(|topology| &topology.subtopologies);
     if subtopologies.any(|subtopology| !subtopology.source_topic_regex.is_empty()) {
         return refuse("Regular expressions for source topics are not supported yet.");
+    }
+    if subtopology_ids(request).any(|id| id.len() > SUBTOPOLOGY_ID_BYTES_MAX) {
+        return refuse(&format!("A subtopology id can't be longer than {SUBTOPOLOGY_ID_BYTES_MAX} bytes."));
     }
     if is_blank(Some(&request.member_id)) {
         return refuse("MemberId can't be empty.");
@@ -77,4 +81,18 @@ fn validate_topology(topology: &Topology) -> Result<(), ApiError> {
             topic.name, topic.partitions
         ))),
     }
+}
+
+/// Every task carries its subtopology's id, and tasks are compared by it. Kafka Streams uses small numbers.
+const SUBTOPOLOGY_ID_BYTES_MAX: usize = 255;
+
+fn subtopology_ids(request: &StreamsGroupHeartbeatRequest) -> impl Iterator<Item = &Str> {
+    let subtopologies = request.topology.iter().flat_map(|topology| &topology.subtopologies);
+    let tasks = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks]
+        .into_iter()
+        .flatten()
+        .flatten();
+    subtopologies
+        .map(|subtopology| &subtopology.subtopology_id)
+        .chain(tasks.map(|tasks| &tasks.subtopology_id))
 }

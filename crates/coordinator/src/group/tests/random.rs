@@ -334,7 +334,7 @@ impl Test {
             0 => GroupRequest::DeleteGroup { group_id },
             1 => GroupRequest::DeleteOffsets { group_id, partitions },
             2 => GroupRequest::DescribeGroup { group_id, reports_unknown_group: true },
-            3 => GroupRequest::ListGroups { states: Vec::new(), types: Vec::new() },
+            3 => GroupRequest::ListGroups { states: Default::default(), types: Default::default() },
             4 => GroupRequest::TopicsDeleted { topics: vec![(Arc::from("t0"), Uuid::from_u128(1))] },
             5 => GroupRequest::Snapshot { group_ids: vec!["a".into(), "none".into()] },
             _ => GroupRequest::FetchOffsets(FetchOffsets {

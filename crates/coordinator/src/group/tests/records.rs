@@ -144,7 +144,7 @@ fn what_cannot_be_read_is_skipped() {
         let mut world = World::new(GroupConfig::default());
         replay(&mut world, &CoordinatorRecord { key: hex(key), value: value.map(hex) });
         let GroupResponse::ListGroups(groups) =
-            world.ask_now(GroupRequest::ListGroups { states: Vec::new(), types: Vec::new() })
+            world.ask_now(GroupRequest::ListGroups { states: Default::default(), types: Default::default() })
         else {
             panic!()
         };

@@ -1,6 +1,8 @@
 //! What is done for many share partitions at once: new snapshots for those that nobody writes, so that the log before them can be
 //! deleted; removal with their topic.
 
+use std::collections::BTreeSet;
+
 use model::{Millis, Uuid};
 
 use super::ShareShard;
@@ -32,6 +34,7 @@ impl ShareShard {
     }
 
     pub(super) fn topics_deleted(&mut self, ticket: Ticket, topic_ids: &[Uuid]) -> Vec<ShareEffect> {
+        let topic_ids: BTreeSet<&Uuid> = topic_ids.iter().collect();
         let gone = self.partitions.keys().filter(|key| topic_ids.contains(&key.topic_id));
         let mut writes: Vec<_> = writes(gone.map(records::tombstone).collect()).collect();
         let response = ShareResponse::Done(Ok(()));

@@ -225,6 +225,7 @@ impl Script {
                     .options
                     .get("ids")
                     .map(|ids| ids.split(',').map(|id| ProducerId(id.parse().unwrap())).collect())
+                    .map(std::sync::Arc::new)
                     .unwrap_or_default(),
                 longer_than_ms: command.options.get("longer").map(|ms| ms.parse().unwrap()),
             }),

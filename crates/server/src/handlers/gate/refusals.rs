@@ -27,7 +27,7 @@ pub(super) type Resource<'a> = (ResourceType, &'a str);
 /// What the client is told.
 pub(super) struct Denied {
     pub(super) code: i16,
-    message: String,
+    message: Str,
 }
 
 impl Denied {
@@ -37,11 +37,11 @@ impl Denied {
             (ResourceType::Cluster, _) => format!("Request {} needs {operation} permission.", api.name()),
             (_, message) => message.unwrap_or_default(),
         };
-        Self { code: denial.code.code(), message }
+        Self { code: denial.code.code(), message: message.into() }
     }
 
     fn message(&self) -> Option<Str> {
-        Some(self.message.as_str().into())
+        Some(self.message.clone())
     }
 }
 

@@ -1,5 +1,6 @@
 //! JoinGroup in a consumer group: answered at once with the member's epoch as its generation, and no leader.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -34,7 +35,7 @@ impl Draft {
             .map(|protocol| (Arc::from(&*protocol.name), Bytes::copy_from_slice(&protocol.metadata)))
             .collect();
         let inconsistent = || ApiError::from(ErrorCode::InconsistentGroupProtocol);
-        let is_spoken = protocols.iter().any(|(name, _)| self.is_spoken_by_all(name, member_id));
+        let is_spoken = self.has_common_protocol(&protocols, member_id);
         if &*request.protocol_type != CONSUMER_PROTOCOL_TYPE || !is_spoken {
             return Err(inconsistent());
         }
@@ -107,11 +108,14 @@ impl Draft {
         }
     }
 
-    /// Whether all classic members know a protocol: should the group become a classic one, they need one in common.
-    fn is_spoken_by_all(&self, protocol_name: &str, but: &str) -> bool {
-        let speaks =
-            |classic: &ClassicMember| classic.protocols.iter().any(|(name, _)| **name == *protocol_name);
-        let others = self.group.members().filter(|(member_id, _)| ***member_id != *but);
-        others.filter_map(|(_, member)| member.about.classic.as_deref()).all(speaks)
+    /// Returns whether every classic member other than `member_id` supports at least one of `protocols`, the same one.
+    fn has_common_protocol(&self, protocols: &[(Arc<str>, Bytes)], member_id: &str) -> bool {
+        let mut common: BTreeSet<&str> = protocols.iter().map(|(name, _)| &**name).collect();
+        let others = self.group.members().filter(|(other_id, _)| ***other_id != *member_id);
+        for classic in others.filter_map(|(_, member)| member.about.classic.as_deref()) {
+            let supported = classic.protocols.iter().map(|(name, _)| &**name);
+            common = supported.filter(|name| common.contains(name)).collect();
+        }
+        !common.is_empty()
     }
 }

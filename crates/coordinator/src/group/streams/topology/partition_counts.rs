@@ -60,37 +60,36 @@ impl<'a> PartitionCounts<'a> {
         let made = || subtopologies.iter().flat_map(|subtopology| &subtopology.repartition_source_topics);
         let fixed = made().filter(|topic| topic.partitions != 0);
         let mut counts: HashMap<&str, i32> = fixed.map(|topic| (&*topic.name, topic.partitions)).collect();
-        loop {
-            let (mut is_open, mut has_progressed) = (false, false);
-            for subtopology in subtopologies {
-                let open = subtopology
-                    .repartition_sink_topics
-                    .iter()
-                    .filter(|topic| !counts.contains_key(&***topic));
-                let open: Vec<&str> = open.map(|topic| &**topic).collect();
-                if open.is_empty() {
-                    continue;
-                }
-                let made = subtopology.repartition_source_topics.iter();
-                let made = made.filter_map(|topic| counts.get(&*topic.name).copied());
-                let external = subtopology.source_topics.iter().filter_map(|topic| self.of(topic));
-                let Some(widest) = made.chain(external).max() else {
-                    is_open = true;
-                    continue;
-                };
-                counts.extend(open.into_iter().map(|topic| (topic, widest)));
-                has_progressed = true;
+        // The result equals that of repeated passes over all subtopologies, as in Kafka. To stay linear, a subtopology whose
+        // sources have no count yet is visited again only when one of them gets a count, at its turn in this pass or the next.
+        let mut visits: BTreeSet<(usize, usize)> = (0..subtopologies.len()).map(|index| (0, index)).collect();
+        let mut waiting: HashMap<&str, Vec<usize>> = HashMap::new();
+        let mut is_resolved = vec![false; subtopologies.len()];
+        while let Some((pass, index)) = visits.pop_first() {
+            let subtopology = subtopologies[index];
+            if is_resolved[index] {
+                continue;
             }
-            if !is_open {
-                break;
+            let made = || subtopology.repartition_source_topics.iter().map(|topic| &*topic.name);
+            let external = subtopology.source_topics.iter().filter_map(|topic| self.of(topic));
+            let Some(widest) = made().filter_map(|topic| counts.get(topic).copied()).chain(external).max()
+            else {
+                made().for_each(|topic| waiting.entry(topic).or_default().push(index));
+                continue;
+            };
+            is_resolved[index] = true;
+            for sink in &subtopology.repartition_sink_topics {
+                counts.entry(sink).or_insert(widest);
+                let readers = waiting.remove(&**sink).into_iter().flatten();
+                visits.extend(readers.map(|reader| (pass + usize::from(reader < index), reader)));
             }
-            if !has_progressed {
-                return Err(invalid(
+        }
+        let mut sinks = subtopologies.iter().flat_map(|subtopology| &subtopology.repartition_sink_topics);
+        if sinks.any(|topic| !counts.contains_key(&**topic)) {
+            return Err(invalid(
                     "Failed to compute number of partitions for all repartition topics. There may be loops in the topology \
                      that cannot be resolved.",
-                )
-                .into());
-            }
+).into());
         }
         if made().any(|topic| !counts.contains_key(&*topic.name)) {
             return Err(invalid(
@@ -106,6 +105,9 @@ impl<'a> PartitionCounts<'a> {
     fn copartition(&mut self, subtopologies: &[&'a Subtopology]) -> Result<(), Refusal> {
         let made = subtopologies.iter().flat_map(|subtopology| &subtopology.repartition_source_topics);
         let made: BTreeMap<&str, bool> = made.map(|topic| (&*topic.name, topic.partitions != 0)).collect();
+        // Copartitioning never changes the count of a topic that has a fixed one.
+        let fixed = made.iter().filter(|(_, is_fixed)| **is_fixed).filter_map(|(topic, _)| self.of(topic));
+        let fixed: BTreeSet<i32> = fixed.collect();
         for subtopology in subtopologies {
             for group in &subtopology.copartition_groups {
                 let place = |place: &i16| usize::try_from(*place).unwrap_or(usize::MAX);
@@ -115,7 +117,7 @@ impl<'a> PartitionCounts<'a> {
                 let repartition = repartition
                     .filter_map(|place| Some(&subtopology.repartition_source_topics.get(place)?.name));
                 let topics = external.chain(repartition).map(|topic| &**topic).collect();
-                self.copartition_group(&topics, &made)?;
+                self.copartition_group(&topics, &made, &fixed)?;
             }
         }
         Ok(())
@@ -126,6 +128,7 @@ impl<'a> PartitionCounts<'a> {
         &mut self,
         topics: &BTreeSet<&'a str>,
         made: &BTreeMap<&str, bool>,
+        fixed: &BTreeSet<i32>,
     ) -> Result<(), Refusal> {
         if topics.is_empty() {
             return Ok(());
@@ -135,11 +138,10 @@ impl<'a> PartitionCounts<'a> {
             topics.filter_map(|topic| Some((*topic, self.of(topic)?))).collect()
         };
         let (repartition, external) = (with_counts(true), with_counts(false));
-        let fixed: Vec<i32> =
-            made.iter().filter(|(_, is_fixed)| **is_fixed).filter_map(|(topic, _)| self.of(topic)).collect();
+
         let same = |counts: &[i32]| counts.iter().all(|count| Some(count) == counts.first());
         let partitions = if external.is_empty() {
-            if !same(&fixed) {
+            if fixed.len() > 1 {
                 return Err(not_alike(&repartition));
             }
             fixed.first().or_else(|| repartition.values().max()).copied()

@@ -119,7 +119,9 @@ impl<'a> Command<'a> {
             }
             "list" => {
                 let all = |key| self.option(key).into_iter().flat_map(|v| v.split(',')).map(str::to_owned);
-                let (states, types) = (all("states").collect(), all("types").collect());
+                let (states, types) =
+                    (all("states").map(|state| state.to_lowercase()).collect(), all("types").collect());
+                let (states, types) = (std::sync::Arc::new(states), std::sync::Arc::new(types));
                 ("ListGroups", GroupRequest::ListGroups { states, types })
             }
             "delete" => ("DeleteGroups", GroupRequest::DeleteGroup { group_id: self.word(0).into() }),

@@ -1,0 +1,60 @@
+//! Helpers that keep a handler's work proportional to the size of its request.
+//!
+//! Two patterns break that proportion:
+//!
+//! - **Repeated entries.** Scanning the request for each entry is quadratic, and describing one large resource many times
+//!   multiplies the response. Use [`occurrences`] and [`retain_first`].
+//! - **A long name with many partitions.** A name may have 32 KiB while a partition index has 4 bytes, so copying, hashing or
+//!   comparing the name once per partition is quadratic too. Do it once per topic, or use [`truncate_topic_name`].
+
+use std::collections::{HashMap, HashSet};
+use std::hash::Hash;
+
+/// More than twice the longest valid topic name (249 bytes), so that a truncated name is still invalid.
+const TRUNCATED_NAME_BYTES: usize = 512;
+
+/// Counts how often each key occurs.
+pub(super) fn occurrences<K: Eq + Hash>(keys: impl IntoIterator<Item = K>) -> HashMap<K, usize> {
+    let mut counts = HashMap::new();
+    for key in keys {
+        *counts.entry(key).or_default() += 1;
+    }
+    counts
+}
+
+/// Removes every entry whose key occurred earlier, keeping the order of the rest.
+pub(super) fn retain_first<T, K: Eq + Hash>(entries: &mut Vec<T>, key: impl Fn(&T) -> K) {
+    if entries.len() > 1 {
+        let mut seen = HashSet::new();
+        entries.retain(|entry| seen.insert(key(entry)));
+    }
+}
+
+/// Returns a prefix of `name` that is cheap to use once per partition. Valid topic names are returned whole.
+pub(super) fn truncate_topic_name(name: &str) -> &str {
+    &name[..name.floor_char_boundary(TRUNCATED_NAME_BYTES)]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::broker::topics::validate_topic_name;
+
+    #[test]
+    fn the_first_of_equal_entries_is_kept_in_order() {
+        let mut entries = vec![("b", 1), ("a", 2), ("b", 3), ("c", 4), ("a", 5)];
+        assert_eq!(occurrences(entries.iter().map(|entry| entry.0))["b"], 2);
+        retain_first(&mut entries, |entry| entry.0);
+        assert_eq!(entries, [("b", 1), ("a", 2), ("c", 4)]);
+    }
+
+    #[test]
+    fn truncation_never_turns_an_invalid_name_into_a_valid_one() {
+        let longest = "x".repeat(249);
+        assert_eq!(truncate_topic_name(&longest), longest);
+        for name in ["x".repeat(30_000), "水".repeat(10_000)] {
+            assert!(truncate_topic_name(&name).len() <= TRUNCATED_NAME_BYTES);
+            assert!(validate_topic_name(truncate_topic_name(&name)).is_err());
+        }
+    }
+}
