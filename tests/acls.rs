@@ -13,6 +13,9 @@ use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::streams_group_heartbeat::{
+    StreamsGroupHeartbeatRequest, Subtopology, TopicInfo, Topology,
+};
 use testkit::{RawBatch, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::cluster::{Cluster, topic};
@@ -221,4 +224,51 @@ fn brokers_need_clusteraction_and_what_they_forward_is_their_clients() {
     let leader = cluster.partitions(1, "orders")[0].leader_id;
     let batch = RawBatch::of(&["a"], 1_000);
     assert_eq!(produce(&mut cluster.client(leader), "orders", None, &batch), ErrorCode::None);
+}
+
+#[test]
+fn a_streams_member_creates_only_the_internal_topics_it_may_create() {
+    const CREATE: i8 = 5;
+    const DESCRIBE: i8 = 8;
+    let mut it = start();
+    it.client.create_topic("input", 1);
+    let anonymous = "User:ANONYMOUS";
+    it.create(vec![
+        acl((TOPIC, "denied-changelog"), anonymous, (ALLOW, DESCRIBE)),
+        acl((CLUSTER, "kafka-cluster"), anonymous, (DENY, CREATE)),
+    ]);
+    let find = FindCoordinatorRequest { key: "app".into(), ..Default::default() };
+    wait::until("the group has a coordinator", || it.client.answer(&find, 3).error_code == 0);
+
+    let changelog = |name: &str| TopicInfo { name: name.into(), ..Default::default() };
+    let subtopology = Subtopology {
+        subtopology_id: "0".into(),
+        source_topics: vec!["input".into()],
+        state_changelog_topics: vec![changelog("allowed-changelog"), changelog("denied-changelog")],
+        ..Default::default()
+    };
+    let join = StreamsGroupHeartbeatRequest {
+        group_id: "app".into(),
+        member_id: "member".into(),
+        rebalance_timeout_ms: 60_000,
+        topology: Some(Box::new(Topology { subtopologies: vec![subtopology], ..Default::default() })),
+        active_tasks: Some(Vec::new()),
+        standby_tasks: Some(Vec::new()),
+        warmup_tasks: Some(Vec::new()),
+        ..Default::default()
+    };
+    let mut status = Vec::new();
+    wait::until("the member has joined", || {
+        let response = it.client.answer(&join, 0);
+        status = response.status.unwrap_or_default();
+        response.error_code == 0
+    });
+    assert!(
+        status.iter().any(|it| it.status_detail.contains("denied-changelog (not authorized")),
+        "{status:?}"
+    );
+    // Both topics would be created by one command.
+    let mut exists = |name: &str| it.topics(None).iter().any(|(topic, _)| topic == name);
+    wait::until("the allowed topic is created", || exists("allowed-changelog"));
+    assert!(!exists("denied-changelog"));
 }

@@ -65,8 +65,8 @@ mod tests {
 
     #[test]
     fn a_command_is_limited_in_entries_settings_and_bytes() {
-        assert_eq!(CommandSize::nested(&vec![(); ENTRIES_MAX], |()| 10).check(), Ok(()));
-        assert_eq!(CommandSize::flat(&vec![(); ENTRIES_MAX + 1]).check(), Err(too_large()));
+        assert_eq!(CommandSize::nested(&[(); ENTRIES_MAX], |()| 10).check(), Ok(()));
+        assert_eq!(CommandSize::flat(&[(); ENTRIES_MAX + 1]).check(), Err(too_large()));
         assert_eq!(CommandSize::nested(&[()], |()| SETTINGS_MAX + 1).check(), Err(too_large()));
 
         let record = ConfigRecord { value: Some("x".repeat(30_000).into()), ..ConfigRecord::default() };

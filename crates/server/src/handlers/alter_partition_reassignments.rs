@@ -31,7 +31,7 @@ async fn alter(
     // Each partition gets a copy of its topic's name, which an error message may quote.
     let name_bytes =
         request.topics.iter().map(|topic| truncate_topic_name(&topic.name).len() * topic.partitions.len());
-    if let Err(error) = ResponseBudget::default().take(3 * name_bytes.sum::<usize>()) {
+    if let Err(error) = ResponseBudget::new(&context).take(3 * name_bytes.sum::<usize>()) {
         let (error_code, error_message) = code_and_message(Err(error));
         return AlterPartitionReassignmentsResponse { error_code, error_message, ..Default::default() };
     }

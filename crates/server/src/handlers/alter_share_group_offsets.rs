@@ -14,6 +14,7 @@ use protocol::messages::alter_share_group_offsets::{
 };
 use security::acl::ResourceType;
 
+use super::entries::is_group_id_affordable;
 use super::groups;
 use crate::broker::Broker;
 use crate::broker::share_group_states::Outcomes;
@@ -30,6 +31,15 @@ pub(super) async fn handle(
     }
     if request.group_id.is_empty() {
         return failed(ErrorCode::InvalidGroupId.into());
+    }
+    if !is_group_id_affordable(
+        &request.group_id,
+        request.topics.iter().map(|topic| topic.partitions.len()).sum(),
+    ) {
+        return failed(ApiError::new(
+            ErrorCode::InvalidRequest,
+            "Too many partitions for a group id of this length.",
+        ));
     }
     let image = context.broker.image();
     let may = |topic: &Str| context.may(ResourceType::Topic, topic);

@@ -57,7 +57,7 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
     let mut quota = MutationQuota::new(&context, STRICT_QUOTA_SINCE);
     let mut created = create_within(&mut quota, &context, wanted, request.validate_only).await.into_iter();
     let mut answered = HashSet::new();
-    let mut budget = ResponseBudget::default();
+    let mut budget = ResponseBudget::new(&context);
     let mut topics = Vec::with_capacity(request.topics.len());
     for (index, topic) in request.topics.iter().enumerate() {
         let missing = || Err(ErrorCode::UnknownServerError.into());
@@ -151,7 +151,7 @@ fn answer(
     context: &RequestContext,
     topic: &CreatableTopic,
     result: Result<CreatedTopic, ApiError>,
-    budget: &mut ResponseBudget,
+    budget: &mut ResponseBudget<'_>,
 ) -> CreatableTopicResult {
     let created = match result {
         Ok(created) => created,
@@ -212,7 +212,7 @@ fn configs(context: &RequestContext, topic: &CreatableTopic) -> Vec<CreatableTop
 fn describe_configs(
     context: &RequestContext,
     topic: &CreatableTopic,
-    budget: &mut ResponseBudget,
+    budget: &mut ResponseBudget<'_>,
 ) -> Result<Vec<CreatableTopicConfigs>, ErrorCode> {
     if !context.may_quietly(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
         return Err(ErrorCode::TopicAuthorizationFailed);

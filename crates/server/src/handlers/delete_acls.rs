@@ -50,8 +50,8 @@ fn filter(wanted: &DeleteAclsFilter) -> Result<AclFilter, UnknownFilter> {
     AclFilter::new(resource, (principal, host, wanted.operation, wanted.permission_type))
 }
 
-fn response(_context: &RequestContext, results: Vec<DeletedAcls>) -> DeleteAclsResponse {
-    let mut budget = ResponseBudget::default();
+fn response(context: &RequestContext, results: Vec<DeletedAcls>) -> DeleteAclsResponse {
+    let mut budget = ResponseBudget::new(context);
     let results = results.into_iter().map(|result| {
 let result = result.and_then(|acls| match budget.take(acls.iter().map(|acl| estimated_bytes(acl)).sum()) {
     Ok(()) => Ok(acls),

@@ -33,7 +33,7 @@ pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) 
     for (index, resource) in request.resources.iter().enumerate() {
         entries.entry((resource.resource_type, &resource.resource_name)).or_default().push((index, resource));
     }
-    let mut budget = ResponseBudget::default();
+    let mut budget = ResponseBudget::new(context);
     let mut results = Vec::with_capacity(entries.len());
     for mut entries in entries.into_values() {
         // Only the first entry that asks for all keys is answered: each would repeat the whole configuration.
@@ -43,7 +43,7 @@ pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) 
         });
         let Some((_, resource)) = entries.first() else { continue };
         let rows = budget
-            .take(0)
+            .check()
             .and_then(|()| describe(context, resource))
             .map(|configs| configs.into_iter().map(|config| row(&request, config)).collect::<Vec<_>>());
         for (index, entry) in entries {
@@ -65,7 +65,7 @@ fn requested_keys(entry: &DescribeConfigsResource) -> Option<&[Str]> {
 fn select(
     rows: &[DescribeConfigsResourceResult],
     entry: &DescribeConfigsResource,
-    budget: &mut ResponseBudget,
+    budget: &mut ResponseBudget<'_>,
 ) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
     let names: Option<HashSet<&Str>> = requested_keys(entry).map(|names| names.iter().collect());
     let selected: Vec<_> =

@@ -25,7 +25,7 @@ pub(super) fn handle(
     context: &RequestContext,
     request: DescribeProducersRequest,
 ) -> DescribeProducersResponse {
-    let mut budget = ResponseBudget::default();
+    let mut budget = ResponseBudget::new(context);
     let mut answered: HashMap<Str, HashSet<i32>> = HashMap::new();
     let topics = request.topics.into_iter().map(|mut topic| {
         // A partition may have many producers, so it is described once per request.
@@ -73,7 +73,7 @@ fn failed(partition_index: i32, error: ErrorCode, error_message: Option<Str>) ->
 fn describe(
     partition: Option<&Partition>,
     partition_index: i32,
-    budget: &mut ResponseBudget,
+    budget: &mut ResponseBudget<'_>,
 ) -> PartitionResponse {
     let Some(partition) = partition else {
         return failed(partition_index, ErrorCode::UnknownTopicOrPartition, None);

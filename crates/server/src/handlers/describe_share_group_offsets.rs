@@ -18,6 +18,7 @@ use protocol::messages::describe_share_group_offsets::{
 };
 use security::acl::ResourceType;
 
+use super::entries::is_group_id_affordable;
 use super::groups;
 use crate::broker::Broker;
 use crate::context::RequestContext;
@@ -58,6 +59,10 @@ async fn describe(
     context: &RequestContext,
     group: DescribeShareGroupOffsetsRequestGroup,
 ) -> DescribeShareGroupOffsetsResponseGroup {
+    let requested = group.topics.iter().flatten().map(|topic| topic.partitions.len()).sum();
+    if !is_group_id_affordable(&group.group_id, requested) {
+        return failed(group.group_id, ErrorCode::InvalidRequest);
+    }
     let broker = &context.broker;
     let image = broker.image();
     let mut topics = Vec::new();

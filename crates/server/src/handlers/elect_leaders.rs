@@ -38,7 +38,7 @@ async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLe
     let topics = named.unwrap_or_else(|| all(&context));
     // Each partition gets a copy of its topic's name, which an error message may quote.
     let name_bytes = topics.iter().map(|(name, indexes)| truncate_topic_name(name).len() * indexes.len());
-    if let Err(error) = ResponseBudget::default().take(3 * name_bytes.sum::<usize>()) {
+    if let Err(error) = ResponseBudget::new(&context).take(3 * name_bytes.sum::<usize>()) {
         // Version 0 has no top-level error code.
         let error_code = if context.api_version == 0 { 0 } else { error.code.code() };
         return ElectLeadersResponse { error_code, ..ElectLeadersResponse::default() };

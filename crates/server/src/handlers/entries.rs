@@ -12,6 +12,10 @@ use std::hash::Hash;
 
 /// More than twice the longest valid topic name (249 bytes), so that a truncated name is still invalid.
 const TRUNCATED_NAME_BYTES: usize = 512;
+/// A group id up to this length may be used with any number of partitions.
+const FREE_GROUP_ID_BYTES: usize = 255;
+/// Limit on the rest of a longer group id, multiplied by the partitions of one request.
+const GROUP_ID_TOTAL_BYTES_MAX: usize = 1 << 20;
 
 /// Counts how often each key occurs.
 pub(super) fn occurrences<K: Eq + Hash>(keys: impl IntoIterator<Item = K>) -> HashMap<K, usize> {
@@ -35,6 +39,14 @@ pub(super) fn truncate_topic_name(name: &str) -> &str {
     &name[..name.floor_char_boundary(TRUNCATED_NAME_BYTES)]
 }
 
+/// Returns whether a request may name `partitions` partitions of this group.
+///
+/// Every offset or share state record has the group id in its key, so a long id cannot be handled once per request. Kafka
+/// refuses such a commit too, because its records must fit one batch.
+pub(super) fn is_group_id_affordable(group_id: &str, partitions: usize) -> bool {
+    group_id.len().saturating_sub(FREE_GROUP_ID_BYTES).saturating_mul(partitions) <= GROUP_ID_TOTAL_BYTES_MAX
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -46,6 +58,13 @@ mod tests {
         assert_eq!(occurrences(entries.iter().map(|entry| entry.0))["b"], 2);
         retain_first(&mut entries, |entry| entry.0);
         assert_eq!(entries, [("b", 1), ("a", 2), ("c", 4)]);
+    }
+
+    #[test]
+    fn only_long_group_ids_limit_the_partitions_of_a_request() {
+        assert!(is_group_id_affordable(&"g".repeat(255), usize::MAX));
+        assert!(is_group_id_affordable(&"g".repeat(32_000), 33));
+        assert!(!is_group_id_affordable(&"g".repeat(32_000), 34));
     }
 
     #[test]

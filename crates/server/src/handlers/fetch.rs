@@ -41,6 +41,7 @@ use storage::log::LogSlice;
 use tokio::time::Instant;
 
 use super::endpoints;
+use super::entries::truncate_topic_name;
 use crate::broker::replica_fetchers::DURABLE_END_TAG;
 use crate::clock;
 use crate::config::keys;
@@ -109,7 +110,7 @@ fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
     let mut responses = Vec::new();
     let topics = if version < TOPIC_IDS_SINCE { request.topics.as_slice() } else { &[] };
     for topic in topics {
-        let name: Arc<str> = Arc::from(&*topic.topic);
+        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
         for asked in &topic.partitions {
             let key =
                 FetchKey { topic_id: topic.topic_id, topic: Arc::clone(&name), partition: asked.partition };
@@ -123,7 +124,7 @@ fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
 
 fn begin_session(context: &RequestContext, request: &FetchRequest) -> Result<FetchContext, ErrorCode> {
     let wishes = request.topics.iter().flat_map(|topic| {
-        let name: Arc<str> = Arc::from(&*topic.topic);
+        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
         topic.partitions.iter().map(move |asked| {
             let wish = FetchWish {
                 fetch_offset: Offset(asked.fetch_offset),
@@ -139,7 +140,7 @@ fn begin_session(context: &RequestContext, request: &FetchRequest) -> Result<Fet
         })
     });
     let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
-        let name: Arc<str> = Arc::from(&*topic.topic);
+        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
         let key = move |partition: &i32| FetchKey {
             topic_id: topic.topic_id,
             topic: Arc::clone(&name),

@@ -10,7 +10,6 @@ use model::{ErrorCode, Uuid};
 use protocol::Message;
 use security::acl::ResourceType;
 
-use super::response_budget::ResponseBudget;
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
@@ -86,15 +85,4 @@ pub(super) fn answer_all<S: Message>(
 pub(super) fn unexpected(response: &GroupResponse) -> ErrorCode {
     tracing::error!(?response, "a group shard answered another question");
     ErrorCode::UnknownServerError
-}
-
-/// Reserves memory for the records of an offset commit, each of which repeats the group id. Fails with a retriable error.
-pub(super) fn reserve_offset_records(
-    _context: &RequestContext,
-    group_id: &str,
-    partitions: usize,
-) -> Result<(), ErrorCode> {
-    // The records, the batch, and the halves of a batch that is too large.
-    let bytes = 3 * group_id.len() * partitions;
-    ResponseBudget::default().take(bytes).map_err(|_| ErrorCode::CoordinatorNotAvailable)
 }

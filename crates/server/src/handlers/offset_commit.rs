@@ -19,6 +19,7 @@ use protocol::messages::offset_commit::{
 };
 use protocol::{Decoder, Str};
 
+use super::entries::is_group_id_affordable;
 use super::groups::{self, Outcome};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -73,9 +74,10 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
             generation_or_member_epoch: request.generation_id_or_member_epoch,
         },
     };
-    let submitted = match groups::reserve_offset_records(&context, &request.group_id, asked.len()) {
-        Ok(()) => context.broker.groups.submit(&request.group_id, GroupRequest::CommitOffsets(commit)),
-        Err(error) => Submitted::Done(Err(error)),
+    let submitted = if is_group_id_affordable(&request.group_id, asked.len()) {
+        context.broker.groups.submit(&request.group_id, GroupRequest::CommitOffsets(commit))
+    } else {
+        Submitted::Done(Err(ErrorCode::InvalidCommitOffsetSize))
     };
     Ok(groups::answer(context, submitted, move |outcome| {
         let errors = errors(outcome, asked.len());

@@ -14,6 +14,7 @@ use protocol::messages::offset_delete::{
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
+use super::entries::is_group_id_affordable;
 use super::groups::{self, Outcome};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -42,6 +43,9 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }
     if request.group_id.is_empty() {
         return Ok(context.reply(&failed(ErrorCode::InvalidGroupId)));
+    }
+    if !is_group_id_affordable(&request.group_id, partitions.len()) {
+        return Ok(context.reply(&failed(ErrorCode::InvalidRequest)));
     }
     let delete =
         GroupRequest::DeleteOffsets { group_id: request.group_id.clone(), partitions: partitions.clone() };

@@ -2,23 +2,32 @@
 
 use model::{ApiError, ErrorCode};
 
-/// Limit on the estimated size of one response, in bytes.
-const RESPONSE_BYTES_MAX: usize = 256 << 20;
+use crate::context::RequestContext;
 
-/// Tracks the estimated size of one response while a handler builds it.
-#[derive(Debug, Default)]
-pub(super) struct ResponseBudget {
-    used_bytes: usize,
+/// Reserves memory from the broker's budget while a handler builds one response.
+#[derive(Debug)]
+pub(super) struct ResponseBudget<'a> {
+    context: &'a RequestContext,
+    is_exhausted: bool,
 }
 
-impl ResponseBudget {
-    /// Accounts for `bytes` more. After one failure every later call fails.
+impl<'a> ResponseBudget<'a> {
+    pub(super) fn new(context: &'a RequestContext) -> Self {
+        Self { context, is_exhausted: false }
+    }
+
+    /// Reserves `bytes` more. After one failure every later call fails.
     pub(super) fn take(&mut self, bytes: usize) -> Result<(), ApiError> {
-        self.used_bytes = self.used_bytes.saturating_add(bytes);
-        if self.used_bytes <= RESPONSE_BYTES_MAX {
+        self.is_exhausted = self.is_exhausted || !self.context.reserve(bytes);
+        self.check()
+    }
+
+    /// Fails if a reservation has failed, so that a handler can skip preparing the remaining entries.
+    pub(super) fn check(&self) -> Result<(), ApiError> {
+        if !self.is_exhausted {
             return Ok(());
         }
-        let message = "The response exceeds the broker's memory budget. Retry with fewer entries.";
+        let message = "The response exceeds the broker's memory budget (ottla.memory.budget.bytes). Retry with fewer entries.";
         Err(ApiError::new(ErrorCode::ThrottlingQuotaExceeded, message))
     }
 }

@@ -13,6 +13,7 @@ use protocol::messages::share_acknowledge::{
 };
 
 use super::endpoints;
+use super::entries::is_group_id_affordable;
 use super::share_members::{self, Acknowledgements, Told};
 use crate::broker::share_partitions::{Membership, PartitionKey, Stage};
 use crate::context::RequestContext;
@@ -55,6 +56,9 @@ fn begin(
     stage: Stage,
 ) -> Result<Membership, ErrorCode> {
     let ids = share_members::ids(context, request.group_id.as_ref(), request.member_id.as_ref())?;
+    if !is_group_id_affordable(ids.0, request.topics.iter().map(|topic| topic.partitions.len()).sum()) {
+        return Err(ErrorCode::InvalidRequest);
+    }
     if stage == Stage::Opens {
         return Err(ErrorCode::InvalidShareSessionEpoch);
     }

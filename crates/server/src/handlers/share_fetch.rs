@@ -25,6 +25,7 @@ use protocol::Decoder;
 use protocol::messages::share_fetch::{FetchTopic, ShareFetchRequest, ShareFetchResponse};
 use tokio::time::Instant;
 
+use super::entries::is_group_id_affordable;
 use super::share_members::{self, Acknowledgements, Told};
 use crate::broker::share_partitions::{Membership, PartitionKey, ShareSession, Stage};
 use crate::context::RequestContext;
@@ -99,6 +100,9 @@ fn begin(
         return Err(ErrorCode::InvalidRequest);
     }
     let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
+    if !is_group_id_affordable(ids.0, partitions.clone().count()) {
+        return Err(ErrorCode::InvalidRequest);
+    }
     let has_acknowledgements = partitions.any(|partition| !partition.acknowledgement_batches.is_empty());
     let shares = &context.broker.share_partitions;
     let member = match stage {

@@ -12,6 +12,7 @@ use network::task;
 use protocol::Decoder;
 use protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 
+use super::entries::is_group_id_affordable;
 use super::groups::{self, Outcome};
 use crate::broker::Broker;
 use crate::context::RequestContext;
@@ -23,6 +24,12 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     let request: ShareGroupHeartbeatRequest = context.decode(input)?;
     if !groups::serves_share_groups(&context) {
         return Ok(context.reply(&failed(ErrorCode::UnsupportedVersion)));
+    }
+    // The group gets a state record for each partition that it subscribes to.
+    let image = context.broker.image();
+    let topics = request.subscribed_topic_names.iter().flatten().filter_map(|name| image.topic(name));
+    if !is_group_id_affordable(&request.group_id, topics.map(|topic| topic.partitions.len()).sum()) {
+        return Ok(context.reply(&failed(ErrorCode::InvalidRequest)));
     }
     let group_id = request.group_id.clone();
     let request = GroupRequest::ShareGroupHeartbeat { client: groups::client(&context), request };

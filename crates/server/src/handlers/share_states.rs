@@ -11,6 +11,7 @@ use futures_util::future::join_all;
 use model::{ApiError, ErrorCode};
 use protocol::Decoder;
 
+use super::entries::is_group_id_affordable;
 use crate::broker::share_states::api::{Answer, AskedPartition as _, PartitionAnswer as _, Said, StateApi};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -18,8 +19,6 @@ use crate::net::connection::Reply;
 /// Occurrences of one partition in a request. Brokers batch their requests, so a few are normal, but each one reads or
 /// rewrites the partition's whole state.
 const REPEATS_MAX: usize = 16;
-/// Finding a partition's shard hashes the group id. With a longer id, partitions that do not exist are refused first.
-const LONG_GROUP_ID_BYTES: usize = 256;
 
 pub(super) fn handle<Q: StateApi>(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: Q = context.decode(input)?;
@@ -31,18 +30,16 @@ pub(super) fn handle<Q: StateApi>(context: RequestContext, input: Decoder) -> pr
     let coordinator = Arc::clone(&context.broker.share_coordinator);
     // All are handed over here, in the connection's order, before any is waited for.
     let mut counts: HashMap<_, usize> = HashMap::new();
-    let image = context.broker.image();
+    let mut total = 0;
     let mut submit = |topic_id, partition: Q::Partition| {
         let index = partition.index();
         let count = counts.entry((topic_id, index)).or_default();
         *count += 1;
-        if *count > REPEATS_MAX {
-            let message = "The partition occurs too often in one request. Retry.";
+        total += 1;
+        if *count > REPEATS_MAX || !is_group_id_affordable(&group_id, total) {
+            // Retriable: the entries before this one are served, so a broker's retries make progress.
+            let message = "The request has too many entries for this group or partition. Retry.";
             return (index, Err(ApiError::new(ErrorCode::CoordinatorLoadInProgress, message)));
-        }
-        let exists = || image.topic_by_id(topic_id).is_some_and(|topic| topic.partition(index).is_some());
-        if group_id.len() > LONG_GROUP_ID_BYTES && !exists() {
-            return (index, Err(ErrorCode::UnknownTopicOrPartition.into()));
         }
         let key = SharePartitionKey { group_id: Arc::clone(&group_id), topic_id, partition: index };
         (index, partition.request(key.clone()).map(|request| coordinator.submit(&key, request)))

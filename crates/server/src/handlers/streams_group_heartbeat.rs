@@ -7,7 +7,6 @@
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
-use std::sync::Arc;
 
 use coordinator::group::{GroupRequest, GroupResponse, StreamsHeartbeat};
 use metadata::STREAMS_VERSION;
@@ -16,9 +15,10 @@ use protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, Topology,
 };
 use protocol::{Decoder, Str};
+use security::acl::{Operation, ResourceType};
 
 use super::groups::{self, Outcome};
-use crate::broker::Broker;
+
 use crate::broker::topics::{is_internal, validate_topic_name};
 use crate::config::keys;
 use crate::context::RequestContext;
@@ -44,8 +44,8 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     let client = groups::client(&context);
     let request = GroupRequest::StreamsGroupHeartbeat { client, request, knows_missing_tags };
     let submitted = context.broker.groups.submit(&group_id, request);
-    let broker = Arc::clone(&context.broker);
-    Ok(groups::answer(context, submitted, move |outcome| respond(&broker, outcome)))
+    let client = context.clone();
+    Ok(groups::answer(context, submitted, move |outcome| respond(&client, outcome)))
 }
 
 /// Whether the cluster and this broker have the protocol on.
@@ -79,22 +79,27 @@ fn check_topics(topology: &Topology) -> Result<(), ApiError> {
     Ok(())
 }
 
-fn respond(broker: &Arc<Broker>, outcome: Outcome) -> StreamsGroupHeartbeatResponse {
+fn respond(context: &RequestContext, outcome: Outcome) -> StreamsGroupHeartbeatResponse {
     match outcome {
-        Ok(GroupResponse::StreamsGroupHeartbeat(heartbeat)) => with_topics(broker, *heartbeat),
+        Ok(GroupResponse::StreamsGroupHeartbeat(heartbeat)) => with_topics(context, *heartbeat),
         Ok(other) => failed(groups::unexpected(&other).into()),
         Err(error) => failed(error.into()),
     }
 }
 
 /// Has the missing topics made, and tells what went wrong when that was tried last.
-fn with_topics(broker: &Arc<Broker>, heartbeat: StreamsHeartbeat) -> StreamsGroupHeartbeatResponse {
+fn with_topics(context: &RequestContext, heartbeat: StreamsHeartbeat) -> StreamsGroupHeartbeatResponse {
     let StreamsHeartbeat { mut response, missing_topics } = heartbeat;
     if missing_topics.is_empty() {
         return response;
     }
     let retry_ms = i64::from(response.heartbeat_interval_ms) * 2;
-    let errors = broker.create_streams_topics(missing_topics, retry_ms);
+    let creates_any = context.may_on_cluster(Operation::Create);
+    let (allowed, denied): (Vec<_>, Vec<_>) = missing_topics
+        .into_iter()
+        .partition(|topic| context.may_or(creates_any, Operation::Create, ResourceType::Topic, &topic.name));
+    let mut errors = context.broker.create_streams_topics(allowed, retry_ms);
+    errors.extend(denied.into_iter().map(|topic| (topic.name, "not authorized to CREATE it".to_owned())));
     let mut status = response.status.iter_mut().flatten();
     if let Some(status) = status.find(|status| status.status_code == MISSING_INTERNAL_TOPICS)
         && !errors.is_empty()

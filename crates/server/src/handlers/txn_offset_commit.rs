@@ -20,6 +20,7 @@ use protocol::messages::txn_offset_commit::{
 };
 use protocol::{Decoder, Str};
 
+use super::entries::is_group_id_affordable;
 use super::groups::{self, Outcome};
 use crate::broker::topics::CONSUMER_OFFSETS;
 use crate::broker::verification::{TransactionSupport, Unverified, Verification};
@@ -83,8 +84,8 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     if request.group_id.is_empty() {
         return Ok(context.reply(&respond(Err(ErrorCode::InvalidGroupId))));
     }
-    if let Err(error) = groups::reserve_offset_records(&context, &request.group_id, partitions.len()) {
-        return Ok(context.reply(&respond(Err(error))));
+    if !is_group_id_affordable(&request.group_id, partitions.len()) {
+        return Ok(context.reply(&respond(Err(ErrorCode::InvalidCommitOffsetSize))));
     }
     let group_id = request.group_id.clone();
     let verification = to_verify(&context, &request);
