@@ -28,6 +28,7 @@ mod overload;
 mod protocol;
 mod quotas;
 mod registration;
+mod scaling;
 mod scarcity;
 mod share_state;
 mod shares;

@@ -1,5 +1,6 @@
 //! Every message of the codec as a value, so that a test can be a loop.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
@@ -20,6 +21,8 @@ pub(crate) struct Entry {
     pub(crate) decode: fn(Bytes, i16) -> Result<()>,
     /// Decodes and encodes again.
     pub(crate) recode: fn(Bytes, i16) -> Result<Bytes>,
+    /// Decodes and returns the distinct error codes.
+    pub(crate) error_codes: fn(Bytes, i16) -> Result<BTreeSet<i16>>,
 }
 
 impl Entry {
@@ -57,6 +60,13 @@ impl Visitor for Entries {
             fields: M::fields(),
             decode: |bytes, version| M::from_bytes(bytes, version).map(drop),
             recode: |bytes, version| M::from_bytes(bytes, version)?.to_bytes(version),
+            error_codes: |bytes, version| {
+                let mut codes = BTreeSet::new();
+                M::from_bytes(bytes, version)?.visit_error_codes(&mut |code| {
+                    codes.insert(code);
+                });
+                Ok(codes)
+            },
         });
     }
 }
