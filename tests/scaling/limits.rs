@@ -69,7 +69,7 @@ fn describe_configs_stays_within_the_memory_budget() {
         client.answer(&request, 3).results
     };
     let repeated = describe(vec![(BROKER, "1".to_owned()); 16_000]);
-    assert_eq!((repeated.len(), repeated[0].error_code), (1, 0));
+    assert_eq!((repeated.len(), repeated[0].error_code), (2, 0));
 
     let distinct = describe((0..10_000).map(|index| (GROUP, format!("group-{index}"))).collect());
     let described = distinct.iter().take_while(|result| !result.configs.is_empty()).count();

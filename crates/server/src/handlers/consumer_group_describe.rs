@@ -15,7 +15,7 @@ use protocol::messages::consumer_group_describe::{
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
-use super::entries::retain_first;
+use super::entries::Repeats;
 use super::groups::{self, Outcome};
 use super::operations;
 use crate::context::RequestContext;
@@ -25,7 +25,7 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: ConsumerGroupDescribeRequest = context.decode(input)?;
-    retain_first(&mut request.group_ids, Str::clone);
+    Repeats::default().retain(&mut request.group_ids);
     let describe = |group_id: &Str| {
         if !context.may(ResourceType::Group, group_id) {
             return Submitted::Done(Err(ErrorCode::GroupAuthorizationFailed));

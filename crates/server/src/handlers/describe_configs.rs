@@ -16,6 +16,7 @@ use protocol::messages::describe_configs::{
 };
 
 use super::config_rights;
+use super::entries::Repeats;
 use super::response_budget::ResponseBudget;
 use crate::broker::topics::validate_topic_name;
 use crate::config::{
@@ -36,11 +37,9 @@ pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) 
     let mut budget = ResponseBudget::new(context);
     let mut results = Vec::with_capacity(entries.len());
     for mut entries in entries.into_values() {
-        // Only the first entry that asks for all keys is answered: each would repeat the whole configuration.
-        let mut has_all_keys = false;
-        entries.retain(|(_, entry)| {
-            requested_keys(entry).is_some() || !std::mem::replace(&mut has_all_keys, true)
-        });
+        // An entry that names no keys is small and gets the whole configuration.
+        let mut all_keys = Repeats::default();
+        entries.retain(|(_, entry)| requested_keys(entry).is_some() || all_keys.admit(()));
         let Some((_, resource)) = entries.first() else { continue };
         let rows = budget
             .check()

@@ -12,7 +12,7 @@ use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribeGroupsR
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
-use super::entries::retain_first;
+use super::entries::Repeats;
 use super::groups::{self, Outcome};
 use super::operations;
 use crate::context::RequestContext;
@@ -23,7 +23,7 @@ const UNKNOWN_GROUP_SINCE: i16 = 6;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: DescribeGroupsRequest = context.decode(input)?;
-    retain_first(&mut request.groups, Str::clone);
+    Repeats::default().retain(&mut request.groups);
     let version = context.api_version;
     let reports_unknown_group = version >= UNKNOWN_GROUP_SINCE;
     let describe = |group_id: &Str| {

@@ -1,6 +1,6 @@
 //! DescribeProducers, version 0 (KIP-664): the producers that a partition remembers, whether this broker leads it or follows.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use replication::{Partition, Topic};
 use security::acl::ResourceType;
 use storage::producer_state::ProducerEntry;
 
-use super::entries::truncate_topic_name;
+use super::entries::{Repeats, truncate_topic_name};
 use super::response_budget::ResponseBudget;
 use crate::broker::topics::validate_topic_name;
 use crate::clock;
@@ -26,11 +26,9 @@ pub(super) fn handle(
     request: DescribeProducersRequest,
 ) -> DescribeProducersResponse {
     let mut budget = ResponseBudget::new(context);
-    let mut answered: HashMap<Str, HashSet<i32>> = HashMap::new();
+    let mut answered: HashMap<Str, Repeats<i32>> = HashMap::new();
     let topics = request.topics.into_iter().map(|mut topic| {
-        // A partition may have many producers, so it is described once per request.
-        let answered = answered.entry(topic.name.clone()).or_default();
-        topic.partition_indexes.retain(|index| answered.insert(*index));
+        answered.entry(topic.name.clone()).or_default().retain(&mut topic.partition_indexes);
         let indexes = topic.partition_indexes.iter().copied();
         let partitions = match find_topic(context, truncate_topic_name(&topic.name)) {
             Ok(local) => {

@@ -2,7 +2,6 @@
 //!
 //! 1 (KIP-1226): how many records are not done with yet. A partition without a state has start offset −1, and no error.
 
-use std::collections::HashSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -18,7 +17,7 @@ use protocol::messages::describe_share_group_offsets::{
 };
 use security::acl::ResourceType;
 
-use super::entries::is_group_id_affordable;
+use super::entries::{Repeats, is_group_id_affordable};
 use super::groups;
 use crate::broker::Broker;
 use crate::context::RequestContext;
@@ -35,9 +34,9 @@ pub(super) async fn handle(
     context: RequestContext,
     mut request: DescribeShareGroupOffsetsRequest,
 ) -> DescribeShareGroupOffsetsResponse {
-    // An entry without topics lists every partition of the group, so only the first such entry is answered.
-    let mut listed = HashSet::new();
-    request.groups.retain(|group| group.topics.is_some() || listed.insert(group.group_id.clone()));
+    // An entry without topics lists every partition of the group.
+    let mut listed = Repeats::default();
+    request.groups.retain(|group| group.topics.is_some() || listed.admit(group.group_id.clone()));
     let is_served = groups::serves_share_groups(&context);
     let groups = request.groups.into_iter().map(|group| {
         let context = context.clone();

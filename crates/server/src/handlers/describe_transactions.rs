@@ -12,7 +12,7 @@ use protocol::messages::describe_transactions::{
 use protocol::{Decoder, Str, UnknownTags};
 use security::acl::ResourceType;
 
-use super::entries::retain_first;
+use super::entries::Repeats;
 use super::transactions::{self, Outcome};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -21,7 +21,7 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: DescribeTransactionsRequest = context.decode(input)?;
-    retain_first(&mut request.transactional_ids, Str::clone);
+    Repeats::default().retain(&mut request.transactional_ids);
     let transactions = &context.broker.transactions;
     let describe = |transactional_id: &Str| {
         if !context.may(ResourceType::TransactionalId, transactional_id) {

@@ -3,7 +3,7 @@
 //! Two patterns break that proportion:
 //!
 //! - **Repeated entries.** Scanning the request for each entry is quadratic, and describing one large resource many times
-//!   multiplies the response. Use [`occurrences`] and [`retain_first`].
+//!   multiplies the response. Use [`occurrences`], [`retain_first`] and [`Repeats`].
 //! - **A long name with many partitions.** A name may have 32 KiB while a partition index has 4 bytes, so copying, hashing or
 //!   comparing the name once per partition is quadratic too. Do it once per topic, or use [`truncate_topic_name`].
 
@@ -12,6 +12,9 @@ use std::hash::Hash;
 
 /// More than twice the longest valid topic name (249 bytes), so that a truncated name is still invalid.
 const TRUNCATED_NAME_BYTES: usize = 512;
+/// Kafka answers every repetition of an entry. Answering two keeps that for a client's accidental duplicate, and at most
+/// doubles the response.
+const ANSWERS_PER_KEY_MAX: u8 = 2;
 /// A group id up to this length may be used with any number of partitions.
 const FREE_GROUP_ID_BYTES: usize = 255;
 /// Limit on the rest of a longer group id, multiplied by the partitions of one request.
@@ -31,6 +34,33 @@ pub(super) fn retain_first<T, K: Eq + Hash>(entries: &mut Vec<T>, key: impl Fn(&
     if entries.len() > 1 {
         let mut seen = HashSet::new();
         entries.retain(|entry| seen.insert(key(entry)));
+    }
+}
+
+/// Limits how often a request is answered about the same resource.
+#[derive(Debug)]
+pub(super) struct Repeats<K>(HashMap<K, u8>);
+
+impl<K> Default for Repeats<K> {
+    fn default() -> Self {
+        Self(HashMap::new())
+    }
+}
+
+impl<K: Eq + Hash> Repeats<K> {
+    /// Counts an entry with this key, and returns whether it is to be answered.
+    pub(super) fn admit(&mut self, key: K) -> bool {
+        let count = self.0.entry(key).or_default();
+        *count = count.saturating_add(1);
+        *count <= ANSWERS_PER_KEY_MAX
+    }
+
+    /// Removes the keys that are not to be answered.
+    pub(super) fn retain(&mut self, keys: &mut Vec<K>)
+    where
+        K: Clone,
+    {
+        keys.retain(|key| self.admit(key.clone()));
     }
 }
 
@@ -58,6 +88,13 @@ mod tests {
         assert_eq!(occurrences(entries.iter().map(|entry| entry.0))["b"], 2);
         retain_first(&mut entries, |entry| entry.0);
         assert_eq!(entries, [("b", 1), ("a", 2), ("c", 4)]);
+    }
+
+    #[test]
+    fn a_key_is_answered_at_most_twice() {
+        let mut keys = [vec![1, 2], vec![1; 1_000], vec![3, 2]].concat();
+        Repeats::default().retain(&mut keys);
+        assert_eq!(keys, [1, 2, 1, 3, 2]);
     }
 
     #[test]

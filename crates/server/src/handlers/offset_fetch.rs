@@ -24,7 +24,7 @@ use protocol::messages::offset_fetch::{
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
-use super::entries::truncate_topic_name;
+use super::entries::{Repeats, truncate_topic_name};
 use super::groups::{self, Outcome};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
@@ -36,7 +36,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     let request: OffsetFetchRequest = context.decode(input)?;
     let (version, image) = (context.api_version, context.broker.image());
     let requires_stable = request.require_stable;
-    let asked = without_repeats(versions::groups(version, request)).into_iter();
+    let asked = limit_repeats(versions::groups(version, request)).into_iter();
     let asked: Vec<Asked> = asked.map(|group| Asked::new(&context, group, &image)).collect();
     let submit = |asked: &Asked| {
         if !context.may(ResourceType::Group, &asked.group_id) {
@@ -60,17 +60,17 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }))
 }
 
-/// Drops the partitions, and the entries for a whole group, that the request has named before. A committed offset has up to
+/// Drops the partitions, and the entries for a whole group, that the request repeats too often. A committed offset has up to
 /// `offset.metadata.max.bytes` of metadata, which each repetition would copy.
-fn without_repeats(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchRequestGroup> {
-    let mut whole_groups = HashSet::new();
-    let mut seen: HashMap<Str, HashMap<(Str, Uuid), HashSet<i32>>> = HashMap::new();
+fn limit_repeats(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchRequestGroup> {
+    let mut whole_groups = Repeats::default();
+    let mut seen: HashMap<Str, HashMap<(Str, Uuid), Repeats<i32>>> = HashMap::new();
     groups.retain_mut(|group| {
-        let Some(topics) = &mut group.topics else { return whole_groups.insert(group.group_id.clone()) };
+        let Some(topics) = &mut group.topics else { return whole_groups.admit(group.group_id.clone()) };
         let seen = seen.entry(group.group_id.clone()).or_default();
         for topic in topics {
             let seen = seen.entry((topic.name.clone(), topic.topic_id)).or_default();
-            topic.partition_indexes.retain(|index| seen.insert(*index));
+            seen.retain(&mut topic.partition_indexes);
         }
         true
     });

@@ -13,7 +13,7 @@ use protocol::messages::share_group_describe::{
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
-use super::entries::retain_first;
+use super::entries::Repeats;
 use super::groups::{self, Outcome};
 use super::operations;
 use crate::context::RequestContext;
@@ -23,7 +23,7 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 1..=1;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: ShareGroupDescribeRequest = context.decode(input)?;
-    retain_first(&mut request.group_ids, Str::clone);
+    Repeats::default().retain(&mut request.group_ids);
     if !groups::serves_share_groups(&context) {
         let failed =
             request.group_ids.into_iter().map(|group_id| failed(group_id, ErrorCode::UnsupportedVersion));

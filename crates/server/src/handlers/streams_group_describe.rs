@@ -15,7 +15,7 @@ use protocol::messages::streams_group_describe::{
 use protocol::{Decoder, Str};
 use security::acl::ResourceType;
 
-use super::entries::retain_first;
+use super::entries::Repeats;
 use super::groups::{self, Outcome};
 use super::operations;
 use super::streams_group_heartbeat::is_served;
@@ -27,7 +27,7 @@ const DESCRIPTION_NOT_STORED: i8 = 1;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: StreamsGroupDescribeRequest = context.decode(input)?;
-    retain_first(&mut request.group_ids, Str::clone);
+    Repeats::default().retain(&mut request.group_ids);
     if !is_served(&context) {
         let refused = |group_id| failed(group_id, ErrorCode::UnsupportedVersion);
         let groups = request.group_ids.into_iter().map(refused).collect();
