@@ -22,6 +22,7 @@ mod layering;
 mod log_dirs;
 mod log_lines;
 mod logins;
+mod mapped_segments;
 mod metrics;
 mod network;
 mod overload;

@@ -277,6 +277,15 @@ impl Cluster {
         assert!(is_clean, "node {id} ended with {status}:\n{}", self.log(id));
     }
 
+    /// Returns the process id of a node.
+    ///
+    /// # Panics
+    /// When the node does not run.
+    #[must_use]
+    pub fn pid(&self, id: i32) -> u32 {
+        self.node(id).child.as_ref().expect("the node runs").id()
+    }
+
     /// Sends a signal by its name, such as STOP or CONT.
     ///
     /// # Panics

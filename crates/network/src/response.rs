@@ -25,7 +25,10 @@ const GATHERED_BYTES: usize = 64 << 10;
 /// So much is read into the page cache at once before it is sent.
 const FILL_BYTES: usize = 1 << 20;
 
-/// So much of a slice is in memory at once where it is encrypted.
+/// Bytes of a mapped slice offered for encryption at once: the size of rustls's send buffer.
+const MAPPED_BYTES: usize = 64 << 10;
+
+/// Bytes of a slice read at once for encryption, where the map cannot serve them.
 const ENCRYPTED_BYTES: usize = 128 << 10;
 
 /// A part of a response.
@@ -118,18 +121,30 @@ impl Response {
             let more = parts.peek().is_some();
             match part {
                 Part::Bytes(bytes) => stream.send(&bytes, more, &progress).await?,
-                Part::Slice(slice) => {
-                    for from in (0..slice.len()).step_by(ENCRYPTED_BYTES) {
-                        let to = slice.len().min(from + ENCRYPTED_BYTES);
-                        let bytes = read(slice.part(from..to), Vec::new(), &progress).await?;
-                        stream.send(&bytes, more || to < slice.len(), &progress).await?;
-                    }
-                }
+                Part::Slice(slice) => send_slice_encrypted(stream, &slice, &progress).await?,
             }
         }
         // Whatever the last part was.
         stream.flush(&progress).await
     }
+}
+
+/// Encrypts and sends a slice. Its last bytes may stay in the stream until the next flush.
+async fn send_slice_encrypted(stream: &TlsStream, slice: &LogSlice, progress: &impl Fn()) -> io::Result<()> {
+    let mut sent = 0;
+    while sent < slice.len() {
+        if let Some(taken) = stream.encrypt_mapped(&slice.part(sent..sent + MAPPED_BYTES))? {
+            sent += taken;
+        } else {
+            let bytes = read(slice.part(sent..sent + ENCRYPTED_BYTES), Vec::new(), progress).await?;
+            stream.send(&bytes, true, progress).await?;
+            sent += bytes.len();
+        }
+        if sent < slice.len() {
+            stream.flush(progress).await?;
+        }
+    }
+    Ok(())
 }
 
 async fn send_bytes(
@@ -157,9 +172,9 @@ async fn send_bytes(
 
 /// Gives `bytes` with those of the slice behind them.
 async fn read(slice: LogSlice, mut bytes: Vec<u8>, progress: &impl Fn()) -> io::Result<Vec<u8>> {
-    match without_waiting(|| slice.read_to(&mut bytes)) {
+    match without_waiting(|| slice.read_unmapped_to(&mut bytes)) {
         Some(read) => read.map(|()| bytes),
-        None => from_disk(move || slice.read_to(&mut bytes).map(|()| bytes), progress).await,
+        None => from_disk(move || slice.read_unmapped_to(&mut bytes).map(|()| bytes), progress).await,
     }
 }
 
@@ -228,6 +243,9 @@ async fn send_part(
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod mapped_tests;
 
 #[cfg(test)]
 mod tests {

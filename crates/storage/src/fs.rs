@@ -4,15 +4,21 @@
 //! POSIX promises and no more: written bytes are durable after `sync_data` of the file, directory entries (new,
 //! renamed, removed names) after `sync_dir` of their directory.
 //!
+//! Segments and indexes are read through memory maps: see [`File::view`] and [`mapped_reads`].
+//!
 //! Threads that serve connections are let in for what does not wait for the disk alone, see [`serving`].
 
 mod file_cache;
 pub(crate) mod in_memory;
 mod in_mind;
 mod large_pages;
+mod map_cache;
+mod map_window;
+pub mod mapped_reads;
 mod mapping;
 mod real_fs;
 pub mod serving;
+mod sigbus;
 mod write_back;
 
 use std::fmt::Debug;
@@ -25,7 +31,7 @@ use bytes::Bytes;
 use model::Millis;
 
 pub use file_cache::{FileCache, FileSlot};
-pub use mapping::Mapping;
+pub use map_cache::MapCache;
 pub use real_fs::{FlushObserver, RealFs};
 
 /// At a time.
@@ -48,6 +54,19 @@ pub enum Open {
     Write,
     /// A new file, for reading and writing; an existing one is an error of kind `AlreadyExists`.
     CreateNew,
+}
+
+/// The outcome of [`File::view`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub enum Viewed {
+    /// The visitor saw the file's bytes.
+    Valid,
+    /// The visitor was not called: the bytes are not in the page cache, or cannot be mapped now. Read them instead.
+    Unavailable,
+    /// The visitor may have seen zeros in place of the bytes, because the file is shorter or the disk failed. Discard what
+    /// it produced. A read reports the cause.
+    Invalid,
 }
 
 /// Files and directories by path.
@@ -144,7 +163,7 @@ pub trait File: Send + Sync + Debug {
     fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
     }
-    /// Cuts the file or extends it by zeros.
+    /// Cuts the file or extends it by zeros. Unmaps it first.
     ///
     /// # Errors
     /// As the system says.
@@ -190,11 +209,9 @@ pub trait File: Send + Sync + Debug {
     }
     /// Whether reading from `from` to `to` would not wait for the disk, as far as the system tells.
     fn is_cached(&self, from: u64, to: u64) -> bool;
-    /// The first `len` bytes, for reading.
-    ///
-    /// # Errors
-    /// The file is shorter, or as the system says.
-    fn map(&self, len: usize) -> io::Result<Mapping>;
+    /// Passes `len` bytes at `at` to `visit` straight from a memory map, if they are in the page cache. Never waits for the
+    /// disk. `set_len` waits for `visit`, so it must not block, and it must read the bytes on the calling thread.
+    fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed;
 }
 
 /// Copies the bytes of `source` from `from` to `to` to the place `at` in `copy`, which may be the same file.

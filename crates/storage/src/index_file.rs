@@ -11,14 +11,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use model::Offset;
 
+use crate::fs::mapped_reads::inspect;
 use crate::fs::serving::read_elsewhere;
-use crate::fs::{File, FileSlot, read_exact_at};
+use crate::fs::{File, FileSlot};
 use crate::log::place::Place;
 
 /// So many entries wait in memory at most.
 const TAIL_ENTRIES_MAX: usize = 512;
-/// The largest entry there is.
-const ENTRY_BYTES_MAX: usize = 16;
 /// So many entries are read at once when one is looked for.
 const BLOCK_ENTRIES: u32 = 256;
 /// `stored` before the file was looked at.
@@ -104,11 +103,13 @@ impl<E: Entry> IndexFile<E> {
             let at = in_tail as usize * E::BYTES;
             return self.tail.get(at..at + E::BYTES).and_then(E::decode).ok_or_else(invalid);
         }
-        let mut buffer = [0; ENTRY_BYTES_MAX];
-        let bytes = buffer.get_mut(..E::BYTES).ok_or_else(invalid)?;
+        self.inspect_stored(index, index + 1, E::decode)?.ok_or_else(invalid)
+    }
+
+    /// Applies `look` to the encoded entries `from..to` of the file.
+    fn inspect_stored<T>(&self, from: u32, to: u32, look: impl Fn(&[u8]) -> T) -> io::Result<T> {
         let file = self.place.open(&self.slot, self.base_offset, E::SUFFIX)?;
-        read_exact_at(&*file, bytes, u64::from(index) * E::BYTES as u64)?;
-        E::decode(bytes).ok_or_else(invalid)
+        inspect(&*file, u64::from(from) * E::BYTES as u64, (to - from) as usize * E::BYTES, look)
     }
 
     /// The last entry that is `below`, which holds for the first entries and none behind them; its number too.
@@ -150,11 +151,8 @@ impl<E: Entry> IndexFile<E> {
         if from == to {
             return Ok(None);
         }
-        let mut block = [0; BLOCK_ENTRIES as usize * ENTRY_BYTES_MAX];
-        let bytes = block.get_mut(..(to - from) as usize * E::BYTES).ok_or(io::ErrorKind::InvalidData)?;
-        let file = self.place.open(&self.slot, self.base_offset, E::SUFFIX)?;
-        read_exact_at(&*file, bytes, u64::from(from) * E::BYTES as u64)?;
-        let found = last_below_in::<E>(bytes, below).map(|(in_block, entry)| (from + in_block, entry));
+        let found = self.inspect_stored(from, to, |bytes| last_below_in::<E>(bytes, below))?;
+        let found = found.map(|(in_block, entry)| (from + in_block, entry));
         if let Some((index, _)) = found {
             self.last_found.store(index, Ordering::Relaxed);
         }
@@ -212,15 +210,10 @@ impl<E: Entry> IndexFile<E> {
     pub(crate) fn load(&self) -> io::Result<Vec<E>> {
         let file = self.place.open(&self.slot, self.base_offset, E::SUFFIX)?;
         let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
-        let mut bytes = vec![0; len];
-        read_exact_at(&*file, &mut bytes, 0)?;
-        let chunks = bytes.chunks_exact(E::BYTES);
-        let is_whole = chunks.remainder().is_empty();
-        chunks
-            .map(E::decode)
-            .collect::<Option<_>>()
-            .filter(|_| is_whole)
-            .ok_or(io::ErrorKind::InvalidData.into())
+        let entries = inspect(&*file, 0, len, |bytes| {
+            bytes.chunks_exact(E::BYTES).map(E::decode).collect::<Option<Vec<E>>>()
+        })?;
+        entries.filter(|_| len.is_multiple_of(E::BYTES)).ok_or(io::ErrorKind::InvalidData.into())
     }
 
     pub(crate) fn remove(&self) -> io::Result<()> {

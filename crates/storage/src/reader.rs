@@ -11,7 +11,8 @@ use model::batch::{BATCH_HEADER_LEN, BatchHeader};
 use model::{Millis, Offset};
 
 use crate::fs::in_memory::InMemory;
-use crate::fs::{File, read_exact_at};
+use crate::fs::mapped_reads::{append_to, copy_at};
+use crate::fs::{File, Viewed, read_exact_at};
 use crate::log::StorageError;
 
 /// A part of a segment's file: bytes of record batches, not read yet. Stays readable when the segment is deleted.
@@ -153,18 +154,28 @@ impl LogSlice {
         }
     }
 
+    /// Passes the bytes to `visit` straight from the segment's map. See [`File::view`].
+    pub fn view(&self, visit: &mut dyn FnMut(&[u8])) -> Viewed {
+        self.file.view(self.position, self.len, visit)
+    }
+
     /// Appends the bytes to `out`.
     ///
     /// # Errors
-    /// The file cannot be read, or was cut meanwhile; `out` is as before then.
+    /// The file cannot be read, or was truncated meanwhile. `out` is unchanged then.
     pub fn read_to(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        append_to(&*self.file, self.position, self.len, out)
+    }
+
+    /// Like [`Self::read_to`], but with a positioned read, which is cheaper for a few kilobytes that are copied once.
+    ///
+    /// # Errors
+    /// As [`Self::read_to`].
+    pub fn read_unmapped_to(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let start = out.len();
         out.resize(start + self.len, 0);
         let read = read_exact_at(&*self.file, out.get_mut(start..).unwrap_or_default(), self.position);
-        if read.is_err() {
-            out.truncate(start);
-        }
-        read
+        read.inspect_err(|_| out.truncate(start))
     }
 }
 
@@ -178,6 +189,8 @@ const CHUNK_BYTES: usize = 2048;
 const LONG_CHUNK_BYTES: usize = 64 << 10;
 /// So many chunks one behind the other are a long way.
 const CHUNKS_IN_A_ROW: u32 = 4;
+/// After this many jumps over large batches, headers are read: mapping the pages between them costs more than it saves.
+const MAPPED_JUMPS_MAX: u32 = 2;
 
 /// Walks the headers of the batches between two positions.
 pub(crate) struct HeaderScan<'a> {
@@ -192,13 +205,26 @@ pub(crate) struct HeaderScan<'a> {
     chunk_len: usize,
     /// Chunks that were read each right behind the one before.
     in_a_row: u32,
+    /// Consecutive chunks that did not adjoin the one before.
+    jumps: u32,
 }
 
 impl<'a> HeaderScan<'a> {
     /// A batch must begin at `position`; one ends at `end`.
     pub(crate) fn new(file: &'a dyn File, path: &'a Path, position: u64, end: u64) -> Self {
         let (chunk, long_chunk) = ([0; CHUNK_BYTES], Vec::new());
-        Self { file, path, position, end, chunk, long_chunk, chunk_position: 0, chunk_len: 0, in_a_row: 0 }
+        Self {
+            file,
+            path,
+            position,
+            end,
+            chunk,
+            long_chunk,
+            chunk_position: 0,
+            chunk_len: 0,
+            in_a_row: 0,
+            jumps: 0,
+        }
     }
 
     /// The next batch and its position.
@@ -223,6 +249,7 @@ impl<'a> HeaderScan<'a> {
             _ => {
                 let is_next = skip.is_some_and(|skip| skip <= self.chunk_len) && self.chunk_len > 0;
                 self.in_a_row = if is_next { self.in_a_row + 1 } else { 0 };
+                self.jumps = if is_next { 0 } else { self.jumps.saturating_add(1) };
                 self.read_chunk()?;
                 0
             }
@@ -235,7 +262,12 @@ impl<'a> HeaderScan<'a> {
         self.long_chunk.resize(if self.in_a_row < CHUNKS_IN_A_ROW { 0 } else { LONG_CHUNK_BYTES }, 0);
         let chunk = if self.long_chunk.is_empty() { &mut self.chunk[..] } else { &mut self.long_chunk };
         let wanted = usize::try_from(self.end - self.position).unwrap_or(chunk.len()).min(chunk.len());
-        let read = self.file.read_at(chunk.get_mut(..wanted).unwrap_or_default(), self.position);
+        let chunk = chunk.get_mut(..wanted).unwrap_or_default();
+        let read = if self.jumps > MAPPED_JUMPS_MAX {
+            self.file.read_at(chunk, self.position)
+        } else {
+            copy_at(self.file, chunk, self.position)
+        };
         self.chunk_len = read.map_err(|error| StorageError::io(self.path, error))?;
         self.chunk_position = self.position;
         Ok(())

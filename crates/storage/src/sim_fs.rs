@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use rustix::io::Errno;
 
 use crate::fs::serving::{read_elsewhere, refuse};
-use crate::fs::{File, FileCache, Fs, Mapping, Open};
+use crate::fs::{File, FileCache, Fs, Open, Viewed};
 pub use sim_disk::Counts;
 use sim_disk::{Fault, NodeId, Operation, SimDisk};
 use sim_inode::Dice;
@@ -35,6 +35,8 @@ pub struct SimFs {
 
 /// Few, so that closing and opening anew is tested too.
 const FILES_MAX: usize = 16;
+/// Out of this many views, one is unavailable and one is invalid.
+const VIEW_CYCLE: u64 = 11;
 
 impl SimFs {
     #[must_use]
@@ -365,11 +367,21 @@ impl File for SimFile {
         !self.fs.disk.lock().is_cold
     }
 
-    fn map(&self, len: usize) -> io::Result<Mapping> {
-        refuse("map");
-        let disk = self.fs.disk.lock();
-        let contents = disk.file(self.node)?.contents();
-        let bytes = contents.get(..len).ok_or(Errno::INVAL)?;
-        Ok(Mapping::from(bytes.to_vec()))
+    /// Some views are unavailable and some invalid, so that every test also runs the fallback to reads.
+    fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed {
+        let mut disk = self.fs.disk.lock();
+        disk.views += 1;
+        let contents = disk.file(self.node).ok().filter(|_| !disk.is_cold).map(|file| file.contents());
+        let bytes = contents.and_then(|all| all.get(usize::try_from(at).ok()?..)?.get(..len));
+        let (bytes, viewed) = match (bytes, disk.views % VIEW_CYCLE) {
+            (None, _) | (_, 0) => return Viewed::Unavailable,
+            (Some(_), 5) => (vec![0; len], Viewed::Invalid),
+            (Some(bytes), _) => (bytes.to_vec(), Viewed::Valid),
+        };
+        // Any other view is followed by a read, which is counted.
+        disk.counts.reads += u64::from(viewed == Viewed::Valid);
+        drop(disk);
+        visit(&bytes);
+        viewed
     }
 }

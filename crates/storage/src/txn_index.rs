@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use model::{Offset, ProducerId};
 
-use crate::fs::{File, FileSlot, read_exact_at};
+use crate::fs::mapped_reads::{append_to, inspect};
+use crate::fs::{File, FileSlot};
 use crate::log::place::{Place, TXN_INDEX_SUFFIX};
 
 /// A transaction that was aborted.
@@ -93,10 +94,9 @@ impl TxnIndex {
     pub(crate) fn load(&self) -> io::Result<Vec<AbortedTxn>> {
         let Some(file) = self.file()? else { return Ok(Vec::new()) };
         let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
-        let mut bytes = vec![0; len - len % ENTRY_BYTES];
-        read_exact_at(&*file, &mut bytes, 0)?;
-        let entries: Option<Vec<AbortedTxn>> =
-            bytes.chunks_exact(ENTRY_BYTES).map(AbortedTxn::decode).collect();
+        let entries: Option<Vec<AbortedTxn>> = inspect(&*file, 0, len - len % ENTRY_BYTES, |bytes| {
+            bytes.chunks_exact(ENTRY_BYTES).map(AbortedTxn::decode).collect()
+        })?;
         entries.ok_or_else(|| io::ErrorKind::InvalidData.into())
     }
 
@@ -109,8 +109,9 @@ impl TxnIndex {
         let mut bytes = Vec::new();
         while next < count {
             let entries = (count - next).min(ENTRIES_AT_ONCE);
-            bytes.resize(usize::try_from(entries).unwrap_or(0) * ENTRY_BYTES, 0);
-            read_exact_at(&*file, &mut bytes, next * ENTRY_BYTES as u64)?;
+            bytes.clear();
+            let len = usize::try_from(entries).unwrap_or(0) * ENTRY_BYTES;
+            append_to(&*file, next * ENTRY_BYTES as u64, len, &mut bytes)?;
             for entry in bytes.chunks_exact(ENTRY_BYTES) {
                 let entry = AbortedTxn::decode(entry).ok_or(io::ErrorKind::InvalidData)?;
                 if entry.first_offset < to {
@@ -130,12 +131,11 @@ impl TxnIndex {
     pub(crate) fn truncate_to(&self, offset: Offset) -> io::Result<()> {
         let Some(file) = self.file()? else { return Ok(()) };
         let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
-        let mut bytes = vec![0; len];
-        read_exact_at(&*file, &mut bytes, 0)?;
         // Zeros are no transaction: a marker is never the first record of its own.
         let is_kept = |it: &AbortedTxn| it.first_offset < it.last_offset && it.last_offset < offset;
-        let entries = bytes.chunks_exact(ENTRY_BYTES).map_while(AbortedTxn::decode);
-        let kept = entries.take_while(is_kept).count();
+        let kept = inspect(&*file, 0, len, |bytes| {
+            bytes.chunks_exact(ENTRY_BYTES).map_while(AbortedTxn::decode).take_while(is_kept).count()
+        })?;
         file.set_len((kept * ENTRY_BYTES) as u64)
     }
 
@@ -167,9 +167,8 @@ fn first_ending_at(file: &dyn File, count: u64, offset: Offset) -> io::Result<u6
     let (mut low, mut high) = (0, count);
     while low < high {
         let middle = u64::midpoint(low, high);
-        let mut bytes = [0; ENTRY_BYTES];
-        read_exact_at(file, &mut bytes, middle * ENTRY_BYTES as u64)?;
-        let entry = AbortedTxn::decode(&bytes).ok_or(io::ErrorKind::InvalidData)?;
+        let entry = inspect(file, middle * ENTRY_BYTES as u64, ENTRY_BYTES, AbortedTxn::decode)?;
+        let entry = entry.ok_or(io::ErrorKind::InvalidData)?;
         if entry.last_offset < offset { low = middle + 1 } else { high = middle }
     }
     Ok(low)

@@ -7,6 +7,8 @@ use std::task::{Context, Poll, ready};
 use parking_lot::{Mutex, MutexGuard};
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, Connection, IoState, ServerConfig, ServerConnection};
+use storage::LogSlice;
+use storage::fs::Viewed;
 use tokio::net::TcpStream;
 
 /// A connection whose handshake is done.
@@ -176,6 +178,25 @@ impl TlsStream {
             }
         }
         Ok(())
+    }
+
+    /// Encrypts the start of `slice` straight from its map, to be sent by [`Self::flush`]. Returns the number of bytes taken,
+    /// or `None` if the slice has to be read instead.
+    ///
+    /// # Errors
+    /// The segment became unreadable meanwhile. The socket is shut down then.
+    pub(crate) fn encrypt_mapped(&self, slice: &LogSlice) -> io::Result<Option<usize>> {
+        let mut session = self.session.lock();
+        let mut taken = Ok(0);
+        match slice.view(&mut |bytes| taken = session.writer().write(bytes)) {
+            Viewed::Valid => taken.map(Some),
+            Viewed::Unavailable => Ok(None),
+            Viewed::Invalid => {
+                // The session may now hold zeros in place of records. Shut down under its lock, so that they never leave.
+                rustix::net::shutdown(&self.socket, rustix::net::Shutdown::Both)?;
+                Err(io::Error::other("failed to read a mapped segment: it was truncated, or the disk failed"))
+            }
+        }
     }
 
     /// Without it some libraries complain of a connection that was cut.

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use object_store::path::Path;
 use object_store::{MultipartUpload, PutPayload};
+use storage::fs::File;
+use storage::fs::mapped_reads::append_to;
 use storage::fs::serving::may_wait;
-use storage::fs::{File, read_exact_at};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
@@ -22,7 +23,7 @@ use crate::walk::SegmentWalk;
 const PART_BYTES: u64 = 8 << 20;
 /// Parts of one segment that are on their way at a time.
 const PARTS_AT_ONCE: usize = 3;
-/// What one system call reads or writes of a part. The kernel lets others run between two calls, and on some systems not within one: a
+/// Bytes of a part that one system call writes. The kernel lets others run between two calls, and on some systems not within one: a
 /// part in one piece would keep requests of clients waiting for milliseconds.
 const PIECE_BYTES: usize = 128 << 10;
 /// An `.indexes` object is not larger.
@@ -180,10 +181,9 @@ impl Copying<'_> {
         }
         let log = Arc::clone(&self.log);
         let read = may_wait(move || {
-            let mut bytes = vec![0; len];
-            for (piece, at) in bytes.chunks_mut(PIECE_BYTES).zip((position..).step_by(PIECE_BYTES)) {
-                read_exact_at(&*log, piece, at).map_err(|error| error.to_string())?;
-            }
+            // The store's client keeps a part for retries, so it gets a copy and not the map.
+            let mut bytes = Vec::new();
+            append_to(&*log, position, len, &mut bytes).map_err(|error| error.to_string())?;
             walk.take(&bytes)?;
             Ok((walk, bytes.into()))
         });

@@ -1,7 +1,7 @@
 //! Reads the batches of a sealed segment one behind the other, and checks each.
 //!
-//! With positioned reads into a buffer that is used again, and not through a memory map: a replica may have to truncate
-//! the file meanwhile, and reading a map behind the end of its file kills the process.
+//! Batches are copied from the segment's map into a reused buffer. Working in the map would make a replica's truncation wait
+//! for a throttled cleaner, and the bytes written out could differ from the bytes whose checksum was verified.
 
 use std::path::Path;
 
@@ -10,6 +10,7 @@ use model::batch::{BATCH_HEADER_LEN, check_crc};
 
 use super::Pace;
 use crate::fs::File;
+use crate::fs::mapped_reads::copy_at;
 use crate::log::StorageError;
 
 /// See the module's description.
@@ -87,7 +88,7 @@ impl<'a> BatchReader<'a> {
             let room = window.bytes.get_mut(window.filled..).unwrap_or_default();
             let rest = usize::try_from(self.end.saturating_sub(from)).unwrap_or(usize::MAX);
             let room_len = room.len().min(rest);
-            let read = self.file.read_at(room.get_mut(..room_len).unwrap_or_default(), from);
+            let read = copy_at(self.file, room.get_mut(..room_len).unwrap_or_default(), from);
             let read = read.map_err(|error| StorageError::io(self.path, error))?;
             window.filled += read;
             self.pace.did_io(read as u64);

@@ -5,7 +5,7 @@ use std::os::fd::BorrowedFd;
 
 use bytes::Bytes;
 
-use super::{File, Mapping};
+use super::{File, Viewed};
 
 /// Nothing can be written to it.
 #[derive(Debug)]
@@ -58,7 +58,8 @@ impl File for InMemory {
         true
     }
 
-    fn map(&self, _: usize) -> io::Result<Mapping> {
-        Err(io::ErrorKind::Unsupported.into())
+    fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed {
+        let bytes = usize::try_from(at).ok().and_then(|at| self.0.get(at..)?.get(..len));
+        bytes.map(visit).map_or(Viewed::Unavailable, |()| Viewed::Valid)
     }
 }

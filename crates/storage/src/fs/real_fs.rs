@@ -5,8 +5,8 @@ use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -16,8 +16,9 @@ use rustix::fs::{CWD, FallocateFlags, OFlags, RenameFlags, fcntl_setfl, renameat
 use rustix::io::{Errno, ReadWriteFlags, preadv2};
 
 use super::file_cache::Descriptor;
+use super::map_cache::{FileMaps, MapCache};
 use super::serving::{self, refuse};
-use super::{File, FileCache, Fs, Mapping, Open, ZEROS, in_mind, large_pages, write_back};
+use super::{File, FileCache, Fs, Open, Viewed, ZEROS, in_mind, large_pages, write_back};
 
 /// Room for some ten thousand changes of the metadata.
 const RESERVE_BYTES: u64 = 8 << 20;
@@ -33,6 +34,7 @@ const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(10);
 #[derive(Clone, Debug)]
 pub struct RealFs {
     cache: Arc<FileCache>,
+    maps: Arc<MapCache>,
     observer: Option<Arc<dyn FlushObserver>>,
     /// A descriptor that is given up for the sync of a directory when there is no other: files are closed when a flush ends, and a
     /// flush syncs directories. Whoever opens a file holds the lock for reading, so that nobody else gets it.
@@ -51,7 +53,12 @@ pub trait FlushObserver: Send + Sync + std::fmt::Debug {
 impl Default for RealFs {
     fn default() -> Self {
         let spare = Arc::new(RwLock::new(spare_file()));
-        Self { cache: Arc::new(FileCache::for_this_process()), observer: None, spare }
+        Self {
+            cache: Arc::new(FileCache::for_this_process()),
+            maps: MapCache::of_process(),
+            observer: None,
+            spare,
+        }
     }
 }
 
@@ -59,6 +66,12 @@ impl RealFs {
     #[must_use]
     pub fn observed(observer: Arc<dyn FlushObserver>) -> Self {
         Self { observer: Some(observer), ..Self::default() }
+    }
+
+    /// Creates a file system that keeps its maps in `maps`, and not in the process-wide cache.
+    #[must_use]
+    pub fn with_maps(maps: Arc<MapCache>) -> Self {
+        Self { maps, ..Self::default() }
     }
 
     /// Calls `open` until there is a descriptor for it: it is better to wait than to fail where a failure would mean that
@@ -102,8 +115,16 @@ impl Fs for RealFs {
         let file = self.with_descriptor(|| options.open(path))?;
         let descriptor = self.cache.descriptor();
         let has_large_pages = how != Open::Read && large_pages::are_used_for(&file);
-        let (was_cut, is_direct) = Default::default();
-        Ok(Arc::new(RealFile { file, _descriptor: descriptor, was_cut, is_direct, has_large_pages }))
+        let (was_cut, is_direct, maps) = Default::default();
+        Ok(Arc::new(RealFile {
+            maps,
+            map_cache: Arc::clone(&self.maps),
+            file,
+            _descriptor: descriptor,
+            was_cut,
+            is_direct,
+            has_large_pages,
+        }))
     }
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
@@ -196,6 +217,9 @@ impl Fs for RealFs {
 
 #[derive(Debug)]
 struct RealFile {
+    /// Dropped before `file` is closed: an inode number identifies a file only while it is open.
+    maps: OnceLock<Arc<FileMaps>>,
+    map_cache: Arc<MapCache>,
     file: fs::File,
     _descriptor: Descriptor,
     /// The file was made shorter: whether `fdatasync` makes that durable is left to the file system, so the next
@@ -215,6 +239,14 @@ enum Cached {
 }
 
 impl RealFile {
+    fn maps(&self) -> io::Result<&FileMaps> {
+        if let Some(maps) = self.maps.get() {
+            return Ok(maps);
+        }
+        let maps = self.map_cache.of_file(&self.file)?;
+        Ok(self.maps.get_or_init(|| maps))
+    }
+
     fn write_some(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<usize> {
         loop {
             match rustix::io::pwritev(&self.file, parts, at) {
@@ -307,7 +339,7 @@ impl File for RealFile {
     fn set_len(&self, len: u64) -> io::Result<()> {
         refuse("set_len");
         self.was_cut.store(true, Ordering::Release);
-        self.file.set_len(len)
+        self.maps()?.without_maps(|| self.file.set_len(len))
     }
 
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {
@@ -369,9 +401,8 @@ impl File for RealFile {
         })
     }
 
-    fn map(&self, len: usize) -> io::Result<Mapping> {
-        refuse("map");
-        Mapping::of_file(&self.file, len)
+    fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed {
+        self.maps().map_or(Viewed::Unavailable, |maps| maps.view(&self.file, at, len, visit))
     }
 }
 
@@ -380,6 +411,7 @@ mod tests {
     use std::io::IoSlice;
 
     use super::RealFs;
+    use crate::fs::mapped_reads::inspect;
     use crate::fs::{Fs, Open, serving};
 
     #[test]
@@ -435,7 +467,7 @@ mod tests {
         let slices: Vec<IoSlice<'_>> = parts.iter().map(|part| IoSlice::new(part)).collect();
         file.write_at(&slices, 10).unwrap();
         let expected = parts.concat();
-        let mapped = file.map(20 + expected.len()).unwrap();
+        let mapped = inspect(&*file, 0, 20 + expected.len(), <[u8]>::to_vec).unwrap();
         assert_eq!(mapped[10..10 + expected.len()], expected);
         assert_eq!(mapped[10 + expected.len()..], [0; 10]);
         file.set_len(15).unwrap();
@@ -443,7 +475,7 @@ mod tests {
         let mut buffer = [9; 20];
         assert_eq!(file.read_at(&mut buffer, 5).unwrap(), 10);
         assert_eq!(buffer[10..], [9; 10]);
-        assert!(file.map(16).is_err(), "behind the end there would be a SIGBUS");
+        assert!(inspect(&*file, 0, 16, |_| ()).is_err(), "the range passes the end of the file");
         assert_eq!(
             fs.open(&dir.path().join("a"), Open::CreateNew).unwrap_err().kind(),
             std::io::ErrorKind::AlreadyExists

@@ -10,6 +10,7 @@ use model::{EndTxnMarker, LeaderEpoch, Millis, Offset, TransactionMarker};
 use super::place::{Place, SNAPSHOT_SUFFIX, parse_file_name, remove_if_exists};
 use super::stored::Stored;
 use super::{AppendInfo, Log, StorageError};
+use crate::fs::mapped_reads::inspect;
 use crate::fs::serving::elsewhere;
 use crate::fs::{File, Open, read_exact_at};
 use crate::producer_state::{ProducerEntry, ProducerError, ProducerState, Verdict};
@@ -314,9 +315,8 @@ pub(crate) fn replay(
                 continue;
             }
             let read_marker = || {
-                let mut batch = vec![0; header.size()];
-                read_exact_at(&*file, &mut batch, position).map_err(|e| StorageError::io(&path, e))?;
-                Ok(marker(&header, &batch))
+                inspect(&*file, position, header.size(), |batch| marker(&header, batch))
+                    .map_err(|e| StorageError::io(&path, e))
             };
             aborted.extend(note(producers, &header, read_marker)?);
         }

@@ -8,7 +8,7 @@ use model::record::Records;
 use model::{LeaderEpoch, Offset};
 
 use super::{Log, StorageError};
-use crate::fs::read_exact_at;
+use crate::fs::mapped_reads::inspect;
 use crate::segment::Segment;
 
 /// A record found by its timestamp.
@@ -74,12 +74,12 @@ impl Log {
             if header.max_timestamp < timestamp {
                 continue;
             }
-            let mut batch = vec![0; header.size()];
-            read_exact_at(&*file, &mut batch, position).map_err(failed)?;
+            let found = inspect(&*file, position, header.size(), |batch| {
+                check_crc(batch).map_err(|error| error.to_string())?;
+                first_record_at(&header, batch, self.log_start_offset, timestamp)
+            });
             let corrupt = |reason| StorageError::Corrupt { path: path.clone(), position, reason };
-            check_crc(&batch).map_err(|error| corrupt(error.to_string()))?;
-            let found =
-                first_record_at(&header, &batch, self.log_start_offset, timestamp).map_err(corrupt)?;
+            let found = found.map_err(failed)?.map_err(corrupt)?;
             if let Some((offset, timestamp)) = found {
                 let leader_epoch = header.partition_leader_epoch;
                 return Ok(Some(TimestampOffset { offset, timestamp, leader_epoch }));

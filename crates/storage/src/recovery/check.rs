@@ -3,16 +3,17 @@
 use std::ops::Not as _;
 use std::path::Path;
 
-use model::batch::{BATCH_HEADER_LEN, BatchHeader, check_crc};
+use model::batch::{BATCH_HEADER_LEN, BatchError, BatchHeader, check_crc};
 use model::{LeaderEpoch, Offset};
 
 use super::Trust;
 use crate::fs::File;
+use crate::fs::mapped_reads::{try_copy, try_inspect};
 use crate::log::{StorageError, is_padding};
 
 /// Read at once where only headers are looked at.
 const HOP_BYTES: usize = 2 << 10;
-/// Read at once where batches are checked.
+/// Read at once where batches are checked and the map cannot serve them.
 const CHECK_BYTES: usize = 256 << 10;
 
 /// A walk through a segment's file.
@@ -122,12 +123,10 @@ impl Check<'_> {
             return Ok(Err(Mismatch::NotABatch(reason)));
         }
         if header.next_offset() > self.trusted_below || self.is_last_written(&header, position)? {
-            let read_ahead = CHECK_BYTES.max(header.size());
-            let bytes = self.window.at(self.file, self.path, position, header.size(), read_ahead)?;
-            let Some(batch) = bytes.get(..header.size()) else {
+            let Some(checked) = self.window.check_crc(self.file, self.path, position, header.size())? else {
                 return Ok(Err(Mismatch::NotABatch("the file is shorter than it says".into())));
             };
-            if let Err(error) = check_crc(batch) {
+            if let Err(error) = checked {
                 return Ok(Err(Mismatch::NotABatch(error.to_string())));
             }
         }
@@ -152,6 +151,29 @@ impl Check<'_> {
 }
 
 impl Window {
+    /// Verifies the checksum of the `len` bytes at `position`, in the map unless they are buffered. Returns `None` if the file
+    /// is shorter.
+    fn check_crc(
+        &mut self,
+        file: &dyn File,
+        path: &Path,
+        position: u64,
+        len: usize,
+    ) -> Result<Option<Result<(), BatchError>>, StorageError> {
+        if self.start_of(position, len).is_none()
+            && let Some(checked) = try_inspect(file, position, len, check_crc)
+        {
+            return Ok(Some(checked));
+        }
+        Ok(self.at(file, path, position, len, CHECK_BYTES)?.get(..len).map(check_crc))
+    }
+
+    /// Returns where `position` lies in the buffer, if the buffer holds `len` bytes from there.
+    fn start_of(&self, position: u64, len: usize) -> Option<usize> {
+        let start = usize::try_from(position.checked_sub(self.position)?).ok()?;
+        (start.checked_add(len)? <= self.bytes.len()).then_some(start)
+    }
+
     /// The bytes from `position` on, at least `wanted` of them if the file has as many.
     fn at(
         &mut self,
@@ -161,15 +183,16 @@ impl Window {
         wanted: usize,
         read_ahead: usize,
     ) -> Result<&[u8], StorageError> {
-        let skip = position.checked_sub(self.position).and_then(|skip| usize::try_from(skip).ok());
-        let mut start = skip.unwrap_or(usize::MAX);
-        if start.checked_add(wanted).is_none_or(|end| end > self.bytes.len()) {
+        if let Some(start) = self.start_of(position, wanted) {
+            return Ok(self.bytes.get(start..).unwrap_or_default());
+        }
+        self.position = position;
+        self.bytes.resize(HOP_BYTES.max(wanted), 0);
+        if !try_copy(file, &mut self.bytes, position) {
             self.bytes.resize(read_ahead.max(wanted), 0);
             let read = file.read_at(&mut self.bytes, position).map_err(|e| StorageError::io(path, e))?;
             self.bytes.truncate(read);
-            self.position = position;
-            start = 0;
         }
-        Ok(self.bytes.get(start..).unwrap_or_default())
+        Ok(&self.bytes)
     }
 }

@@ -9,7 +9,7 @@ use model::Millis;
 
 use super::{Reserve, SHARE, User};
 use crate::fault::Fault;
-use crate::fs::{File, FileCache, Fs, Mapping, Open};
+use crate::fs::{File, FileCache, Fs, Open, Viewed};
 
 /// The log directories of a broker, or one of them, as one user sees them.
 #[derive(Clone, Debug)]
@@ -185,7 +185,7 @@ impl File for ReservedFile {
         self.file.as_fd()
     }
 
-    fn map(&self, len: usize) -> io::Result<Mapping> {
-        self.file.map(len)
+    fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed {
+        self.file.view(at, len, visit)
     }
 }

@@ -27,6 +27,8 @@ pub(super) struct SimDisk {
     pub(super) time: Millis,
     pub(super) flushes_by_hand: bool,
     pub(super) is_cold: bool,
+    /// Number of calls to `File::view`.
+    pub(super) views: u64,
     pub(super) has_large_pages: bool,
     /// Directories with a smaller number cannot be renamed.
     fixed_below: NodeId,
@@ -72,6 +74,7 @@ pub struct Counts {
     /// Of files and of directories.
     pub syncs: u64,
     pub opens: u64,
+    /// Positioned reads and valid views.
     pub reads: u64,
 }
 
@@ -87,6 +90,7 @@ impl SimDisk {
             time: Millis(0),
             flushes_by_hand: false,
             is_cold: false,
+            views: 0,
             has_large_pages: true,
             fixed_below: 0,
         }

@@ -17,6 +17,8 @@ metrics! {
     PROCESS_FDS = Gauge "process_open_fds" [];
     /// How many file descriptors may be open.
     PROCESS_FDS_MAX = Gauge "process_max_fds" [];
+    /// Memory maps of log segments and their indexes.
+    LOG_MAPS = Gauge "ottla_log_memory_maps" [];
     /// Threads.
     PROCESS_THREADS = Gauge "process_threads" [];
     /// When this process started, in seconds since the Unix epoch.

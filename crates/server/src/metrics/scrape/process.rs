@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use model::Millis;
+use storage::fs::MapCache;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
@@ -19,6 +20,7 @@ pub(super) fn collect(runtime: &Handle, memory: &mut Memory, now: Millis, famili
     families.set_if_known(catalog::PROCESS_VIRTUAL, stat.virtual_bytes);
     families.set_if_known(catalog::PROCESS_FDS, stat.open_fds);
     families.set_if_known(catalog::PROCESS_FDS_MAX, stat.max_fds);
+    families.set(catalog::LOG_MAPS, &[], MapCache::of_process().live_maps());
     families.set_if_known(catalog::PROCESS_THREADS, stat.threads);
     families.set_if_known(catalog::PROCESS_START, stat.start_time_seconds);
     #[allow(clippy::cast_precision_loss)]
