@@ -63,8 +63,8 @@ pub trait FlushTarget: Send + Sync {
     fn prepare_space(&self) {}
     /// Everything below `up_to` is durable: the tail is in the journal.
     fn journaled(&self, up_to: Offset);
-    /// After `journaled`, once every log of the round was told: this may wait for the disk.
-    fn begin_write_back(&self) {}
+    /// Called after `journaled` with the length of the tail, once every log of the round was notified. May wait for the disk.
+    fn begin_write_back(&self, _tail_len: usize) {}
     /// As `flush_handle`, for a sync that nobody waits for; one of each may be under way.
     fn settling_handle(&self) -> FlushHandle;
     /// Everything below `up_to` of a `settling_handle` is durable in the log's own files.
@@ -317,7 +317,8 @@ impl Shared {
         own().for_each(|(target, handle)| target.flushed(handle.up_to));
         let refused = own().filter(|(_, handle)| handle.tail.as_ref().is_some_and(Tail::is_little));
         refused.for_each(|(target, _)| target.prepare_space());
-        journaled().for_each(|(target, _)| target.begin_write_back());
+        let copied = journaled().filter_map(|(target, handle)| Some((target, handle.tail.as_ref()?.len)));
+        copied.filter(|(_, len)| *len > 0).for_each(|(target, len)| target.begin_write_back(len));
         self.settle(written.to_settle);
     }
 

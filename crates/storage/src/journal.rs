@@ -31,7 +31,7 @@ use model::{Offset, TopicPartition, Uuid};
 
 use crate::fault::Fault;
 use crate::flush::{FlushHandle, FlushTarget, address_of};
-use crate::fs::{File, Fs, Open, read_exact_at};
+use crate::fs::{File, Fs, Open};
 use blocks::{BLOCK_BYTES, BlockWriter};
 use frame::FrameWriter;
 pub(crate) use frame::JournaledTail;
@@ -40,20 +40,28 @@ pub(crate) use left::{LeftBehind, load, remove};
 /// Kafka takes no notice of files that it does not know in a log directory. Not `-0`: so end the names of partitions.
 const FILE_NAMES: [&str; 2] = [".flush-journal.0", ".flush-journal.1"];
 const FILE_BYTES_MAX: u64 = if cfg!(test) { 16 << 10 } else { 64 << 20 };
-/// While a file grows rounds wait for its zeros, so it does not grow without need: it is full when it has so much, and some more for each
-/// log in it, which costs a sync when the files take turns.
+/// Rounds wait while a file grows, so it grows only as needed. Switching files costs one sync per log, so a file takes this much, and more
+/// for each log in it, before it is full.
 const FILE_BYTES_MIN: u64 = FILE_BYTES_MAX / 64;
 const FILE_BYTES_PER_LOG: u64 = FILE_BYTES_MAX / 256;
-/// A file is made ready in steps, so that its length seldom changes with a sync.
+/// Large frames would fill such a file within a few rounds, and the logs would be synced almost as often as without a journal. So a file
+/// also takes this many frames, within `FILE_BYTES_FOR_FRAMES`: a start after a crash reads both files.
+const FRAMES_MIN: u32 = 128;
+const FILE_BYTES_FOR_FRAMES: u64 = FILE_BYTES_MAX / 4;
+/// A file is zeroed ahead in steps, so that a sync seldom has to store a new length.
 const STEP_BYTES: u64 = if cfg!(test) { BLOCK_BYTES as u64 } else { 128 << 10 };
-/// More than this at the end of one log is synced where it is: to write it twice would cost as much. Batches of producers that
-/// send as fast as they can are larger.
+/// Largest tail that is journaled whatever its batches. Writing a longer one twice usually costs more than syncing its log.
 pub(crate) const TAIL_BYTES_MAX: usize = 32 << 10;
-/// Unless it came in batches as small as this: then it is more only because the disk was slow for a moment. To sync each log where it is
-/// would take many times as long, and still more would wait after it.
-const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
+/// Limit for batches of up to `TAIL_BYTES_MAX`. It covers a Java producer with default settings, whose five requests of 16 KiB batches
+/// leave it limited by the duration of a round, not by disk bandwidth.
+const TAIL_OF_MEDIUM_BATCHES_MAX: usize = 128 << 10;
+/// Limit for batches of up to `SMALL_BATCH_BYTES_MAX`. Their tail is long only after the disk stalled; syncing each log then would make the
+/// next round longer still.
 const TAIL_OF_SMALL_BATCHES_MAX: usize = 512 << 10;
-const FRAME_BYTES_MAX: usize = 8 << 20;
+const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
+/// Tails that do not fit are synced in their logs. Recovery reads no further than `FILE_BYTES_MAX`, so a frame must fit into an empty file.
+const FRAME_BYTES_MAX: usize = if cfg!(test) { 8 << 10 } else { 8 << 20 };
+const _: () = assert!(FRAME_BYTES_MAX as u64 <= FILE_BYTES_MAX / 2);
 
 /// Whole batches at the end of a log, all that is not durable of it.
 #[derive(Clone, Debug)]
@@ -71,10 +79,12 @@ pub struct Tail {
 }
 
 impl Tail {
-    /// Whether it is worth to write it twice.
+    /// Returns whether copying the tail into the journal is cheaper than syncing its log.
     pub(crate) fn is_little(&self) -> bool {
         let max = if self.last_batch_len <= SMALL_BATCH_BYTES_MAX {
             TAIL_OF_SMALL_BATCHES_MAX
+        } else if self.last_batch_len <= TAIL_BYTES_MAX {
+            TAIL_OF_MEDIUM_BATCHES_MAX
         } else {
             TAIL_BYTES_MAX
         };
@@ -156,39 +166,39 @@ impl Journal {
     /// The disk is broken: as after a failed sync, nothing is known of what the block had before.
     pub(crate) fn write(&mut self, targets: &[(Arc<dyn FlushTarget>, FlushHandle)]) -> io::Result<Written> {
         let mut written = Written::default();
-        let tails = || {
-            let tails = targets.iter().enumerate().map(|(index, (_, handle))| (index, handle.tail.as_ref()));
-            tails.filter_map(|(index, tail)| Some((index, tail.filter(|tail| tail.is_little())?)))
-        };
         if !self.is_ready {
             return Ok(written);
         }
-        written.journaled.extend(tails().filter(|(_, tail)| tail.len == 0).map(|(index, _)| index));
-        if tails().all(|(_, tail)| tail.len == 0) {
-            return Ok(written);
-        }
-        let mut frame = FrameWriter::new(self.generation, self.number);
-        for (index, tail) in tails().filter(|(_, tail)| tail.len > 0) {
-            let read = |buffer: &mut [u8]| read_exact_at(&*tail.file, buffer, tail.position);
-            // One that was cut meanwhile, or cannot be read, is synced where it is.
-            if frame.len() + tail.len <= FRAME_BYTES_MAX && frame.add(tail, read).is_ok() {
+        let (mut tails, mut tails_len) = (Vec::new(), 0);
+        for (index, (_, handle)) in targets.iter().enumerate() {
+            let Some(tail) = handle.tail.as_ref().filter(|tail| tail.is_little()) else { continue };
+            if tail.len == 0 {
                 written.journaled.insert(index);
+            } else if tails_len + frame::encoded_len(tail) <= FRAME_BYTES_MAX {
+                tails_len += frame::encoded_len(tail);
+                tails.push((index, tail));
             }
         }
-        let end = self.writer.position() + frame.padded_len();
+        if tails.is_empty() {
+            return Ok(written);
+        }
+        let frame_len = frame::padded_len(tails_len);
+        let end = self.writer.position() + frame_len as u64;
         if end > self.full_at()
             && let Some(to_settle) = self.turn()
         {
             written.to_settle = to_settle;
-            frame.renumber(self.generation, self.number);
         } else if end > FILE_BYTES_MAX {
             return Ok(Written::default());
         }
-        match self.append(frame) {
-            Ok(file) => written.file = Some(file),
+        match self.append(&mut tails, frame_len) {
+            Ok(file) => {
+                written.file = Some(file);
+                written.journaled.extend(tails.iter().map(|(index, _)| index));
+            }
             Err(error) if Fault::of(&error) == Fault::Broken => return Err(error),
             Err(error) => {
-                // Of a full disk the logs are to hear, not their copies.
+                // A full disk is reported by the logs' own writes, not by their copies.
                 tracing::warn!(log_dir = %self.dir.display(), %error, "flush journal not written");
                 written.journaled.clear();
             }
@@ -215,20 +225,26 @@ impl Journal {
         }
     }
 
-    /// From where on the other file is written to, as soon as it is settled.
+    /// Returns the size beyond which the journal switches to the other file, as soon as that is settled.
     fn full_at(&self) -> u64 {
         // A file that was left without a frame would still have those of two generations before.
         if self.writer.position() == 0 {
             return FILE_BYTES_MAX;
         }
         let wanted = FILE_BYTES_MIN + FILE_BYTES_PER_LOG * self.members.len() as u64;
-        wanted.max(self.files[self.current].prepared).min(FILE_BYTES_MAX)
+        let for_frames = if self.number < FRAMES_MIN { FILE_BYTES_FOR_FRAMES } else { 0 };
+        wanted.max(for_frames).max(self.files[self.current].prepared).min(FILE_BYTES_MAX)
     }
 
-    fn append(&mut self, frame: FrameWriter) -> io::Result<Arc<dyn File>> {
-        let end = self.writer.position() + frame.padded_len();
-        let file = self.prepare(end)?;
-        self.writer.append(&*file, &frame.finish())?;
+    /// Writes `tails` as one frame of at most `frame_len` bytes. Removes from `tails` those that were truncated meanwhile or cannot be
+    /// read: their logs are synced directly.
+    fn append(&mut self, tails: &mut Vec<(usize, &Tail)>, frame_len: usize) -> io::Result<Arc<dyn File>> {
+        let file = self.prepare(self.writer.position() + frame_len as u64)?;
+        self.writer.append(&*file, frame_len, |buffer| {
+            let mut frame = FrameWriter::new(buffer);
+            tails.retain(|(_, tail)| frame.add(tail).is_ok());
+            frame.finish(self.generation, self.number)
+        })?;
         self.number += 1;
         Ok(file)
     }
@@ -264,7 +280,8 @@ impl Journal {
         self.settling = members.iter().map(address_of).collect();
         self.current = 1 - self.current;
         self.generation += 1;
-        (self.number, self.writer) = (0, BlockWriter::default());
+        self.number = 0;
+        self.writer.rewind();
         Some(members)
     }
 }
@@ -283,7 +300,7 @@ mod tests {
     use crate::sim_fs::SimFs;
 
     #[test]
-    fn what_small_batches_left_is_journaled_although_the_disk_was_slow_and_large_batches_are_not() {
+    fn the_smaller_the_batches_the_longer_the_tail_that_is_journaled() {
         let tail = |len, last_batch_len| Tail {
             partition: TopicPartition::new("orders", 0),
             topic_id: Uuid::from_u128(7),
@@ -295,6 +312,8 @@ mod tests {
         };
         assert!(tail(20 << 10, 20 << 10).is_little());
         assert!(tail(300 << 10, 1 << 10).is_little());
+        assert!(tail(5 * (16 << 10), 16 << 10).is_little());
+        assert!(!tail(300 << 10, 16 << 10).is_little());
         assert!(!tail(64 << 10, 64 << 10).is_little());
         assert!(!tail(16 << 20, 1 << 10).is_little());
     }

@@ -1,44 +1,71 @@
-//! Frames as whole blocks of the disk, which need no page cache: that spares a third of the CPU of a sync.
+//! Writes frames as whole disk blocks, which lets them bypass the page cache and saves a third of the CPU time of a sync.
 //!
 //! ```text
 //! │ block                   │ block                   │
-//! │ frames before │ the frame         │ zeros         │
+//! │ earlier frames │ the frame        │ zeros         │
 //! ```
 //!
-//! What the first block has of the frames before is written again as it was, as the page cache would do it.
+//! The part of the first block that belongs to earlier frames is rewritten unchanged, as the page cache would do.
 
 use std::io::{self, IoSlice};
 
 use crate::fs::{self, File};
 
 pub(super) const BLOCK_BYTES: usize = if cfg!(test) { 1024 } else { fs::BLOCK_BYTES };
+/// A buffer that grew beyond this for one large frame is freed afterwards.
+const RETAINED_BYTES_MAX: usize = 1 << 20;
 
-/// Writes a file from its beginning.
+/// Writes a file sequentially from its start.
 #[derive(Default)]
 pub(super) struct BlockWriter {
     position: u64,
-    /// What the block has before `position`.
-    begun: Vec<u8>,
+    /// Contents of the current block before `position`.
+    partial_block: Vec<u8>,
+    /// Reused between frames: allocating and zeroing it would cost more than copying the records.
+    buffer: Vec<u8>,
 }
 
 impl BlockWriter {
-    /// Where the next frame begins.
+    /// Returns the file position of the next frame.
     pub(super) fn position(&self) -> u64 {
         self.position
     }
 
-    /// Not durable when it returns. After an error the next frame takes the place of this one.
-    pub(super) fn append(&mut self, file: &dyn File, frame: &[u8]) -> io::Result<()> {
-        let len = self.begun.len() + frame.len();
-        let blocks_len = len.next_multiple_of(BLOCK_BYTES);
-        let mut memory = vec![0; blocks_len + BLOCK_BYTES];
-        let address = memory.as_ptr().addr();
-        let blocks = &mut memory[address.next_multiple_of(BLOCK_BYTES) - address..][..blocks_len];
-        blocks[..self.begun.len()].copy_from_slice(&self.begun);
-        blocks[self.begun.len()..len].copy_from_slice(frame);
-        file.write_at(&[IoSlice::new(blocks)], self.position - self.begun.len() as u64)?;
-        blocks[len - len % BLOCK_BYTES..len].clone_into(&mut self.begun);
-        self.position += frame.len() as u64;
-        Ok(())
+    /// Continues at the start of another file.
+    pub(super) fn rewind(&mut self) {
+        self.position = 0;
+        self.partial_block.clear();
+    }
+
+    /// Appends a frame, which `encode` builds in place: it gets `len_max` bytes of stale data and returns how many it has overwritten.
+    ///
+    /// The frame is not durable on return. After an error the next frame replaces this one.
+    pub(super) fn append(
+        &mut self,
+        file: &dyn File,
+        len_max: usize,
+        encode: impl FnOnce(&mut [u8]) -> usize,
+    ) -> io::Result<()> {
+        let start = self.partial_block.len();
+        // One block more, to align the address.
+        let capacity = (start + len_max).next_multiple_of(BLOCK_BYTES) + BLOCK_BYTES;
+        if self.buffer.len() < capacity {
+            self.buffer = vec![0; capacity];
+        }
+        let address = self.buffer.as_ptr().addr();
+        let aligned = &mut self.buffer[address.next_multiple_of(BLOCK_BYTES) - address..];
+        aligned[..start].copy_from_slice(&self.partial_block);
+        let end = start + encode(&mut aligned[start..start + len_max]);
+        let blocks = &mut aligned[..end.next_multiple_of(BLOCK_BYTES)];
+        blocks[end..].fill(0);
+        let written = file.write_at(&[IoSlice::new(blocks)], self.position - start as u64);
+        if written.is_ok() {
+            blocks[end - end % BLOCK_BYTES..end].clone_into(&mut self.partial_block);
+            self.position += (end - start) as u64;
+        }
+        if self.buffer.len() > RETAINED_BYTES_MAX {
+            self.buffer = Vec::new();
+        }
+        written
     }
 }

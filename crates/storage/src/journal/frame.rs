@@ -10,10 +10,11 @@
 
 use std::io;
 
-use bytes::{Buf, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 use model::{Offset, TopicPartition, Uuid};
 
 use super::Tail;
+use crate::fs::read_exact_at;
 
 const MAGIC: u32 = 0x4f54_4a31;
 const HEADER_LEN: usize = 24;
@@ -31,63 +32,57 @@ pub(crate) struct JournaledTail {
     pub(crate) batches: Bytes,
 }
 
-pub(super) struct FrameWriter(Vec<u8>);
+/// Returns the bytes that `tail` takes in a frame.
+pub(super) fn encoded_len(tail: &Tail) -> usize {
+    TAIL_HEADER_LEN + tail.partition.topic.len() + tail.len
+}
 
-impl FrameWriter {
-    pub(super) fn new(generation: u64, number: u32) -> Self {
-        let mut frame = Self(vec![0; HEADER_LEN]);
-        frame.renumber(generation, number);
-        frame
+/// Returns the bytes that a frame takes in the file, given the `encoded_len` of its tails.
+pub(super) fn padded_len(tails_len: usize) -> usize {
+    (HEADER_LEN + tails_len).next_multiple_of(SECTOR_LEN)
+}
+
+/// Builds a frame in a buffer that holds stale data.
+pub(super) struct FrameWriter<'a> {
+    buffer: &'a mut [u8],
+    len: usize,
+}
+
+impl<'a> FrameWriter<'a> {
+    /// `buffer` must hold the `padded_len` of all tails that will be added.
+    pub(super) fn new(buffer: &'a mut [u8]) -> Self {
+        Self { buffer, len: HEADER_LEN }
     }
 
-    pub(super) fn renumber(&mut self, generation: u64, number: u32) {
-        self.0[12..16].copy_from_slice(&number.to_be_bytes());
-        self.0[16..24].copy_from_slice(&generation.to_be_bytes());
-    }
-
-    pub(super) fn len(&self) -> usize {
-        self.0.len()
-    }
-
-    pub(super) fn padded_len(&self) -> u64 {
-        self.0.len().next_multiple_of(SECTOR_LEN) as u64
-    }
-
-    /// Adds a tail, whose bytes `read` gives. After an error the frame is as before.
-    pub(super) fn add(
-        &mut self,
-        tail: &Tail,
-        read: impl FnOnce(&mut [u8]) -> io::Result<()>,
-    ) -> io::Result<()> {
-        let before = self.0.len();
+    /// Adds a tail, reading its batches from the log's file. After an error the frame is unchanged.
+    pub(super) fn add(&mut self, tail: &Tail) -> io::Result<()> {
         let topic = tail.partition.topic.as_bytes();
         let too_long = |_| io::Error::from(io::ErrorKind::InvalidInput);
-        let (topic_len, len) =
-            (u16::try_from(topic.len()).map_err(too_long)?, u32::try_from(tail.len).map_err(too_long)?);
-        self.0.extend_from_slice(&tail.topic_id.as_u128().to_be_bytes());
-        self.0.extend_from_slice(&tail.partition.partition.to_be_bytes());
-        self.0.extend_from_slice(&tail.from.0.to_be_bytes());
-        self.0.extend_from_slice(&topic_len.to_be_bytes());
-        self.0.extend_from_slice(topic);
-        self.0.extend_from_slice(&len.to_be_bytes());
-        let start = self.0.len();
-        self.0.resize(start + tail.len, 0);
-        let done = read(&mut self.0[start..]);
-        if done.is_err() {
-            self.0.truncate(before);
-        }
-        done
+        let mut rest = &mut self.buffer[self.len..][..encoded_len(tail)];
+        rest.put_u128(tail.topic_id.as_u128());
+        rest.put_i32(tail.partition.partition);
+        rest.put_i64(tail.from.0);
+        rest.put_u16(u16::try_from(topic.len()).map_err(too_long)?);
+        rest.put_slice(topic);
+        rest.put_u32(u32::try_from(tail.len).map_err(too_long)?);
+        read_exact_at(&*tail.file, rest, tail.position)?;
+        self.len += encoded_len(tail);
+        Ok(())
     }
 
-    pub(super) fn finish(mut self) -> Vec<u8> {
-        // No longer than FRAME_BYTES_MAX and one tail.
-        let len = u32::try_from(self.0.len()).unwrap_or(u32::MAX);
-        let checksum = crc32c::crc32c(&self.0[CHECKED_FROM..]);
-        self.0[..4].copy_from_slice(&MAGIC.to_be_bytes());
-        self.0[4..8].copy_from_slice(&len.to_be_bytes());
-        self.0[8..12].copy_from_slice(&checksum.to_be_bytes());
-        self.0.resize(self.0.len().next_multiple_of(SECTOR_LEN), 0);
-        self.0
+    /// Writes the header and the padding, and returns the padded length.
+    pub(super) fn finish(self, generation: u64, number: u32) -> usize {
+        let padded_len = self.len.next_multiple_of(SECTOR_LEN);
+        self.buffer[self.len..padded_len].fill(0);
+        let (mut header, checked) = self.buffer[..self.len].split_at_mut(CHECKED_FROM);
+        let mut numbers = &mut *checked;
+        numbers.put_u32(number);
+        numbers.put_u64(generation);
+        header.put_u32(MAGIC);
+        // The journal limits frames to a few MiB.
+        header.put_u32(u32::try_from(self.len).unwrap_or(u32::MAX));
+        header.put_u32(crc32c::crc32c(checked));
+        padded_len
     }
 }
 
@@ -156,27 +151,46 @@ mod tests {
     use crate::sim_fs::SimFs;
 
     fn frame(generation: u64, number: u32, texts: &[&'static str]) -> Vec<u8> {
-        let file = SimFs::new().open(Path::new("/any"), Open::CreateNew).unwrap();
-        let mut frame = FrameWriter::new(generation, number);
+        let mut buffer = vec![0xee; 2 * SECTOR_LEN];
+        let mut frame = FrameWriter::new(&mut buffer);
         for text in texts {
+            let file = SimFs::new().open(Path::new("/any"), Open::CreateNew).unwrap();
+            file.write_at(&[io::IoSlice::new(text.as_bytes())], 0).unwrap();
             let tail = Tail {
                 partition: TopicPartition::new("orders", 3),
                 topic_id: Uuid::from_u128(7),
                 from: Offset(5),
-                file: file.clone(),
+                file,
                 position: 0,
                 len: text.len(),
                 last_batch_len: text.len(),
             };
-            let read = |buffer: &mut [u8]| {
-                buffer.copy_from_slice(text.as_bytes());
-                Ok(())
-            };
-            frame.add(&tail, read).unwrap();
-            assert!(frame.add(&tail, |_| Err(io::ErrorKind::UnexpectedEof.into())).is_err());
+            frame.add(&tail).unwrap();
+            assert!(frame.add(&Tail { len: text.len() + 1, ..tail }).is_err(), "the file is shorter");
         }
-        assert_eq!(frame.padded_len() % SECTOR_LEN as u64, 0);
-        frame.finish()
+        let len = frame.finish(generation, number);
+        assert_eq!(len, SECTOR_LEN);
+        buffer.truncate(len);
+        buffer
+    }
+
+    /// A journal that an older version left after a crash must stay readable.
+    #[test]
+    fn the_encoding_is_stable_and_contains_no_stale_bytes() {
+        let checked = [
+            &[0, 0, 0, 2][..],
+            &[0, 0, 0, 0, 0, 0, 0, 9],
+            &7u128.to_be_bytes(),
+            &[0, 0, 0, 3],
+            &[0, 0, 0, 0, 0, 0, 0, 5],
+            b"\0\x06orders",
+            b"\0\0\0\x03abc",
+        ];
+        let checked = checked.concat();
+        let mut expected =
+            [&b"OTJ1"[..], &[0, 0, 0, 67], &crc32c::crc32c(&checked).to_be_bytes(), &checked[..]].concat();
+        expected.resize(SECTOR_LEN, 0);
+        assert_eq!(frame(9, 2, &["abc"]), expected);
     }
 
     fn read(file: Vec<u8>) -> (u64, Vec<String>) {

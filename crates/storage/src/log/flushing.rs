@@ -10,9 +10,11 @@ use crate::flush::FlushHandle;
 use crate::fs::File;
 use crate::journal::Tail;
 
-/// What is durable in the journal alone is written to the log's own file in pieces of this size: all of it at once would keep the
-/// disk from those who wait for it.
-const WRITE_BACK_BYTES: u64 = 64 << 10;
+/// Journaled records are written back to the log's own file in steps. One large write would keep the disk from rounds that producers wait
+/// for; small steps under heavy load would add a disk request to every round. So a step is about `WRITE_BACK_ROUNDS` rounds of the log.
+const WRITE_BACK_BYTES_MIN: u64 = 64 << 10;
+const WRITE_BACK_BYTES_MAX: u64 = 512 << 10;
+const WRITE_BACK_ROUNDS: u64 = 32;
 
 /// A crash costs a scan of what was not flushed: of not much more than this.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
@@ -93,14 +95,15 @@ impl Log {
         self.note_durable(up_to);
     }
 
-    /// What the system is to begin to write to the disk: the file, from where and to where. To be asked after `mark_journaled`.
-    pub(crate) fn take_write_back(&mut self) -> Option<(Arc<dyn File>, u64, u64)> {
+    /// Returns the file and byte range whose write-back is due. Call it after `mark_journaled`, with the length of the journaled tail.
+    pub(crate) fn take_write_back(&mut self, tail_len: usize) -> Option<(Arc<dyn File>, u64, u64)> {
         let stored = self.stored.as_mut()?;
         let (segment, position) = stored.durable_position?;
         // Whole pages, which may be as large as this: the last one is written to again soon.
-        let to = position - position % WRITE_BACK_BYTES;
+        let to = position - position % WRITE_BACK_BYTES_MIN;
+        let step = (tail_len as u64 * WRITE_BACK_ROUNDS).clamp(WRITE_BACK_BYTES_MIN, WRITE_BACK_BYTES_MAX);
         let from = if stored.written_back.0 == segment { stored.written_back.1 } else { 0 };
-        if segment != stored.active().base_offset || to < from + WRITE_BACK_BYTES {
+        if segment != stored.active().base_offset || to < from + step {
             return None;
         }
         stored.written_back = (segment, to);

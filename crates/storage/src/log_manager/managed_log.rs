@@ -353,8 +353,8 @@ impl FlushTarget for ManagedLog {
         }
     }
 
-    fn begin_write_back(&self) {
-        let write_back = self.lock().ok().and_then(|mut log| log.take_write_back());
+    fn begin_write_back(&self, tail_len: usize) {
+        let write_back = self.lock().ok().and_then(|mut log| log.take_write_back(tail_len));
         if let Some((file, from, to)) = write_back {
             file.begin_write_back(from, to);
         }

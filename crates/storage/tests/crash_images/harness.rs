@@ -171,6 +171,11 @@ fn batch(base: i64, dice: &mut Dice) -> Vec<u8> {
     let records = 1 + dice.below(4) as i32;
     let size_max = if dice.below(4) == 0 { 3000 } else { 200 };
     let size = 10 + dice.below(size_max);
+    batch_of(base, records, size, dice)
+}
+
+/// Returns a batch with `size` bytes of random payload.
+pub(crate) fn batch_of(base: i64, records: i32, size: u64, dice: &mut Dice) -> Vec<u8> {
     let payload: Vec<u8> = (0..size).map(|_| dice.below(256) as u8).collect();
     let mut body = Vec::new();
     body.extend(0i16.to_be_bytes());
@@ -205,6 +210,7 @@ pub(crate) fn batch_size(bytes: &[u8]) -> Option<usize> {
 }
 
 /// Chance from a seed.
+#[derive(Debug)]
 pub(crate) struct Dice(pub(crate) u64);
 
 impl Dice {

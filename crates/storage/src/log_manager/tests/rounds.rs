@@ -118,6 +118,32 @@ fn the_journal_of_one_log_stays_small_and_has_all_while_its_files_take_turns() {
 }
 
 #[test]
+fn frames_of_varying_size_survive_power_cuts_and_one_too_large_for_the_journal_is_synced_in_the_log() {
+    let busy = Busy::new();
+    // Frames end at every sector of a block, also where the journal switches files.
+    let varying = (0..30).map(|round| 10 + round * 337 % 1_500);
+    for value_len in varying.chain([3_000, 10, 20 << 10, 10, 6_000, 10]) {
+        busy.append(value_len);
+        busy.flush();
+        busy.assert_outlives_power_cuts();
+    }
+}
+
+#[test]
+fn a_log_whose_tail_cannot_be_read_is_synced_itself() {
+    let busy = Busy::new();
+    busy.append(10);
+    busy.log.request_flush();
+    let mut round = busy.log.dir().flusher().begin_round().unwrap();
+    let file = busy.fs.open(Path::new(SEGMENT), Open::Write).unwrap();
+    file.set_len(file.len().unwrap() - 1).unwrap();
+    round.sync();
+    round.end();
+    // Only a sync of the log's own file advances the recovery point.
+    assert_eq!(busy.log.lock().unwrap().recovery_point(), Offset(2));
+}
+
+#[test]
 fn large_batches_are_written_once() {
     let busy = Busy::new();
     for _ in 0..20 {
