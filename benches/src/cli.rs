@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 
+use crate::compare::perf_test::{self, PerfTestOptions};
 use crate::compare::{self, Group, Settings};
 use crate::floor::{self, Mode};
 use crate::server::{System, end_after, end_on_interrupt};
@@ -35,7 +36,7 @@ enum Command {
     Latency(single::Latency),
     /// Start a broker and measure until it has acknowledged a record
     Startup(single::Startup),
-    /// Start a broker and measure its idle memory
+    /// Start a broker and measure its memory after traffic
     Memory(single::Memory),
     /// Fill a broker, kill -9, restart, fetch
     Recovery(single::Recovery),
@@ -52,13 +53,13 @@ struct Compare {
     /// Tiny sizes, to see that everything runs; the figures mean nothing
     #[arg(long)]
     smoke: bool,
-    /// Alternating pairs (single: 5, quick: 2; other groups: 1)
-    #[arg(long)]
+    /// Rounds in which each system is measured once (single: 5, quick: 2; perf-test: 3; other groups: 1)
+    #[arg(long, visible_alias = "rounds")]
     pairs: Option<usize>,
     /// How often a measurement is repeated at most while the host takes processors away (3)
     #[arg(long)]
     repetitions: Option<usize>,
-    /// Only rows whose key begins with one of these
+    /// Only rows whose key begins with one of these (perf-test: large, small, latency)
     #[arg(long, value_delimiter = ',')]
     rows: Vec<String>,
     /// Who is measured
@@ -67,9 +68,11 @@ struct Compare {
     /// Bytes of the log in the recovery row, in GiB
     #[arg(long)]
     recovery_gib: Option<u64>,
-    /// Rows that begin later than so many minutes are left out (single, librdkafka: 90, other groups: 5)
+    /// Rows that begin later than so many minutes are left out (single, perf-test, librdkafka: 90, other groups: 5)
     #[arg(long)]
     minutes_max: Option<u64>,
+    #[command(flatten)]
+    perf_test: PerfTestOptions,
 }
 
 #[derive(Debug, Args)]
@@ -120,6 +123,7 @@ impl Compare {
             (_, true, _) => Settings::smoke(),
             (Group::Single, _, false) => Settings::full(),
             (Group::Single, ..) => Settings::quick(),
+            (Group::PerfTest, _, false) => Settings { pairs: 3, ..Settings::quick() },
             _ => Settings { pairs: 1, ..Settings::quick() },
         };
         settings.group = self.group;
@@ -132,7 +136,12 @@ impl Compare {
         settings.repetitions_max = self.repetitions.unwrap_or(settings.repetitions_max);
         settings.rows = self.rows;
         settings.systems = self.systems;
-        println!("{}", compare::run(&settings)?);
+        let report = match (self.group, self.smoke) {
+            (Group::PerfTest, true) => perf_test::run(&settings, self.perf_test.smoke())?,
+            (Group::PerfTest, false) => perf_test::run(&settings, self.perf_test)?,
+            _ => compare::run(&settings)?,
+        };
+        println!("{report}");
         Ok(())
     }
 }

@@ -3,6 +3,7 @@
 
 mod bench;
 mod group;
+pub mod perf_test;
 mod rows;
 mod settings;
 mod table;

@@ -9,6 +9,7 @@ mod groups;
 mod librdkafka;
 mod log_life;
 mod memory;
+mod perf_test;
 mod produce;
 mod recovery;
 mod security;
@@ -38,6 +39,7 @@ pub use log_life::{
     CompactionReport, DisturbanceReport, compaction, produce_beside_compaction, retention_pass,
 };
 pub use memory::{MemoryReport, create_idle_partitions, idle, memory};
+pub use perf_test::PerfTools;
 pub use produce::{ProducePlan, paced, produce};
 pub use recovery::{RecoveryPlan, recovery};
 pub use security::{fetch_through_tls, handshakes, memory_of_tls, produce_through_tls, produce_with_acls};

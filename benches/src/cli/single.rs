@@ -210,7 +210,7 @@ impl Memory {
         end_on_interrupt()?;
         end_after(LIMIT);
         let report = measure::memory(self.system, self.partitions)?;
-        println!("{} idle: {:?}", self.system, report.idle);
+        println!("{} after traffic: {:?}", self.system, report.after_traffic);
         println!("with {} idle partitions: {:?}", self.partitions, report.with_partitions);
         Ok(())
     }

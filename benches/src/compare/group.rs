@@ -11,6 +11,8 @@ pub enum Group {
     /// One broker: produce, consume, latency, start, memory, recovery, groups
     #[default]
     Single,
+    /// One broker or three: Apache Kafka's producer, consumer and end-to-end latency tools with their defaults
+    PerfTest,
     /// One broker and three: librdkafka as the client
     Librdkafka,
     /// One broker: transactions, and reading what is committed
@@ -37,6 +39,8 @@ impl Group {
     pub(super) fn rows(self) -> &'static [Row] {
         match self {
             Self::Single => rows::SINGLE,
+            // Has its own loads and report: see `perf_test.rs`.
+            Self::PerfTest => &[],
             Self::Librdkafka => rows::LIBRDKAFKA,
             Self::Transactions => rows::TRANSACTIONS,
             Self::ConsumerGroups => rows::CONSUMER_GROUPS,
@@ -53,7 +57,9 @@ impl Group {
     /// Rows that begin later than this are left out, and the report says so.
     #[must_use]
     pub fn limit(self) -> Duration {
-        Duration::from_secs(60 * if matches!(self, Self::Single | Self::Librdkafka) { 90 } else { 5 })
+        Duration::from_secs(
+            60 * if matches!(self, Self::Single | Self::Librdkafka | Self::PerfTest) { 90 } else { 5 },
+        )
     }
 
     /// Whether all such rows of a system are measured before the next one: three brokers take long to start and to warm up, so

@@ -129,16 +129,17 @@ pub(super) const SINGLE: &[Row] = &[
     Row {
         key: "memory",
         figures: &[
-            figure("RSS idle", "MiB", "≤ 8"),
-            figure("— of it anonymous", "MiB", ""),
-            figure("— with 10,000 idle partitions", "MiB", "≤ 16"),
+            figure("RSS after traffic", "MiB", ""),
+            figure("— anonymous", "MiB", ""),
+            figure("RSS with 10,000 more, idle partitions", "MiB", ""),
+            figure("— anonymous", "MiB", ""),
         ],
         fresh_brokers: true,
         measure: memory,
     },
     Row {
         key: "idle",
-        figures: &[figure("CPU idle", "% of a core", "≤ 0.1"), figure("— RSS after that", "MiB", "≤ 8")],
+        figures: &[figure("CPU idle", "% of a core", "≤ 0.1")],
         fresh_brokers: true,
         measure: idle,
     },
@@ -292,13 +293,13 @@ fn startup(_: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
 
 fn memory(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
     let report = measure::memory(system, bench.settings.idle_partitions)?;
-    let kib = [report.idle.total_kib, report.idle.anonymous_kib, report.with_partitions.total_kib];
-    Ok(kib.map(|kib| kib as f64 / 1024.0).to_vec())
+    let kib =
+        [report.after_traffic, report.with_partitions].map(|memory| [memory.total_kib, memory.anonymous_kib]);
+    Ok(kib.as_flattened().iter().map(|kib| *kib as f64 / 1024.0).collect())
 }
 
 fn idle(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
-    let (cpu, memory) = measure::idle(system, 10 * bench.settings.latency_duration)?;
-    Ok(vec![100.0 * cpu, memory.total_kib as f64 / 1024.0])
+    Ok(vec![100.0 * measure::idle(system, 10 * bench.settings.latency_duration)?])
 }
 
 fn recovery(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {

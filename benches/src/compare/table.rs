@@ -98,7 +98,7 @@ pub(super) fn render(settings: &Settings, measured: &[Measured], conditions: &st
     out
 }
 
-fn cell(values: &[f64]) -> String {
+pub(super) fn cell(values: &[f64]) -> String {
     let (Some(middle), Some(low), Some(high)) =
         (median(values), values.iter().copied().reduce(f64::min), values.iter().copied().reduce(f64::max))
     else {
@@ -119,7 +119,7 @@ fn number(value: f64) -> String {
     }
 }
 
-fn median(values: &[f64]) -> Option<f64> {
+pub(super) fn median(values: &[f64]) -> Option<f64> {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     let upper = *sorted.get(sorted.len() / 2)?;

@@ -1,9 +1,10 @@
-//! Resident memory and CPU of a broker that does nothing.
+//! Resident memory of a broker after traffic, and CPU time of an idle one.
 
 use std::time::Duration;
 
-use super::Target;
+use super::{FetchPlan, ProducePlan, Target, fetch, produce};
 use crate::admin::{self, Durability, Topic};
+use crate::batch::BatchShape;
 use crate::proc_stat::{self, Memory};
 use crate::server::{Broker, System};
 
@@ -13,38 +14,64 @@ const IDLE_CPU: Duration = Duration::from_millis(100);
 const SETTLE_MAX: Duration = Duration::from_secs(60);
 /// Partitions of one topic: Apache Kafka refuses 10,000 in one request.
 const PARTITIONS_PER_TOPIC: i32 = 2_000;
+/// Bytes that a broker receives with fsync, and again as many that it receives and serves, before its memory is read.
+const TRAFFIC_BYTES: u64 = 128 << 20;
 
 #[derive(Clone, Copy, Debug)]
 pub struct MemoryReport {
-    pub idle: Memory,
+    pub after_traffic: Memory,
     pub with_partitions: Memory,
 }
 
-/// A fresh broker: idle, then with `partitions` partitions that never got a record.
+/// Measures a new broker after it has served producers and a consumer, and again with `partitions` more, empty partitions.
 ///
 /// # Errors
-/// When the broker does not come up or refuses the partitions.
+/// The broker does not start, a load fails, or the partitions are refused.
 pub fn memory(system: System, partitions: i32) -> anyhow::Result<MemoryReport> {
     let broker = Broker::start(system)?;
-    settle(broker.pid())?;
-    let idle = proc_stat::memory(broker.pid())?;
     let target = Target { address: broker.address(), pid: broker.pid(), peer: crate::load::Peer::Kafka };
+    send_traffic(target)?;
+    settle(broker.pid())?;
+    let after_traffic = proc_stat::memory(broker.pid())?;
     create_idle_partitions(target, partitions)?;
     settle(broker.pid())?;
-    Ok(MemoryReport { idle, with_partitions: proc_stat::memory(broker.pid())? })
+    Ok(MemoryReport { after_traffic, with_partitions: proc_stat::memory(broker.pid())? })
 }
 
-/// The share of a processor that a fresh broker takes within `span`, and its memory then: what runs from time to time has run.
+fn send_traffic(target: Target) -> anyhow::Result<()> {
+    let shape = BatchShape { record_bytes: 1024, batch_bytes: 16 << 10 };
+    let produced = ProducePlan {
+        topic: "produced".to_owned(),
+        partitions: 6,
+        durability: Durability::Flushed,
+        acks: -1,
+        shape,
+        connections: 6,
+        in_flight: 5,
+        requests: TRAFFIC_BYTES / shape.batch_bytes as u64,
+    };
+    produce(target, &produced)?;
+    let fetched = FetchPlan {
+        topic: "fetched".to_owned(),
+        shape,
+        log_bytes: TRAFFIC_BYTES,
+        fetch_bytes: 1 << 20,
+        connections: 1,
+        bytes: TRAFFIC_BYTES,
+    };
+    fetch(target, &fetched).map(drop)
+}
+
+/// Returns the share of a CPU core that a new, idle broker uses during `span`.
 ///
 /// # Errors
-/// When the broker does not come up.
-pub fn idle(system: System, span: Duration) -> anyhow::Result<(f64, Memory)> {
+/// The broker does not start.
+pub fn idle(system: System, span: Duration) -> anyhow::Result<f64> {
     let broker = Broker::start(system)?;
     settle(broker.pid())?;
     let before = proc_stat::cpu_time(broker.pid())?;
     std::thread::sleep(span);
-    let cpu = proc_stat::cpu_time(broker.pid())?.saturating_sub(before);
-    Ok((cpu.div_duration_f64(span), proc_stat::memory(broker.pid())?))
+    Ok(proc_stat::cpu_time(broker.pid())?.saturating_sub(before).div_duration_f64(span))
 }
 
 /// Waits until the broker has done what it does after a start or in the background of a request.

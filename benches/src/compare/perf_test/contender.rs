@@ -1,0 +1,197 @@
+//! One column of the comparison: its brokers, and one pass of the load against them.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crate::admin::{self, Durability, Topic};
+use crate::compare::Settings;
+use crate::measure::{self, PerfTools};
+use crate::proc_stat;
+use crate::server::{Broker, ClusterServers, System};
+
+/// Keys for `--rows`. The first includes consuming the records again.
+pub(super) const LOADS: [&str; 3] = ["large", "small", "latency"];
+const PARTITIONS: i32 = 6;
+/// Time for a broker to remove the files of deleted topics, so that this does not disturb the next contender.
+const DELETED_WITHIN: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Kafka,
+    Ottla,
+    /// Ottla with Kafka's default for `flush.messages`.
+    PageCache,
+    Baseline,
+}
+
+impl Kind {
+    pub(super) const ALL: [Self; 4] = [Self::Kafka, Self::Ottla, Self::PageCache, Self::Baseline];
+
+    pub(super) fn system(self) -> System {
+        match self {
+            Self::Kafka => System::Kafka,
+            Self::Ottla | Self::PageCache => System::Ottla,
+            Self::Baseline => System::Baseline,
+        }
+    }
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Kafka => "Apache Kafka",
+            Self::Ottla => "Ottla",
+            Self::PageCache => "Ottla, page cache",
+            Self::Baseline => "baseline",
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Unit {
+    RecordsPerSecond,
+    /// CPU seconds of all brokers per GiB of record values.
+    CpuPerGib,
+    Millis,
+    Mib,
+}
+
+impl Unit {
+    pub(super) fn symbol(self) -> &'static str {
+        match self {
+            Self::RecordsPerSecond => "records/s",
+            Self::CpuPerGib => "s/GiB",
+            Self::Millis => "ms",
+            Self::Mib => "MiB",
+        }
+    }
+}
+
+/// One figure of one pass.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sample {
+    pub(super) name: &'static str,
+    pub(super) unit: Unit,
+    pub(super) value: f64,
+}
+
+enum Brokers {
+    One(Broker),
+    Three(ClusterServers),
+}
+
+pub(super) struct Contender {
+    pub(super) kind: Kind,
+    brokers: Brokers,
+    /// Topics created so far.
+    topic_count: usize,
+    /// Topics of the current pass.
+    topics: Vec<String>,
+}
+
+impl Contender {
+    pub(super) fn start(kind: Kind, nodes: usize) -> anyhow::Result<Self> {
+        let brokers = match nodes {
+            1 => Brokers::One(Broker::start(kind.system())?),
+            _ => Brokers::Three(ClusterServers::start(kind.system())?),
+        };
+        Ok(Self { kind, brokers, topic_count: 0, topics: Vec::new() })
+    }
+
+    /// Runs the chosen loads once, each on a new topic.
+    pub(super) fn measure(
+        &mut self,
+        tools: &PerfTools,
+        settings: &Settings,
+        scale: f64,
+    ) -> anyhow::Result<Vec<Sample>> {
+        let addresses = self.addresses();
+        let bootstrap = addresses.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
+        let scaled = |count: f64| (count * scale).ceil() as u64;
+        let [large, small, latency] = LOADS.map(|load| settings.chooses(load));
+        let mut samples = Vec::new();
+        if large {
+            let (topic, records) = (self.create_topic(PARTITIONS)?, scaled(1e6));
+            let produce = || tools.produce(&bootstrap, &topic, records, 1024);
+            samples.extend(self.throughput("produce, 1 KiB records", records * 1024, produce)?);
+            let consume = || tools.consume(&bootstrap, &topic, records);
+            samples.extend(self.throughput("consume, 1 KiB records", records * 1024, consume)?);
+        }
+        if small {
+            let (topic, records) = (self.create_topic(PARTITIONS)?, scaled(4e6));
+            let produce = || tools.produce(&bootstrap, &topic, records, 100);
+            samples.extend(self.throughput("produce, 100 B records", records * 100, produce)?);
+        }
+        if latency {
+            let topic = self.create_topic(1)?;
+            let value = tools.end_to_end(&bootstrap, &topic, scaled(1e4))?;
+            samples.push(Sample { name: "end-to-end latency, mean", unit: Unit::Millis, value });
+        }
+        samples.extend(self.memory()?);
+        self.topics.drain(..).try_for_each(|topic| admin::delete_topic(addresses[0], &topic))?;
+        std::thread::sleep(DELETED_WITHIN);
+        Ok(samples)
+    }
+
+    fn create_topic(&mut self, partitions: i32) -> anyhow::Result<String> {
+        self.topic_count += 1;
+        let name = format!("perf-test-{}", self.topic_count);
+        let mut topic = match self.brokers {
+            Brokers::One(_) => Topic::new(&name, partitions, Durability::PageCache),
+            Brokers::Three(_) => Topic::replicated(&name, partitions, Durability::PageCache),
+        };
+        // All other contenders run with the broker's default.
+        topic.configs.retain(|(key, _)| *key != "flush.messages" || self.kind == Kind::PageCache);
+        match &self.brokers {
+            Brokers::One(broker) => admin::create_usable_topic(broker.address(), &topic)?,
+            Brokers::Three(cluster) => drop(measure::create_replicated(cluster, &topic)?),
+        }
+        // Dirty pages of the previous load must not compete with this one for the disk.
+        rustix::fs::sync();
+        self.topics.push(name.clone());
+        Ok(name)
+    }
+
+    /// Runs `load`, which transfers `bytes` and returns its rate. Returns that rate and the brokers' CPU time.
+    fn throughput(
+        &self,
+        name: &'static str,
+        bytes: u64,
+        load: impl FnOnce() -> anyhow::Result<f64>,
+    ) -> anyhow::Result<[Sample; 2]> {
+        let cpu_time = || self.pids().into_iter().map(proc_stat::cpu_time).sum::<anyhow::Result<Duration>>();
+        let before = cpu_time()?;
+        let rate = load()?;
+        let cpu = cpu_time()?.saturating_sub(before).as_secs_f64() * f64::from(1 << 30) / bytes as f64;
+        Ok([
+            Sample { name, unit: Unit::RecordsPerSecond, value: rate },
+            Sample { name: "— broker CPU", unit: Unit::CpuPerGib, value: cpu },
+        ])
+    }
+
+    /// Returns the mean over the brokers.
+    fn memory(&self) -> anyhow::Result<[Sample; 2]> {
+        let brokers = self.pids().into_iter().map(proc_stat::memory).collect::<anyhow::Result<Vec<_>>>()?;
+        let mean = |name, kib: u64| Sample {
+            name,
+            unit: Unit::Mib,
+            value: kib as f64 / 1024.0 / brokers.len() as f64,
+        };
+        Ok([
+            mean("RSS of a broker after the load", brokers.iter().map(|memory| memory.total_kib).sum()),
+            mean("— anonymous", brokers.iter().map(|memory| memory.anonymous_kib).sum()),
+        ])
+    }
+
+    fn addresses(&self) -> Vec<SocketAddr> {
+        match &self.brokers {
+            Brokers::One(broker) => vec![broker.address()],
+            Brokers::Three(cluster) => cluster.addresses(),
+        }
+    }
+
+    fn pids(&self) -> Vec<u32> {
+        match &self.brokers {
+            Brokers::One(broker) => vec![broker.pid()],
+            Brokers::Three(cluster) => cluster.pids(),
+        }
+    }
+}
