@@ -34,6 +34,9 @@ pub struct PerfTestOptions {
     /// Maximum number of warm-up passes for Apache Kafka
     #[arg(long, default_value_t = 6)]
     warm_ups: usize,
+    /// Do not fill the page cache before each pass: faster, but appends cost more where a hypervisor reclaims free memory
+    #[arg(long)]
+    no_fill: bool,
 }
 
 impl PerfTestOptions {
@@ -53,7 +56,7 @@ struct Run<'a> {
     settings: &'a Settings,
     scale: f64,
     tools: PerfTools,
-    filler: Filler,
+    filler: Option<Filler>,
 }
 
 /// Runs the comparison and returns the report as Markdown. Progress goes to standard error.
@@ -70,8 +73,12 @@ pub fn run(settings: &Settings, options: PerfTestOptions) -> anyhow::Result<Stri
     );
     ensure_disk_holds((options.scale() * options.nodes as f64 * 2e9) as u64)?;
     let (deadline, load_before) = (clock::now() + settings.limit, load_average());
-    let mut run =
-        Run { settings, scale: options.scale(), tools: PerfTools::install()?, filler: Filler::new()? };
+    let mut run = Run {
+        settings,
+        scale: options.scale(),
+        tools: PerfTools::install()?,
+        filler: (!options.no_fill).then(Filler::new).transpose()?,
+    };
     let kinds = Kind::ALL.into_iter().filter(|kind| settings.systems.contains(&kind.system()));
     let mut contenders =
         kinds.map(|kind| Contender::start(kind, options.nodes)).collect::<Result<Vec<_>, _>>()?;
@@ -132,7 +139,7 @@ impl Run<'_> {
 
     fn pass(&mut self, contender: &mut Contender, label: &str) -> anyhow::Result<Vec<Sample>> {
         let started = clock::now();
-        self.filler.fill()?;
+        self.filler.as_mut().map_or(Ok(()), Filler::fill)?;
         let samples = contender.measure(&self.tools, self.settings, self.scale)?;
         let values: Vec<f64> = samples.iter().map(|sample| sample.value).collect();
         eprintln!("{label}, {}: {values:.2?} in {:.0?}", contender.kind.name(), clock::now() - started);
