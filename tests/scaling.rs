@@ -4,7 +4,8 @@
 //! an edit here. Each array is sent with some entries and with ten times as many, in several shapes, by a super user and by a
 //! user without permissions. The nodes' CPU time is the only clock.
 //!
-//! - `OTTLA_SCALING_ENTRIES=20000` raises the size from 2,000, which also reveals quadratic work with a small constant.
+//! - `OTTLA_SCALING_ENTRIES=10000` raises the number of unknown and repeated entries from 2,000, which also reveals quadratic
+//!   work with a small constant.
 //! - `OTTLA_SCALING=DeleteTopics` runs only the cases whose name contains the text.
 //! - `--nocapture` prints every measurement.
 
@@ -25,7 +26,10 @@ use cases::{Case, Shape};
 use fixture::Fixture;
 use meter::Cost;
 
+/// Also the number of topics, partitions, groups and transactions in the fixture, whose logs each take file descriptors.
 const ENTRIES_DEFAULT: usize = 2_000;
+/// Sets the nodes' memory budget, which limits the entries of a request: 125 MiB at the default size.
+const MEMORY_BYTES_PER_ENTRY: u64 = 64 << 10;
 /// Ten times the entries may cost this many times the CPU. Linear work gives at most 10, sorting about 14, quadratic work 100.
 const GROWTH_MAX: u32 = 20;
 /// Allowance for background work, which matters when the smaller request costs next to nothing.
@@ -46,7 +50,8 @@ fn ten_times_the_entries_cost_about_ten_times_the_work() {
     let entries =
         std::env::var("OTTLA_SCALING_ENTRIES").map_or(ENTRIES_DEFAULT, |text| text.parse().unwrap());
     let filter = std::env::var("OTTLA_SCALING").unwrap_or_default();
-    let mut fixture = Fixture::start(entries);
+    let mut fixture =
+        Fixture::start(ENTRIES_DEFAULT, MEMORY_BYTES_PER_ENTRY * entries.max(ENTRIES_DEFAULT) as u64);
     let mut cases = cases::all(&mut fixture.connections);
     assert!(cases.len() > 1_000, "only {} cases were generated", cases.len());
     cases.retain(|case| case.to_string().contains(&filter));
@@ -61,9 +66,9 @@ fn ten_times_the_entries_cost_about_ten_times_the_work() {
     let expensive = costs.iter().filter(|(_, case)| !case.creates_logs() && apis.insert(case.api));
     for (_, case) in expensive.take(STALL_CASES) {
         let outcome = retry(&mut fixture, |fixture| {
-            let cost = fixture.measure(case, STALL_SIZE_FACTOR * entries);
+            let cost = fixture.measure(case, STALL_SIZE_FACTOR * ENTRIES_DEFAULT);
             println!("{case}, enlarged: {cost}");
-            check_isolation(&cost)
+            check_isolation(fixture, &cost)
         });
         failures.extend(outcome.err().map(|failure| format!("{case}, enlarged: {failure}")));
     }
@@ -82,12 +87,16 @@ fn check_scaling<'a>(
 ) -> Vec<(Duration, &'a Case)> {
     let mut costs = Vec::new();
     for &case in cases {
-        // These logs stay until the end, and each takes file descriptors.
-        let entries = if case.creates_logs() { entries / 5 } else { entries };
+        let entries = match case.shape {
+            // These logs stay until the end.
+            _ if case.creates_logs() => ENTRIES_DEFAULT / 5,
+            Shape::Existing | Shape::LongNames => ENTRIES_DEFAULT,
+            Shape::Unknown | Shape::Repeated | Shape::RepeatedWithNulls => entries,
+        };
         let outcome = retry(fixture, |fixture| {
             let (small, large) = (fixture.measure(case, entries / 10), fixture.measure(case, entries));
             println!("{case}: {small} | {large}");
-            check_growth(case, entries, &small, &large).and_then(|()| check_isolation(&large))?;
+            check_growth(case, entries, &small, &large).and_then(|()| check_isolation(fixture, &large))?;
             Ok(large.cpu)
         });
         match outcome {
@@ -123,11 +132,11 @@ fn check_growth(case: &Case, entries: usize, small: &Cost, large: &Cost) -> Resu
     Ok(())
 }
 
-fn check_isolation(cost: &Cost) -> Result<(), String> {
+fn check_isolation(fixture: &Fixture, cost: &Cost) -> Result<(), String> {
     if cost.stall > STALL_MAX {
         return Err(format!("another connection waited for {:.0?} of the node's CPU time", cost.stall));
     }
-    if cost.memory_growth_bytes > fixture::MEMORY_BUDGET_BYTES {
+    if cost.memory_growth_bytes > fixture.memory_budget_bytes {
         return Err(format!("a node's anonymous memory grew by {} MiB", cost.memory_growth_bytes >> 20));
     }
     Ok(())

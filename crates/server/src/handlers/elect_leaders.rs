@@ -19,6 +19,8 @@ use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
+/// Estimated memory for one partition while it is processed and answered, without its topic's name.
+const PARTITION_BYTES: usize = 256;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     context.answer_later(input, elect)
@@ -36,9 +38,11 @@ async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLe
         other => return unknown_type(other, named),
     };
     let topics = named.unwrap_or_else(|| all(&context));
-    // Each partition gets a copy of its topic's name, which an error message may quote.
-    let name_bytes = topics.iter().map(|(name, indexes)| truncate_topic_name(name).len() * indexes.len());
-    if let Err(error) = ResponseBudget::new(&context).take(3 * name_bytes.sum::<usize>()) {
+    // A partition takes 4 bytes in the request. Here it has a copy of its topic's name and an error message that may quote it.
+    let bytes = topics
+        .iter()
+        .map(|(name, indexes)| (PARTITION_BYTES + 3 * truncate_topic_name(name).len()) * indexes.len());
+    if !are_all && let Err(error) = ResponseBudget::new(&context).take(bytes.sum()) {
         // Version 0 has no top-level error code.
         let error_code = if context.api_version == 0 { 0 } else { error.code.code() };
         return ElectLeadersResponse { error_code, ..ElectLeadersResponse::default() };
