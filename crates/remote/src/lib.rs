@@ -11,7 +11,7 @@
 //! - **A look-up by time**: [`RemoteStore::find_by_timestamp`]; `None` means that the local log has to be asked.
 //! - **Expiry**, by the leader: [`RemoteLog::expired`] says what goes and where the log starts then. For each segment, and for the
 //!   `unfinished` and `superseded` ones: update to `DeleteStarted`, [`RemoteStore::delete`], update to `DeleteFinished`.
-//! - **Orphans**: [`RemoteStore::remove_orphans`] for a partition that is led here, [`RemoteStore::topics`] for topics that are gone.
+//! - **Orphans**: [`RemoteStore::remove_orphans`] removes the objects of segments that are [`RemotePartition::is_abandoned`].
 
 mod address;
 mod cache;

@@ -1,6 +1,6 @@
 //! The remote segments of one partition, as the records of `__remote_log_metadata` say. Pure.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use model::{Offset, Uuid};
@@ -16,6 +16,8 @@ pub struct RemotePartition {
     segments: HashMap<Uuid, Arc<RemoteSegment>>,
     deletion: Option<PartitionDeleteState>,
     deleted_up_to: Offset,
+    /// Segments that were deleted before their upload finished. The uploader may still have written objects afterwards.
+    abandoned: HashSet<Uuid>,
 }
 
 /// Why a record changed nothing. No harm is done: a deposed leader writes such records, and so does one that begins a step
@@ -42,7 +44,9 @@ impl RemotePartition {
             RemoteEvent::PartitionDelete { state, .. } => {
                 self.deletion = self.deletion.max(Some(*state));
                 if *state == PartitionDeleteState::Finished {
-                    self.segments.clear();
+                    let uploading =
+                        self.segments.drain().filter(|(_, it)| it.state == SegmentState::CopyStarted);
+                    self.abandoned.extend(uploading.map(|(id, _)| id));
                 }
                 Ok(())
             }
@@ -64,6 +68,9 @@ impl RemotePartition {
         let segment = self.segments.get_mut(&id).ok_or(ReplayError::Unknown(id))?;
         if !segment.state.may_become(update.state) {
             return Err(ReplayError::State { id, from: segment.state, to: update.state });
+        }
+        if (segment.state, update.state) == (SegmentState::CopyStarted, SegmentState::DeleteStarted) {
+            self.abandoned.insert(id);
         }
         if segment.state == SegmentState::CopyFinished {
             self.deleted_up_to = self.deleted_up_to.max(segment.end_offset());
@@ -122,7 +129,7 @@ impl RemotePartition {
         found
     }
 
-    /// Every segment that is known, in any state, by start offset. What is not among them is an orphan.
+    /// Every segment that is known, in any state, by start offset.
     #[must_use]
     pub fn segments(&self) -> Vec<Arc<RemoteSegment>> {
         self.sorted(|_| true)
@@ -142,6 +149,14 @@ impl RemotePartition {
     #[must_use]
     pub fn is_known(&self, segment_id: Uuid) -> bool {
         self.segments.contains_key(&segment_id)
+    }
+
+    /// Returns whether the metadata proves that objects of this segment are garbage: its upload was started and then deleted.
+    ///
+    /// Not knowing a segment proves nothing. This node may have been restored from a backup that is older than the segment.
+    #[must_use]
+    pub fn is_abandoned(&self, segment_id: Uuid) -> bool {
+        self.abandoned.contains(&segment_id) && !self.is_known(segment_id)
     }
 
     /// Whether the partition is being deleted, and how far that has come.

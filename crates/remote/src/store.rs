@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{Millis, Offset, Uuid};
+use model::{Offset, Uuid};
 use object_store::ObjectStore;
 use parking_lot::Mutex;
 use storage::AbortedTxn;
@@ -144,8 +144,6 @@ pub struct Removed {
 pub struct StoredObject {
     pub segment_id: Uuid,
     pub start_offset: Offset,
-    /// By the store's clock.
-    pub written: Millis,
 }
 
 /// A topic that has objects in the store.

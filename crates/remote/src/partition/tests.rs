@@ -124,3 +124,27 @@ fn what_was_deleted_is_told_from_a_copy_that_failed() {
         assert_eq!(partition.deleted_up_to(), Offset(deleted_up_to), "{event:?}");
     }
 }
+
+#[test]
+fn only_an_upload_that_was_started_and_deleted_is_garbage() {
+    use SegmentState::{CopyFinished, DeleteFinished, DeleteStarted};
+    let mut partition = RemotePartition::default();
+    let abandoned =
+        |partition: &RemotePartition| [1, 2, 3, 4].map(|id| partition.is_abandoned(Uuid([id; 16])));
+    // Segment 4 stands for what the live cluster uploaded after this metadata was backed up.
+    for event in [
+        started(1, 0, 10),
+        started(2, 0, 10),
+        started(3, 10, 20),
+        update(2, CopyFinished),
+        update(1, DeleteStarted),
+    ] {
+        partition.replay(&event).unwrap();
+    }
+    assert_eq!(abandoned(&partition), [false; 4]);
+    partition.replay(&update(1, DeleteFinished)).unwrap();
+    assert_eq!(abandoned(&partition), [true, false, false, false]);
+    let (state, broker_id, event_timestamp) = (PartitionDeleteState::Finished, BrokerId(2), Millis(5));
+    partition.replay(&RemoteEvent::PartitionDelete { state, broker_id, event_timestamp }).unwrap();
+    assert_eq!(abandoned(&partition), [true, false, true, false]);
+}

@@ -35,7 +35,7 @@ impl Inner {
         self.folder_of_topic(&topic).join(partition.partition.to_string())
     }
 
-    pub(super) fn folder_of_topic(&self, topic: &StoredTopic) -> Path {
+    fn folder_of_topic(&self, topic: &StoredTopic) -> Path {
         self.objects.path([&*format!("{}-{}", topic.topic, topic.topic_id)])
     }
 }

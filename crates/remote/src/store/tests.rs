@@ -252,7 +252,7 @@ async fn objects_that_nobody_remembers_are_removed_after_a_time() {
     assert!(store.log_state(&partition(), &orphan).await.is_err());
     let topics = store.topics().await.unwrap();
     assert_eq!(topics.iter().map(|it| &*it.topic).collect::<Vec<_>>(), ["orders"]);
-    assert_eq!(store.delete_topic(&topics[0], later).await.unwrap().objects, 2);
+    assert_eq!(store.remove_orphans(&partition(), |_| true, later).await.unwrap().objects, 2);
     assert!(objects.head(&other).await.is_ok());
 }
 

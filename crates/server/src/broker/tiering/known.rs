@@ -28,7 +28,6 @@ struct Entry {
     partition: RemotePartition,
     /// Made with these epochs, and not changed since.
     log: Option<(LeaderEpochCache, Arc<RemoteLog>)>,
-    first_event: Millis,
     last_event: Millis,
     /// The metadata had the topic once.
     was_alive: bool,
@@ -51,7 +50,6 @@ impl Known {
             id: record.partition.clone(),
             partition: RemotePartition::default(),
             log: None,
-            first_event: at,
             last_event: at,
             was_alive: false,
         });
@@ -130,15 +128,14 @@ impl Known {
         let with_segments = partitions.values().filter(|entry| !entry.partition.segments().is_empty());
         with_segments.map(|entry| entry.id.clone()).collect()
     }
-    /// When the first record about a partition was written; `None`: there is none.
-    pub(super) fn since(&self, key: Key) -> Option<Millis> {
-        self.partitions.lock().get(&key).map(|entry| entry.first_event)
-    }
 
-    /// The partitions of a topic, and whether they have segments.
-    pub(super) fn partitions_of(&self, topic_id: Uuid) -> Vec<(TopicIdPartition, bool)> {
+    /// Returns the partitions of a topic that the metadata log mentions.
+    pub(super) fn partitions_of(&self, topic_id: Uuid) -> Vec<TopicIdPartition> {
         let partitions = self.partitions.lock();
-        let of_topic = partitions.values().filter(|entry| entry.id.topic_id == topic_id);
-        of_topic.map(|entry| (entry.id.clone(), !entry.partition.segments().is_empty())).collect()
+        partitions
+            .values()
+            .filter(|entry| entry.id.topic_id == topic_id)
+            .map(|entry| entry.id.clone())
+            .collect()
     }
 }
