@@ -14,6 +14,9 @@ use tests::tiered::Away;
 use tests::tool::{Finished, Tool};
 use tests::wait::until;
 
+use crate::metrics::http::get;
+use crate::metrics::samples::Samples;
+
 const TOPIC: &str = "years";
 const TIMEOUT: Duration = Duration::from_secs(30);
 const EARLIEST: i64 = -2;
@@ -180,4 +183,28 @@ fn a_deleted_topic_keeps_what_it_has_in_remote_storage_as_long_as_it_can_come_ba
     setting.says(&["config", "set", "brokers", "ottla.remote.storage.delete.delay.ms=0"]);
     setting.says(&["topic", "delete", TOPIC, "--yes"]);
     until("nothing is left of the topic", || setting.objects() == 0);
+}
+
+#[test]
+fn uploads_continue_while_the_store_refuses_a_deletion() {
+    let setting = Setting::new(&[]);
+    setting.produce(0, 100);
+    until("old segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 50);
+    // Not even root can delete a directory as if it were a file.
+    let is_first_segment = |path: &PathBuf| {
+        let name = path.file_name().unwrap().to_string_lossy();
+        name.starts_with("00000000000000000000") && name.ends_with(".log")
+    };
+    let locked = files_below(&setting.store()).into_iter().find(is_first_segment).unwrap();
+    fs::remove_file(&locked).unwrap();
+    fs::create_dir(&locked).unwrap();
+    setting.says(&["topic", "trim", TOPIC, "--before", "20", "--yes"]);
+    until("the deletion has been refused twice", || {
+        let samples = Samples::parse(&get(setting.broker.metrics_address().unwrap(), "/metrics").body);
+        samples.value("kafka_server_brokertopicmetrics_remotedeleteerrors_total", &[]) >= 2.0
+    });
+
+    setting.produce(100, 200);
+    until("new segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 150);
+    assert_eq!(setting.read(), (20..200).collect::<Vec<_>>());
 }

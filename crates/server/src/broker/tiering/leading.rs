@@ -129,9 +129,10 @@ impl Leading<'_> {
         let view = if self.restore_epochs(&view).await? { self.view().await? } else { view };
         // First: a store that is full takes no copies before something has gone.
         let expired = self.delete_expired(&view).await;
-        self.delete_leftovers(&view).await?;
+        let leftovers = self.delete_leftovers(&view).await;
+        // A store that refuses deletions, for lack of a permission or under a retention lock, must not stop uploads: the disk would fill.
         self.copy_all().await?;
-        expired
+        expired.and(leftovers)
     }
 
     /// Looks at the log, where that may wait for the disk.
