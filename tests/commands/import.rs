@@ -272,3 +272,22 @@ fn the_rights_that_the_page_names_are_enough_and_without_delete_all_else_is_copi
     let offsets = here.tool(&["consume", "trimmed", "-f", "%o "]).args(who("admin")).stdout();
     assert_eq!(offsets, "3 4 ");
 }
+
+#[test]
+fn the_defaults_of_the_new_cluster_do_not_shorten_retention() {
+    let (there, here) = (Setting::new(&["log.retention.ms=-1"]), Setting::new(&[]));
+    there.fill("new", "1", "k:1\n");
+    there.fill("existing", "1", "k:2\n");
+    here.says(&["topic", "create", "existing", "-n", "1"]);
+    let first = import(&here, &there, &[]);
+    assert_eq!(first.code, Some(1), "{first}");
+    assert!(first.stdout.contains("to keep its retention: retention.ms=-1"), "{first}");
+    assert!(here.says(&["config", "get", "topic:new"]).contains("retention.ms"));
+    assert!(first.stderr.contains("ottla config set topic:existing retention.ms=-1"), "{first}");
+    assert_eq!(here.says(&["consume", "existing"]), "");
+
+    here.says(&["config", "set", "topic:existing", "retention.ms=-1"]);
+    let second = import(&here, &there, &[]);
+    assert_eq!(second.code, Some(0), "{second}");
+    assert_eq!(here.says(&["consume", "existing"]), "2\n");
+}

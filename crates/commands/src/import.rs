@@ -14,6 +14,7 @@ mod news;
 mod places;
 mod producers;
 mod records;
+mod retention;
 mod rights;
 mod shares;
 mod topics;
@@ -349,9 +350,15 @@ fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &m
         if !topic.left_out.is_empty() {
             line.push_str(&format!("; settings that there are not here: {}", topic.left_out.join(", ")));
         }
+        if !topic.pinned.is_empty() {
+            line.push_str(&format!("; set on the topic to keep its retention: {}", topic.pinned.join(", ")));
+        }
         let untrimmed = copier.untrimmed.get(&*topic.name);
         if let Some(reason) = untrimmed {
             line.push_str(&format!("; what was deleted there is still here: {reason}"));
+        }
+        if topic.is_retention_unknown {
+            line.push_str("; its retention was not compared, which needs DescribeConfigs here");
         }
         let item = json!({
             "kind": "topic",
@@ -361,6 +368,7 @@ fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &m
             "missing": missing,
             "made": topic.is_new && !import.is_dry_run(),
             "left_out": topic.left_out,
+            "pinned": topic.pinned,
             "untrimmed": untrimmed,
         });
         answer.done(&escape(&line), item);

@@ -8,10 +8,9 @@ use client::{ClientError, Cluster, Topic, Topics};
 use model::ErrorCode;
 
 use super::Import;
+use super::retention::{Settings, TopicSettings, assignments};
 use crate::ui::Failure;
 
-/// Where a setting of the topic itself comes from.
-const OF_TOPIC: i8 = 1;
 /// They name brokers of the other cluster.
 const OF_BROKERS: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
@@ -19,7 +18,7 @@ const OF_BROKERS: [&str; 2] =
 const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 
 /// A topic that is the same here as there, but for its records.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ready {
     pub(super) name: String,
     pub(super) partitions: i32,
@@ -27,6 +26,10 @@ pub(super) struct Ready {
     pub(super) is_new: bool,
     /// Settings that there are not here.
     pub(super) left_out: Vec<String>,
+    /// Settings that the topic inherited in the old cluster and now has itself, because the defaults here would delete more.
+    pub(super) pinned: Vec<String>,
+    /// The topic existed, and the user may not read its settings.
+    pub(super) is_retention_unknown: bool,
 }
 
 /// Those that are to be copied.
@@ -60,30 +63,40 @@ pub(super) async fn prepare(
     chosen: &[Topic],
 ) -> Result<Vec<(String, Result<Ready, Failure>)>, Failure> {
     let here = import.to.metadata(Topics::All).await?;
-    let resources: Vec<Resource> =
-        chosen.iter().map(|topic| Resource::new(ResourceKind::Topic, &topic.name)).collect();
-    let described = configs::describe(&import.from, &resources, false).await;
-    let mut settings: BTreeMap<String, _> =
-        described.into_iter().map(|(resource, configs)| (resource.name, configs)).collect();
+    let mut settings_there = describe(&import.from, chosen.iter()).await;
+    let mut settings_here =
+        describe(&import.to, chosen.iter().filter_map(|topic| here.topic(&topic.name))).await;
     let mut answers = Vec::with_capacity(chosen.len());
     for topic in chosen {
         let name = topic.name.to_string();
-        let ready = match here.topic(&name) {
-            Some(known) => enlarge(import, topic, known).await,
-            None => match settings.remove(&name) {
-                Some(Err(error)) => Err(error.into()),
-                found => {
-                    let configs = found.and_then(Result::ok).unwrap_or_default().into_iter();
-                    let set = configs.filter(|config| config.config_source == OF_TOPIC);
-                    let set =
-                        set.filter_map(|config| Some((config.name.to_string(), config.value?.to_string())));
-                    make(import, topic, here.brokers.len(), set.collect()).await
-                }
-            },
+        let ready = async {
+            let there = settings_there.remove(&name).transpose()?.unwrap_or_default();
+            let Some(known) = here.topic(&name) else {
+                return make(import, topic, here.brokers.len(), &there).await;
+            };
+            let settings = match settings_here.remove(&name).transpose() {
+                Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => None,
+                described => described?,
+            };
+            if let Some(here) = &settings {
+                check_retention(import, &name, &there, here)?;
+            }
+            Ok(Ready { is_retention_unknown: settings.is_none(), ..enlarge(import, topic, known).await? })
         };
+        let ready = ready.await;
         answers.push((name, ready));
     }
     Ok(answers)
+}
+
+async fn describe(
+    cluster: &Cluster,
+    topics: impl Iterator<Item = &Topic>,
+) -> BTreeMap<String, Result<TopicSettings, ClientError>> {
+    let resources: Vec<Resource> =
+        topics.map(|topic| Resource::new(ResourceKind::Topic, &topic.name)).collect();
+    let described = configs::describe(cluster, &resources, false).await;
+    described.into_iter().map(|(resource, configs)| (resource.name, configs.map(TopicSettings::of))).collect()
 }
 
 /// Those that are here already, as they are.
@@ -93,8 +106,7 @@ pub(super) async fn known(import: &Import<'_>, chosen: &[Topic]) -> Result<Vec<R
     let known = known.map(|(there, here)| Ready {
         name: there.name.to_string(),
         partitions: i32::try_from(there.partitions.len().min(here.partitions.len())).unwrap_or(i32::MAX),
-        is_new: false,
-        left_out: Vec::new(),
+        ..Ready::default()
     });
     Ok(known.collect())
 }
@@ -117,7 +129,7 @@ async fn enlarge(import: &Import<'_>, there: &Topic, here: &Topic) -> Result<Rea
             import.to.await_partitions(&name, wanted).await?;
         }
     }
-    Ok(Ready { name, partitions, is_new: false, left_out: Vec::new() })
+    Ok(Ready { name, partitions, ..Ready::default() })
 }
 
 pub(super) const OTHER_TOPIC: &str =
@@ -127,12 +139,13 @@ async fn make(
     import: &Import<'_>,
     there: &Topic,
     brokers: usize,
-    set: Vec<(String, String)>,
+    settings: &TopicSettings,
 ) -> Result<Ready, Failure> {
     let replicas = there.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(1);
     let replicas = i16::try_from(replicas.clamp(1, brokers.max(1))).ok();
     let partitions = i32::try_from(there.partitions.len()).unwrap_or(i32::MAX);
-    let (of_brokers, configs) = set.into_iter().partition(|(key, _)| OF_BROKERS.contains(&key.as_str()));
+    let (of_brokers, configs) =
+        settings.own.clone().into_iter().partition(|(key, _)| OF_BROKERS.contains(&key.as_str()));
     let mut topic = NewTopic {
         name: there.name.to_string(),
         partitions: Some(partitions),
@@ -144,6 +157,15 @@ async fn make(
     if is_refused(&import.to, &topic).await? {
         left_out.extend(leave_out(&import.to, &mut topic).await?);
     }
+    let defaults = effective_settings(&import.to, &topic).await?;
+    let mut pinned = if defaults.is_empty() {
+        settings.inherited_retention()
+    } else {
+        settings.keeping_more_than(&defaults)
+    };
+    // A value that was just left out would be refused again.
+    pinned.retain(|key, _| !settings.own.contains_key(key));
+    topic.configs.extend(pinned.clone());
     for (_, made) in topics::create(&import.to, std::slice::from_ref(&topic), import.is_dry_run()).await? {
         made?;
     }
@@ -151,7 +173,45 @@ async fn make(
         import.to.await_topic(&topic.name).await?;
     }
     let left_out = left_out.into_iter().map(|(key, value)| format!("{key}={value}")).collect();
-    Ok(Ready { name: topic.name, partitions, is_new: true, left_out })
+    Ok(Ready {
+        name: topic.name,
+        partitions,
+        is_new: true,
+        left_out,
+        pinned: assignments(&pinned),
+        ..Ready::default()
+    })
+}
+
+/// Returns all settings that `topic` would have if it were created in `cluster`; none if the user may not read them.
+async fn effective_settings(cluster: &Cluster, topic: &NewTopic) -> Result<Settings, ClientError> {
+    let mut settings = Settings::new();
+    for (_, validated) in topics::create(cluster, std::slice::from_ref(topic), true).await? {
+        let configs = validated?.configs.into_iter().flatten();
+        settings
+            .extend(configs.filter_map(|config| Some((config.name.to_string(), config.value?.to_string()))));
+    }
+    Ok(settings)
+}
+
+/// Refuses an existing topic whose inherited settings would delete records that the old cluster keeps. What is set on the topic itself is the
+/// operator's choice.
+fn check_retention(
+    import: &Import<'_>,
+    name: &str,
+    there: &TopicSettings,
+    here: &TopicSettings,
+) -> Result<(), Failure> {
+    let needed = there.keeping_more_than(&here.inherited);
+    if needed.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "topic {name} would lose imported records to this cluster's default retention; to keep them: ottla config set topic:{name} {}{}",
+        assignments(&needed).join(" "),
+        import.args.common.same_cluster()
+    );
+    Err(Failure::new("SHORTER_RETENTION", message))
 }
 
 /// Whether a setting of the topic is one that there is not here, or has a value that cannot be here.
