@@ -182,7 +182,7 @@ async fn balance(session: &Session, waits: bool) -> Result<Answer, Failure> {
 }
 
 /// All partitions, and the brokers that there are.
-pub(crate) async fn placed(session: &Session) -> Result<(Vec<Placed>, Vec<i32>), Failure> {
+pub(crate) async fn placed(session: &Session) -> Result<(Vec<Placed>, plan::Brokers), Failure> {
     let metadata = session.cluster.metadata(Topics::All).await?;
     let all = metadata.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|partition| Placed {
@@ -191,7 +191,14 @@ pub(crate) async fn placed(session: &Session) -> Result<(Vec<Placed>, Vec<i32>),
             replicas: numbers(&partition.replicas),
         })
     });
-    Ok((all.collect(), metadata.brokers.iter().map(|broker| broker.id.0).collect()))
+    Ok((
+        all.collect(),
+        metadata
+            .brokers
+            .iter()
+            .map(|broker| (broker.id.0, broker.rack.as_deref().map(str::to_owned)))
+            .collect(),
+    ))
 }
 
 /// Has partitions be where the plan wants them.

@@ -1,6 +1,7 @@
 //! Which replicas move where, so that brokers have as many as each other, or one has none: pure.
 //!
-//! By number, not by size: what is moved least is data.
+//! By number, not by size: what is moved least is data. A move never reduces the number of racks that a partition is in, unless a drain has no
+//! other broker to use.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +13,29 @@ pub(crate) struct Placed {
     pub(crate) replicas: Vec<i32>,
 }
 
+/// The live brokers, with their racks.
+pub(crate) type Brokers = BTreeMap<i32, Option<String>>;
+
+impl Placed {
+    /// Returns how many of the replicas other than `from` are in the rack of `broker`.
+    fn neighbours(&self, brokers: &Brokers, from: i32, broker: i32) -> usize {
+        let rack = |id: &i32| brokers.get(id)?.as_deref();
+        let others = self.replicas.iter().filter(|id| **id != from);
+        rack(&broker).map_or(0, |wanted| others.filter(|id| rack(id) == Some(wanted)).count())
+    }
+}
+
 /// Gives what changes when `broker` is to have nothing any more, and the partitions that no other broker can take.
-pub(crate) fn drain(all: &[Placed], brokers: &[i32], broker: i32) -> (Vec<Placed>, Vec<Placed>) {
+pub(crate) fn drain(all: &[Placed], brokers: &Brokers, broker: i32) -> (Vec<Placed>, Vec<Placed>) {
     let mut counts = count(all, brokers, |placed| &placed.replicas);
     counts.remove(&broker);
     let (mut moved, mut stuck) = (Vec::new(), Vec::new());
     for placed in all.iter().filter(|placed| placed.replicas.contains(&broker)) {
         let free = counts.iter().filter(|(id, _)| !placed.replicas.contains(id));
-        let Some(target) = free.min_by_key(|(id, count)| (**count, **id)).map(|(id, _)| *id) else {
+        let Some(target) = free
+            .min_by_key(|(id, count)| (placed.neighbours(brokers, broker, **id), **count, **id))
+            .map(|(id, _)| *id)
+        else {
             stuck.push(placed.clone());
             continue;
         };
@@ -31,13 +47,16 @@ pub(crate) fn drain(all: &[Placed], brokers: &[i32], broker: i32) -> (Vec<Placed
 }
 
 /// Gives what changes until no broker has, or leads, two more than another where that can be had.
-pub(crate) fn balance(all: &[Placed], brokers: &[i32]) -> Vec<Placed> {
+pub(crate) fn balance(all: &[Placed], brokers: &Brokers) -> Vec<Placed> {
     let mut placed = all.to_vec();
     // Each turn brings two brokers nearer to each other; the bound is for what cannot be had.
     for _ in 0..placed.len() * brokers.len() {
         let counts = count(&placed, brokers, |placed| &placed.replicas);
-        let fits =
-            |placed: &Placed, from, to| placed.replicas.contains(&from) && !placed.replicas.contains(&to);
+        let fits = |placed: &Placed, from, to| {
+            placed.replicas.contains(&from)
+                && !placed.replicas.contains(&to)
+                && placed.neighbours(brokers, from, to) <= placed.neighbours(brokers, from, from)
+        };
         let Some((at, from, to)) = next_move(&placed, &counts, fits) else { break };
         placed[at].replicas.iter_mut().filter(|id| **id == from).for_each(|id| *id = to);
     }
@@ -55,8 +74,8 @@ pub(crate) fn balance(all: &[Placed], brokers: &[i32]) -> Vec<Placed> {
     placed.into_iter().zip(all).filter(|(after, before)| after != *before).map(|(after, _)| after).collect()
 }
 
-fn count(all: &[Placed], brokers: &[i32], of: fn(&Placed) -> &[i32]) -> BTreeMap<i32, usize> {
-    let mut counts: BTreeMap<i32, usize> = brokers.iter().map(|id| (*id, 0)).collect();
+fn count(all: &[Placed], brokers: &Brokers, of: fn(&Placed) -> &[i32]) -> BTreeMap<i32, usize> {
+    let mut counts: BTreeMap<i32, usize> = brokers.keys().map(|id| (*id, 0)).collect();
     for id in all.iter().flat_map(of) {
         if let Some(count) = counts.get_mut(id) {
             *count += 1;
@@ -97,19 +116,23 @@ mod tests {
         (0..).zip(replicas).map(one).collect()
     }
 
+    fn rackless(ids: &[i32]) -> Brokers {
+        ids.iter().map(|id| (*id, None)).collect()
+    }
+
     fn after(all: &[Placed], moved: &[Placed]) -> Vec<Placed> {
         let find = |old: &Placed| moved.iter().find(|new| new.index == old.index).unwrap_or(old).clone();
         all.iter().map(find).collect()
     }
 
     fn spread(all: &[Placed], brokers: &[i32], of: fn(&Placed) -> &[i32]) -> Vec<usize> {
-        count(all, brokers, of).into_values().collect()
+        count(all, &rackless(brokers), of).into_values().collect()
     }
 
     #[test]
     fn a_new_broker_gets_its_share_and_no_more_is_moved() {
         let all = placed(&[&[1, 2], &[1, 2], &[1, 2], &[1, 2], &[1, 2], &[1, 2]]);
-        let moved = balance(&all, &[1, 2, 3]);
+        let moved = balance(&all, &rackless(&[1, 2, 3]));
         let after = after(&all, &moved);
         assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas), [4, 4, 4]);
         assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas[..1]), [2, 2, 2]);
@@ -118,28 +141,44 @@ mod tests {
         };
         let kept: usize = after.iter().zip(&all).map(|pair| kept(&pair)).sum();
         assert_eq!(kept, 8, "four replicas move");
-        assert_eq!(balance(&after, &[1, 2, 3]), []);
+        assert_eq!(balance(&after, &rackless(&[1, 2, 3])), []);
     }
 
     #[test]
     fn a_broker_is_emptied_onto_those_with_the_fewest() {
         let all = placed(&[&[3, 1], &[2, 3], &[1, 2], &[3, 2, 1]]);
-        let (moved, stuck) = drain(&all, &[1, 2, 3, 4], 3);
+        let (moved, stuck) = drain(&all, &rackless(&[1, 2, 3, 4]), 3);
         assert_eq!(stuck, []);
         assert_eq!(
             moved.iter().map(|placed| placed.replicas.clone()).collect::<Vec<_>>(),
             [vec![4, 1], vec![2, 4], vec![4, 2, 1]]
         );
-        let (moved, stuck) = drain(&all, &[1, 2, 3], 3);
+        let (moved, stuck) = drain(&all, &rackless(&[1, 2, 3]), 3);
         assert_eq!((moved.len(), stuck.len()), (2, 1));
+    }
+
+    #[test]
+    fn no_move_puts_two_replicas_into_one_rack() {
+        let rack = |id: &i32| id % 3;
+        let brokers: Brokers = (1..=7).map(|id| (id, Some(rack(&id).to_string()))).collect();
+        let all = placed(&[&[1, 2, 3][..], &[2, 3, 4], &[1, 5, 3]].repeat(6));
+        let (drained, stuck) = drain(&all, &brokers, 1);
+        assert_eq!((drained.len(), stuck.len()), (12, 0));
+        let balanced = balance(&all, &brokers);
+        for moved in drained.iter().chain(&balanced) {
+            let racks: std::collections::BTreeSet<i32> = moved.replicas.iter().map(rack).collect();
+            assert_eq!(racks.len(), 3, "{moved:?}");
+        }
+        let ids: Vec<i32> = (1..=7).collect();
+        assert_eq!(spread(&after(&all, &balanced), &ids, |placed| &placed.replicas), [6, 9, 9, 6, 9, 9, 6]);
     }
 
     #[test]
     fn what_cannot_be_had_ends_too() {
         let all = placed(&[&[1, 2, 3], &[1, 2, 3], &[1, 2, 3]]);
-        let after = after(&all, &balance(&all, &[1, 2, 3]));
+        let after = after(&all, &balance(&all, &rackless(&[1, 2, 3])));
         assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas[..1]), [1, 1, 1]);
-        assert_eq!(balance(&placed(&[&[1]]), &[1, 2]), []);
-        assert_eq!(balance(&[], &[]), []);
+        assert_eq!(balance(&placed(&[&[1]]), &rackless(&[1, 2])), []);
+        assert_eq!(balance(&[], &rackless(&[])), []);
     }
 }
