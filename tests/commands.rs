@@ -2,6 +2,7 @@
 
 mod answers;
 mod groups;
+mod guesses;
 mod import;
 mod logins;
 mod records;

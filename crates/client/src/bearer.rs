@@ -28,7 +28,7 @@ impl TokenSource for TokenFile {
     fn token(&self) -> Fetched<'_> {
         Box::pin(async {
             let path = self.0.clone();
-            let read = tokio::task::spawn_blocking(move || std::fs::read_to_string(path)).await;
+            let read = tokio::task::spawn_blocking(move || config::read_text(&path)).await;
             let read = read.map_err(io::Error::other)?;
             let wrong = |why: String| io::Error::other(format!("no token in {}: {why}", self.0.display()));
             let token = read.map_err(|error| wrong(error.to_string()))?.trim().to_owned();

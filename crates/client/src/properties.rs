@@ -18,7 +18,7 @@ impl Properties {
     /// # Errors
     /// The file cannot be read, or a line of it is not in Java's syntax (`InvalidData`).
     pub fn read(path: &Path) -> io::Result<Self> {
-        let text = std::fs::read_to_string(path)?;
+        let text = config::read_text(path)?;
         Self::parse(&text).map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))
     }
 
@@ -54,10 +54,10 @@ impl Properties {
     }
 }
 
-/// librdkafka's names for the same: a later setting replaces an earlier one under either.
+/// Maps librdkafka's and rpk's names to Java's, so that a later setting replaces an earlier one under any of them.
 fn one_name(key: &str) -> &str {
     match key {
-        "metadata.broker.list" => "bootstrap.servers",
+        "metadata.broker.list" | "brokers" => "bootstrap.servers",
         "sasl.mechanisms" => "sasl.mechanism",
         other => other,
     }

@@ -1,7 +1,7 @@
 //! What every verb takes: which cluster, as whom, and how to answer.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -87,20 +87,24 @@ impl Common {
         if let Some(brokers) = environment.filter(|brokers| !brokers.is_empty() && self.profile.is_none()) {
             merged.set("bootstrap.servers", &brokers);
         }
-        if let Some(path) = &self.config {
-            let read = Properties::read(path);
-            let read = read.map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
-            merged.extend(read);
-        }
+        let mut given = match &self.config {
+            Some(path) => read_properties(path)?,
+            None => Properties::default(),
+        };
         for setting in &self.properties {
             let (key, value) = setting
                 .split_once('=')
                 .ok_or_else(|| Failure::usage(format!("-X {setting}: write it as KEY=VALUE")))?;
-            merged.set(key.trim(), value);
+            given.set(key.trim(), value);
         }
+        if self.brokers.is_none() {
+            refuse_misspelled_brokers(&given)?;
+        }
+        merged.extend(given);
         if let Some(brokers) = &self.brokers {
             merged.set("bootstrap.servers", brokers);
         }
+        refuse_misspelled_brokers(&merged)?;
         Ok(merged)
     }
 
@@ -126,11 +130,7 @@ impl Common {
         config: Option<&PathBuf>,
     ) -> Result<Arc<Cluster>, Failure> {
         // Nothing of this cluster: its password is not for others.
-        let mut properties = Properties::default();
-        if let Some(path) = config {
-            let read = Properties::read(path);
-            properties = read.map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
-        }
+        let mut properties = config.map(|path| read_properties(path)).transpose()?.unwrap_or_default();
         if let Some(brokers) = brokers {
             properties.set("bootstrap.servers", brokers);
         }
@@ -191,6 +191,28 @@ impl Common {
         // What is still on its way is of no use to anybody.
         runtime.shutdown_background();
         code
+    }
+}
+
+fn read_properties(path: &Path) -> Result<Properties, Failure> {
+    Properties::read(path).map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
+}
+
+/// Refuses settings that seem to name brokers under a key that is not read. Ignoring them would send the command to another cluster.
+fn refuse_misspelled_brokers(properties: &Properties) -> Result<(), Failure> {
+    const ENDINGS: [&str; 4] = ["bootstrapservers", "bootstrapserver", "brokerlist", "brokers"];
+    const NAMES: [&str; 5] = ["bootstrap", "broker", "servers", "server", "seeds"];
+    let names_brokers = |key: &str| {
+        let letters: String = key.to_lowercase().chars().filter(char::is_ascii_alphanumeric).collect();
+        ENDINGS.iter().any(|ending| letters.ends_with(ending))
+            || NAMES.contains(&&*letters)
+            || ::config::nearest(key, ["bootstrap.servers"].into_iter()).is_some()
+    };
+    match properties.iter().find(|(key, _)| names_brokers(key)) {
+        Some((key, value)) if properties.get("bootstrap.servers").is_none() => Err(Failure::usage(format!(
+            "{key:?} is not a known setting; to connect to {value}, write bootstrap.servers"
+        ))),
+        _ => Ok(()),
     }
 }
 

@@ -64,6 +64,9 @@ pub(crate) struct ProduceArgs {
     /// Lines are JSON objects, as ottla consume -o json writes them
     #[arg(long)]
     json: bool,
+    /// With --json: ignore the partition in each line, and partition by key
+    #[arg(long, requires = "json")]
+    repartition: bool,
     /// Values are JSON, to be written with this schema of schema.registry.url: its id, its GUID (for a header), or latest of the topic
     #[arg(long, value_name = "ID")]
     value_schema: Option<String>,
@@ -209,7 +212,12 @@ async fn copy_in(
     if args.file.is_none() && io::stdin().is_terminal() && !args.common.quiet {
         say("Each line is a record; Ctrl-D ends.");
     }
-    let input = Input { is_json: args.json, key_delimiter: args.key_delimiter.clone(), template };
+    let input = Input {
+        is_json: args.json,
+        repartitions: args.repartition,
+        key_delimiter: args.key_delimiter.clone(),
+        template,
+    };
     let lines = Lines::open(args.file.as_deref(), input)?;
     let (sender, mut records) = mpsc::channel(AHEAD);
     // Reading waits for people and pipes.

@@ -106,7 +106,7 @@ pub(crate) fn current() -> Result<Option<Properties>, Failure> {
 }
 
 fn current_name() -> Option<String> {
-    let text = fs::read_to_string(directory().ok()?.join(CURRENT)).ok()?;
+    let text = ::config::read_text(&directory().ok()?.join(CURRENT)).ok()?;
     Some(text.trim().to_owned()).filter(|name| !name.is_empty())
 }
 

@@ -7,6 +7,9 @@
 //! NUL bytes           UTF-16 without a mark, or no text: refused
 //! ```
 
+use std::io;
+use std::path::Path;
+
 const UTF_8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
 
 /// How a line is read that is not UTF-8.
@@ -15,6 +18,15 @@ pub(super) enum Otherwise {
     Latin1,
     /// U+FFFD stands for what cannot be read: harmless in a comment, and refused in a value.
     Marked,
+}
+
+/// Reads a text file in any of the encodings above, with ISO-8859-1 for lines that are not UTF-8.
+///
+/// # Errors
+/// The file cannot be read, or is not text (`InvalidData`).
+pub fn read_text(path: &Path) -> io::Result<String> {
+    let text = decode(&std::fs::read(path)?, Otherwise::Latin1);
+    text.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, format!("the file {reason}")))
 }
 
 /// What `bytes` say.

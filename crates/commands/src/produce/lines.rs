@@ -1,5 +1,6 @@
 //! Lines of text as records.
 
+use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read as _};
 use std::path::Path;
@@ -8,7 +9,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use client::NewRecord;
-use serde_json::Value;
+use serde_json::value::RawValue;
 use tokio::sync::mpsc::Sender;
 
 use crate::ui::Failure;
@@ -24,6 +25,8 @@ pub(super) struct Lines {
 /// How a line is read.
 pub(super) struct Input {
     pub(super) is_json: bool,
+    /// Whether the `partition` field of a JSON line is ignored.
+    pub(super) repartitions: bool,
     pub(super) key_delimiter: Option<String>,
     /// What every record has.
     pub(super) template: NewRecord,
@@ -85,47 +88,46 @@ impl Input {
         Ok(record)
     }
 
-    /// `{"key": …, "value": …, "headers": [[name, value], …], "partition": …, "timestamp": …}`, of which the value may be anything.
+    /// Parses `{"key": …, "value": …, "headers": [[name, value], …], "partition": …, "timestamp": …}`. Options on the command line take
+    /// precedence over `partition` and `timestamp`.
     fn of_json(&self, line: &[u8]) -> Result<NewRecord, String> {
-        let read: Value = serde_json::from_slice(line).map_err(|error| error.to_string())?;
-        let Value::Object(mut fields) = read else { return Err("it is no JSON object".to_owned()) };
+        let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
+        let fields: HashMap<String, &RawValue> =
+            serde_json::from_slice(line).map_err(|error| format!("expected a JSON object: {error}"))?;
+        let field = |name: &str| fields.get(name).map_or("null", |raw| raw.get());
         let mut record = self.template.clone();
-        record.value = bytes_of(fields.remove("value").ok_or("it has no value; null is a tombstone")?)?;
-        if let Some(key) = fields.remove("key") {
-            record.key = bytes_of(key)?.or(record.key);
+        record.value = bytes_of(fields.get("value").ok_or("it has no value; null is a tombstone")?.get())?;
+        record.key = bytes_of(field("key"))?.or(record.key);
+        record.timestamp = record.timestamp.or(field("timestamp").parse().ok().filter(|ms| *ms >= 0));
+        if record.partition.is_none() && !self.repartitions {
+            let partition: Option<i32> = serde_json::from_str(field("partition"))
+                .map_err(|_| format!("partition is {}, expected a number", field("partition")))?;
+            record.partition = partition.filter(|index| *index >= 0);
         }
-        record.timestamp =
-            record.timestamp.or(fields.get("timestamp").and_then(Value::as_i64).filter(|ms| *ms >= 0));
-        match fields.remove("headers") {
-            None | Some(Value::Null) => {}
-            Some(Value::Array(headers)) => {
-                for header in headers {
-                    let Value::Array(pair) = header else {
-                        return Err("a header is [name, value]".to_owned());
-                    };
-                    let mut pair = pair.into_iter();
-                    let (Some(Value::String(name)), value) = (pair.next(), pair.next()) else {
-                        return Err("a header is [name, value]".to_owned());
-                    };
-                    record.headers.push((name, bytes_of(value.unwrap_or_default())?));
-                }
-            }
-            Some(_) => return Err("headers are a list of [name, value]".to_owned()),
+        let headers: Option<Vec<Vec<&RawValue>>> =
+            serde_json::from_str(field("headers")).map_err(|_| "headers are a list of [name, value]")?;
+        for header in headers.unwrap_or_default() {
+            let name = header.first().and_then(|name| serde_json::from_str(name.get()).ok());
+            let value = bytes_of(header.get(1).map_or("null", |value| value.get()))?;
+            record.headers.push((name.ok_or("a header is [name, value]")?, value));
         }
         Ok(record)
     }
 }
 
-/// Text as it is, `{"base64": …}` as its bytes, anything else as JSON.
-fn bytes_of(value: Value) -> Result<Option<Bytes>, String> {
-    match value {
-        Value::Null => Ok(None),
-        Value::String(text) => Ok(Some(text.into())),
-        Value::Object(fields) if fields.len() == 1 && fields.get("base64").is_some_and(Value::is_string) => {
-            let text = fields.get("base64").and_then(Value::as_str).unwrap_or_default();
+/// Returns a JSON string's text, the bytes of `{"base64": …}`, and any other JSON exactly as it was written: parsing it would round numbers
+/// and reorder fields.
+fn bytes_of(json: &str) -> Result<Option<Bytes>, String> {
+    if json == "null" || json.starts_with('"') {
+        let text: Option<String> = serde_json::from_str(json).map_err(|error| error.to_string())?;
+        return Ok(text.map(Bytes::from));
+    }
+    let fields: HashMap<String, String> = serde_json::from_str(json).unwrap_or_default();
+    match fields.get("base64").filter(|_| fields.len() == 1) {
+        Some(text) => {
             STANDARD.decode(text).map(|bytes| Some(bytes.into())).map_err(|error| format!("base64: {error}"))
         }
-        other => Ok(Some(other.to_string().into())),
+        None => Ok(Some(Bytes::copy_from_slice(json.as_bytes()))),
     }
 }
 
@@ -135,7 +137,7 @@ mod tests {
 
     fn input(is_json: bool, key_delimiter: Option<&str>) -> Input {
         let template = NewRecord { key: Some("all".into()), ..NewRecord::default() };
-        Input { is_json, key_delimiter: key_delimiter.map(str::to_owned), template }
+        Input { is_json, repartitions: false, key_delimiter: key_delimiter.map(str::to_owned), template }
     }
 
     #[test]
@@ -160,7 +162,14 @@ mod tests {
         assert_eq!(record.headers, [("a".to_owned(), Some("1".into())), ("b".to_owned(), None)]);
         assert_eq!(record.timestamp, Some(5));
         assert_eq!(input.record(br#"{"value":{"a":1}}"#).unwrap().value.as_deref(), Some(&br#"{"a":1}"#[..]));
-        for wrong in ["", "5", r#"{"headers":5}"#, r#"{"headers":[5]}"#, r#"{"value":{"base64":"?"}}"#] {
+        for wrong in [
+            r#"{"value":1,"partition":"x"}"#,
+            "",
+            "5",
+            r#"{"headers":5}"#,
+            r#"{"headers":[5]}"#,
+            r#"{"value":{"base64":"?"}}"#,
+        ] {
             assert!(input.record(wrong.as_bytes()).is_err(), "{wrong}");
         }
     }
