@@ -23,6 +23,7 @@ mod reserve;
 pub mod retention_clock;
 mod segment;
 pub mod sim_fs;
+pub mod stored_records;
 mod time_index;
 mod txn_index;
 pub mod validate;

@@ -1,15 +1,12 @@
 //! Finding records by timestamp.
 
-use std::borrow::Cow;
-
-use model::batch::{BATCH_HEADER_LEN, BatchHeader, TimestampType, check_crc};
-use model::compression::{Compression, DECOMPRESSED_BYTES_MAX, decompress};
-use model::record::Records;
+use model::batch::{BatchHeader, TimestampType, check_crc};
 use model::{LeaderEpoch, Offset};
 
 use super::{Log, StorageError};
 use crate::fs::mapped_reads::inspect;
 use crate::segment::Segment;
+use crate::stored_records::with_records;
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,25 +100,18 @@ pub fn first_record_at(
         // Compaction took them all.
         return Ok(None);
     }
-    let compressed = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
-    let records = match header.attributes.compression().map_err(|error| error.to_string())? {
-        Compression::None => Cow::Borrowed(compressed),
-        codec => {
-            let mut records = Vec::new();
-            decompress(codec, compressed, DECOMPRESSED_BYTES_MAX, &mut records).map_err(|e| e.to_string())?;
-            Cow::Owned(records)
+    with_records(header, batch, |records| {
+        for record in records {
+            let record = record.map_err(|error| error.to_string())?;
+            let offset = Offset(header.base_offset.0.saturating_add(i64::from(record.offset_delta)));
+            let record_timestamp = match header.attributes.timestamp_type() {
+                TimestampType::LogAppendTime => header.max_timestamp,
+                TimestampType::CreateTime => header.base_timestamp.saturating_add(record.timestamp_delta),
+            };
+            if record_timestamp >= timestamp && offset >= from {
+                return Ok(Some((offset, record_timestamp)));
+            }
         }
-    };
-    for record in Records::new(&records, header.records_count) {
-        let record = record.map_err(|error| error.to_string())?;
-        let offset = Offset(header.base_offset.0.saturating_add(i64::from(record.offset_delta)));
-        let record_timestamp = match header.attributes.timestamp_type() {
-            TimestampType::LogAppendTime => header.max_timestamp,
-            TimestampType::CreateTime => header.base_timestamp.saturating_add(record.timestamp_delta),
-        };
-        if record_timestamp >= timestamp && offset >= from {
-            return Ok(Some((offset, record_timestamp)));
-        }
-    }
-    Ok(None)
+        Ok(None)
+    })
 }

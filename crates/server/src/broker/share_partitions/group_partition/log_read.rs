@@ -5,13 +5,12 @@ use std::io;
 use std::ops::ControlFlow;
 
 use coordinator::share_partition::{AcquiredRecords, FetchedBatch};
-use model::batch::{BATCH_HEADER_LEN, BatchHeader};
-use model::compression::{DECOMPRESSED_BYTES_MAX, decompress};
-use model::record::Records;
-use model::{Compression, Offset};
+use model::Offset;
+use model::batch::BatchHeader;
 use replication::{FetchIsolation, PartitionRead};
 use storage::AbortedTxn;
 use storage::log::LogSlice;
+use storage::stored_records::with_records;
 
 /// Batches of the log that were looked at.
 #[derive(Debug)]
@@ -60,7 +59,7 @@ impl Found {
     }
 
     fn read_keys(&mut self, headers: &[BatchHeader], hasher: &impl BuildHasher) -> io::Result<()> {
-        let (mut bytes, mut plain) = (Vec::new(), Vec::new());
+        let mut bytes = Vec::new();
         for ((batch, header), bounds) in self.batches.iter_mut().zip(headers).zip(self.positions.windows(2)) {
             if header.attributes.is_control() {
                 // A marker has no key that a client would know.
@@ -69,7 +68,7 @@ impl Found {
             }
             bytes.clear();
             self.slice.part(bounds[0]..bounds[1]).read_to(&mut bytes)?;
-            batch.keys = Some(keys(header, &bytes, &mut plain, hasher)?);
+            batch.keys = Some(keys(header, &bytes, hasher)?);
         }
         Ok(())
     }
@@ -100,23 +99,15 @@ fn is_aborted(header: &BatchHeader, aborted: &[AbortedTxn]) -> bool {
 fn keys(
     header: &BatchHeader,
     batch: &[u8],
-    plain: &mut Vec<u8>,
     hasher: &impl BuildHasher,
 ) -> io::Result<Vec<(Offset, Option<u64>)>> {
-    let invalid = |error: String| io::Error::new(io::ErrorKind::InvalidData, error);
-    let stored = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
-    let block = match header.attributes.compression().map_err(|error| invalid(error.to_string()))? {
-        Compression::None => stored,
-        codec => {
-            let done = decompress(codec, stored, DECOMPRESSED_BYTES_MAX, plain);
-            done.map_err(|error| invalid(error.to_string()))?;
-            &*plain
-        }
-    };
-    let records = Records::new(block, header.records_count).map(|record| {
-        let record = record.map_err(|error| invalid(error.to_string()))?;
-        let offset = Offset(header.base_offset.0.saturating_add(i64::from(record.offset_delta)));
-        Ok((offset, record.key.map(|key| hasher.hash_one(key))))
+    let keys = with_records(header, batch, |records| {
+        let keys = records.map(|record| {
+            let record = record.map_err(|error| error.to_string())?;
+            let offset = Offset(header.base_offset.0.saturating_add(i64::from(record.offset_delta)));
+            Ok((offset, record.key.map(|key| hasher.hash_one(key))))
+        });
+        keys.collect()
     });
-    records.collect()
+    keys.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
