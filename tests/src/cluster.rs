@@ -312,15 +312,6 @@ impl Cluster {
         self.node(id).child.is_some()
     }
 
-    /// Returns a node's process id.
-    ///
-    /// # Panics
-    /// When the node does not run.
-    #[must_use]
-    pub fn pid(&self, id: i32) -> u32 {
-        self.node(id).child.as_ref().expect("the node runs").id()
-    }
-
     /// Where a node's clients connect to.
     #[must_use]
     pub fn address(&self, id: i32) -> SocketAddr {
