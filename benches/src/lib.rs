@@ -1,6 +1,6 @@
 //! Measures a broker from outside: load generators, the floor to judge by, and the comparison with Apache Kafka.
 //!
-//! `docs/performance.md` says what each figure means.
+//! `benches/README.md` says what each figure means.
 
 pub mod admin;
 pub mod batch;

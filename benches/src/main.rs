@@ -1,4 +1,4 @@
-//! `benches`: see `--help` and `docs/performance.md`.
+//! `benches`: see `--help` and `benches/README.md`.
 
 use clap::Parser as _;
 

@@ -17,6 +17,7 @@ use serde_json::json;
 
 use super::common::{Common, Session};
 use super::ui::{Answer, Failure};
+use super::words::{Place, starts_of};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum TopicVerb {
@@ -128,4 +129,22 @@ pub(crate) async fn partitions(
     }
     let all: Vec<i32> = known.partitions.iter().map(|partition| partition.index).collect();
     Ok(asked.unwrap_or(&all).iter().map(|index| (topic.to_owned(), *index)).collect())
+}
+
+/// Like [`starts_of`], for commands that delete or skip records: an offset beyond the end of a partition is refused, not taken for the end.
+pub(crate) async fn targets_of(
+    session: &Session,
+    partitions: &[(String, i32)],
+    place: Place,
+) -> Result<Vec<i64>, Failure> {
+    let targets = starts_of(&session.cluster, partitions, place, false).await?;
+    let Place::Offset(offset) = place else { return Ok(targets) };
+    match partitions.iter().zip(&targets).find(|(_, end)| **end < offset) {
+        None => Ok(targets),
+        Some(((topic, index), end)) => {
+            let message = format!("offset {offset} is beyond the end of {topic}-{index}, which is at {end}");
+            Err(Failure::new("OFFSET_OUT_OF_RANGE", message)
+                .with_hint("write `end` for the end of every partition, or @MILLISECONDS for a time"))
+        }
+    }
 }

@@ -4,7 +4,7 @@ mod place;
 mod resource;
 mod time;
 
-pub(crate) use place::{Place, end_of, starts_of, targets_of};
+pub(crate) use place::{Place, end_of, starts_of};
 pub(crate) use resource::{parse_assignment, parse_partitions};
 pub(crate) use time::{iso, parse_span, parse_time, span};
 

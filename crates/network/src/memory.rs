@@ -30,7 +30,7 @@ pub use system::{available_to_process, release_free_memory, tune_allocator};
 const DEFAULT_BYTES_MIN: usize = 32 << 20;
 const DEFAULT_BYTES_MAX: usize = 4 << 30;
 
-/// What a share of the budget is used for.
+/// The purpose of a share of the budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Request frames, from their first byte until the handler no longer needs them.

@@ -258,7 +258,7 @@ fn not_understood(api_key: ApiKey, error: protocol::Error) -> String {
     format!("{} request: {error}{remedy}", api_key.name())
 }
 
-/// What is needed of a request after its handler has returned.
+/// The state needed to finish a request after its handler has returned.
 struct Ending {
     scheduler: Scheduler,
     lane: Lane,

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::common::{Common, Session};
 use crate::topic;
 use crate::ui::{Answer, Failure};
-use crate::words::{Place, parse_partitions, plural, starts_of, targets_of};
+use crate::words::{Place, parse_partitions, plural, starts_of};
 
 #[derive(Args, Debug)]
 pub(crate) struct SeekArgs {
@@ -56,7 +56,7 @@ pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Answer, Fa
     }
     let offsets = match args.to {
         Some(Place::Committed) => return Err(Failure::usage("it is there already".to_owned())),
-        Some(place) => targets_of(cluster, &partitions, place).await?,
+        Some(place) => topic::targets_of(session, &partitions, place).await?,
         None => {
             let firsts = starts_of(cluster, &partitions, Place::Start, false).await?;
             let ends = starts_of(cluster, &partitions, Place::End, false).await?;

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::common::{Common, Session};
 use crate::ui::{Answer, Failure};
-use crate::words::{Place, count, parse_partitions, starts_of, targets_of};
+use crate::words::{Place, count, parse_partitions, starts_of};
 
 #[derive(Args, Debug)]
 pub(crate) struct TrimArgs {
@@ -24,7 +24,7 @@ pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Answer, Fa
     let (topic, asked) = &args.topic;
     let partitions = super::partitions(session, topic, asked.as_deref()).await?;
     let starts = starts_of(&session.cluster, &partitions, Place::Start, false).await?;
-    let before = targets_of(&session.cluster, &partitions, args.before).await?;
+    let before = super::targets_of(session, &partitions, args.before).await?;
     let records: i64 = starts.iter().zip(&before).map(|(start, before)| (before - start).max(0)).sum();
     let records = count(records.unsigned_abs());
     let wanted: Vec<(String, i32, i64)> =

@@ -4,7 +4,6 @@ use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::{ClientError, Cluster, now_ms};
 
 use super::parse_time;
-use crate::ui::Failure;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Place {
@@ -71,24 +70,6 @@ pub(crate) async fn starts_of(
                 .zip(ends)
                 .map(|(first, (_, end))| offset.clamp(*first, end.max(*first)))
                 .collect())
-        }
-    }
-}
-
-/// Like [`starts_of`], for commands that delete or skip records: an offset beyond the end of a partition is refused, not taken for the end.
-pub(crate) async fn targets_of(
-    cluster: &Cluster,
-    partitions: &[(String, i32)],
-    place: Place,
-) -> Result<Vec<i64>, Failure> {
-    let targets = starts_of(cluster, partitions, place, false).await?;
-    let Place::Offset(offset) = place else { return Ok(targets) };
-    match partitions.iter().zip(&targets).find(|(_, end)| **end < offset) {
-        None => Ok(targets),
-        Some(((topic, index), end)) => {
-            let message = format!("offset {offset} is beyond the end of {topic}-{index}, which is at {end}");
-            Err(Failure::new("OFFSET_OUT_OF_RANGE", message)
-                .with_hint("write `end` for the end of every partition, or @MILLISECONDS for a time"))
         }
     }
 }

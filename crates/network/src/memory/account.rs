@@ -1,4 +1,4 @@
-//! Who holds memory: an account per connection, and its reservations.
+//! Accounts, one per connection, and their reservations.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;

@@ -19,7 +19,7 @@ const SMALL_RESPONSE_BYTES: usize = 16 << 10;
 /// A produce or fetch request that holds less than this is assumed to have a small response.
 const SMALL_HANDLER_BYTES: usize = 1 << 20;
 
-/// What one request holds. The memory is released when the last clone of its context is dropped.
+/// The memory and pool state of one request. The memory is released when the last clone of its context is dropped.
 #[derive(Debug)]
 pub(crate) struct Resources {
     tenant: Arc<Tenant>,
@@ -118,7 +118,7 @@ impl RequestContext {
         true
     }
 
-    /// Returns what is needed to schedule the request after this context has moved into its handler.
+    /// Returns a scheduler for the request, which stays usable after this context has moved into its handler.
     pub(crate) fn scheduler(&self) -> Scheduler {
         Scheduler { api_key: self.api_key, usage: self.usage.clone(), resources: Arc::clone(&self.resources) }
     }

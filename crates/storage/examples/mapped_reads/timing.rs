@@ -12,7 +12,7 @@ const ROUNDS: usize = 5;
 #[derive(Clone, Copy)]
 pub(crate) struct Cost {
     elapsed: f64,
-    /// Of the measuring thread.
+    /// CPU time of the measuring thread.
     cpu: f64,
 }
 
