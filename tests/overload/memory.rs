@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::messages::metadata::MetadataRequest;
-use testkit::{RawClient, encode_request};
+use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
+use testkit::{Outcome, RawClient, encode_request};
 use tests::broker_process::BrokerProcess;
 use tests::subject::KEEPS_OLD_RECORDS;
 use tests::wait::until;
@@ -113,4 +114,21 @@ fn fetch_sessions_over_unknown_partitions_leave_no_memory_behind() {
         assert_eq!((response.session_id, response.responses[0].partitions.len()), (0, 30_000));
     }
     until("the memory is returned to the system", || metric(&broker, ANONYMOUS) < before + 16 * MIB);
+}
+
+#[test]
+fn a_request_whose_response_would_not_fit_into_the_budget_is_refused() {
+    let broker = BrokerProcess::start(&[SMALLEST_BUDGET]);
+    let ask = |partitions: i32| {
+        let topic = OffsetFetchRequestTopic {
+            name: TOPIC.into(),
+            partition_indexes: (0..partitions).collect(),
+            ..Default::default()
+        };
+        let request =
+            OffsetFetchRequest { group_id: "group".into(), topics: Some(vec![topic]), ..Default::default() };
+        connect(broker.address()).ask(&request, 5)
+    };
+    assert!(matches!(ask(60_000), Outcome::Closed));
+    assert!(matches!(ask(6_000), Outcome::Answer(_)));
 }

@@ -222,6 +222,7 @@ impl ClientService {
         let frame_len = frame.len();
         let mut input = Decoder::new(frame);
         input.limit_budget(cost::decoded_bytes_max(self.broker.connections.budget()));
+        input.set_number_cost(cost::NUMBER_DECODED_BYTES);
         // The header of an ApiVersions request is readable in any version.
         let header_version = if served.contains(&api_version) { api_version } else { *served.end() };
         let header = api_key

@@ -37,7 +37,7 @@ impl<T: Wire> Wire for Option<Vec<T>> {
         }
         let mut elements = Vec::with_capacity(count.min(RESERVE_MAX));
         for _ in 0..count {
-            input.charge(size_of::<T>())?;
+            input.charge_element::<T>()?;
             elements.push(T::decode(input, context)?);
         }
         Ok(Some(elements))

@@ -18,17 +18,24 @@ const TAGS_MAX: u32 = 1024;
 pub struct Decoder {
     bytes: Bytes,
     budget: usize,
+    /// Bytes charged for an `int32` in an array.
+    number_cost: usize,
 }
 
 impl Decoder {
     pub fn new(bytes: Bytes) -> Self {
         let budget = bytes.len().saturating_mul(BUDGET_FACTOR).saturating_add(BUDGET_BASE).min(BUDGET_MAX);
-        Self { bytes, budget }
+        Self { bytes, budget, number_cost: size_of::<i32>() }
     }
 
     /// Lowers the heap memory that decoding may still take to at most `bytes`.
     pub fn limit_budget(&mut self, bytes: usize) {
         self.budget = self.budget.min(bytes);
+    }
+
+    /// Charges `bytes` for each `int32` in an array. A broker builds a whole response entry for each such partition number.
+    pub fn set_number_cost(&mut self, bytes: usize) {
+        self.number_cost = bytes;
     }
 
     pub fn remaining(&self) -> usize {
@@ -70,6 +77,11 @@ impl Decoder {
         Ok(())
     }
 
+    /// Pays for one element of an array.
+    pub(super) fn charge_element<T>(&mut self) -> Result<()> {
+        self.charge(if size_of::<T>() == size_of::<i32>() { self.number_cost } else { size_of::<T>() })
+    }
+
     /// A length or count; `None` is null.
     pub(super) fn length<N: Into<i64> + super::Wire>(&mut self, context: Context) -> Result<Option<usize>> {
         if context.flexible {
@@ -100,7 +112,7 @@ impl Decoder {
             last = Some(tag);
             let length = self.unsigned_varint()? as usize;
             let bytes = self.take(length)?;
-            let mut field = Decoder { bytes: bytes.clone(), budget: self.budget };
+            let mut field = Decoder { bytes: bytes.clone(), ..*self };
             if known(tag, &mut field)? {
                 field.finish().map_err(|_| Error::TagLength(tag))?;
                 self.budget = field.budget;

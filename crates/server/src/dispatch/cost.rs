@@ -24,6 +24,9 @@ const HANDLER_BYTES_FACTOR: usize = 64;
 /// Handler memory per byte of the decoded request, for requests so large that [`HANDLER_BYTES_FACTOR`] is capped by the budget.
 const HANDLER_BYTES_PER_DECODED_BYTE: usize = 8;
 
+/// Decoded bytes that a bare partition number counts as, so that [`HANDLER_BYTES_PER_DECODED_BYTE`] covers its entry in the response.
+pub(super) const NUMBER_DECODED_BYTES: usize = 32;
+
 /// Returns whether the request is cheap enough for the thread that serves its connection.
 pub(super) fn is_inline(broker: &Broker, api_key: ApiKey, frame_len: usize) -> bool {
     match api_key {
