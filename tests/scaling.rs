@@ -108,13 +108,18 @@ fn check_scaling<'a>(
 }
 
 fn retry<T>(fixture: &mut Fixture, attempt: impl Fn(&mut Fixture) -> Result<T, String>) -> Result<T, String> {
+    let mut outcome = attempt(fixture);
     for _ in 1..ATTEMPTS {
-        if let Ok(passed) = attempt(fixture) {
-            return Ok(passed);
+        if outcome.is_ok() {
+            break;
         }
         fixture.meter.wait_until_idle();
+        // Too slow to do for every case.
+        fixture.meter.awaits_background_work = true;
+        outcome = attempt(fixture);
+        fixture.meter.awaits_background_work = false;
     }
-    attempt(fixture)
+    outcome
 }
 
 fn check_growth(case: &Case, entries: usize, small: &Cost, large: &Cost) -> Result<(), String> {

@@ -133,8 +133,11 @@ impl Fixture {
         let cluster = Cluster::start_apart(1, 1, &settings);
         let addresses = [cluster.address(BROKER_ID), cluster.controller_address(CONTROLLER_ID)];
         let node = |id, address| Node { pid: cluster.pid(id), probe: authenticate(address, User::Allowed) };
-        let meter =
-            Meter { broker: node(BROKER_ID, addresses[0]), controller: node(CONTROLLER_ID, addresses[1]) };
+        let meter = Meter {
+            awaits_background_work: false,
+            broker: node(BROKER_ID, addresses[0]),
+            controller: node(CONTROLLER_ID, addresses[1]),
+        };
         let log_dir = cluster.data_dir(BROKER_ID);
         let properties = std::fs::read_to_string(log_dir.join("meta.properties")).unwrap();
         let property = |key: &str| properties.lines().find_map(|line| line.strip_prefix(key)).unwrap();

@@ -42,6 +42,9 @@ impl fmt::Display for Cost {
 pub(super) struct Meter {
     pub(super) broker: Node,
     pub(super) controller: Node,
+    /// Whether a measurement waits for the work that a request leaves running, such as initializing share states, and includes it. Otherwise
+    /// that work can be charged to the next request.
+    pub(super) awaits_background_work: bool,
 }
 
 pub(super) struct Node {
@@ -73,6 +76,9 @@ impl Meter {
         }
         client.stream().set_read_timeout(Some(TIMEOUT)).unwrap();
         let response = client.receive().ok().flatten();
+        if self.awaits_background_work {
+            self.wait_until_idle();
+        }
         let cpu = pids.iter().zip(&cpu_before).map(|(pid, before)| before.elapsed(*pid)).sum();
         let growth =
             pids.iter().zip(memory_before).map(|(pid, before)| anonymous_peak(*pid).saturating_sub(before));
