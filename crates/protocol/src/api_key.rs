@@ -1,14 +1,14 @@
-//! Every API of Kafka 4.4: its key, the versions that we can read and write, and who serves it.
+//! Every API of Kafka 4.4: its key, the versions that the codec supports, and the listeners that serve it.
 
 use std::ops::RangeInclusive;
 
-/// Which listeners an API is for.
+/// The kind of listener that serves an API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Listener {
     Broker,
     Controller,
     Both,
-    /// Not served by Apache Kafka any more.
+    /// No longer served by Apache Kafka.
     Nobody,
 }
 
@@ -35,7 +35,7 @@ macro_rules! api_keys {
         pub enum ApiKey { $($name = $code),* }
 
         impl ApiKey {
-            /// In the order of their keys.
+            /// All APIs, in key order.
             pub const ALL: &[Self] = &[$(Self::$name),*];
 
             pub fn from_code(code: i16) -> Option<Self> {
@@ -51,7 +51,7 @@ macro_rules! api_keys {
                 match self { $(Self::$name => stringify!($name)),* }
             }
 
-            /// Versions that the codec knows: those of Apache Kafka 4.4.
+            /// Returns the versions that the codec supports, which are those of Apache Kafka 4.4.
             pub fn versions(self) -> RangeInclusive<i16> {
                 match self { $(Self::$name => $versions),* }
             }

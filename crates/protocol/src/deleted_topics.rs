@@ -1,14 +1,17 @@
-//! Deleted topics that can come back, private to Ottla: tagged fields of CreateTopics. A request that brings one back asks for 0
-//! partitions, so that whoever does not know the field refuses it, and makes no new topic.
+//! Ottla's tagged fields of CreateTopics, which list and restore deleted topics.
+//!
+//! A restore request asks for 0 partitions, so a broker that does not know the tag rejects the request
+//! instead of creating a new topic.
 
 use model::Uuid;
 use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
-/// In a request without topics it has no value; in the answer it is [`DeletedTopics`].
+/// Tag that lists restorable topics. It is empty in the request, which names no topics, and holds
+/// [`DeletedTopics`] in the response.
 pub const LIST_TAG: u32 = 20_000;
-/// Of a topic in the request: the 16 bytes of the id of the deleted topic that is to come back.
+/// Tag on a topic in the request: the 16-byte ID of the deleted topic to restore.
 pub const DELETED_ID_TAG: u32 = 20_001;
 
 #[derive(Wire, Clone, Debug, PartialEq)]
@@ -27,7 +30,7 @@ pub struct DeletedTopic {
     pub topic_id: Uuid,
     #[kafka(versions = "0+")]
     pub partitions: i32,
-    /// So long it can come back.
+    /// Time left in which the topic can be restored.
     #[kafka(versions = "0+")]
     pub left_ms: i64,
     pub unknown_tags: UnknownTags,

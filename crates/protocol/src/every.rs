@@ -1,4 +1,4 @@
-//! A walk over every message, for tests that hold for all of them.
+//! A visitor over all message types, for tests of properties that every message must have.
 
 use crate::wire::Message;
 

@@ -1,4 +1,4 @@
-//! The headers in front of every request and response.
+//! Request and response headers, and framing.
 
 use protocol_derive::Wire;
 
@@ -30,7 +30,7 @@ pub struct ResponseHeader {
     pub unknown_tags: UnknownTags,
 }
 
-/// The first bytes of a request, which say how to read the rest.
+/// The first bytes of a request, which determine how to decode the rest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestPrefix {
     pub api_key: i16,
@@ -39,7 +39,7 @@ pub struct RequestPrefix {
 }
 
 impl RequestPrefix {
-    /// Looks at the front of a frame; `None` when it is shorter than eight bytes.
+    /// Reads the prefix without consuming it. Returns `None` if the frame is shorter than eight bytes.
     pub fn peek(frame: &[u8]) -> Option<Self> {
         let [a, b, c, d, e, f, g, h] = *frame.first_chunk::<8>()?;
         Some(Self {
@@ -51,13 +51,13 @@ impl RequestPrefix {
 }
 
 impl ApiKey {
-    /// The version of the header before a request in `api_version`.
+    /// Returns the request header version that goes with `api_version`.
     pub fn request_header_version(self, api_version: i16) -> i16 {
         if api_version >= self.flexible_from() { 2 } else { 1 }
     }
 
-    /// The version of the header before the response. That of ApiVersions stays 0, so that a client reads it before it
-    /// knows anything about the broker.
+    /// Returns the response header version that goes with `api_version`. ApiVersions always uses 0, so that a
+    /// client can read the response before it knows anything about the broker.
     pub fn response_header_version(self, api_version: i16) -> i16 {
         i16::from(self != ApiKey::ApiVersions && api_version >= self.flexible_from())
     }
@@ -71,7 +71,7 @@ impl ApiKey {
     }
 }
 
-/// Starts a frame: room for its size, and the header.
+/// Starts a response frame with a placeholder for its size, followed by the header.
 ///
 /// # Errors
 /// None in practice: every header can be written.
@@ -83,7 +83,7 @@ pub fn begin_response(api_key: ApiKey, api_version: i16, correlation_id: i32) ->
     Ok(out)
 }
 
-/// Ends a frame that [`begin_response`] began: sets its size.
+/// Completes a frame started by [`begin_response`] by filling in its size.
 ///
 /// # Errors
 /// When the frame is longer than 2 GiB.
@@ -94,7 +94,7 @@ pub fn end_frame(out: &mut Encoder) -> Result<()> {
     Ok(())
 }
 
-/// A whole frame: its size, the header and the request.
+/// Encodes a complete request frame: size, header and body.
 ///
 /// # Errors
 /// When a field is set that `version` cannot carry, or the frame is longer than 2 GiB.
@@ -119,7 +119,7 @@ pub fn encode_request<Q: Message>(
     Ok(out.into_bytes())
 }
 
-/// A whole frame with the response to a `Q`.
+/// Encodes a complete frame with the response to a request of type `Q`.
 ///
 /// # Errors
 /// When a field is set that `version` cannot carry.
@@ -138,7 +138,8 @@ pub fn encode_response_of<Q: Request>(
     Ok(out.into_bytes())
 }
 
-/// The request in a frame without its size, in the version that its header says. For APIs that are not in [`ApiKey`].
+/// Decodes a request frame (without its size prefix) in the version given by its header. Intended for APIs
+/// that are not in [`ApiKey`].
 ///
 /// # Errors
 /// When the bytes are not such a request.
@@ -152,7 +153,7 @@ pub fn read_request_of<Q: Request>(frame: bytes::Bytes) -> Result<Q> {
     Ok(request)
 }
 
-/// The response to a `Q` in a frame without its size; what is behind the last field is not accepted.
+/// Decodes a response frame (without its size prefix) for a request of type `Q`. Trailing bytes are an error.
 ///
 /// # Errors
 /// When the bytes are not such a response.

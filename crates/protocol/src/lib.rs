@@ -1,7 +1,8 @@
 //! Kafka's wire protocol: every message of every API as a struct, and the codec that its attributes describe.
 //!
-//! No I/O. One file per API in [`messages`], one per record schema in [`records`]; versions are known only here and in
-//! the server. [`wire`] is the codec's run time, [`schema`] what tests compare with Apache Kafka's definitions.
+//! No I/O. There is one file per API in [`messages`] and one per record schema in [`records`]. Only this
+//! crate and the server know about API versions. [`wire`] is the codec's runtime, and [`schema`] describes
+//! the messages so that tests can compare them with Apache Kafka's definitions.
 
 pub mod api_key;
 pub mod deleted_topics;

@@ -1,4 +1,8 @@
 //! One file per API, request and response together.
+//!
+//! Field names are Kafka's, in snake case. A field has a comment only where its name and type leave something
+//! open, such as a unit or a sentinel value. Throughout, `error_code` holds the number of a
+//! `model::ErrorCode`, and 0 means success.
 
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;

@@ -1,7 +1,8 @@
-//! What controllers of Ottla say to each other, private to them: in Kafka's framing, on a listener of the controller, never
-//! in ApiVersions.
+//! Ottla's private protocol between controllers. It uses Kafka's framing on a controller listener and is
+//! never advertised in ApiVersions.
 //!
-//! [`QuorumRequest`] says whose message it is and whom it is for; its body is one of the messages below, by `kind`.
+//! [`QuorumRequest`] is an envelope that names the sender and the recipient. Its `kind` selects which of the
+//! messages below is in its body.
 
 use bytes::Bytes;
 use model::Uuid;
@@ -10,7 +11,7 @@ use protocol_derive::Wire;
 use crate::request::Request;
 use crate::wire::{Str, UnknownTags};
 
-/// The API key of [`QuorumRequest`], beyond any of Kafka's.
+/// The API key of [`QuorumRequest`], far above the keys that Kafka uses.
 pub const QUORUM_API_KEY: i16 = 20_000;
 
 /// Values of [`QuorumRequest::kind`].
@@ -27,20 +28,21 @@ pub mod kind {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 20000, versions = "0", flexible = "0+")]
 pub struct QuorumRequest {
-    /// The cluster of the sender.
+    /// Cluster ID of the sender.
     #[kafka(versions = "0+")]
     pub cluster_id: Str,
-    /// The voter that sends.
+    /// Node ID of the sender.
     #[kafka(versions = "0+")]
     pub from_id: i32,
     #[kafka(versions = "0+")]
     pub from_directory: Uuid,
-    /// The controller that is meant; for a hello any directory will do, and −1 means whoever is there.
+    /// Node ID of the intended recipient. A hello ignores `to_directory`, and may use -1 to address any
+    /// controller.
     #[kafka(versions = "0+")]
     pub to_id: i32,
     #[kafka(versions = "0+")]
     pub to_directory: Uuid,
-    /// What the body is.
+    /// Message type of `body`.
     #[kafka(versions = "0+")]
     pub kind: i8,
     #[kafka(versions = "0+")]
@@ -51,7 +53,6 @@ pub struct QuorumRequest {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 20000, versions = "0", flexible = "0+")]
 pub struct QuorumResponse {
-    /// The error code, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
     #[kafka(versions = "0+", nullable = "0+")]
@@ -65,7 +66,8 @@ impl Request for QuorumRequest {
     type Response = QuorumResponse;
 }
 
-/// A controller without a leader tells where it is; one that the leader does not know follows the log from then on.
+/// Sent by a controller without a leader to announce its listeners. If the leader did not know the sender, it
+/// starts replicating the log to it.
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
 pub struct Hello {
@@ -74,7 +76,7 @@ pub struct Hello {
     pub unknown_tags: UnknownTags,
 }
 
-/// Who answers a hello, and whom it follows.
+/// Response to a hello: identifies the responder and its leader.
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
 pub struct HelloAnswer {
@@ -84,10 +86,10 @@ pub struct HelloAnswer {
     pub directory_id: Uuid,
     #[kafka(versions = "0+")]
     pub listeners: Vec<Listener>,
-    /// Whether it knows of voters: the quorum exists.
+    /// Whether the responder knows a voter set, which means that the quorum exists.
     #[kafka(versions = "0+")]
     pub is_initialized: bool,
-    /// −1 when it knows of none.
+    /// -1 if the responder knows no leader.
     #[kafka(versions = "0+", default = -1)]
     pub leader_id: i32,
     #[kafka(versions = "0+")]
@@ -97,7 +99,7 @@ pub struct HelloAnswer {
     pub unknown_tags: UnknownTags,
 }
 
-/// Where a controller is reached.
+/// A network endpoint of a controller.
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct Listener {
     #[kafka(versions = "0+")]
@@ -118,13 +120,13 @@ pub struct Vote {
     pub voted_for_id: i32,
     #[kafka(versions = "0+")]
     pub voted_for_directory: Uuid,
-    /// Whether the election is won.
+    /// Whether the candidate has won the election.
     #[kafka(versions = "0+")]
     pub committed: bool,
     pub unknown_tags: UnknownTags,
 }
 
-/// The place of an entry; both are −1 for none.
+/// Term and index of a log entry; both are -1 for none.
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
 pub struct LogId {
@@ -168,7 +170,7 @@ pub struct AppendRequest {
     pub prev_log_id: LogId,
     #[kafka(versions = "0+")]
     pub leader_commit: LogId,
-    /// Record batches, one for each entry, as in the log.
+    /// One record batch per entry, in the log's on-disk format.
     #[kafka(versions = "0+")]
     pub entries: Bytes,
     pub unknown_tags: UnknownTags,
@@ -177,10 +179,10 @@ pub struct AppendRequest {
 /// Values of [`AppendResponse::result`].
 pub mod append_result {
     pub const SUCCESS: i8 = 0;
-    /// Up to `log_id`.
+    /// Entries were accepted only up to `log_id`.
     pub const PARTIAL: i8 = 1;
     pub const CONFLICT: i8 = 2;
-    /// `vote` is higher.
+    /// The receiver has a higher vote, returned in `vote`.
     pub const HIGHER_VOTE: i8 = 3;
 }
 
@@ -196,7 +198,7 @@ pub struct AppendResponse {
     pub unknown_tags: UnknownTags,
 }
 
-/// A piece of a snapshot; the receiver keeps the pieces of one sender until the last.
+/// One chunk of a snapshot. The receiver buffers a sender's chunks until the last one arrives.
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
 pub struct SnapshotRequest {
@@ -221,8 +223,9 @@ pub struct SnapshotResponse {
     pub unknown_tags: UnknownTags,
 }
 
-/// Of the leader: the receiver is to take its place. Of a voter that finds the leader gone: it would take its place, and is refused
-/// unless the receiver finds the same.
+/// Body of two kinds of request. With `TRANSFER_LEADER`, the leader asks the receiver to take over. With
+/// `REPLACE_LEADER`, a voter that considers the leader dead proposes to take over, and the receiver refuses
+/// unless it also considers the leader dead.
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
 pub struct TransferLeaderRequest {

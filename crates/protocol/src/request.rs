@@ -1,9 +1,9 @@
-//! Which response belongs to a request.
+//! Maps each request type to its response type.
 
 use crate::messages;
 use crate::wire::Message;
 
-/// A request whose response is known by type.
+/// A request with an associated response type.
 pub trait Request: Message {
     type Response: Message;
 }

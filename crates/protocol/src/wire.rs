@@ -1,8 +1,8 @@
-//! Reading and writing the wire format: what every field's type does.
+//! The codec runtime: encoding and decoding for every field type.
 //!
-//! Decoding runs against a budget. A count or length from the wire never sizes an allocation: it is first compared with
-//! the bytes that are there, and every element is charged to a heap budget of [`BUDGET_FACTOR`] times the frame, at most
-//! [`BUDGET_MAX`].
+//! Decoding has a memory budget. A count or length from the wire never sizes an allocation directly: it is
+//! first checked against the remaining bytes, and every element is charged to a heap budget of
+//! [`BUDGET_FACTOR`] times the frame size, capped at [`BUDGET_MAX`].
 
 mod collections;
 mod decoder;
@@ -18,7 +18,7 @@ pub use primitives::Records;
 pub use str::Str;
 pub use tags::UnknownTags;
 
-/// Why a message was not decoded or encoded.
+/// An error in decoding or encoding a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     #[error("the message ends before its last field")]
@@ -49,7 +49,7 @@ pub enum Error {
 
 pub type Result<T> = core::result::Result<T, Error>;
 
-/// What a field has to know about the message that it is part of.
+/// Properties of the enclosing message that affect how a field is encoded.
 #[derive(Clone, Copy, Debug)]
 pub struct Context {
     pub version: i16,
@@ -59,16 +59,16 @@ pub struct Context {
 
 /// A value that can be a field of a message.
 pub trait Wire: Sized {
-    /// The fewest bytes that a value takes, at least 1.
+    /// Minimum encoded size in bytes; at least 1.
     const SIZE_MIN: usize = 1;
     fn encode(&self, out: &mut Encoder, context: Context) -> Result<()>;
     fn decode(input: &mut Decoder, context: Context) -> Result<Self>;
-    /// Hands every field `error_code` to `seen`, those of the parts included.
+    /// Calls `seen` with every `error_code` field, including those of nested structs.
     #[inline]
     fn visit_error_codes(&self, _seen: &mut impl FnMut(i16)) {}
 }
 
-/// A nullable field in a version that does not allow null yet.
+/// The encoding of a nullable field in versions that do not allow null.
 pub trait NotNull: Sized {
     fn encode_not_null(&self, out: &mut Encoder, context: Context) -> Result<()>;
     fn decode_not_null(input: &mut Decoder, context: Context) -> Result<Self>;
@@ -89,7 +89,7 @@ pub trait Message:
     Wire + Default + Clone + PartialEq + core::fmt::Debug + crate::schema::Describe + Send + Sync + 'static
 {
     const NAME: &'static str;
-    /// −1 for data that is not an API.
+    /// -1 for schemas that have no API key.
     const API_KEY: i16;
     const VERSION_MIN: i16;
     const VERSION_MAX: i16;
@@ -103,7 +103,7 @@ pub trait Message:
         self.encode(out, context::<Self>(version)?)
     }
 
-    /// Takes the message from the front of `input`.
+    /// Decodes the message from the front of `input`.
     ///
     /// # Errors
     /// When the bytes are not such a message.
@@ -111,7 +111,7 @@ pub trait Message:
         Self::decode(input, context::<Self>(version)?)
     }
 
-    /// The message alone, as bytes.
+    /// Encodes the message without a header or size prefix.
     ///
     /// # Errors
     /// When a value is set that `version` cannot carry.
@@ -121,7 +121,7 @@ pub trait Message:
         Ok(out.into_bytes())
     }
 
-    /// The message that `bytes` hold, and nothing else.
+    /// Decodes a message that must fill `bytes` exactly.
     ///
     /// # Errors
     /// When the bytes are not exactly such a message.

@@ -1,4 +1,4 @@
-//! AllocateProducerIds, API key 67: versions 0, flexible from 0.
+//! AllocateProducerIds, API key 67: version 0, flexible from 0.
 
 use protocol_derive::Wire;
 
@@ -7,10 +7,8 @@ use crate::wire::UnknownTags;
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 67, versions = "0", flexible = "0+")]
 pub struct AllocateProducerIdsRequest {
-    /// The ID of the requesting broker.
     #[kafka(versions = "0+")]
     pub broker_id: i32,
-    /// The epoch of the requesting broker.
     #[kafka(versions = "0+", default = -1)]
     pub broker_epoch: i64,
     pub unknown_tags: UnknownTags,
@@ -19,17 +17,14 @@ pub struct AllocateProducerIdsRequest {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 67, versions = "0", flexible = "0+")]
 pub struct AllocateProducerIdsResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// The top level response error code.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The first producer ID in this range, inclusive.
+    /// The allocated block is `producer_id_start..producer_id_start + producer_id_len`.
     #[kafka(versions = "0+")]
     pub producer_id_start: i64,
-    /// The number of producer IDs in this range.
     #[kafka(versions = "0+")]
     pub producer_id_len: i32,
     pub unknown_tags: UnknownTags,

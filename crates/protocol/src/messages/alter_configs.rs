@@ -7,10 +7,9 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 33, versions = "0-2", flexible = "2+")]
 pub struct AlterConfigsRequest {
-    /// The updates for each resource.
     #[kafka(versions = "0+")]
     pub resources: Vec<AlterConfigsResource>,
-    /// True if we should validate the request, but not change the configurations.
+    /// Dry run: nothing is changed.
     #[kafka(versions = "0+")]
     pub validate_only: bool,
     pub unknown_tags: UnknownTags,
@@ -18,13 +17,11 @@ pub struct AlterConfigsRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct AlterConfigsResource {
-    /// The resource type.
+    /// 2 = topic, 4 = broker, 8 = broker logger, 16 = client metrics, 32 = group.
     #[kafka(versions = "0+")]
     pub resource_type: i8,
-    /// The resource name.
     #[kafka(versions = "0+")]
     pub resource_name: Str,
-    /// The configurations.
     #[kafka(versions = "0+")]
     pub configs: Vec<AlterableConfig>,
     pub unknown_tags: UnknownTags,
@@ -32,10 +29,8 @@ pub struct AlterConfigsResource {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct AlterableConfig {
-    /// The configuration key name.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The value to set for the configuration key.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub value: Option<Str>,
     pub unknown_tags: UnknownTags,
@@ -44,11 +39,9 @@ pub struct AlterableConfig {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 33, versions = "0-2", flexible = "2+")]
 pub struct AlterConfigsResponse {
-    /// Duration in milliseconds for which the request was throttled due to a quota violation, or zero if the
-    /// request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// The responses for each resource.
     #[kafka(versions = "0+")]
     pub responses: Vec<AlterConfigsResourceResponse>,
     pub unknown_tags: UnknownTags,
@@ -56,16 +49,13 @@ pub struct AlterConfigsResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct AlterConfigsResourceResponse {
-    /// The resource error code.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The resource error message, or null if there was no error.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub error_message: Option<Str>,
-    /// The resource type.
+    /// 2 = topic, 4 = broker, 8 = broker logger, 16 = client metrics, 32 = group.
     #[kafka(versions = "0+")]
     pub resource_type: i8,
-    /// The resource name.
     #[kafka(versions = "0+")]
     pub resource_name: Str,
     pub unknown_tags: UnknownTags,

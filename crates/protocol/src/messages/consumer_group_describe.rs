@@ -8,10 +8,8 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 69, versions = "0-1", flexible = "0+")]
 pub struct ConsumerGroupDescribeRequest {
-    /// The ids of the groups to describe.
     #[kafka(versions = "0+")]
     pub group_ids: Vec<Str>,
-    /// Whether to include authorized operations.
     #[kafka(versions = "0+")]
     pub include_authorized_operations: bool,
     pub unknown_tags: UnknownTags,
@@ -20,11 +18,9 @@ pub struct ConsumerGroupDescribeRequest {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 69, versions = "0-1", flexible = "0+")]
 pub struct ConsumerGroupDescribeResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// Each described group.
     #[kafka(versions = "0+")]
     pub groups: Vec<DescribedGroup>,
     pub unknown_tags: UnknownTags,
@@ -32,31 +28,23 @@ pub struct ConsumerGroupDescribeResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DescribedGroup {
-    /// The describe error, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The top-level error message, or null if there was no error.
     #[kafka(versions = "0+", nullable = "0+")]
     pub error_message: Option<Str>,
-    /// The group ID string.
     #[kafka(versions = "0+")]
     pub group_id: Str,
-    /// The group state string, or the empty string.
     #[kafka(versions = "0+")]
     pub group_state: Str,
-    /// The group epoch.
     #[kafka(versions = "0+")]
     pub group_epoch: i32,
-    /// The assignment epoch.
     #[kafka(versions = "0+")]
     pub assignment_epoch: i32,
-    /// The selected assignor.
     #[kafka(versions = "0+")]
     pub assignor_name: Str,
-    /// The members.
     #[kafka(versions = "0+")]
     pub members: Vec<Member>,
-    /// 32-bit bitfield to represent authorized operations for this group.
+    /// Bit `n` is set if the caller may perform the ACL operation with code `n` (KIP-430).
     #[kafka(versions = "0+", default = -2147483648)]
     pub authorized_operations: i32,
     pub unknown_tags: UnknownTags,
@@ -64,37 +52,27 @@ pub struct DescribedGroup {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct Member {
-    /// The member ID.
     #[kafka(versions = "0+")]
     pub member_id: Str,
-    /// The member instance ID.
     #[kafka(versions = "0+", nullable = "0+")]
     pub instance_id: Option<Str>,
-    /// The member rack ID.
     #[kafka(versions = "0+", nullable = "0+")]
     pub rack_id: Option<Str>,
-    /// The current member epoch.
     #[kafka(versions = "0+")]
     pub member_epoch: i32,
-    /// The client ID.
     #[kafka(versions = "0+")]
     pub client_id: Str,
-    /// The client host.
     #[kafka(versions = "0+")]
     pub client_host: Str,
-    /// The subscribed topic names.
     #[kafka(versions = "0+")]
     pub subscribed_topic_names: Vec<Str>,
-    /// the subscribed topic regex otherwise or null of not provided.
     #[kafka(versions = "0+", nullable = "0+")]
     pub subscribed_topic_regex: Option<Str>,
-    /// The current assignment.
     #[kafka(versions = "0+")]
     pub assignment: Assignment,
-    /// The target assignment.
     #[kafka(versions = "0+")]
     pub target_assignment: Assignment,
-    /// -1 for unknown. 0 for classic member. +1 for consumer member.
+    /// 0 = classic protocol, 1 = consumer protocol, -1 = unknown.
     #[kafka(versions = "1+", default = -1, ignorable)]
     pub member_type: i8,
     pub unknown_tags: UnknownTags,
@@ -102,7 +80,6 @@ pub struct Member {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct Assignment {
-    /// The assigned topic-partitions to the member.
     #[kafka(versions = "0+")]
     pub topic_partitions: Vec<TopicPartitions>,
     pub unknown_tags: UnknownTags,
@@ -110,13 +87,10 @@ pub struct Assignment {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct TopicPartitions {
-    /// The topic ID.
     #[kafka(versions = "0+")]
     pub topic_id: Uuid,
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub topic_name: Str,
-    /// The partitions.
     #[kafka(versions = "0+")]
     pub partitions: Vec<i32>,
     pub unknown_tags: UnknownTags,

@@ -7,13 +7,11 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 37, versions = "0-3", flexible = "2+")]
 pub struct CreatePartitionsRequest {
-    /// Each topic that we want to create new partitions inside.
     #[kafka(versions = "0+")]
     pub topics: Vec<CreatePartitionsTopic>,
-    /// The time in ms to wait for the partitions to be created.
     #[kafka(versions = "0+")]
     pub timeout_ms: i32,
-    /// If true, then validate the request, but don't actually increase the number of partitions.
+    /// Dry run: nothing is changed.
     #[kafka(versions = "0+")]
     pub validate_only: bool,
     pub unknown_tags: UnknownTags,
@@ -21,13 +19,11 @@ pub struct CreatePartitionsRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct CreatePartitionsTopic {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The new partition count.
+    /// Total number of partitions after the change.
     #[kafka(versions = "0+")]
     pub count: i32,
-    /// The new partition assignments.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub assignments: Option<Vec<CreatePartitionsAssignment>>,
     pub unknown_tags: UnknownTags,
@@ -35,7 +31,6 @@ pub struct CreatePartitionsTopic {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct CreatePartitionsAssignment {
-    /// The assigned broker IDs.
     #[kafka(versions = "0+")]
     pub broker_ids: Vec<i32>,
     pub unknown_tags: UnknownTags,
@@ -44,11 +39,9 @@ pub struct CreatePartitionsAssignment {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 37, versions = "0-3", flexible = "2+")]
 pub struct CreatePartitionsResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// The partition creation results for each topic.
     #[kafka(versions = "0+")]
     pub results: Vec<CreatePartitionsTopicResult>,
     pub unknown_tags: UnknownTags,
@@ -56,13 +49,10 @@ pub struct CreatePartitionsResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct CreatePartitionsTopicResult {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The result error, or zero if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The result message, or null if there was no error.
     #[kafka(versions = "0+", nullable = "0+")]
     pub error_message: Option<Str>,
     pub unknown_tags: UnknownTags,

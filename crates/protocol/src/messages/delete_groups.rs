@@ -7,7 +7,6 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 42, versions = "0-3", flexible = "2+")]
 pub struct DeleteGroupsRequest {
-    /// The group names to delete.
     #[kafka(versions = "0+")]
     pub groups_names: Vec<Str>,
     pub unknown_tags: UnknownTags,
@@ -16,11 +15,9 @@ pub struct DeleteGroupsRequest {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 42, versions = "0-3", flexible = "2+")]
 pub struct DeleteGroupsResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// The deletion results.
     #[kafka(versions = "0+")]
     pub results: Vec<DeletableGroupResult>,
     pub unknown_tags: UnknownTags,
@@ -28,13 +25,10 @@ pub struct DeleteGroupsResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DeletableGroupResult {
-    /// The group id.
     #[kafka(versions = "0+")]
     pub group_id: Str,
-    /// The deletion error, or 0 if the deletion succeeded.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The error message, or null if there was no error.
     #[kafka(versions = "3+", nullable = "3+", ignorable)]
     pub error_message: Option<Str>,
     pub unknown_tags: UnknownTags,

@@ -1,4 +1,4 @@
-//! DeleteShareGroupOffsets, API key 92: versions 0, flexible from 0.
+//! DeleteShareGroupOffsets, API key 92: version 0, flexible from 0.
 
 use model::Uuid;
 use protocol_derive::Wire;
@@ -8,10 +8,8 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 92, versions = "0", flexible = "0+")]
 pub struct DeleteShareGroupOffsetsRequest {
-    /// The group identifier.
     #[kafka(versions = "0+")]
     pub group_id: Str,
-    /// The topics to delete offsets for.
     #[kafka(versions = "0+")]
     pub topics: Vec<DeleteShareGroupOffsetsRequestTopic>,
     pub unknown_tags: UnknownTags,
@@ -19,7 +17,6 @@ pub struct DeleteShareGroupOffsetsRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DeleteShareGroupOffsetsRequestTopic {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub topic_name: Str,
     pub unknown_tags: UnknownTags,
@@ -28,17 +25,13 @@ pub struct DeleteShareGroupOffsetsRequestTopic {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 92, versions = "0", flexible = "0+")]
 pub struct DeleteShareGroupOffsetsResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// The top-level error code, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The top-level error message, or null if there was no error.
     #[kafka(versions = "0+", nullable = "0+")]
     pub error_message: Option<Str>,
-    /// The results for each topic.
     #[kafka(versions = "0+")]
     pub responses: Vec<DeleteShareGroupOffsetsResponseTopic>,
     pub unknown_tags: UnknownTags,
@@ -46,16 +39,12 @@ pub struct DeleteShareGroupOffsetsResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DeleteShareGroupOffsetsResponseTopic {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub topic_name: Str,
-    /// The unique topic ID.
     #[kafka(versions = "0+")]
     pub topic_id: Uuid,
-    /// The topic-level error code, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The topic-level error message, or null if there was no error.
     #[kafka(versions = "0+", nullable = "0+")]
     pub error_message: Option<Str>,
     pub unknown_tags: UnknownTags,

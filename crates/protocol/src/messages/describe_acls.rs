@@ -7,35 +7,36 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 29, versions = "1-3", flexible = "2+")]
 pub struct DescribeAclsRequest {
-    /// The resource type.
+    /// ACL resource type code: 2 = topic, 3 = group, 4 = cluster, 5 = transactional ID, 6 = delegation token,
+    /// 7 = user.
     #[kafka(versions = "0+")]
     pub resource_type_filter: i8,
-    /// The resource name, or null to match any resource name.
+    /// `None` matches everything.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub resource_name_filter: Option<Str>,
-    /// The resource pattern to match.
+    /// 1 = any, 2 = every pattern that applies to the name, 3 = literal, 4 = prefixed.
     #[kafka(versions = "1+", default = 3)]
     pub pattern_type_filter: i8,
-    /// The principal to match, or null to match any principal.
+    /// `None` matches everything.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub principal_filter: Option<Str>,
-    /// The host to match, or null to match any host.
+    /// `None` matches everything.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub host_filter: Option<Str>,
-    /// The operation to match.
+    /// ACL operation code; 1 matches every operation.
     #[kafka(versions = "0+")]
     pub operation: i8,
-    /// The permission type to match.
+    /// 1 = any, 2 = deny, 3 = allow.
     #[kafka(versions = "0+")]
     pub permission_type: i8,
     pub unknown_tags: UnknownTags,
 }
 
-/// In a filter, of resource types, patterns, operations and permissions alike.
+/// Filter code that matches any resource type, pattern type, operation or permission.
 const ANY: i8 = 1;
 
 impl DescribeAclsRequest {
-    /// For all ACLs. Who wants fewer sets the fields that matter.
+    /// Returns a request that matches every ACL. Set individual fields to narrow it.
     #[must_use]
     pub fn all() -> Self {
         Self {
@@ -54,17 +55,13 @@ impl DescribeAclsRequest {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 29, versions = "1-3", flexible = "2+")]
 pub struct DescribeAclsResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// The error code, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The error message, or null if there was no error.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub error_message: Option<Str>,
-    /// Each Resource that is referenced in an ACL.
     #[kafka(versions = "0+")]
     pub resources: Vec<DescribeAclsResource>,
     pub unknown_tags: UnknownTags,
@@ -72,16 +69,15 @@ pub struct DescribeAclsResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DescribeAclsResource {
-    /// The resource type.
+    /// ACL resource type code: 2 = topic, 3 = group, 4 = cluster, 5 = transactional ID, 6 = delegation token,
+    /// 7 = user.
     #[kafka(versions = "0+")]
     pub resource_type: i8,
-    /// The resource name.
     #[kafka(versions = "0+")]
     pub resource_name: Str,
-    /// The resource pattern type.
+    /// 3 = literal, 4 = prefixed.
     #[kafka(versions = "1+", default = 3)]
     pub pattern_type: i8,
-    /// The ACLs.
     #[kafka(versions = "0+")]
     pub acls: Vec<AclDescription>,
     pub unknown_tags: UnknownTags,
@@ -89,16 +85,13 @@ pub struct DescribeAclsResource {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct AclDescription {
-    /// The ACL principal.
     #[kafka(versions = "0+")]
     pub principal: Str,
-    /// The ACL host.
     #[kafka(versions = "0+")]
     pub host: Str,
-    /// The ACL operation.
     #[kafka(versions = "0+")]
     pub operation: i8,
-    /// The ACL permission type.
+    /// 2 = deny, 3 = allow.
     #[kafka(versions = "0+")]
     pub permission_type: i8,
     pub unknown_tags: UnknownTags,

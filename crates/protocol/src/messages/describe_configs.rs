@@ -7,13 +7,10 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 32, versions = "1-4", flexible = "4+")]
 pub struct DescribeConfigsRequest {
-    /// The resources whose configurations we want to describe.
     #[kafka(versions = "0+")]
     pub resources: Vec<DescribeConfigsResource>,
-    /// True if we should include all synonyms.
     #[kafka(versions = "1+")]
     pub include_synonyms: bool,
-    /// True if we should include configuration documentation.
     #[kafka(versions = "3+")]
     pub include_documentation: bool,
     pub unknown_tags: UnknownTags,
@@ -21,13 +18,12 @@ pub struct DescribeConfigsRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DescribeConfigsResource {
-    /// The resource type.
+    /// 2 = topic, 4 = broker, 8 = broker logger, 16 = client metrics, 32 = group.
     #[kafka(versions = "0+")]
     pub resource_type: i8,
-    /// The resource name.
     #[kafka(versions = "0+")]
     pub resource_name: Str,
-    /// The configuration keys to list, or null to list all configuration keys.
+    /// `None` selects all keys.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub configuration_keys: Option<Vec<Str>>,
     pub unknown_tags: UnknownTags,
@@ -36,11 +32,9 @@ pub struct DescribeConfigsResource {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 32, versions = "1-4", flexible = "4+")]
 pub struct DescribeConfigsResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// The results for each resource.
     #[kafka(versions = "0+")]
     pub results: Vec<DescribeConfigsResult>,
     pub unknown_tags: UnknownTags,
@@ -48,19 +42,15 @@ pub struct DescribeConfigsResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DescribeConfigsResult {
-    /// The error code, or 0 if we were able to successfully describe the configurations.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The error message, or null if we were able to successfully describe the configurations.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub error_message: Option<Str>,
-    /// The resource type.
+    /// 2 = topic, 4 = broker, 8 = broker logger, 16 = client metrics, 32 = group.
     #[kafka(versions = "0+")]
     pub resource_type: i8,
-    /// The resource name.
     #[kafka(versions = "0+")]
     pub resource_name: Str,
-    /// Each listed configuration.
     #[kafka(versions = "0+")]
     pub configs: Vec<DescribeConfigsResourceResult>,
     pub unknown_tags: UnknownTags,
@@ -68,29 +58,23 @@ pub struct DescribeConfigsResult {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DescribeConfigsResourceResult {
-    /// The configuration name.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The configuration value.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub value: Option<Str>,
-    /// True if the configuration is read-only.
     #[kafka(versions = "0+")]
     pub read_only: bool,
-    /// The configuration source.
+    /// 1 = topic, 2 = dynamic broker, 3 = dynamic broker default, 4 = static broker, 5 = built-in default, 6
+    /// = broker logger, 7 = client metrics, 8 = group.
     #[kafka(versions = "1+", default = -1, ignorable)]
     pub config_source: i8,
-    /// True if this configuration is sensitive.
     #[kafka(versions = "0+")]
     pub is_sensitive: bool,
-    /// The synonyms for this configuration key.
     #[kafka(versions = "1+", ignorable)]
     pub synonyms: Vec<DescribeConfigsSynonym>,
-    /// The configuration data type. Type can be one of the following values - BOOLEAN, STRING, INT, SHORT,
-    /// LONG, DOUBLE, LIST, CLASS, PASSWORD.
+    /// 1 = boolean, 2 = string, 3 = int, 4 = short, 5 = long, 6 = double, 7 = list, 8 = class, 9 = password.
     #[kafka(versions = "3+", ignorable)]
     pub config_type: i8,
-    /// The configuration documentation.
     #[kafka(versions = "3+", nullable = "0+", default = Some(Default::default()), ignorable)]
     pub documentation: Option<Str>,
     pub unknown_tags: UnknownTags,
@@ -98,13 +82,11 @@ pub struct DescribeConfigsResourceResult {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DescribeConfigsSynonym {
-    /// The synonym name.
     #[kafka(versions = "1+")]
     pub name: Str,
-    /// The synonym value.
     #[kafka(versions = "1+", nullable = "0+", default = Some(Default::default()))]
     pub value: Option<Str>,
-    /// The synonym source.
+    /// Same codes as `config_source`.
     #[kafka(versions = "1+")]
     pub source: i8,
     pub unknown_tags: UnknownTags,

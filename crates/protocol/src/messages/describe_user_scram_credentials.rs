@@ -1,4 +1,4 @@
-//! DescribeUserScramCredentials, API key 50: versions 0, flexible from 0.
+//! DescribeUserScramCredentials, API key 50: version 0, flexible from 0.
 
 use protocol_derive::Wire;
 
@@ -7,7 +7,7 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 50, versions = "0", flexible = "0+")]
 pub struct DescribeUserScramCredentialsRequest {
-    /// The users to describe, or null/empty to describe all users.
+    /// `None` or empty selects all users.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub users: Option<Vec<UserName>>,
     pub unknown_tags: UnknownTags,
@@ -15,7 +15,6 @@ pub struct DescribeUserScramCredentialsRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct UserName {
-    /// The user name.
     #[kafka(versions = "0+")]
     pub name: Str,
     pub unknown_tags: UnknownTags,
@@ -24,17 +23,13 @@ pub struct UserName {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 50, versions = "0", flexible = "0+")]
 pub struct DescribeUserScramCredentialsResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
     pub throttle_time_ms: i32,
-    /// The message-level error code, 0 except for user authorization or infrastructure issues.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The message-level error message, if any.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub error_message: Option<Str>,
-    /// The results for descriptions, one per user.
     #[kafka(versions = "0+")]
     pub results: Vec<DescribeUserScramCredentialsResult>,
     pub unknown_tags: UnknownTags,
@@ -42,16 +37,12 @@ pub struct DescribeUserScramCredentialsResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct DescribeUserScramCredentialsResult {
-    /// The user name.
     #[kafka(versions = "0+")]
     pub user: Str,
-    /// The user-level error code.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The user-level error message, if any.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub error_message: Option<Str>,
-    /// The mechanism and related information associated with the user's SCRAM credentials.
     #[kafka(versions = "0+")]
     pub credential_infos: Vec<CredentialInfo>,
     pub unknown_tags: UnknownTags,
@@ -59,10 +50,9 @@ pub struct DescribeUserScramCredentialsResult {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct CredentialInfo {
-    /// The SCRAM mechanism.
+    /// 1 = SCRAM-SHA-256, 2 = SCRAM-SHA-512.
     #[kafka(versions = "0+")]
     pub mechanism: i8,
-    /// The number of iterations used in the SCRAM credential.
     #[kafka(versions = "0+")]
     pub iterations: i32,
     pub unknown_tags: UnknownTags,

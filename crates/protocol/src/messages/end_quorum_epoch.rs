@@ -8,13 +8,10 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 54, versions = "0-1", flexible = "1+")]
 pub struct EndQuorumEpochRequest {
-    /// The cluster id.
     #[kafka(versions = "0+", nullable = "0+")]
     pub cluster_id: Option<Str>,
-    /// The topics.
     #[kafka(versions = "0+")]
     pub topics: Vec<RequestTopicData>,
-    /// Endpoints for the leader.
     #[kafka(versions = "1+", ignorable)]
     pub leader_endpoints: Vec<LeaderEndpoint>,
     pub unknown_tags: UnknownTags,
@@ -22,10 +19,8 @@ pub struct EndQuorumEpochRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct RequestTopicData {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub topic_name: Str,
-    /// The partitions.
     #[kafka(versions = "0+")]
     pub partitions: Vec<RequestPartitionData>,
     pub unknown_tags: UnknownTags,
@@ -33,13 +28,10 @@ pub struct RequestTopicData {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct LeaderEndpoint {
-    /// The name of the endpoint.
     #[kafka(versions = "1+")]
     pub name: Str,
-    /// The node's hostname.
     #[kafka(versions = "1+")]
     pub host: Str,
-    /// The node's port.
     #[kafka(versions = "1+")]
     pub port: u16,
     pub unknown_tags: UnknownTags,
@@ -47,19 +39,16 @@ pub struct LeaderEndpoint {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct RequestPartitionData {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition_index: i32,
-    /// The current leader ID that is resigning.
     #[kafka(versions = "0+")]
     pub leader_id: i32,
-    /// The current epoch.
     #[kafka(versions = "0+")]
     pub leader_epoch: i32,
-    /// A sorted list of preferred successors to start the election.
+    /// Voters that should stand for election, best first.
     #[kafka(versions = "0", ignorable)]
     pub preferred_successors: Vec<i32>,
-    /// A sorted list of preferred candidates to start the election.
+    /// Voters that should stand for election, best first.
     #[kafka(versions = "1+", ignorable)]
     pub preferred_candidates: Vec<ReplicaInfo>,
     pub unknown_tags: UnknownTags,
@@ -67,10 +56,8 @@ pub struct RequestPartitionData {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ReplicaInfo {
-    /// The ID of the candidate replica.
     #[kafka(versions = "1+")]
     pub candidate_id: i32,
-    /// The directory ID of the candidate replica.
     #[kafka(versions = "1+")]
     pub candidate_directory_id: Uuid,
     pub unknown_tags: UnknownTags,
@@ -79,13 +66,11 @@ pub struct ReplicaInfo {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 54, versions = "0-1", flexible = "1+")]
 pub struct EndQuorumEpochResponse {
-    /// The top level error code.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The topic data.
     #[kafka(versions = "0+")]
     pub topics: Vec<ResponseTopicData>,
-    /// Endpoints for all leaders enumerated in PartitionData.
+    /// Addresses of the leaders named in this response.
     #[kafka(versions = "1+", tagged = "1+", tag = 0)]
     pub node_endpoints: Vec<NodeEndpoint>,
     pub unknown_tags: UnknownTags,
@@ -93,10 +78,8 @@ pub struct EndQuorumEpochResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ResponseTopicData {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub topic_name: Str,
-    /// The partition data.
     #[kafka(versions = "0+")]
     pub partitions: Vec<ResponsePartitionData>,
     pub unknown_tags: UnknownTags,
@@ -104,13 +87,10 @@ pub struct ResponseTopicData {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct NodeEndpoint {
-    /// The ID of the associated node.
     #[kafka(versions = "1+")]
     pub node_id: i32,
-    /// The node's hostname.
     #[kafka(versions = "1+")]
     pub host: Str,
-    /// The node's port.
     #[kafka(versions = "1+")]
     pub port: u16,
     pub unknown_tags: UnknownTags,
@@ -118,16 +98,13 @@ pub struct NodeEndpoint {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ResponsePartitionData {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition_index: i32,
-    /// The partition level error code.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The ID of the current leader or -1 if the leader is unknown.
+    /// -1 if unknown.
     #[kafka(versions = "0+")]
     pub leader_id: i32,
-    /// The latest known leader epoch.
     #[kafka(versions = "0+")]
     pub leader_epoch: i32,
     pub unknown_tags: UnknownTags,

@@ -1,4 +1,4 @@
-//! Envelope, API key 58: versions 0, flexible from 0.
+//! Envelope, API key 58: version 0, flexible from 0.
 
 use bytes::Bytes;
 use protocol_derive::Wire;
@@ -8,13 +8,13 @@ use crate::wire::UnknownTags;
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 58, versions = "0", flexible = "0+")]
 pub struct EnvelopeRequest {
-    /// The embedded request header and data.
+    /// The forwarded request, including its header (KIP-590).
     #[kafka(versions = "0+")]
     pub request_data: Bytes,
-    /// Value of the initial client principal when the request is redirected by a broker.
+    /// Serialized principal of the client that sent the request.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub request_principal: Option<Bytes>,
-    /// The original client's address in bytes.
+    /// Raw bytes of that client's IP address.
     #[kafka(versions = "0+")]
     pub client_host_address: Bytes,
     pub unknown_tags: UnknownTags,
@@ -23,10 +23,9 @@ pub struct EnvelopeRequest {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 58, versions = "0", flexible = "0+")]
 pub struct EnvelopeResponse {
-    /// The embedded response header and data.
+    /// The response to the forwarded request, including its header.
     #[kafka(versions = "0+", nullable = "0+")]
     pub response_data: Option<Bytes>,
-    /// The error code, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
     pub unknown_tags: UnknownTags,

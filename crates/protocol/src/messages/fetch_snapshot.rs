@@ -8,16 +8,13 @@ use crate::wire::{Records, Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 59, versions = "0-1", flexible = "0+")]
 pub struct FetchSnapshotRequest {
-    /// The clusterId if known, this is used to validate metadata fetches prior to broker registration.
+    /// Lets a controller reject a node of another cluster before that node has registered.
     #[kafka(versions = "0+", nullable = "0+", tagged = "0+", tag = 0)]
     pub cluster_id: Option<Str>,
-    /// The broker ID of the follower.
     #[kafka(versions = "0+", default = -1)]
     pub replica_id: i32,
-    /// The maximum bytes to fetch from all of the snapshots.
     #[kafka(versions = "0+", default = i32::MAX)]
     pub max_bytes: i32,
-    /// The topics to fetch.
     #[kafka(versions = "0+")]
     pub topics: Vec<RequestTopicSnapshot>,
     pub unknown_tags: UnknownTags,
@@ -25,10 +22,8 @@ pub struct FetchSnapshotRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct RequestTopicSnapshot {
-    /// The name of the topic to fetch.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The partitions to fetch.
     #[kafka(versions = "0+")]
     pub partitions: Vec<RequestPartitionSnapshot>,
     pub unknown_tags: UnknownTags,
@@ -36,19 +31,17 @@ pub struct RequestTopicSnapshot {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct RequestPartitionSnapshot {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition: i32,
-    /// The current leader epoch of the partition, -1 for unknown leader epoch.
+    /// Leader epoch known to the sender; -1 if unknown. A mismatch fails with `FENCED_LEADER_EPOCH` (too old)
+    /// or `UNKNOWN_LEADER_EPOCH` (too new).
     #[kafka(versions = "0+")]
     pub current_leader_epoch: i32,
-    /// The snapshot endOffset and epoch to fetch.
     #[kafka(versions = "0+")]
     pub snapshot_id: RequestSnapshotId,
-    /// The byte position within the snapshot to start fetching from.
+    /// Byte position of the chunk in the snapshot file.
     #[kafka(versions = "0+")]
     pub position: i64,
-    /// The directory id of the follower fetching.
     #[kafka(versions = "1+", tagged = "1+", tag = 0, ignorable)]
     pub replica_directory_id: Uuid,
     pub unknown_tags: UnknownTags,
@@ -56,10 +49,8 @@ pub struct RequestPartitionSnapshot {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct RequestSnapshotId {
-    /// The end offset of the snapshot.
     #[kafka(versions = "0+")]
     pub end_offset: i64,
-    /// The epoch of the snapshot.
     #[kafka(versions = "0+")]
     pub epoch: i32,
     pub unknown_tags: UnknownTags,
@@ -68,17 +59,14 @@ pub struct RequestSnapshotId {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 59, versions = "0-1", flexible = "0+")]
 pub struct FetchSnapshotResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+", ignorable)]
     pub throttle_time_ms: i32,
-    /// The top level response error code.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The topics to fetch.
     #[kafka(versions = "0+")]
     pub topics: Vec<ResponseTopicSnapshot>,
-    /// Endpoints for all current-leaders enumerated in PartitionSnapshot.
+    /// Addresses of the leaders named in this response.
     #[kafka(versions = "1+", tagged = "1+", tag = 0)]
     pub node_endpoints: Vec<NodeEndpoint>,
     pub unknown_tags: UnknownTags,
@@ -86,10 +74,8 @@ pub struct FetchSnapshotResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ResponseTopicSnapshot {
-    /// The name of the topic to fetch.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The partitions to fetch.
     #[kafka(versions = "0+")]
     pub partitions: Vec<ResponsePartitionSnapshot>,
     pub unknown_tags: UnknownTags,
@@ -97,13 +83,10 @@ pub struct ResponseTopicSnapshot {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct NodeEndpoint {
-    /// The ID of the associated node.
     #[kafka(versions = "1+")]
     pub node_id: i32,
-    /// The node's hostname.
     #[kafka(versions = "1+")]
     pub host: Str,
-    /// The node's port.
     #[kafka(versions = "1+")]
     pub port: u16,
     pub unknown_tags: UnknownTags,
@@ -111,25 +94,21 @@ pub struct NodeEndpoint {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ResponsePartitionSnapshot {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub index: i32,
-    /// The error code, or 0 if there was no fetch error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The snapshot endOffset and epoch fetched.
     #[kafka(versions = "0+")]
     pub snapshot_id: ResponseSnapshotId,
-    /// The leader of the partition at the time of the snapshot.
     #[kafka(versions = "0+", tagged = "0+", tag = 0)]
     pub current_leader: LeaderIdAndEpoch,
-    /// The total size of the snapshot.
+    /// Size of the whole snapshot in bytes.
     #[kafka(versions = "0+")]
     pub size: i64,
-    /// The starting byte position within the snapshot included in the Bytes field.
+    /// Byte position of the chunk in the snapshot file.
     #[kafka(versions = "0+")]
     pub position: i64,
-    /// Snapshot data in records format which may not be aligned on an offset boundary.
+    /// A chunk of the snapshot file; it may start or end inside a batch.
     #[kafka(versions = "0+")]
     pub unaligned_records: Records,
     pub unknown_tags: UnknownTags,
@@ -137,10 +116,8 @@ pub struct ResponsePartitionSnapshot {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ResponseSnapshotId {
-    /// The snapshot end offset.
     #[kafka(versions = "0+")]
     pub end_offset: i64,
-    /// The snapshot epoch.
     #[kafka(versions = "0+")]
     pub epoch: i32,
     pub unknown_tags: UnknownTags,
@@ -148,10 +125,9 @@ pub struct ResponseSnapshotId {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct LeaderIdAndEpoch {
-    /// The ID of the current leader or -1 if the leader is unknown.
+    /// -1 if unknown.
     #[kafka(versions = "0+")]
     pub leader_id: i32,
-    /// The latest known leader epoch.
     #[kafka(versions = "0+")]
     pub leader_epoch: i32,
     pub unknown_tags: UnknownTags,

@@ -8,23 +8,19 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 8, versions = "2-10", flexible = "8+")]
 pub struct OffsetCommitRequest {
-    /// The unique group identifier.
     #[kafka(versions = "0+")]
     pub group_id: Str,
-    /// The generation of the group if using the classic group protocol or the member epoch if using the
-    /// consumer protocol.
+    /// Generation for a classic group, member epoch for a KIP-848 group.
     #[kafka(versions = "1+", default = -1, ignorable)]
     pub generation_id_or_member_epoch: i32,
-    /// The member ID assigned by the group coordinator.
     #[kafka(versions = "1+", ignorable)]
     pub member_id: Str,
-    /// The unique identifier of the consumer instance provided by end user.
+    /// Set for static members only (KIP-345).
     #[kafka(versions = "7+", nullable = "7+")]
     pub group_instance_id: Option<Str>,
-    /// The time period in ms to retain the offset.
+    /// -1 selects the broker's retention.
     #[kafka(versions = "2-4", default = -1, ignorable)]
     pub retention_time_ms: i64,
-    /// The topics to commit offsets for.
     #[kafka(versions = "0+")]
     pub topics: Vec<OffsetCommitRequestTopic>,
     pub unknown_tags: UnknownTags,
@@ -32,13 +28,10 @@ pub struct OffsetCommitRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct OffsetCommitRequestTopic {
-    /// The topic name.
     #[kafka(versions = "0-9", ignorable)]
     pub name: Str,
-    /// The topic ID.
     #[kafka(versions = "10+", ignorable)]
     pub topic_id: Uuid,
-    /// Each partition to commit offsets for.
     #[kafka(versions = "0+")]
     pub partitions: Vec<OffsetCommitRequestPartition>,
     pub unknown_tags: UnknownTags,
@@ -46,16 +39,15 @@ pub struct OffsetCommitRequestTopic {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct OffsetCommitRequestPartition {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition_index: i32,
-    /// The message offset to be committed.
+    /// Next offset to consume.
     #[kafka(versions = "0+")]
     pub committed_offset: i64,
-    /// The leader epoch of this partition.
+    /// Used to detect log truncation (KIP-320); -1 if unknown.
     #[kafka(versions = "6+", default = -1, ignorable)]
     pub committed_leader_epoch: i32,
-    /// Any associated metadata the client wants to keep.
+    /// Free-form client string, stored with the offset.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub committed_metadata: Option<Str>,
     pub unknown_tags: UnknownTags,
@@ -64,11 +56,9 @@ pub struct OffsetCommitRequestPartition {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 8, versions = "2-10", flexible = "8+")]
 pub struct OffsetCommitResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "3+", ignorable)]
     pub throttle_time_ms: i32,
-    /// The responses for each topic.
     #[kafka(versions = "0+")]
     pub topics: Vec<OffsetCommitResponseTopic>,
     pub unknown_tags: UnknownTags,
@@ -76,13 +66,10 @@ pub struct OffsetCommitResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct OffsetCommitResponseTopic {
-    /// The topic name.
     #[kafka(versions = "0-9", ignorable)]
     pub name: Str,
-    /// The topic ID.
     #[kafka(versions = "10+", ignorable)]
     pub topic_id: Uuid,
-    /// The responses for each partition in the topic.
     #[kafka(versions = "0+")]
     pub partitions: Vec<OffsetCommitResponsePartition>,
     pub unknown_tags: UnknownTags,
@@ -90,10 +77,8 @@ pub struct OffsetCommitResponseTopic {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct OffsetCommitResponsePartition {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition_index: i32,
-    /// The error code, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
     pub unknown_tags: UnknownTags,

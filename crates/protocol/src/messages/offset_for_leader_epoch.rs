@@ -7,10 +7,9 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 23, versions = "2-4", flexible = "4+")]
 pub struct OffsetForLeaderEpochRequest {
-    /// The broker ID of the follower, of -1 if this request is from a consumer.
+    /// Broker ID of a follower; consumers send -1.
     #[kafka(versions = "3+", default = -2, ignorable)]
     pub replica_id: i32,
-    /// Each topic to get offsets for.
     #[kafka(versions = "0+")]
     pub topics: Vec<OffsetForLeaderTopic>,
     pub unknown_tags: UnknownTags,
@@ -18,10 +17,8 @@ pub struct OffsetForLeaderEpochRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct OffsetForLeaderTopic {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub topic: Str,
-    /// Each partition to get offsets for.
     #[kafka(versions = "0+")]
     pub partitions: Vec<OffsetForLeaderPartition>,
     pub unknown_tags: UnknownTags,
@@ -29,15 +26,13 @@ pub struct OffsetForLeaderTopic {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct OffsetForLeaderPartition {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition: i32,
-    /// An epoch used to fence consumers/replicas with old metadata. If the epoch provided by the client is
-    /// larger than the current epoch known to the broker, then the UNKNOWN_LEADER_EPOCH error code will be
-    /// returned. If the provided epoch is smaller, then the FENCED_LEADER_EPOCH error code will be returned.
+    /// Leader epoch known to the sender; -1 if unknown. A mismatch fails with `FENCED_LEADER_EPOCH` (too old)
+    /// or `UNKNOWN_LEADER_EPOCH` (too new).
     #[kafka(versions = "2+", default = -1, ignorable)]
     pub current_leader_epoch: i32,
-    /// The epoch to look up an offset for.
+    /// Epoch whose end offset is requested.
     #[kafka(versions = "0+")]
     pub leader_epoch: i32,
     pub unknown_tags: UnknownTags,
@@ -46,11 +41,9 @@ pub struct OffsetForLeaderPartition {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 23, versions = "2-4", flexible = "4+")]
 pub struct OffsetForLeaderEpochResponse {
-    /// The duration in milliseconds for which the request was throttled due to a quota violation, or zero if
-    /// the request did not violate any quota.
+    /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "2+", ignorable)]
     pub throttle_time_ms: i32,
-    /// Each topic we fetched offsets for.
     #[kafka(versions = "0+")]
     pub topics: Vec<OffsetForLeaderTopicResult>,
     pub unknown_tags: UnknownTags,
@@ -58,10 +51,8 @@ pub struct OffsetForLeaderEpochResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct OffsetForLeaderTopicResult {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub topic: Str,
-    /// Each partition in the topic we fetched offsets for.
     #[kafka(versions = "0+")]
     pub partitions: Vec<EpochEndOffset>,
     pub unknown_tags: UnknownTags,
@@ -69,16 +60,12 @@ pub struct OffsetForLeaderTopicResult {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct EpochEndOffset {
-    /// The error code 0, or if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition: i32,
-    /// The leader epoch of the partition.
     #[kafka(versions = "1+", default = -1, ignorable)]
     pub leader_epoch: i32,
-    /// The end offset of the epoch.
     #[kafka(versions = "0+", default = -1)]
     pub end_offset: i64,
     pub unknown_tags: UnknownTags,

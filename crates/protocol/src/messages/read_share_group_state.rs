@@ -1,4 +1,4 @@
-//! ReadShareGroupState, API key 84: versions 0, flexible from 0.
+//! ReadShareGroupState, API key 84: version 0, flexible from 0.
 
 use model::Uuid;
 use protocol_derive::Wire;
@@ -8,10 +8,8 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 84, versions = "0", flexible = "0+")]
 pub struct ReadShareGroupStateRequest {
-    /// The group identifier.
     #[kafka(versions = "0+")]
     pub group_id: Str,
-    /// The data for the topics.
     #[kafka(versions = "0+")]
     pub topics: Vec<ReadStateData>,
     pub unknown_tags: UnknownTags,
@@ -19,10 +17,8 @@ pub struct ReadShareGroupStateRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ReadStateData {
-    /// The topic identifier.
     #[kafka(versions = "0+")]
     pub topic_id: Uuid,
-    /// The data for the partitions.
     #[kafka(versions = "0+")]
     pub partitions: Vec<PartitionData>,
     pub unknown_tags: UnknownTags,
@@ -30,10 +26,8 @@ pub struct ReadStateData {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct PartitionData {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition: i32,
-    /// The leader epoch of the share-partition.
     #[kafka(versions = "0+")]
     pub leader_epoch: i32,
     pub unknown_tags: UnknownTags,
@@ -42,7 +36,6 @@ pub struct PartitionData {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 84, versions = "0", flexible = "0+")]
 pub struct ReadShareGroupStateResponse {
-    /// The read results.
     #[kafka(versions = "0+")]
     pub results: Vec<ReadStateResult>,
     pub unknown_tags: UnknownTags,
@@ -50,10 +43,8 @@ pub struct ReadShareGroupStateResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ReadStateResult {
-    /// The topic identifier.
     #[kafka(versions = "0+")]
     pub topic_id: Uuid,
-    /// The results for the partitions.
     #[kafka(versions = "0+")]
     pub partitions: Vec<PartitionResult>,
     pub unknown_tags: UnknownTags,
@@ -61,22 +52,17 @@ pub struct ReadStateResult {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct PartitionResult {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition: i32,
-    /// The error code, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The error message, or null if there was no error.
     #[kafka(versions = "0+", nullable = "0+")]
     pub error_message: Option<Str>,
-    /// The state epoch of the share-partition.
     #[kafka(versions = "0+")]
     pub state_epoch: i32,
-    /// The share-partition start offset, which can be -1 if it is not yet initialized.
+    /// -1 means uninitialized.
     #[kafka(versions = "0+")]
     pub start_offset: i64,
-    /// The state batches for this share-partition.
     #[kafka(versions = "0+")]
     pub state_batches: Vec<StateBatch>,
     pub unknown_tags: UnknownTags,
@@ -84,16 +70,14 @@ pub struct PartitionResult {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct StateBatch {
-    /// The first offset of this state batch.
     #[kafka(versions = "0+")]
     pub first_offset: i64,
-    /// The last offset of this state batch.
+    /// Inclusive.
     #[kafka(versions = "0+")]
     pub last_offset: i64,
-    /// The delivery state - 0:Available,2:Acked,4:Archived.
+    /// 0 = available, 2 = acknowledged, 4 = archived.
     #[kafka(versions = "0+")]
     pub delivery_state: i8,
-    /// The delivery count.
     #[kafka(versions = "0+")]
     pub delivery_count: i16,
     pub unknown_tags: UnknownTags,

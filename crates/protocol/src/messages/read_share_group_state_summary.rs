@@ -8,10 +8,8 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 87, versions = "0-1", flexible = "0+")]
 pub struct ReadShareGroupStateSummaryRequest {
-    /// The group identifier.
     #[kafka(versions = "0+")]
     pub group_id: Str,
-    /// The data for the topics.
     #[kafka(versions = "0+")]
     pub topics: Vec<ReadStateSummaryData>,
     pub unknown_tags: UnknownTags,
@@ -19,10 +17,8 @@ pub struct ReadShareGroupStateSummaryRequest {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ReadStateSummaryData {
-    /// The topic identifier.
     #[kafka(versions = "0+")]
     pub topic_id: Uuid,
-    /// The data for the partitions.
     #[kafka(versions = "0+")]
     pub partitions: Vec<PartitionData>,
     pub unknown_tags: UnknownTags,
@@ -30,10 +26,8 @@ pub struct ReadStateSummaryData {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct PartitionData {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition: i32,
-    /// The leader epoch of the share-partition.
     #[kafka(versions = "0+")]
     pub leader_epoch: i32,
     pub unknown_tags: UnknownTags,
@@ -42,7 +36,6 @@ pub struct PartitionData {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 87, versions = "0-1", flexible = "0+")]
 pub struct ReadShareGroupStateSummaryResponse {
-    /// The read results.
     #[kafka(versions = "0+")]
     pub results: Vec<ReadStateSummaryResult>,
     pub unknown_tags: UnknownTags,
@@ -50,10 +43,8 @@ pub struct ReadShareGroupStateSummaryResponse {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ReadStateSummaryResult {
-    /// The topic identifier.
     #[kafka(versions = "0+")]
     pub topic_id: Uuid,
-    /// The results for the partitions.
     #[kafka(versions = "0+")]
     pub partitions: Vec<PartitionResult>,
     pub unknown_tags: UnknownTags,
@@ -61,26 +52,19 @@ pub struct ReadStateSummaryResult {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct PartitionResult {
-    /// The partition index.
     #[kafka(versions = "0+")]
     pub partition: i32,
-    /// The error code, or 0 if there was no error.
     #[kafka(versions = "0+")]
     pub error_code: i16,
-    /// The error message, or null if there was no error.
     #[kafka(versions = "0+", nullable = "0+")]
     pub error_message: Option<Str>,
-    /// The state epoch of the share-partition.
     #[kafka(versions = "0+")]
     pub state_epoch: i32,
-    /// The leader epoch of the share-partition.
     #[kafka(versions = "0+")]
     pub leader_epoch: i32,
-    /// The share-partition start offset.
     #[kafka(versions = "0+")]
     pub start_offset: i64,
-    /// The number of offsets greater than or equal to share-partition start offset for which delivery has been
-    /// completed.
+    /// Count of records, from the start offset on, that need no further delivery.
     #[kafka(versions = "1+", default = -1, ignorable)]
     pub delivery_complete_count: i32,
     pub unknown_tags: UnknownTags,

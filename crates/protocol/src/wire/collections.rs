@@ -4,7 +4,7 @@ use bytes::BufMut;
 
 use super::{Context, Decoder, Encoder, Error, Result, Wire};
 
-/// Elements for which room is made before they are seen.
+/// Maximum number of elements to preallocate on the strength of an untrusted count.
 const RESERVE_MAX: usize = 64;
 
 impl<T: Wire> Wire for Vec<T> {
@@ -65,7 +65,7 @@ impl<T: Wire> Wire for Box<T> {
     }
 }
 
-/// A nullable struct: −1, or 1 and the struct.
+/// A nullable struct is encoded as -1 for null, or as 1 followed by the struct.
 impl<T: Wire> Wire for Option<Box<T>> {
     fn encode(&self, out: &mut Encoder, context: Context) -> Result<()> {
         match self {
@@ -87,10 +87,11 @@ impl<T: Wire> Wire for Option<Box<T>> {
     }
 }
 
-/// A nullable struct as a tagged field has its own form in Kafka: 0, or 1 and the struct.
+/// Encodes a nullable struct in a tagged field, where Kafka uses a different marker: 0 for null, or 1
+/// followed by the struct.
 ///
 /// # Errors
-/// Those of the struct.
+/// When the struct cannot be encoded.
 pub fn encode_tagged_struct<T: Wire>(
     value: &Option<Box<T>>,
     out: &mut Encoder,
@@ -100,7 +101,7 @@ pub fn encode_tagged_struct<T: Wire>(
     value.iter().try_for_each(|value| value.encode(out, context))
 }
 
-/// Reads what [`encode_tagged_struct`] wrote.
+/// Decodes the output of [`encode_tagged_struct`].
 ///
 /// # Errors
 /// When the bytes are not such a struct.

@@ -1,19 +1,20 @@
-//! A cursor over a frame, with the budget that decoding may spend.
+//! A cursor over a frame, with a memory budget for decoding.
 
 use bytes::{Buf, Bytes};
 
 use super::{Context, Error, Result, UnknownTags};
 
-/// Heap bytes that decoding may take for each byte of the frame.
+/// Heap bytes that decoding may allocate per byte of the frame.
 pub const BUDGET_FACTOR: usize = 16;
-/// And on top, so that small requests of many tiny items pass.
+/// Fixed allowance added to the budget, so that small requests with many tiny items fit.
 pub const BUDGET_BASE: usize = 16 << 10;
-/// However large the frame: a hundred thousand partitions take a tenth of it, a large batch nothing.
+/// Upper limit of the budget, regardless of frame size. 100,000 partitions use about a tenth of it; record
+/// batches use none.
 pub const BUDGET_MAX: usize = 64 << 20;
-/// Tagged fields of one struct; Kafka defines fewer than ten anywhere.
+/// Maximum number of tagged fields in one struct. No Kafka struct defines as many as ten.
 const TAGS_MAX: u32 = 1024;
 
-/// The rest of a frame.
+/// The undecoded remainder of a frame.
 #[derive(Clone, Debug)]
 pub struct Decoder {
     bytes: Bytes,
@@ -42,13 +43,15 @@ impl Decoder {
         self.bytes.len()
     }
 
+    /// Checks that the whole frame was consumed.
+    ///
     /// # Errors
     /// When bytes are left.
     pub fn finish(&self) -> Result<()> {
         if self.bytes.is_empty() { Ok(()) } else { Err(Error::Trailing(self.bytes.len())) }
     }
 
-    /// The next `length` bytes, as a slice of the frame.
+    /// Consumes the next `length` bytes and returns them without copying.
     pub fn take(&mut self, length: usize) -> Result<Bytes> {
         if self.bytes.len() < length { Err(Error::Truncated) } else { Ok(self.bytes.split_to(length)) }
     }
@@ -71,18 +74,18 @@ impl Decoder {
         Err(Error::Varint)
     }
 
-    /// Pays for heap memory.
+    /// Charges a heap allocation to the budget.
     pub(super) fn charge(&mut self, bytes: usize) -> Result<()> {
         self.budget = self.budget.checked_sub(bytes).ok_or(Error::Budget)?;
         Ok(())
     }
 
-    /// Pays for one element of an array.
+    /// Charges one array element to the budget.
     pub(super) fn charge_element<T>(&mut self) -> Result<()> {
         self.charge(if size_of::<T>() == size_of::<i32>() { self.number_cost } else { size_of::<T>() })
     }
 
-    /// A length or count; `None` is null.
+    /// Reads a length or count; `None` means null.
     pub(super) fn length<N: Into<i64> + super::Wire>(&mut self, context: Context) -> Result<Option<usize>> {
         if context.flexible {
             return Ok(self.unsigned_varint()?.checked_sub(1).map(|length| length as usize));
@@ -93,7 +96,8 @@ impl Decoder {
         }
     }
 
-    /// Tagged fields: `known` decodes what it knows and returns whether it did.
+    /// Reads a struct's tagged fields. `known` decodes a tag and returns true, or returns false to have it
+    /// stored in `unknown`.
     pub fn tags(
         &mut self,
         unknown: &mut UnknownTags,

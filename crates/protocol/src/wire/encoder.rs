@@ -1,23 +1,24 @@
-//! A growing message. Record batches that lie in a file are left out and remembered by their place.
+//! The output buffer for encoding. Record batches that are stored in a file are not copied into it; only
+//! their position in the message is recorded.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
 use super::{Context, Error, Result};
 
-/// Here `length` bytes of records belong that the caller sends from elsewhere.
+/// A gap in the encoded message that the caller fills with `length` bytes of records when sending it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Splice {
-    /// Bytes of the encoder's own output before it.
+    /// Position of the gap in the encoder's own output.
     pub position: usize,
     pub length: usize,
 }
 
-/// Output of encoding.
+/// A message being encoded.
 #[derive(Debug, Default)]
 pub struct Encoder {
     pub(super) bytes: BytesMut,
     splices: Vec<Splice>,
-    /// Where `throttle_time_ms` was written.
+    /// Position at which `throttle_time_ms` was written.
     throttle_time: Option<usize>,
 }
 
@@ -26,7 +27,7 @@ impl Encoder {
         Self { bytes: BytesMut::with_capacity(capacity), ..Self::default() }
     }
 
-    /// Bytes of the whole message, spliced records included.
+    /// Returns the size of the whole message in bytes, including spliced records.
     pub fn len(&self) -> usize {
         self.bytes.len() + self.splices.iter().map(|splice| splice.length).sum::<usize>()
     }
@@ -35,43 +36,43 @@ impl Encoder {
         self.len() == 0
     }
 
-    /// Raw bytes, as they are.
+    /// Appends raw bytes.
     pub fn put(&mut self, bytes: &[u8]) {
         self.bytes.put_slice(bytes);
     }
 
-    /// Sets four bytes that were written before, such as a frame's size.
+    /// Overwrites four bytes that were already written, such as a frame's size.
     pub fn patch_i32(&mut self, position: usize, value: i32) {
         if let Some(place) = self.bytes.get_mut(position..position + 4) {
             place.copy_from_slice(&value.to_be_bytes());
         }
     }
 
-    /// The field `throttle_time_ms` is written next.
+    /// Records that the next field written is `throttle_time_ms`.
     #[inline]
     pub fn begin_throttle_time(&mut self) {
         self.throttle_time = Some(self.bytes.len());
     }
 
-    /// What a response says of how long its client has to wait; 0 where it says nothing.
+    /// Returns the response's `throttle_time_ms`, or 0 if it has no such field.
     pub fn throttle_time_ms(&self) -> i32 {
         let written = self.throttle_time.and_then(|position| self.bytes.get(position..)?.first_chunk::<4>());
         written.map_or(0, |bytes| i32::from_be_bytes(*bytes))
     }
 
-    /// Has the response say so, if it has a place for it.
+    /// Overwrites the response's `throttle_time_ms`, if it has that field.
     pub fn set_throttle_time_ms(&mut self, throttle_time_ms: i32) {
         if let Some(position) = self.throttle_time {
             self.patch_i32(position, throttle_time_ms);
         }
     }
 
-    /// What was written; complete if nothing was spliced.
+    /// Returns the encoded bytes, which are the complete message only if nothing was spliced.
     pub fn into_bytes(self) -> Bytes {
         self.bytes.freeze()
     }
 
-    /// What was written, and where records of other sources belong in it.
+    /// Returns the encoded bytes and the gaps where records must be spliced in.
     pub fn into_parts(self) -> (Bytes, Vec<Splice>) {
         (self.bytes.freeze(), self.splices)
     }
@@ -89,7 +90,7 @@ impl Encoder {
         self.bytes.put_u8(value as u8);
     }
 
-    /// A length before a string: two bytes, or compact.
+    /// Writes the length prefix of a string: two bytes, or a varint in flexible versions.
     pub(super) fn length_short(&mut self, length: Option<usize>, context: Context) -> Result<()> {
         match (context.flexible, length) {
             (true, _) => self.length_compact(length)?,
@@ -99,7 +100,7 @@ impl Encoder {
         Ok(())
     }
 
-    /// A length before bytes or an array: four bytes, or compact.
+    /// Writes the length prefix of bytes or an array: four bytes, or a varint in flexible versions.
     pub(super) fn length(&mut self, length: Option<usize>, context: Context) -> Result<()> {
         match (context.flexible, length) {
             (true, _) => self.length_compact(length)?,
@@ -118,7 +119,7 @@ impl Encoder {
         Ok(())
     }
 
-    /// One tagged field, its size before it.
+    /// Writes one tagged field: tag, size and value.
     pub fn tag(&mut self, tag: u32, write: &mut dyn FnMut(&mut Encoder) -> Result<()>) -> Result<()> {
         let mut field = Encoder::default();
         write(&mut field)?;

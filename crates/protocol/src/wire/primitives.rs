@@ -79,7 +79,7 @@ pub enum Records {
     #[default]
     Null,
     Bytes(Bytes),
-    /// So many bytes, which the caller puts in its place when it sends the message ([`super::Splice`]).
+    /// Length of records that the caller splices in when it sends the message ([`super::Splice`]).
     Elsewhere(usize),
 }
 

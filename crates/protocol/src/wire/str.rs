@@ -1,4 +1,4 @@
-//! Strings as slices of the frame that they came in.
+//! Zero-copy strings that borrow from the received frame.
 
 use core::fmt;
 use core::ops::Deref;
@@ -23,7 +23,7 @@ impl Str {
     }
 
     pub fn as_str(&self) -> &str {
-        // Only made from checked text, so this never falls back.
+        // Every constructor guarantees valid UTF-8, so the fallback is never used.
         core::str::from_utf8(&self.0).unwrap_or_default()
     }
 }

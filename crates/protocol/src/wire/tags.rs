@@ -1,15 +1,15 @@
-//! Tagged fields that this version of the program does not know, kept for whoever passes them on.
+//! Tagged fields that this release does not know, preserved so that a message can be forwarded intact.
 
 use bytes::Bytes;
 
 use super::Encoder;
 
-/// One word in every struct when there are none, which is nearly always.
+/// A struct's unknown tagged fields. Boxed, so that the usual empty case costs one word per struct.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnknownTags(#[allow(clippy::box_collection)] Option<Box<Vec<(u32, Bytes)>>>);
 
 impl UnknownTags {
-    /// Heap bytes that one more tag takes.
+    /// Returns the heap bytes needed to store one more tag.
     pub(super) fn cost_of_next(&self) -> usize {
         let list = if self.is_empty() { size_of::<Vec<(u32, Bytes)>>() } else { 0 };
         list + size_of::<(u32, Bytes)>()
@@ -24,7 +24,7 @@ impl UnknownTags {
     }
 
     pub fn push(&mut self, tag: u32, bytes: Bytes) {
-        // Room for one: more than one is rare, and four would be five times what is paid for.
+        // More than one tag is rare, and the default capacity of four would far exceed the budget charge.
         self.0.get_or_insert_with(|| Box::new(Vec::with_capacity(1))).push((tag, bytes));
     }
 

@@ -1,4 +1,4 @@
-//! ConsumerProtocolAssignment: data that Kafka keeps inside records or opaque fields.
+//! ConsumerProtocolAssignment, a Kafka schema embedded in records or opaque byte fields.
 
 use bytes::Bytes;
 use protocol_derive::Wire;
@@ -8,10 +8,9 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0-3")]
 pub struct ConsumerProtocolAssignment {
-    /// The list of topics and partitions assigned to this consumer.
     #[kafka(versions = "0+")]
     pub assigned_partitions: Vec<TopicPartition>,
-    /// User data.
+    /// Opaque data of the client-side assignor.
     #[kafka(versions = "0+", nullable = "0+")]
     pub user_data: Option<Bytes>,
     pub unknown_tags: UnknownTags,
@@ -19,10 +18,8 @@ pub struct ConsumerProtocolAssignment {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct TopicPartition {
-    /// The topic name.
     #[kafka(versions = "0+")]
     pub topic: Str,
-    /// The list of partitions assigned to this consumer.
     #[kafka(versions = "0+")]
     pub partitions: Vec<i32>,
     pub unknown_tags: UnknownTags,

@@ -1,4 +1,4 @@
-//! EndTxnMarker: data that Kafka keeps inside records or opaque fields.
+//! EndTxnMarker, a Kafka schema embedded in records or opaque byte fields.
 
 use protocol_derive::Wire;
 
@@ -7,7 +7,7 @@ use crate::wire::UnknownTags;
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0")]
 pub struct EndTxnMarker {
-    /// The coordinator epoch when appending the record
+    /// Leader epoch of the coordinator's `__transaction_state` partition; fences earlier coordinators.
     #[kafka(versions = "0+")]
     pub coordinator_epoch: i32,
     pub unknown_tags: UnknownTags,

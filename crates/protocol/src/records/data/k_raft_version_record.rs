@@ -1,4 +1,4 @@
-//! KRaftVersionRecord: data that Kafka keeps inside records or opaque fields.
+//! KRaftVersionRecord, a Kafka schema embedded in records or opaque byte fields.
 
 use protocol_derive::Wire;
 
@@ -7,10 +7,8 @@ use crate::wire::UnknownTags;
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
 pub struct KRaftVersionRecord {
-    /// The version of the kraft version record.
     #[kafka(versions = "0+")]
     pub version: i16,
-    /// The kraft protocol version.
     #[kafka(versions = "0+")]
     pub k_raft_version: i16,
     pub unknown_tags: UnknownTags,

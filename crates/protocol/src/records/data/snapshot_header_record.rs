@@ -1,4 +1,4 @@
-//! SnapshotHeaderRecord: data that Kafka keeps inside records or opaque fields.
+//! SnapshotHeaderRecord, a Kafka schema embedded in records or opaque byte fields.
 
 use protocol_derive::Wire;
 
@@ -7,10 +7,9 @@ use crate::wire::UnknownTags;
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
 pub struct SnapshotHeaderRecord {
-    /// The version of the snapshot header record.
     #[kafka(versions = "0+")]
     pub version: i16,
-    /// The append time of the last record from the log contained in this snapshot.
+    /// Append time of the newest record that the snapshot covers, in Unix milliseconds.
     #[kafka(versions = "0+")]
     pub last_contained_log_timestamp: i64,
     pub unknown_tags: UnknownTags,

@@ -8,10 +8,8 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 8, versions = "0")]
 pub struct ConsumerGroupCurrentMemberAssignmentKey {
-    /// The group id.
     #[kafka(versions = "0")]
     pub group_id: Str,
-    /// The member id.
     #[kafka(versions = "0")]
     pub member_id: Str,
     pub unknown_tags: UnknownTags,
@@ -20,20 +18,16 @@ pub struct ConsumerGroupCurrentMemberAssignmentKey {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 8, versions = "0", flexible = "0+")]
 pub struct ConsumerGroupCurrentMemberAssignmentValue {
-    /// The current member epoch that is expected from the member in the heartbeat request.
     #[kafka(versions = "0+")]
     pub member_epoch: i32,
-    /// If the last epoch bump is lost before reaching the member, the member will retry with the previous
-    /// epoch.
+    /// Still accepted in a heartbeat, because the response with the new epoch may have been lost.
     #[kafka(versions = "0+")]
     pub previous_member_epoch: i32,
-    /// The member state. See MemberState for the possible values.
+    /// 0 = stable, 1 = must revoke partitions, 2 = waits for other members to release partitions.
     #[kafka(versions = "0+")]
     pub state: i8,
-    /// The partitions assigned to (or owned by) this member.
     #[kafka(versions = "0+")]
     pub assigned_partitions: Vec<TopicPartitions>,
-    /// The partitions that must be revoked by this member.
     #[kafka(versions = "0+")]
     pub partitions_pending_revocation: Vec<TopicPartitions>,
     pub unknown_tags: UnknownTags,
@@ -41,14 +35,12 @@ pub struct ConsumerGroupCurrentMemberAssignmentValue {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct TopicPartitions {
-    /// The topic Id.
     #[kafka(versions = "0+")]
     pub topic_id: Uuid,
-    /// The partition Ids.
     #[kafka(versions = "0+")]
     pub partitions: Vec<i32>,
-    /// The epoch at which the partition was assigned to the member. Used to fence zombie commits requests. Of
-    /// the same length as Partitions.
+    /// Parallel to `partitions`: the epoch in which the member received each one. Fences stale offset
+    /// commits.
     #[kafka(versions = "0+", nullable = "0+", tagged = "0+", tag = 0, default = Some(Default::default()))]
     pub assignment_epochs: Option<Vec<i32>>,
     pub unknown_tags: UnknownTags,

@@ -7,10 +7,8 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 16, versions = "0")]
 pub struct ConsumerGroupRegularExpressionKey {
-    /// The group id.
     #[kafka(versions = "0")]
     pub group_id: Str,
-    /// The regular expression.
     #[kafka(versions = "0")]
     pub regular_expression: Str,
     pub unknown_tags: UnknownTags,

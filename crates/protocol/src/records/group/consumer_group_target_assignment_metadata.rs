@@ -7,7 +7,6 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 6, versions = "0")]
 pub struct ConsumerGroupTargetAssignmentMetadataKey {
-    /// The group id.
     #[kafka(versions = "0")]
     pub group_id: Str,
     pub unknown_tags: UnknownTags,
@@ -16,10 +15,9 @@ pub struct ConsumerGroupTargetAssignmentMetadataKey {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 6, versions = "0", flexible = "0+")]
 pub struct ConsumerGroupTargetAssignmentMetadataValue {
-    /// The assignment epoch.
     #[kafka(versions = "0+")]
     pub assignment_epoch: i32,
-    /// The time at which the assignment calculation finished.
+    /// When the assignment was computed, in Unix milliseconds.
     #[kafka(versions = "0+", tagged = "0+", tag = 0, ignorable)]
     pub assignment_timestamp: i64,
     pub unknown_tags: UnknownTags,

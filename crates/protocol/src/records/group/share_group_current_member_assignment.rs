@@ -8,10 +8,8 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 14, versions = "0")]
 pub struct ShareGroupCurrentMemberAssignmentKey {
-    /// The group id.
     #[kafka(versions = "0")]
     pub group_id: Str,
-    /// The member id.
     #[kafka(versions = "0")]
     pub member_id: Str,
     pub unknown_tags: UnknownTags,
@@ -20,17 +18,13 @@ pub struct ShareGroupCurrentMemberAssignmentKey {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 14, versions = "0", flexible = "0+")]
 pub struct ShareGroupCurrentMemberAssignmentValue {
-    /// The current member epoch that is expected from the member in the heartbeat request.
     #[kafka(versions = "0+")]
     pub member_epoch: i32,
-    /// If the last epoch bump is lost before reaching the member, the member will retry with the previous
-    /// epoch.
+    /// Still accepted in a heartbeat, because the response with the new epoch may have been lost.
     #[kafka(versions = "0+")]
     pub previous_member_epoch: i32,
-    /// The member state. See MemberState for the possible values.
     #[kafka(versions = "0+")]
     pub state: i8,
-    /// The partitions assigned to (or owned by) this member.
     #[kafka(versions = "0+")]
     pub assigned_partitions: Vec<TopicPartitions>,
     pub unknown_tags: UnknownTags,
@@ -38,10 +32,8 @@ pub struct ShareGroupCurrentMemberAssignmentValue {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct TopicPartitions {
-    /// The topic Id.
     #[kafka(versions = "0+")]
     pub topic_id: Uuid,
-    /// The partition Ids.
     #[kafka(versions = "0+")]
     pub partitions: Vec<i32>,
     pub unknown_tags: UnknownTags,

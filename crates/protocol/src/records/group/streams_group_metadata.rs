@@ -7,7 +7,6 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 17, versions = "0")]
 pub struct StreamsGroupMetadataKey {
-    /// The group ID.
     #[kafka(versions = "0")]
     pub group_id: Str,
     pub unknown_tags: UnknownTags,
@@ -16,25 +15,21 @@ pub struct StreamsGroupMetadataKey {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 17, versions = "0", flexible = "0+")]
 pub struct StreamsGroupMetadataValue {
-    /// The group epoch.
     #[kafka(versions = "0+")]
     pub epoch: i32,
-    /// The hash of all topics in the group.
+    /// Hash over the metadata of the group's topics, used to detect changes.
     #[kafka(versions = "0+")]
     pub metadata_hash: i64,
-    /// The topology epoch whose topics are validated to be present in a valid configuration in the metadata.
+    /// Topology epoch for which the required topics were found to exist and be valid.
     #[kafka(versions = "0+", tagged = "0+", tag = 0, default = -1)]
     pub validated_topology_epoch: i32,
-    /// The last used configuration parameters as key-value pairs.
     #[kafka(versions = "0+", nullable = "0+", tagged = "0+", tag = 1, default = Some(Default::default()))]
     pub last_assignment_configs: Option<Vec<LastAssignmentConfig>>,
-    /// The topology epoch the plugin holds, or -1 if none. -2 (uncertain) marks an interrupted plugin operation: it
-    /// solicits a push like -1 and is delete-eligible like a stored epoch.
+    /// Topology epoch of the stored description; -1 for none. -2 means that an update was interrupted, so a
+    /// description must be requested again but may also exist and need deleting.
     #[kafka(versions = "0+", tagged = "0+", tag = 2, default = -1)]
     pub stored_description_topology_epoch: i32,
-    /// The topology epoch whose description push the plugin permanently rejected (signalled by
-    /// StreamsTopologyDescriptionPermanentFailureException), or -1 if none. Heartbeat-path solicitation is suppressed
-    /// while this equals the current topology epoch, to avoid hot-looping.
+    /// Topology epoch whose description was rejected for good and is not requested again; -1 for none.
     #[kafka(versions = "0+", tagged = "0+", tag = 3, default = -1)]
     pub failed_description_topology_epoch: i32,
     pub unknown_tags: UnknownTags,
@@ -42,10 +37,8 @@ pub struct StreamsGroupMetadataValue {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct LastAssignmentConfig {
-    /// Key of the config.
     #[kafka(versions = "0+")]
     pub key: Str,
-    /// Value of the config.
     #[kafka(versions = "0+")]
     pub value: Str,
     pub unknown_tags: UnknownTags,

@@ -8,19 +8,16 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 27, versions = "0", flexible = "0+")]
 pub struct RegisterControllerRecord {
-    /// The controller id.
     #[kafka(versions = "0+")]
     pub controller_id: i32,
-    /// The incarnation ID of the controller process
+    /// Changes every time the process starts.
     #[kafka(versions = "0+")]
     pub incarnation_id: Uuid,
-    /// Set if the required configurations for ZK migration are present.
+    /// Whether the controller is configured to migrate from ZooKeeper (KIP-866).
     #[kafka(versions = "0+")]
     pub zk_migration_ready: bool,
-    /// The endpoints that can be used to communicate with this controller.
     #[kafka(versions = "0+")]
     pub end_points: Vec<ControllerEndpoint>,
-    /// The features on this controller
     #[kafka(versions = "0+")]
     pub features: Vec<ControllerFeature>,
     pub unknown_tags: UnknownTags,
@@ -28,16 +25,13 @@ pub struct RegisterControllerRecord {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ControllerEndpoint {
-    /// The name of the endpoint.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The hostname.
     #[kafka(versions = "0+")]
     pub host: Str,
-    /// The port.
     #[kafka(versions = "0+")]
     pub port: u16,
-    /// The security protocol.
+    /// 0 = PLAINTEXT, 1 = SSL, 2 = SASL_PLAINTEXT, 3 = SASL_SSL.
     #[kafka(versions = "0+")]
     pub security_protocol: i16,
     pub unknown_tags: UnknownTags,
@@ -45,13 +39,10 @@ pub struct ControllerEndpoint {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct ControllerFeature {
-    /// The feature name.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The minimum supported feature level.
     #[kafka(versions = "0+")]
     pub min_supported_version: i16,
-    /// The maximum supported feature level.
     #[kafka(versions = "0+")]
     pub max_supported_version: i16,
     pub unknown_tags: UnknownTags,

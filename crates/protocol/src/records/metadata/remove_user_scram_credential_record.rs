@@ -7,10 +7,9 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 22, versions = "0", flexible = "0+")]
 pub struct RemoveUserScramCredentialRecord {
-    /// The user name.
     #[kafka(versions = "0+")]
     pub name: Str,
-    /// The SCRAM mechanism.
+    /// 1 = SCRAM-SHA-256, 2 = SCRAM-SHA-512.
     #[kafka(versions = "0+")]
     pub mechanism: i8,
     pub unknown_tags: UnknownTags,

@@ -7,7 +7,6 @@ use crate::wire::UnknownTags;
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 29, versions = "0", flexible = "0+")]
 pub struct UnregisterControllerRecord {
-    /// The controller id.
     #[kafka(versions = "0+")]
     pub controller_id: i32,
     pub unknown_tags: UnknownTags,

@@ -8,13 +8,10 @@ use crate::wire::{Str, UnknownTags};
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 1, versions = "0")]
 pub struct ShareUpdateKey {
-    /// The group id.
     #[kafka(versions = "0")]
     pub group_id: Str,
-    /// The topic id.
     #[kafka(versions = "0")]
     pub topic_id: Uuid,
-    /// The partition index.
     #[kafka(versions = "0")]
     pub partition: i32,
     pub unknown_tags: UnknownTags,
@@ -23,20 +20,16 @@ pub struct ShareUpdateKey {
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 1, versions = "0", flexible = "0+")]
 pub struct ShareUpdateValue {
-    /// The snapshot epoch.
     #[kafka(versions = "0+")]
     pub snapshot_epoch: i32,
-    /// The leader epoch of the share-partition.
     #[kafka(versions = "0+")]
     pub leader_epoch: i32,
-    /// The share-partition start offset, or -1 if the start offset is not being updated.
+    /// -1 means unchanged.
     #[kafka(versions = "0+")]
     pub start_offset: i64,
-    /// The number of offsets greater than or equal to share-partition start offset for which delivery has been
-    /// completed.
+    /// Count of records, from the start offset on, that need no further delivery.
     #[kafka(versions = "0+", tagged = "0+", tag = 0, default = -1)]
     pub delivery_complete_count: i32,
-    /// The state batches that have been updated.
     #[kafka(versions = "0+")]
     pub state_batches: Vec<StateBatch>,
     pub unknown_tags: UnknownTags,
@@ -44,16 +37,14 @@ pub struct ShareUpdateValue {
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 pub struct StateBatch {
-    /// The first offset of this state batch.
     #[kafka(versions = "0+")]
     pub first_offset: i64,
-    /// The last offset of this state batch.
+    /// Inclusive.
     #[kafka(versions = "0+")]
     pub last_offset: i64,
-    /// The delivery state - 0:Available,2:Acked,4:Archived.
+    /// 0 = available, 2 = acknowledged, 4 = archived.
     #[kafka(versions = "0+")]
     pub delivery_state: i8,
-    /// The delivery count.
     #[kafka(versions = "0+")]
     pub delivery_count: i16,
     pub unknown_tags: UnknownTags,
