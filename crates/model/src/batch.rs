@@ -21,18 +21,18 @@
 use crate::compression::Compression;
 use crate::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
-/// Bytes before the first record.
+/// Size of the batch header, which precedes the first record.
 pub const BATCH_HEADER_LEN: usize = 61;
-/// Bytes before what the batch length counts.
+/// Size of the base offset and length fields, which the batch length does not count.
 pub const LOG_OVERHEAD: usize = 12;
 /// The only format that is written or read.
 pub const MAGIC: i8 = 2;
 const MAGIC_AT: usize = 16;
 pub(crate) const CRC_AT: usize = 17;
-/// Where the bytes begin that the CRC is of.
+/// Position of the first byte that the CRC covers.
 pub const CRC_FROM: usize = 21;
 
-/// Why bytes are not a record batch.
+/// An error in parsing or validating a record batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
     #[error("the bytes end before the batch does")]
@@ -47,7 +47,7 @@ pub enum BatchError {
     Codec(i16),
 }
 
-/// Who set the timestamps of a batch.
+/// Whether the producer or the broker set a batch's timestamps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum TimestampType {
     #[default]
@@ -66,8 +66,10 @@ impl Attributes {
     const CONTROL: i16 = 1 << 5;
     const DELETE_HORIZON: i16 = 1 << 6;
 
+    /// Returns the batch's compression codec.
+    ///
     /// # Errors
-    /// The codec bits name none.
+    /// The codec bits hold an unknown ID.
     pub fn compression(self) -> Result<Compression, BatchError> {
         let codec = self.0 & Self::CODEC;
         Compression::from_id(codec as u8).ok_or(BatchError::Codec(codec))
@@ -117,7 +119,8 @@ impl Attributes {
         self.with(Self::CONTROL, is_control)
     }
 
-    /// With it, the base timestamp is the time from which the batch's tombstones and markers may go.
+    /// Sets the flag that makes the base timestamp a delete horizon: the time after which compaction may
+    /// remove the batch's tombstones and transaction markers.
     #[must_use]
     pub fn with_delete_horizon(self, has_delete_horizon: bool) -> Self {
         self.with(Self::DELETE_HORIZON, has_delete_horizon)
@@ -132,7 +135,7 @@ impl Attributes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchHeader {
     pub base_offset: Offset,
-    /// At least 49: what is left of the header behind the field.
+    /// Number of bytes after this field; at least 49, the size of the remaining header.
     pub batch_length: i32,
     pub partition_leader_epoch: LeaderEpoch,
     pub magic: i8,
@@ -148,10 +151,11 @@ pub struct BatchHeader {
 }
 
 impl BatchHeader {
-    /// Reads the header at the front of `bytes`, which may end before the records do. The CRC is not looked at.
+    /// Parses the header at the front of `bytes`, which need not contain the records. Does not verify the
+    /// CRC.
     ///
     /// # Errors
-    /// Fewer bytes than a header, a length that cannot be, or another format.
+    /// The header is incomplete, the length is invalid, or the magic byte is not 2.
     pub fn parse(bytes: &[u8]) -> Result<Self, BatchError> {
         let header: &[u8; BATCH_HEADER_LEN] = bytes.first_chunk().ok_or(BatchError::Truncated)?;
         let batch_length = i32::from_be_bytes(field(header, 8));
@@ -179,7 +183,7 @@ impl BatchHeader {
         })
     }
 
-    /// The header as its bytes, with the length and CRC that its fields hold.
+    /// Serializes the header. The length and CRC are written as they are, not recomputed.
     #[must_use]
     pub fn encode(&self) -> [u8; BATCH_HEADER_LEN] {
         let mut header = [0; BATCH_HEADER_LEN];
@@ -200,7 +204,7 @@ impl BatchHeader {
         header
     }
 
-    /// Bytes of the whole batch.
+    /// Returns the size of the whole batch in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
         // A parsed length is not negative.
@@ -212,13 +216,14 @@ impl BatchHeader {
         Offset(self.base_offset.0.saturating_add(i64::from(self.last_offset_delta)))
     }
 
-    /// The offset behind the batch.
+    /// Returns the first offset after the batch.
     #[must_use]
     pub fn next_offset(&self) -> Offset {
         Offset(self.last_offset().0.saturating_add(1))
     }
 
-    /// Sequence number of the last record; after 2³¹−1 comes 0. −1 without a producer id.
+    /// Returns the sequence number of the last record, wrapping to 0 after `i32::MAX`, or -1 if the batch has
+    /// no sequence numbers.
     #[must_use]
     pub fn last_sequence(&self) -> i32 {
         if self.base_sequence < 0 {
@@ -234,23 +239,24 @@ impl BatchHeader {
     }
 }
 
-/// `at + N` is within the header for every call in this file.
+/// Copies `N` bytes from the header. Every caller in this file keeps `at + N` in bounds.
 fn field<const N: usize>(header: &[u8; BATCH_HEADER_LEN], at: usize) -> [u8; N] {
     let mut bytes = [0; N];
     bytes.copy_from_slice(&header[at..at + N]);
     bytes
 }
 
-/// CRC-32C of a batch, from its attributes on. The one place that names the implementation.
+/// Computes the CRC-32C of a batch, given its bytes from the attributes on. This is the only place that names
+/// the CRC implementation.
 #[must_use]
 pub fn crc(from_attributes: &[u8]) -> u32 {
     crc32c::crc32c(from_attributes)
 }
 
-/// Compares the stored CRC of one whole batch with that of its bytes.
+/// Verifies the CRC of one complete batch.
 ///
 /// # Errors
-/// They differ, or the batch is shorter than a header.
+/// The CRC does not match, or the batch is too short to contain one.
 pub fn check_crc(batch: &[u8]) -> Result<(), BatchError> {
     let (Some(stored), Some(rest)) = (batch.get(CRC_AT..CRC_FROM), batch.get(CRC_FROM..)) else {
         return Err(BatchError::Truncated);
@@ -260,8 +266,8 @@ pub fn check_crc(batch: &[u8]) -> Result<(), BatchError> {
     if stored == found { Ok(()) } else { Err(BatchError::Crc { stored, found }) }
 }
 
-/// Walks batches that lie one behind the other. One that is cut short ends the walk without an error; after an error
-/// the walk is over.
+/// An iterator over consecutive batches. A truncated batch ends the iteration without an error. An error also
+/// ends it.
 #[derive(Clone, Debug)]
 pub struct Batches<'a> {
     rest: &'a [u8],
@@ -273,7 +279,7 @@ impl<'a> Batches<'a> {
         Self { rest: bytes }
     }
 
-    /// What was not walked yet: after the end, a batch that is cut short.
+    /// Returns the unread bytes. After the iteration has ended, these are the truncated batch, if any.
     #[must_use]
     pub fn rest(&self) -> &'a [u8] {
         self.rest

@@ -1,4 +1,5 @@
-//! Builds one record batch: what the broker itself writes, from records of its internal topics to transaction markers.
+//! Builds the record batches that the broker writes itself, such as internal topic records and transaction
+//! markers.
 
 use bytes::Bytes;
 
@@ -10,16 +11,16 @@ use crate::{
     TimestampType,
 };
 
-/// Collects records; [`Self::build`] makes the batch of them.
+/// Collects records, which [`Self::build`] turns into a batch.
 #[derive(Clone, Debug)]
 pub struct BatchBuilder {
-    /// What the builder was told; counts, timestamps, length and CRC are filled in by the records.
+    /// Header fields set by the caller. Counts, timestamps, length and CRC are derived from the records.
     header: BatchHeader,
     codec: Compression,
     level: Option<i32>,
     /// Room for the header, then the uncompressed records.
     bytes: Vec<u8>,
-    /// The headers of one record, kept for its memory.
+    /// Scratch buffer for one record's headers, reused to avoid allocations.
     headers: Vec<u8>,
 }
 
@@ -30,7 +31,8 @@ impl Default for BatchBuilder {
 }
 
 impl BatchBuilder {
-    /// A batch at offset 0 of no producer and no leader epoch, uncompressed, with the timestamps of its creator.
+    /// Starts an uncompressed batch at offset 0 with `CreateTime` timestamps, no producer and no leader
+    /// epoch.
     #[must_use]
     pub fn new() -> Self {
         let header = BatchHeader {
@@ -64,7 +66,7 @@ impl BatchBuilder {
         self
     }
 
-    /// `base_sequence` is −1 for what a coordinator writes in the name of a producer.
+    /// Sets the producer. `base_sequence` is -1 when a coordinator writes on the producer's behalf.
     #[must_use]
     pub fn with_producer(mut self, id: ProducerId, epoch: ProducerEpoch, base_sequence: i32) -> Self {
         (self.header.producer_id, self.header.producer_epoch) = (id, epoch);
@@ -72,8 +74,10 @@ impl BatchBuilder {
         self
     }
 
+    /// Sets the compression codec and level.
+    ///
     /// # Panics
-    /// The codec has no such level; configurations are checked before.
+    /// If the codec does not support `level`. Configured levels are validated earlier.
     #[must_use]
     pub fn with_compression(mut self, codec: Compression, level: Option<i32>) -> Self {
         assert!(level.is_none_or(|level| codec.has_level(level)), "{codec} has no level {level:?}");
@@ -81,21 +85,22 @@ impl BatchBuilder {
         self
     }
 
-    /// With [`TimestampType::LogAppendTime`] the records are to be pushed with the time of the append.
+    /// Sets the timestamp type. With [`TimestampType::LogAppendTime`], the caller must push records with the
+    /// append time as their timestamp.
     #[must_use]
     pub fn with_timestamp_type(mut self, timestamp_type: TimestampType) -> Self {
         self.header.attributes = self.header.attributes.with_timestamp_type(timestamp_type);
         self
     }
 
-    /// The records belong to a transaction of the producer.
+    /// Marks the batch as part of the producer's transaction.
     #[must_use]
     pub fn transactional(mut self) -> Self {
         self.header.attributes = self.header.attributes.with_transactional(true);
         self
     }
 
-    /// The records are control records, which clients do not see.
+    /// Marks the batch as holding control records, which applications do not see.
     #[must_use]
     pub fn control(mut self) -> Self {
         self.header.attributes = self.header.attributes.with_control(true);
@@ -133,27 +138,26 @@ impl BatchBuilder {
         self.header.records_count == 0
     }
 
-    /// Records pushed so far.
     #[must_use]
     pub fn records_count(&self) -> i32 {
         self.header.records_count
     }
 
-    /// Bytes of the batch if it were built now and not compressed.
+    /// Returns the current size of the batch in bytes, before compression.
     #[must_use]
     pub fn size_bytes(&self) -> usize {
         self.bytes.len()
     }
 
-    /// The batch, with its CRC.
+    /// Finishes the batch: compresses the records and fills in the length and CRC.
     ///
     /// # Panics
-    /// It has no records, or more than 2 GiB of them.
+    /// If the batch is empty or larger than 2 GiB.
     #[must_use]
     pub fn build(self) -> Bytes {
         let Self { mut header, codec, level, mut bytes, .. } = self;
         assert!(header.records_count > 0, "a batch without records");
-        // A codec that fails at a level it has is out of memory: the batch is as good without it.
+        // With a valid level, a codec fails only for lack of memory. The uncompressed batch is still valid.
         if codec != Compression::None
             && let Ok(block) = compress(codec, level, &bytes[BATCH_HEADER_LEN..])
         {

@@ -1,4 +1,5 @@
-//! Compression codecs of record batches: one block in, one block out, within a limit that the caller sets.
+//! Compression codecs for record batches. Each works on a whole block, and the caller limits the decompressed
+//! size.
 
 mod gzip;
 mod lz4;
@@ -8,10 +9,10 @@ mod zstd;
 
 use output::Output;
 
-/// Why a block cannot be compressed or decompressed.
+/// An error in compressing or decompressing a block.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CompressionError {
-    /// The rest was not decompressed, so how large it is stays unknown.
+    /// Decompression stopped at the limit, so the full size is unknown.
     #[error("the records are larger than {limit_bytes} bytes when decompressed")]
     TooLarge { limit_bytes: usize },
     #[error("{codec} cannot decompress the records: {reason}")]
@@ -22,15 +23,16 @@ pub enum CompressionError {
     Failed { codec: Compression, reason: String },
 }
 
-/// So many bytes the records of one batch may have when they are decompressed. One bound for all: what was accepted once must
-/// be readable for look-ups and compaction too, whatever `max.message.bytes` says by then.
+/// Maximum decompressed size of one batch's records. The limit is fixed because a batch that was once
+/// accepted must stay readable for lookups and compaction, even if `max.message.bytes` changes later.
 pub const DECOMPRESSED_BYTES_MAX: usize = i32::MAX as usize;
 
-/// Replaces what is in `out` by the decompressed `input`. Not more than `limit_bytes` are written, and memory is taken
-/// as output appears, whatever sizes the input claims. After an error `out` holds a part.
+/// Decompresses `input` into `out`, replacing its contents. Writes at most `limit_bytes`, and allocates as
+/// output is produced instead of trusting sizes declared in the input. After an error, `out` holds partial
+/// output.
 ///
 /// # Errors
-/// The input is not complete and valid, or its output is larger than the limit.
+/// The input is truncated or corrupt, or the output exceeds the limit.
 pub fn decompress(
     codec: Compression,
     input: &[u8],
@@ -41,7 +43,7 @@ pub fn decompress(
     let mut output = Output::new(codec, limit_bytes, out);
     match codec {
         Compression::None => output.extend(input),
-        // A decompressor of streams would take nothing for zero of them.
+        // A streaming decompressor would accept empty input as a sequence of zero frames.
         _ if input.is_empty() => Err(output.corrupt("no bytes")),
         Compression::Gzip => gzip::decompress(input, &mut output),
         Compression::Snappy => snappy::decompress(input, &mut output),
@@ -83,7 +85,7 @@ pub enum Compression {
 impl Compression {
     pub const ALL: [Self; 5] = [Self::None, Self::Gzip, Self::Snappy, Self::Lz4, Self::Zstd];
 
-    /// The codec bits of a batch's attributes.
+    /// Returns the ID stored in the codec bits of a batch's attributes.
     #[must_use]
     pub fn id(self) -> u8 {
         self as u8
@@ -94,7 +96,7 @@ impl Compression {
         Self::ALL.into_iter().find(|codec| codec.id() == id)
     }
 
-    /// Kafka's name in configurations.
+    /// Returns the name used in Kafka configuration.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -106,7 +108,8 @@ impl Compression {
         }
     }
 
-    /// Whether [`compress`] takes this level. All the same, lz4 is written in one way only, snappy and none have no levels.
+    /// Returns whether [`compress`] accepts this level. Levels for lz4 are accepted but have no effect;
+    /// snappy and none have no levels.
     #[must_use]
     pub fn has_level(self, level: i32) -> bool {
         match self {

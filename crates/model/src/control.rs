@@ -1,11 +1,11 @@
-//! Control records: what a broker writes between the records of clients. They have a batch of their own, with the
-//! control bit set.
+//! Control records, which the broker writes between client records. They are stored in separate batches that
+//! have the control bit set.
 //!
 //! ```text
 //! key    version i16 = 0 | type i16
 //! value  of types 0 and 1: version i16 = 0 | coordinator epoch i32
 //! ```
-//! Later versions may only append to either.
+//! Later versions may only append fields to the key or the value.
 
 use bytes::Bytes;
 
@@ -13,10 +13,10 @@ use crate::batch_builder::BatchBuilder;
 use crate::record::{Record, RecordError, Records};
 use crate::{BATCH_HEADER_LEN, BatchError, BatchHeader, ProducerEpoch, ProducerId};
 
-/// The version of keys and values that is written.
+/// The version written in keys and values.
 const VERSION: i16 = 0;
 
-/// Why a control record cannot be read.
+/// An error in parsing a control record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ControlError {
     #[error("the key of a control record is not one")]
@@ -33,7 +33,7 @@ pub enum ControlError {
     Batch(#[from] BatchError),
 }
 
-/// What a control record is for. Types from 2 on occur in the metadata log only.
+/// The type of a control record. Types 2 and above occur only in the metadata log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ControlRecordType {
     Abort,
@@ -43,7 +43,7 @@ pub enum ControlRecordType {
     SnapshotFooter,
     KRaftVersion,
     KRaftVoters,
-    /// Of a later Kafka; to be passed over.
+    /// A type from a newer Kafka version; readers skip it.
     Unknown(i16),
 }
 
@@ -76,8 +76,10 @@ impl ControlRecordType {
         }
     }
 
+    /// Parses the type from a control record's key.
+    ///
     /// # Errors
-    /// No version and type, or a negative version.
+    /// The key is missing or too short, or its version is negative.
     pub fn of_key(key: Option<&[u8]>) -> Result<Self, ControlError> {
         let key: &[u8; 4] = key.and_then(|key| key.first_chunk()).ok_or(ControlError::Key)?;
         let &[version_high, version_low, type_high, type_low] = key;
@@ -87,7 +89,7 @@ impl ControlRecordType {
         Ok(Self::from_id(i16::from_be_bytes([type_high, type_low])))
     }
 
-    /// The key of a record of this type.
+    /// Returns the record key for this type.
     #[must_use]
     pub fn key(self) -> [u8; 4] {
         let ([a, b], [c, d]) = (VERSION.to_be_bytes(), self.id().to_be_bytes());
@@ -115,13 +117,16 @@ impl From<TransactionMarker> for ControlRecordType {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EndTxnMarker {
     pub marker: TransactionMarker,
-    /// Leader epoch of the transaction coordinator's partition; a lower one than before is fenced.
+    /// Leader epoch of the transaction coordinator's partition. A marker with a lower epoch than an earlier
+    /// one is fenced.
     pub coordinator_epoch: i32,
 }
 
 impl EndTxnMarker {
+    /// Parses a marker from a control record.
+    ///
     /// # Errors
-    /// Another control record, or not a whole one.
+    /// The record is truncated or is another type of control record.
     pub fn of_record(record: &Record<'_>) -> Result<Self, ControlError> {
         let marker = match ControlRecordType::of_key(record.key)? {
             ControlRecordType::Commit => TransactionMarker::Commit,
@@ -137,28 +142,29 @@ impl EndTxnMarker {
         Ok(Self { marker, coordinator_epoch: i32::from_be_bytes(*epoch) })
     }
 
-    /// The marker in a whole batch; `None` if it is no control batch, or one that compaction has emptied.
+    /// Parses the marker in a complete batch. Returns `None` if it is not a control batch, or if compaction
+    /// has emptied it.
     ///
     /// # Errors
-    /// A control batch of something else, or a broken one.
+    /// The batch is corrupt or holds another type of control record.
     pub fn of_batch(header: &BatchHeader, batch: &[u8]) -> Result<Option<Self>, ControlError> {
         if !header.attributes.is_control() || header.records_count == 0 {
             return Ok(None);
         }
         let block = batch.get(BATCH_HEADER_LEN..).ok_or(BatchError::Truncated)?;
-        // One record, which no broker compresses.
+        // A control batch holds one record and is never compressed.
         let record = Records::new(block, header.records_count).next().ok_or(ControlError::NoRecord)??;
         Self::of_record(&record).map(Some)
     }
 
-    /// The value of the record.
+    /// Returns the encoded record value.
     #[must_use]
     pub fn value(self) -> [u8; 6] {
         let ([a, b], [c, d, e, f]) = (VERSION.to_be_bytes(), self.coordinator_epoch.to_be_bytes());
         [a, b, c, d, e, f]
     }
 
-    /// The batch for a partition where the producer's transaction ends, at offset 0.
+    /// Builds the control batch that ends the producer's transaction in a partition, with base offset 0.
     #[must_use]
     pub fn batch(self, timestamp: i64, producer_id: ProducerId, producer_epoch: ProducerEpoch) -> Bytes {
         let builder = BatchBuilder::new().with_producer(producer_id, producer_epoch, -1).transactional();

@@ -1,4 +1,4 @@
-//! Numbers with a meaning, one type each, so that mixing them does not compile.
+//! Newtypes for offsets, epochs and IDs, so that mixing them up does not compile.
 
 use std::fmt;
 use std::sync::Arc;
@@ -37,7 +37,8 @@ number!(
     Offset(i64)
 );
 number!(
-    /// Counts the leaderships of a partition; a batch carries the epoch of the leader that appended it.
+    /// Increases with each leader change of a partition. A batch carries the epoch of the leader that
+    /// appended it.
     LeaderEpoch(i32)
 );
 number!(
@@ -45,7 +46,8 @@ number!(
     BrokerId(i32)
 );
 number!(
-    /// Registration of a broker with the controller: the metadata offset of its registration record.
+    /// Identifies one registration of a broker with the controller: the metadata offset of its registration
+    /// record.
     BrokerEpoch(i64)
 );
 number!(
@@ -53,7 +55,7 @@ number!(
     ProducerId(i64)
 );
 number!(
-    /// Incarnation of a producer id; a lower one is fenced.
+    /// Incarnation of a producer ID. A producer with an older epoch is fenced.
     ProducerEpoch(i16)
 );
 number!(
@@ -66,7 +68,7 @@ impl Offset {
     /// "No offset" on the wire.
     pub const NONE: Self = Self(-1);
 
-    /// The offset `count` records further on, or `None` past the end of the 64-bit range.
+    /// Adds `count` to the offset. Returns `None` on overflow.
     #[must_use]
     pub fn checked_add(self, count: i64) -> Option<Self> {
         self.0.checked_add(count).map(Self)
@@ -86,7 +88,8 @@ impl ProducerEpoch {
     pub const NONE: Self = Self(-1);
 }
 
-/// A partition by topic name. Printed as Kafka prints it and as its directory is named: `topic-partition`.
+/// A partition identified by topic name. Displays as `topic-partition`, as in Kafka; this is also its
+/// directory name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicPartition {
     pub topic: Arc<str>,
@@ -99,7 +102,8 @@ impl TopicPartition {
         Self { topic: topic.into(), partition }
     }
 
-    /// Reads a directory name: the last `-` separates the partition. `None` if it is not one.
+    /// Parses a directory name, in which the last `-` separates topic and partition. Returns `None` if the
+    /// name has another form.
     #[must_use]
     pub fn from_dir_name(name: &str) -> Option<Self> {
         let (topic, partition) = name.rsplit_once('-')?;

@@ -1,6 +1,6 @@
-//! Kafka's nouns: identifiers, error codes, record batches, records and their compression.
+//! Kafka's core data types: identifiers, error codes, record batches, records and compression.
 //!
-//! No I/O, no async, no clock. Every other crate speaks in these types.
+//! No I/O, no async, no clock. All other crates build on these types.
 
 pub mod api_error;
 pub mod batch;

@@ -1,4 +1,4 @@
-//! The records inside a batch, as views over the uncompressed block. Walking them allocates nothing.
+//! The records inside a batch, as views over the uncompressed block. Iterating over them does not allocate.
 //!
 //! ```text
 //! record  length varint (bytes that follow) | attributes i8, 0 | timestamp delta varlong | offset delta varint
@@ -8,7 +8,7 @@
 
 use crate::varint::{put_i32, put_i64, size_i32, size_i64, take_i32, take_i64};
 
-/// Why a block does not hold the records that its batch promises. `index` counts the records of the batch from 0.
+/// An error in parsing the records of a batch. `index` is the zero-based position of the record in the batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     #[error("a batch cannot hold {0} records")]
@@ -21,7 +21,7 @@ pub enum RecordError {
     Field { index: i32, field: RecordField },
 }
 
-/// The part of a record that was wrong.
+/// The field of a record that failed to parse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecordField {
     Length,
@@ -62,7 +62,7 @@ pub struct Record<'a> {
 }
 
 impl Record<'_> {
-    /// Bytes of the record in an uncompressed block, without its length field.
+    /// Returns the record's uncompressed size in bytes, excluding its length field.
     #[must_use]
     pub fn body_len(&self) -> usize {
         1 + size_i64(self.timestamp_delta)
@@ -73,7 +73,7 @@ impl Record<'_> {
             + self.headers.bytes.len()
     }
 
-    /// Appends the record as it stands in an uncompressed block.
+    /// Appends the record's uncompressed encoding to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let size = self.body_len();
         out.reserve(size + 5);
@@ -88,7 +88,8 @@ impl Record<'_> {
     }
 }
 
-/// The headers of a record: a key, which Kafka reads as UTF-8 without insisting, and a value. Checked beforehand.
+/// An iterator over a record's already validated headers. Kafka treats keys as UTF-8 but does not enforce it,
+/// so they are bytes here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Headers<'a> {
     count: i32,
@@ -101,7 +102,7 @@ impl<'a> Headers<'a> {
         self.count == 0
     }
 
-    /// Writes `headers` to `buffer`, which is cleared, and gives them back as a record holds them.
+    /// Clears `buffer`, encodes `headers` into it and returns a view of the result.
     pub fn encode<K: AsRef<[u8]>, V: AsRef<[u8]>>(
         headers: &[(K, Option<V>)],
         buffer: &'a mut Vec<u8>,
@@ -134,30 +135,31 @@ impl<'a> Iterator for Headers<'a> {
 
 impl ExactSizeIterator for Headers<'_> {}
 
-/// Walks the records of an uncompressed block and checks that they fill it exactly. After an error the walk is over.
+/// An iterator over the records of an uncompressed block, which checks that they fill it exactly. An error
+/// ends the iteration.
 #[derive(Clone, Debug)]
 pub struct Records<'a> {
     rest: &'a [u8],
     count: i32,
-    /// Records walked; past `count` once the walk is over.
+    /// Number of records read so far. The iteration is finished once it reaches `count`.
     index: i32,
 }
 
 impl<'a> Records<'a> {
-    /// `count` is what the header of the batch says.
+    /// Creates an iterator. `count` is the record count from the batch header.
     #[must_use]
     pub fn new(uncompressed: &'a [u8], count: i32) -> Self {
         Self { rest: uncompressed, count, index: 0 }
     }
 
-    /// Bytes that were not walked yet: with it a caller knows where in the block a record lies.
+    /// Returns the number of unread bytes, from which a caller can derive a record's position in the block.
     #[must_use]
     #[inline]
     pub fn remaining_bytes(&self) -> usize {
         self.rest.len()
     }
 
-    /// The record at the front, of which there must be one.
+    /// Parses the next record, which must exist.
     #[inline]
     fn take(&mut self) -> Result<Record<'a>, RecordField> {
         let length = take_i32(&mut self.rest).ok_or(RecordField::Length)?;
@@ -205,7 +207,7 @@ impl<'a> Iterator for Records<'a> {
     }
 }
 
-/// Outer `None`: not possible. Inner `None`: null.
+/// Reads a length-prefixed field. Returns `None` if it is malformed and `Some(None)` if it is null.
 #[inline]
 fn take_nullable<'a>(bytes: &mut &'a [u8]) -> Option<Option<&'a [u8]>> {
     let length = take_i32(bytes)?;
@@ -217,7 +219,7 @@ fn take_nullable<'a>(bytes: &mut &'a [u8]) -> Option<Option<&'a [u8]>> {
     Some(Some(field))
 }
 
-/// Takes the number of headers and checks that as many fill the rest of the record.
+/// Reads the header count and checks that exactly that many headers fill the rest of the record.
 #[inline]
 fn take_headers(mut body: &[u8]) -> Result<Headers<'_>, RecordField> {
     let count = take_i32(&mut body).filter(|count| *count >= 0).ok_or(RecordField::HeaderCount)?;
@@ -247,7 +249,8 @@ fn put_length(out: &mut Vec<u8>, bytes: usize) {
     put_i32(out, length(bytes));
 }
 
-/// Ours to keep: a record is written from a batch or request, whose own length is an `i32`.
+/// Converts a field length to `i32`. Overflow would be an internal bug: every record comes from a batch or
+/// request whose own length is an `i32`.
 fn length(bytes: usize) -> i32 {
     let length = i32::try_from(bytes);
     assert!(length.is_ok(), "a record field of {bytes} bytes");

@@ -14,13 +14,13 @@ impl Uuid {
     pub const ZERO: Self = Self([0; 16]);
     /// The topic id of `__cluster_metadata`.
     pub const METADATA_TOPIC_ID: Self = Self::from_u128(1);
-    /// Directory id of a replica whose directory was not yet assigned.
+    /// Directory id of a replica that has not been assigned a directory yet.
     pub const UNASSIGNED_DIR: Self = Self::from_u128(1);
     /// Directory id of a replica whose directory is offline.
     pub const LOST_DIR: Self = Self::from_u128(2);
-    /// Directory id of a replica that has yet to find the files of its topic, which was deleted and comes back. Ours, not Kafka's.
+    /// Directory id of a replica of an undeleted topic that has yet to locate its files. Specific to Ottla.
     pub const DELETED_DIR: Self = Self::from_u128(99);
-    /// Directory id of a replica from before directories had ids.
+    /// Directory id of a replica created before log directories had ids.
     pub const MIGRATING_DIR: Self = Self::ZERO;
     /// Ids below this value are reserved by Kafka.
     const RESERVED: u128 = 100;
@@ -40,14 +40,14 @@ impl Uuid {
         self == Self::ZERO
     }
 
-    /// Whether it stands for something else than an id.
+    /// Returns whether this is a reserved sentinel value instead of a real id.
     #[must_use]
     pub fn is_reserved(self) -> bool {
         self.as_u128() < Self::RESERVED
     }
 
-    /// A version-4 id made of `random` bits; `None` for the few that Kafka reserves or that print with a
-    /// leading `-`, which tools would take for an option: try again with other bits.
+    /// Builds a version 4 UUID from `random`. Returns `None` if the result is reserved by Kafka or prints
+    /// with a leading `-`, which tools would mistake for an option; the caller then retries with new bits.
     #[must_use]
     pub fn from_random(random: u128) -> Option<Self> {
         let mut bytes = random.to_be_bytes();
@@ -61,7 +61,7 @@ impl Uuid {
 impl fmt::Display for Uuid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut text = [0u8; 22];
-        // 128 bits and four zero bits behind them are 22 groups of six.
+        // 128 bits, padded with four zero bits, make 22 groups of six.
         for (i, c) in (0u32..).zip(text.iter_mut()) {
             let group = if i == 21 { self.as_u128() << 4 } else { self.as_u128() >> (122 - 6 * i) };
             *c = ALPHABET[(group & 0x3f) as usize];

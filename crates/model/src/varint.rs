@@ -1,6 +1,6 @@
-//! Zigzag varints, as the fields of a record are written: 32 bits in at most 5 bytes, 64 bits in at most 10.
+//! The zigzag varints used in record fields: 32 bits in at most 5 bytes, 64 bits in at most 10.
 
-/// Takes a varint off the front. `None` if the bytes end early or it does not fit 32 bits.
+/// Consumes a varint. Returns `None` if it is truncated or overflows 32 bits.
 #[inline]
 pub(crate) fn take_i32(bytes: &mut &[u8]) -> Option<i32> {
     let raw = match **bytes {
@@ -18,7 +18,7 @@ pub(crate) fn take_i32(bytes: &mut &[u8]) -> Option<i32> {
     Some((raw >> 1) as i32 ^ -((raw & 1) as i32))
 }
 
-/// Takes a varlong off the front. `None` if the bytes end early or it does not fit 64 bits.
+/// Consumes a varlong. Returns `None` if it is truncated or overflows 64 bits.
 #[inline]
 pub(crate) fn take_i64(bytes: &mut &[u8]) -> Option<i64> {
     let raw = match **bytes {
@@ -64,12 +64,12 @@ fn put_raw(out: &mut Vec<u8>, mut value: u64) {
     out.push(value as u8);
 }
 
-/// Bytes that [`put_i32`] writes.
+/// Returns the number of bytes that [`put_i32`] writes.
 pub(crate) fn size_i32(value: i32) -> usize {
     size_raw(u64::from((value << 1 ^ value >> 31) as u32))
 }
 
-/// Bytes that [`put_i64`] writes.
+/// Returns the number of bytes that [`put_i64`] writes.
 pub(crate) fn size_i64(value: i64) -> usize {
     size_raw((value << 1 ^ value >> 63) as u64)
 }

@@ -1,4 +1,4 @@
-//! Whatever the bytes are: no panic, no more output than the limit, and what was compressed comes back.
+//! Property tests on arbitrary input: no panic, no output beyond the limit, and compression round-trips.
 
 #![allow(clippy::unwrap_used)]
 
@@ -13,7 +13,7 @@ fn codec() -> impl Strategy<Value = Compression> {
     proptest::sample::select(Compression::ALL.to_vec())
 }
 
-/// Bytes that compress: pieces of one byte each, of lengths on both sides of the codecs' blocks.
+/// Generates compressible data: runs of one byte, both shorter and longer than the codecs' block sizes.
 fn repetitive() -> impl Strategy<Value = Vec<u8>> {
     vec((any::<u8>(), 0..40_000usize), 0..8)
         .prop_map(|pieces| pieces.into_iter().flat_map(|(byte, length)| vec![byte; length]).collect())
@@ -27,7 +27,7 @@ fn decompress_within(codec: Compression, input: &[u8], limit_bytes: usize) -> Op
     result.ok().map(|()| out)
 }
 
-/// What the front of a compressed block can be, so that arbitrary bytes get past the first check.
+/// Returns a valid header for the codec, so that arbitrary bytes after it get past the first check.
 fn front(codec: Compression) -> &'static [u8] {
     match codec {
         Compression::None => &[],
@@ -71,7 +71,7 @@ proptest! {
     #[test]
     fn records_of_arbitrary_bytes_end(bytes in vec(any::<u8>(), 0..300), count in any::<i32>()) {
         let walked = Records::new(&bytes, count).map_while(Result::ok);
-        // Each takes a byte of length, one of attributes and five fields.
+        // A record takes at least 7 bytes: length, attributes and five fields.
         let walked = walked.map(|record| record.headers.count()).collect::<Vec<_>>();
         prop_assert!(walked.len() * 7 <= bytes.len());
         let small = bytes.iter().map(|byte| byte % 12).collect::<Vec<_>>();

@@ -1,7 +1,8 @@
-//! Batches from outside: those that Kafka 4.3.1 writes must be read, and 138 broken ones refused for the right reason.
+//! Corpus tests: batches written by Kafka 4.3.1 must parse, and 138 broken ones must be rejected for the
+//! right reason.
 //!
-//! Each file of `corpus/broken` is one batch, whose CRC is right unless its name says otherwise; the name says what is
-//! wrong. `corpus/broken.txt` has the stage that refuses it. `UPDATE=1` writes it anew.
+//! Each file in `corpus/broken` is one batch, named after its defect. Its CRC is valid unless the name says
+//! otherwise. `corpus/broken.txt` lists the stage that rejects each batch; `UPDATE=1` regenerates it.
 
 #![allow(clippy::unwrap_used)]
 
@@ -14,7 +15,7 @@ use model::{
     TransactionMarker, compress, decompress,
 };
 
-/// More than any batch of the corpus holds, except for the bombs.
+/// Decompression limit. Only the compression bombs in the corpus exceed it.
 const LIMIT_BYTES: usize = 1 << 20;
 
 fn corpus(directory: &str) -> BTreeMap<String, Vec<u8>> {
@@ -25,7 +26,7 @@ fn corpus(directory: &str) -> BTreeMap<String, Vec<u8>> {
         .collect()
 }
 
-/// The header, and the records uncompressed. The error begins with the stage.
+/// Returns the header and the decompressed records. An error message starts with the stage that failed.
 fn read(batch: &[u8]) -> Result<(BatchHeader, Vec<u8>), String> {
     let header = BatchHeader::parse(batch).map_err(|error| format!("header: {error}"))?;
     let whole = batch.get(..header.size()).ok_or_else(|| format!("size: {}", BatchError::Truncated))?;
@@ -35,7 +36,7 @@ fn read(batch: &[u8]) -> Result<(BatchHeader, Vec<u8>), String> {
     let result = decompress(codec, &whole[BATCH_HEADER_LEN..], LIMIT_BYTES, &mut block);
     assert!(block.len() <= LIMIT_BYTES && block.capacity() <= 2 * LIMIT_BYTES, "{}", block.capacity());
     result.map_err(|error| match error {
-        // Why, each library says in words of its own.
+        // Omit the reason, because its wording depends on the codec library.
         CompressionError::Corrupt { .. } => format!("{codec}: corrupt"),
         other => format!("{codec}: {other}"),
     })?;
@@ -60,7 +61,8 @@ fn every_broken_batch_is_refused_where_it_is_broken() {
     assert!(!table.contains(": read\n"), "a broken batch was read");
 }
 
-/// What the generator gave Kafka's `MemoryRecords`: ("k0", "v0"), (null, null, two headers), ("", a long value).
+/// Checks for the records that the generator passed to Kafka's `MemoryRecords`: ("k0", "v0"), (null, null,
+/// two headers), ("", a long value).
 fn check_records(name: &str, header: &BatchHeader, block: &[u8]) {
     let records: Vec<_> = Records::new(block, header.records_count).map(Result::unwrap).collect();
     let times: Vec<_> = records.iter().map(|record| header.base_timestamp + record.timestamp_delta).collect();
@@ -113,7 +115,7 @@ fn sequences_and_transaction_markers_are_kafkas() {
         let read = EndTxnMarker::of_batch(&header, kafkas).unwrap();
         assert_eq!(read, Some(EndTxnMarker { marker, coordinator_epoch }));
         let ours = read.unwrap().batch(header.base_timestamp, header.producer_id, header.producer_epoch);
-        // Offset and leader epoch are the leader's to set.
+        // Skip the offset and leader epoch, which the leader assigns.
         assert_eq!(ours[16..], kafkas[16..], "{name}");
     }
 }

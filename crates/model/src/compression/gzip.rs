@@ -1,4 +1,4 @@
-//! gzip (RFC 1952): one member or several, one behind the other.
+//! gzip (RFC 1952): one or more concatenated members.
 
 use std::io::Write;
 
@@ -12,7 +12,7 @@ pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), Co
     output.read_all(MultiGzDecoder::new(input))
 }
 
-/// −1 asks for the default, as in Kafka.
+/// Returns whether `level` is valid. As in Kafka, -1 selects the default.
 pub(super) fn has_level(level: i32) -> bool {
     level == -1 || (1..=9).contains(&level)
 }

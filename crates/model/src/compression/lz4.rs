@@ -1,6 +1,8 @@
-//! One LZ4 frame of blocks that do not refer to each other: Kafka's consumers read no second frame, no skippable one and
-//! no linked blocks, so neither may a broker take them. The frame is taken apart here, because a stream decoder takes
-//! the end of the input for the end of a frame and memory for the block size that a frame names.
+//! LZ4: a single frame of independent blocks.
+//!
+//! Kafka's consumers cannot read a second frame, a skippable frame or linked blocks, so the broker must
+//! reject them too. This module parses the frame itself, because a streaming decoder mistakes the end of the
+//! input for the end of a frame and allocates whatever block size the frame declares.
 //!
 //! ```text
 //! 04 22 4d 18 | flags | block size code << 4 | content size u64 if flagged | dictionary id u32 if flagged
@@ -20,7 +22,7 @@ use super::output::Output;
 use super::{Compression, CompressionError};
 
 const MAGIC: u32 = 0x184d_2204;
-/// A byte of a block writes at most this many.
+/// Maximum number of output bytes per byte of a compressed block.
 const RATIO_MAX: usize = 255;
 
 pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), CompressionError> {
@@ -65,7 +67,7 @@ fn decompress_frame(input: &mut Input<'_>, output: &mut Output<'_>) -> Result<()
     Ok(())
 }
 
-/// Writes one block behind what there is.
+/// Decompresses one block and appends it to the output.
 fn decompress_block(
     block: &[u8],
     block_bytes_max: usize,
@@ -84,7 +86,7 @@ fn decompress_block(
     Ok(())
 }
 
-/// What a frame says of itself.
+/// The options declared in a frame's header.
 struct Descriptor {
     block_bytes_max: usize,
     has_block_checksums: bool,
@@ -144,7 +146,7 @@ impl<'a> Input<'a> {
     }
 }
 
-/// 64 KiB blocks that do not refer to each other, without checksums: the batch has its own.
+/// Compresses into independent 64 KiB blocks. Checksums are omitted because the batch has its own CRC.
 pub(super) fn compress(input: &[u8]) -> Result<Vec<u8>, CompressionError> {
     let info = FrameInfo::new().block_size(BlockSize::Max64KB).block_mode(BlockMode::Independent);
     let mut encoder = FrameEncoder::with_frame_info(info, Vec::with_capacity(input.len() / 2));

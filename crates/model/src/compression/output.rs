@@ -1,10 +1,10 @@
-//! Where decompressed bytes go: a vector that grows with them, up to a limit.
+//! The output buffer for decompression: a vector that grows on demand, up to a limit.
 
 use std::io::Read;
 
 use super::{Compression, CompressionError};
 
-/// The output grows by at least this much at a time when nothing is known of what follows.
+/// Minimum growth step when the output size is unknown.
 const STEP_BYTES: usize = 32 * 1024;
 
 pub(super) struct Output<'a> {
@@ -19,7 +19,7 @@ impl<'a> Output<'a> {
         Self { codec, limit_bytes, bytes }
     }
 
-    /// Bytes that may still be written.
+    /// Returns the number of bytes left before the limit.
     pub(super) fn room(&self) -> usize {
         self.limit_bytes - self.bytes.len()
     }
@@ -32,10 +32,10 @@ impl<'a> Output<'a> {
         Ok(())
     }
 
-    /// Reads to the end of a stream that decompresses.
+    /// Reads a decompressing stream to its end.
     pub(super) fn read_all(&mut self, mut stream: impl Read) -> Result<(), CompressionError> {
         while self.room() > 0 {
-            // Doubles what is there, so that the number of copies stays logarithmic.
+            // Double the buffer, so that the number of reallocations stays logarithmic.
             let step = self.bytes.len().max(STEP_BYTES).min(self.room());
             let filled = self.bytes.len();
             self.bytes.resize(filled + step, 0);
@@ -47,7 +47,7 @@ impl<'a> Output<'a> {
                 Err(error) => return Err(self.corrupt(&error)),
             }
         }
-        // The limit is reached; that is well if the stream ends here too.
+        // The limit is reached, which is only acceptable if the stream ends here too.
         match fill(&mut stream, &mut [0]) {
             Ok(0) => Ok(()),
             Ok(_) => Err(self.too_large()),
@@ -64,7 +64,7 @@ impl<'a> Output<'a> {
     }
 }
 
-/// Reads until `buffer` is full or the stream ends. Says how much was read.
+/// Reads until `buffer` is full or the stream ends, and returns the number of bytes read.
 fn fill(stream: &mut impl Read, buffer: &mut [u8]) -> std::io::Result<usize> {
     let mut filled = 0;
     while filled < buffer.len() {

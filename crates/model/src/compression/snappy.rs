@@ -1,16 +1,17 @@
-//! Snappy, framed as xerial's Java library does, which Kafka's clients write, or as one raw block, which librdkafka writes.
+//! Snappy, either in the xerial framing that Kafka's Java clients write or as the single raw block that
+//! librdkafka writes.
 //!
 //! ```text
 //! 82 'SNAPPY' 00 | version i32 = 1 | compatible version i32 = 1 | { block length i32 | raw snappy block }…
 //! ```
-//! What is appended to a stream repeats the header in the place of a block.
+//! In concatenated streams, the header appears again where a block would start.
 
 use super::output::Output;
 use super::{Compression, CompressionError};
 
 const MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
 const HEADER: [u8; 16] = *b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01";
-/// Uncompressed bytes per block that are written.
+/// Uncompressed size of each block when compressing.
 const BLOCK_BYTES: usize = 32 * 1024;
 /// A block cannot decompress to more than this many times its size: 3 bytes copy at most 64.
 const RATIO_MAX: usize = 22;
@@ -21,7 +22,7 @@ pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), Co
     }
     let mut rest = input;
     while !rest.is_empty() {
-        // No raw block begins like this: its length, taken for one, would be negative.
+        // A block cannot start with the magic bytes: read as its length, they would be negative.
         if rest.starts_with(&MAGIC) {
             rest = rest.get(HEADER.len()..).ok_or_else(|| output.corrupt("the header is cut short"))?;
             continue;
@@ -61,7 +62,7 @@ pub(super) fn compress(input: &[u8]) -> Result<Vec<u8>, CompressionError> {
             CompressionError::Failed { codec: Compression::Snappy, reason: error.to_string() }
         })?;
         out.truncate(block_at + length);
-        // At most 38 KiB, by the size of a block.
+        // The cast is safe: `BLOCK_BYTES` of input compress to at most 38 KiB.
         out[length_at..block_at].copy_from_slice(&(length as i32).to_be_bytes());
     }
     Ok(out)

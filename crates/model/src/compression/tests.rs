@@ -12,7 +12,7 @@ fn round_trip(codec: Compression, input: &[u8]) {
     }
 }
 
-/// Compresses to about a third.
+/// Generates text that compresses to about a third of its size.
 fn text(bytes: usize) -> Vec<u8> {
     let mut state = 1u32;
     let words = std::iter::repeat_with(|| {
@@ -77,7 +77,7 @@ fn blocks_are_of_the_sizes_that_java_writes() {
         blocks = rest;
     }
     assert_eq!(sizes, [32_768, 32_768, 32_768, 1_696]);
-    // Version 1, blocks that do not refer to each other, no checksums and no content size; 64 KiB.
+    // Version 1, independent 64 KiB blocks, no checksums and no content size.
     let lz4 = compress(Compression::Lz4, None, &input).unwrap();
     assert_eq!(lz4[..7], [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82]);
 }
@@ -112,7 +112,7 @@ fn levels_are_those_of_kafkas_configurations() {
     assert!(Compression::Gzip.has_level(-1));
 }
 
-/// At level 22 and of unknown size, as a Java producer writes, a frame asks for a window of 128 MiB.
+/// A Java producer at level 22 writes frames of unknown content size, which declare a 128 MiB window.
 #[test]
 fn the_largest_window_of_a_java_producer_is_read() {
     let mut encoder = ::zstd::stream::write::Encoder::new(Vec::new(), 22).unwrap();

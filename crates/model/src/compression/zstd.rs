@@ -1,12 +1,12 @@
-//! Zstandard (RFC 8878): frames, one behind the other; skippable ones are skipped.
+//! Zstandard (RFC 8878): one or more concatenated frames. Skippable frames are ignored.
 
 use ::zstd::stream::read::Decoder;
 
 use super::output::Output;
 use super::{Compression, CompressionError};
 
-/// The largest window that a Java producer can ask for, at level 22, and that Java consumers accept. The decoder takes
-/// address space for the window that a frame names, but memory only for what it writes there.
+/// Log2 of the largest window that a Java producer declares (at level 22) and that Java consumers accept. The
+/// decoder reserves address space for the declared window, but only the part it writes to uses memory.
 const WINDOW_LOG_MAX: u32 = 27;
 
 pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), CompressionError> {
@@ -20,7 +20,7 @@ pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), Co
     }
 }
 
-/// 0 is the default, 3.
+/// Returns whether `level` is valid. 0 selects the default, which is 3.
 pub(super) fn has_level(level: i32) -> bool {
     ::zstd::compression_level_range().contains(&level)
 }

@@ -1,6 +1,7 @@
 use super::*;
 
-/// What Kafka's producer writes for ("k", "v") with one header ("h", null), at offset delta 1 and 5 ms.
+/// The record ("k", "v") with one header ("h", null) at offset delta 1 and 5 ms, as Kafka's producer encodes
+/// it.
 const WITH_HEADER: &[u8] = &[22, 0, 10, 2, 2, b'k', 2, b'v', 2, 2, b'h', 1];
 
 fn walk(bytes: &[u8], count: i32) -> Result<Vec<Record<'_>>, RecordError> {
