@@ -1,18 +1,19 @@
-//! Access control lists, with the meaning that Apache Kafka's `StandardAuthorizer` gives them.
+//! Access control lists, with the semantics of Apache Kafka's `StandardAuthorizer`.
 //!
 //! ```text
 //! super user? ─yes─▶ allowed
 //!      │ no
-//! an ACL of the resource denies the principal, from the host, the operation? ─yes─▶ denied
+//! a DENY ACL on the resource matches principal, host and operation? ─yes─▶ denied
 //!      │ no
-//! one allows it, or something that implies it? ─yes─▶ allowed
+//! an ALLOW ACL matches, for this operation or one that implies it? ─yes─▶ allowed
 //!      │ no
-//! is there any ACL of the resource, whoever it is for? ─yes─▶ denied
+//! the resource has any ACL, for any principal? ─yes─▶ denied
 //!      │ no
 //! allow.everyone.if.no.acl.found
 //! ```
 //!
-//! An ACL is of a resource if it has its name, a prefix of it, or is the literal `*`.
+//! An ACL applies to a resource if its pattern is the resource's name, a prefix of the name, or the literal
+//! `*`.
 
 mod authorizer;
 mod codes;
@@ -30,7 +31,7 @@ pub use filter::{AclFilter, UnknownFilter};
 pub use host::{HostPattern, InvalidCidr};
 pub use index::AclIndex;
 
-/// The name, principal's name or host that stands for all.
+/// Matches any resource name, principal name or host.
 pub const WILDCARD: &str = "*";
-/// The one resource of type `Cluster`.
+/// Name of the only resource of type `Cluster`.
 pub const CLUSTER_NAME: &str = "kafka-cluster";

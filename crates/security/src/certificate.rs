@@ -1,4 +1,4 @@
-//! What a certificate says of its owner. Whether that is true is for the TLS library to find out.
+//! Reads names and validity dates from X.509 certificates. Verifying them is left to the TLS library.
 
 mod name;
 
@@ -12,27 +12,27 @@ const VERSION: u8 = 0xa0;
 const EXTENSIONS: u8 = 0xa3;
 const UTC_TIME: u8 = 0x17;
 const GENERALIZED_TIME: u8 = 0x18;
-/// 2.5.29.17
+/// OID 2.5.29.17.
 const SUBJECT_ALTERNATIVE_NAME: &[u8] = &[0x55, 0x1d, 0x11];
 
 /// An X.509 certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificate {
-    /// As Java writes it: RFC 2253.
+    /// Distinguished name in RFC 2253 format, as Java prints it.
     pub subject: String,
     pub issuer: String,
-    /// In seconds since 1970.
+    /// Validity period in Unix seconds.
     pub valid: Range<i64>,
-    /// The subject's alternative names, each as it is encoded.
+    /// The subject alternative names, each DER-encoded.
     pub alternative_names: Vec<Vec<u8>>,
 }
 
-/// Alternative names of these kinds: a host, and an address.
+/// DER tags of the two supported kinds of alternative name.
 const DNS_NAME: u8 = 0x82;
 const IP_ADDRESS: u8 = 0x87;
 
 impl Certificate {
-    /// Whether clients that connect to this host, a name or an address, find it in the certificate.
+    /// Returns whether a subject alternative name matches `host`, which is a DNS name or an IP address.
     #[must_use]
     pub fn is_for(&self, host: &str) -> bool {
         let octets = match host.parse::<IpAddr>() {
@@ -48,7 +48,7 @@ impl Certificate {
         })
     }
 
-    /// `None` for bytes that are no certificate.
+    /// Parses a DER certificate. Returns `None` if it is malformed.
     #[must_use]
     pub fn parse(der: &[u8]) -> Option<Self> {
         let mut signed = Elements(der).expect(SEQUENCE)?.elements().expect(SEQUENCE)?.elements();
@@ -69,7 +69,8 @@ impl Certificate {
     }
 }
 
-/// When a newer list should take the place of a list of revoked certificates, in seconds since 1970. `None`: it does not say.
+/// Returns the `nextUpdate` time of a certificate revocation list (CRL) in Unix seconds, or `None` if it has
+/// none.
 #[must_use]
 pub fn list_ends(der: &[u8]) -> Option<i64> {
     let mut signed = Elements(der).expect(SEQUENCE)?.elements().expect(SEQUENCE)?.elements();
@@ -80,7 +81,7 @@ pub fn list_ends(der: &[u8]) -> Option<i64> {
     time(signed.next()?)
 }
 
-/// `*.example.org` stands for one label.
+/// Matches a host against a DNS name. The wildcard in `*.example.org` matches exactly one label.
 fn covers(name: &str, host: &str) -> bool {
     let of_any = name.strip_prefix("*.").zip(host.split_once('.')).map(|(name, (_, rest))| (name, rest));
     name.eq_ignore_ascii_case(host) || of_any.is_some_and(|(name, rest)| name.eq_ignore_ascii_case(rest))
@@ -98,7 +99,7 @@ fn alternative_names(extensions: Element<'_>) -> Option<Vec<Vec<u8>>> {
     None
 }
 
-/// `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ`.
+/// Parses `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ` into Unix seconds.
 fn time(element: Element<'_>) -> Option<i64> {
     let text = std::str::from_utf8(element.content).ok()?.strip_suffix('Z')?;
     let digits = |range: Range<usize>| text.get(range)?.parse::<i64>().ok();
@@ -117,7 +118,7 @@ fn time(element: Element<'_>) -> Option<i64> {
     Some(((days * 24 + part(2)?) * 60 + part(3)?) * 60 + part(4)?)
 }
 
-/// Of the Gregorian calendar, whose years begin in March here, so that the leap day is the last.
+/// Converts a Gregorian date. The calculation starts each year in March, so that the leap day comes last.
 fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);

@@ -1,4 +1,4 @@
-//! As much of DER (X.690) as it takes to look into certificates and keys.
+//! A minimal DER (X.690) reader, sufficient for inspecting certificates and keys.
 
 pub const INTEGER: u8 = 0x02;
 pub const OCTET_STRING: u8 = 0x04;
@@ -10,21 +10,21 @@ pub const SEQUENCE: u8 = 0x30;
 pub struct Element<'a> {
     pub tag: u8,
     pub content: &'a [u8],
-    /// Tag and length included.
+    /// The full encoding, including tag and length.
     pub whole: &'a [u8],
 }
 
-/// The values in some bytes, one after the other. Ends where the bytes are no such values.
+/// An iterator over consecutive DER values. It stops at the first malformed one.
 #[derive(Clone, Debug)]
 pub struct Elements<'a>(pub &'a [u8]);
 
 impl<'a> Elements<'a> {
-    /// The next value, if it has this tag.
+    /// Consumes the next value and returns it if it has this tag.
     pub fn expect(&mut self, tag: u8) -> Option<Element<'a>> {
         self.next().filter(|element| element.tag == tag)
     }
 
-    /// The next value, if it has this tag; else it stays.
+    /// Consumes and returns the next value only if it has this tag.
     pub fn next_if(&mut self, tag: u8) -> Option<Element<'a>> {
         let mut ahead = self.clone();
         let element = ahead.expect(tag)?;
@@ -42,7 +42,7 @@ impl<'a> Iterator for Elements<'a> {
         let mut len = usize::from(first);
         if first >= 0x80 {
             let digits = usize::from(first & 0x7f);
-            // Longer ones are no certificates.
+            // No certificate needs more than three length bytes.
             let (bytes, behind) = rest.split_at_checked(digits).filter(|_| (1..=3).contains(&digits))?;
             len = bytes.iter().fold(0, |len, byte| len << 8 | usize::from(*byte));
             rest = behind;
@@ -55,7 +55,7 @@ impl<'a> Iterator for Elements<'a> {
 }
 
 impl<'a> Element<'a> {
-    /// What is within it, if that are values.
+    /// Iterates over the values nested in this one.
     #[must_use]
     pub fn elements(&self) -> Elements<'a> {
         Elements(self.content)

@@ -1,4 +1,4 @@
-//! JAAS configuration as Kafka's files have it: `module required key="value" …;`.
+//! Parses JAAS configuration as used by Kafka: `module required key="value" …;`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,19 +8,19 @@ use std::str::Chars;
 const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
 const BEARER_MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
-/// Options of [`PLAIN_MODULE`] that name a user who may log in.
+/// Prefix of the [`PLAIN_MODULE`] options that define users.
 const USER_PREFIX: &str = "user_";
-/// Options of [`BEARER_MODULE`] that are sent along with the token.
+/// Prefix of the [`BEARER_MODULE`] options that are sent with the token as SASL extensions.
 const EXTENSION_PREFIX: &str = "extension_";
 
-/// The module that a line of `sasl.jaas.config` names, with its options.
+/// The login module named in `sasl.jaas.config`, with its options.
 #[derive(Clone, PartialEq, Eq)]
 pub struct LoginModule {
     class: String,
     options: BTreeMap<String, String>,
 }
 
-/// What is wrong with a configuration. Never tells a value.
+/// A JAAS syntax error. It never includes an option's value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JaasError {
     #[error("it names no login module")]
@@ -44,8 +44,10 @@ enum Token {
 }
 
 impl LoginModule {
+    /// Parses a JAAS configuration entry.
+    ///
     /// # Errors
-    /// The text is not one module with its options.
+    /// The text is not exactly one module with its options.
     pub fn parse(text: &str) -> Result<Self, JaasError> {
         let mut tokens = tokens(text)?.into_iter();
         let Some(Token::Word(class)) = tokens.next() else { return Err(JaasError::Empty) };
@@ -91,31 +93,30 @@ impl LoginModule {
         self.class == BEARER_MODULE
     }
 
-    /// Who may log in with PLAIN, and with which password.
+    /// Iterates over the SASL/PLAIN users and their passwords.
     pub fn users(&self) -> impl Iterator<Item = (&str, &str)> {
         self.options.iter().filter_map(|(key, value)| Some((key.strip_prefix(USER_PREFIX)?, value.as_str())))
     }
 
-    /// An option by its name.
     #[must_use]
     pub fn option(&self, name: &str) -> Option<&str> {
         self.options.get(name).map(String::as_str)
     }
 
-    /// Whether name and password are those of a delegation token.
+    /// Returns whether the user name and password are those of a delegation token.
     #[must_use]
     pub fn is_delegation_token(&self) -> bool {
         self.option("tokenauth").is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 
-    /// What a client says beside its token of OAUTHBEARER.
+    /// Iterates over the SASL extensions that a client sends with its OAUTHBEARER token.
     pub fn extensions(&self) -> impl Iterator<Item = (&str, &str)> {
         self.options
             .iter()
             .filter_map(|(key, value)| Some((key.strip_prefix(EXTENSION_PREFIX)?, value.as_str())))
     }
 
-    /// With which name and password this node logs in elsewhere.
+    /// Returns the user name and password with which this node authenticates as a client.
     #[must_use]
     pub fn own_login(&self) -> Option<(&str, &str)> {
         Some((self.options.get("username")?, self.options.get("password")?))
@@ -175,7 +176,7 @@ fn quoted(rest: &mut Peekable<Chars<'_>>) -> Result<String, JaasError> {
     }
 }
 
-/// From a slash on: `//` to the end of the line, `/* … */`, or the slash alone.
+/// Skips a `//` comment, a `/* … */` comment or a lone slash.
 fn skip_comment(rest: &mut Peekable<Chars<'_>>) {
     rest.next();
     if rest.next_if_eq(&'/').is_some() {

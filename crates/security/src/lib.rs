@@ -1,4 +1,4 @@
-//! Who somebody is, how that is proved, and what he may do.
+//! Principals, authentication, authorization and quotas.
 //!
 //! Pure: no socket and no clock.
 

@@ -1,4 +1,4 @@
-//! PEM (RFC 7468), also on one line, as values in properties files have it.
+//! A PEM (RFC 7468) parser that also accepts the single-line form used in properties files.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,7 +11,7 @@ pub struct PemBlock {
 }
 
 impl PemBlock {
-    /// All blocks of a text, in their order; text between them does not count. `None` if one is broken.
+    /// Parses all blocks in order, ignoring text between them. Returns `None` if any block is malformed.
     #[must_use]
     pub fn all(text: &str) -> Option<Vec<Self>> {
         let mut blocks = Vec::new();

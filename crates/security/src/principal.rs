@@ -1,4 +1,4 @@
-//! Who somebody is.
+//! The identity of a client.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -6,18 +6,20 @@ use std::hash::{Hash, Hasher};
 use std::str::FromStr;
 use std::sync::{Arc, LazyLock};
 
-/// A user, as listeners find out and ACLs name it: `User:alice`. Type and name alone say who it is.
+/// An identity established by a listener and named in ACLs, such as `User:alice`. Only the type and name are
+/// compared.
 #[derive(Clone, Debug)]
 pub struct Principal {
-    /// `User`, unless something else than Kafka's own rules made the principal.
+    /// The principal type. It is `User` for every principal built by Kafka's default rules.
     pub kind: Arc<str>,
     pub name: Arc<str>,
-    /// Has logged in with a delegation token, which is no way to more of them. Not compared.
+    /// Whether the client authenticated with a delegation token, in which case it may not obtain further
+    /// tokens. Ignored in comparisons.
     pub token_authenticated: bool,
 }
 
 impl Principal {
-    /// The type of users.
+    /// The principal type of users.
     pub const USER: &str = "User";
 
     #[must_use]
@@ -30,7 +32,7 @@ impl Principal {
         Self { kind: Arc::from(kind), name: Arc::from(name), token_authenticated: false }
     }
 
-    /// Whoever comes without a login.
+    /// Returns the principal of unauthenticated clients, `User:ANONYMOUS`.
     #[must_use]
     pub fn anonymous() -> Arc<Self> {
         static ANONYMOUS: LazyLock<Arc<Principal>> = LazyLock::new(|| Arc::new(Principal::user("ANONYMOUS")));
@@ -64,12 +66,12 @@ impl Ord for Principal {
     }
 }
 
-/// There is no colon between a type and a name.
+/// The text has no colon to separate the type from the name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("no colon is present separating the principal type from the principal name")]
 pub struct NoPrincipal;
 
-/// From `User:alice`; the name may have colons.
+/// Parses text such as `User:alice`. The name may itself contain colons.
 impl FromStr for Principal {
     type Err = NoPrincipal;
 

@@ -1,9 +1,10 @@
-//! `ssl.principal.mapping.rules`: from the name in a certificate to that of a user.
+//! `ssl.principal.mapping.rules`: maps a certificate's distinguished name to a user name.
 //!
 //! ```text
 //! RULE:pattern/replacement/[L|U], …, DEFAULT
 //! ```
-//! The first rule whose pattern is the whole name counts. `DEFAULT` is the name itself. Patterns and replacements are Java's.
+//! The first rule whose pattern matches the whole name applies. `DEFAULT` keeps the name unchanged. Patterns
+//! and replacements use Java's syntax.
 
 use regex::{Captures, Regex};
 
@@ -11,7 +12,7 @@ use regex::{Captures, Regex};
 #[derive(Clone, Debug)]
 pub struct PrincipalMapping {
     rules: Vec<Rule>,
-    /// What they were made from.
+    /// The source text of the rules.
     text: String,
 }
 
@@ -43,7 +44,7 @@ enum Piece {
     Named(String),
 }
 
-/// What is wrong with rules.
+/// An error in parsing mapping rules.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MappingError {
     #[error(
@@ -57,8 +58,10 @@ pub enum MappingError {
 }
 
 impl PrincipalMapping {
+    /// Parses a comma-separated list of rules.
+    ///
     /// # Errors
-    /// The text is not a list of rules.
+    /// A rule is malformed.
     pub fn parse(text: &str) -> Result<Self, MappingError> {
         let mut rules = Vec::new();
         let mut rest = text.trim();
@@ -80,7 +83,8 @@ impl PrincipalMapping {
         Ok(Self { rules, text: text.to_owned() })
     }
 
-    /// `None` if no rule applies: such a client gets in nowhere.
+    /// Maps a distinguished name to a user name. Returns `None` if no rule applies; such a client is
+    /// rejected.
     #[must_use]
     pub fn user(&self, distinguished_name: &str) -> Option<String> {
         self.rules.iter().find_map(|rule| rule.apply(distinguished_name))
@@ -105,7 +109,7 @@ fn parse_rule(text: &str) -> Result<(Rule, &str), MappingError> {
     Ok((Rule::Replace { whole, pattern, replacement, letters }, rest))
 }
 
-/// What is before and behind the first slash that has no backslash in front of it.
+/// Splits `text` at the first unescaped slash.
 fn to_slash(text: &str) -> Option<(&str, &str)> {
     let mut is_escaped = false;
     for (at, sign) in text.char_indices() {
@@ -119,7 +123,8 @@ fn to_slash(text: &str) -> Option<(&str, &str)> {
     None
 }
 
-/// The parts of a replacement. `$12` is group 1 and a 2 where there are fewer than 12 groups; a group that there is not is text.
+/// Parses a replacement. With fewer than 12 groups, `$12` means group 1 followed by a literal 2. A reference
+/// to a nonexistent group is literal text.
 fn pieces(text: &str, groups: usize) -> Option<Vec<Piece>> {
     let mut pieces = Vec::new();
     let mut plain = String::new();
@@ -171,7 +176,8 @@ impl Rule {
     }
 }
 
-/// As Java does it: behind a match another one may begin at once, though it be empty. `.*` matches twice, so.
+/// Replaces all matches as Java does: an empty match may directly follow another match, so `.*` matches
+/// twice.
 fn replace_all(pattern: &Regex, replacement: &[Piece], name: &str) -> String {
     let mut replaced = String::new();
     let (mut copied, mut from) = (0, 0);
@@ -201,7 +207,7 @@ impl Piece {
 mod tests {
     use super::*;
 
-    /// What Kafka's own mapper makes of the same.
+    /// The expected names are the output of Kafka's own mapper.
     #[test]
     fn rules_map_as_kafka_s_do() {
         const NAME: &str = "CN=Duke,OU=ServiceUsers,O=Org,C=US";

@@ -1,11 +1,11 @@
-//! Client quotas: how much a client may use, and how long it waits when it has used more.
+//! Client quotas: usage limits, and the throttle time for a client that exceeds them.
 //!
 //! Pure: the time is an argument. The arithmetic is that of Apache Kafka, so that a quota means the same here.
 //!
 //! ```text
-//! user, client id ──Limits──▶ whose use is measured together, and the bound
+//! user, client id ─────Limits──▶ quota entity and its limit
 //!                                 │
-//! what a request used ──Meters──▶ rate over the last windows, or tokens that are left ──▶ how long to wait
+//! usage of a request ──Meters──▶ rate over recent windows, or remaining tokens ──▶ throttle time
 //! ```
 
 mod limits;

@@ -1,8 +1,8 @@
-//! Why logins fail.
+//! Authentication failures.
 
 use crate::token::TokenFault;
 
-/// The text is for the log: a client is told less.
+/// The reason why authentication failed. This text is for the log; clients receive less detail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum Refusal {
     #[error("the message is not one of this mechanism")]
@@ -29,10 +29,10 @@ pub enum Refusal {
     UnknownDelegationToken,
 }
 
-/// A login that failed.
+/// A failed authentication attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refused {
-    /// As the client says, if it got that far.
+    /// The user name that the client claimed, if the exchange got that far.
     pub user: Option<String>,
     pub why: Refusal,
 }

@@ -1,6 +1,7 @@
-//! Logins as a server sees them: messages in, challenges out, until it is known who the client is.
+//! The server side of SASL authentication: consumes client messages and produces challenges until the client
+//! is identified.
 //!
-//! Pure: what a server keeps of its users, and the nonce, are arguments.
+//! Pure: the credential store and the nonce are arguments.
 
 mod bearer;
 mod plain;
@@ -11,7 +12,7 @@ use crate::refusal::{Refusal, Refused};
 use crate::scram::{Credential, ScramMechanism, ScramServer, ScramUser};
 use crate::token::{TokenFault, TokenOwner};
 
-/// The ways to log in that there are.
+/// The supported SASL mechanisms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mechanism {
     Plain,
@@ -19,41 +20,43 @@ pub enum Mechanism {
     OAuthBearer,
 }
 
-/// What a server keeps of its users.
+/// The server's credential store.
 pub trait Credentials {
-    /// The password that PLAIN compares with.
+    /// Returns the user's password for SASL/PLAIN.
     fn plain(&self, user: &str) -> Option<&str>;
-    /// For a user who cannot log in: the reason, and something that looks like a credential to whoever asks.
+    /// Returns the user's SCRAM credential. If the user cannot authenticate, returns the reason together with
+    /// a fake credential that looks real to the client.
     fn scram(&self, user: &str, mechanism: ScramMechanism) -> (Credential, Option<Refusal>);
-    /// The same for a delegation token, by its id, and whom it belongs to.
+    /// Like `scram`, but for the delegation token with this id. Also returns the token's owner.
     fn delegation_token(
         &self,
         id: &str,
         mechanism: ScramMechanism,
     ) -> (Credential, Result<TokenOwner, Refusal>);
-    /// Whom a token of OAUTHBEARER belongs to.
+    /// Validates an OAUTHBEARER token and returns its owner.
     ///
     /// # Errors
-    /// It does not count.
+    /// The token is invalid.
     fn token(&self, token: &str) -> Result<TokenOwner, TokenFault>;
 }
 
-/// What follows from a client's message.
+/// The outcome of processing one client message.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Step {
-    /// The client must answer this.
+    /// A challenge that the client must respond to.
     Challenge(String),
-    /// The client is this user; the last answer may be empty. What proves it may end, in seconds since 1970.
+    /// The client is authenticated as `user`. `answer` is the final message and may be empty. `ends_s` is
+    /// when the credential expires, in Unix seconds, if it does.
     Done { user: String, answer: String, ends_s: Option<i64>, by_delegation_token: bool },
 }
 
-/// One login.
+/// The state of one SASL authentication exchange.
 #[derive(Debug)]
 pub struct Exchange {
     mechanism: Mechanism,
-    /// Of SCRAM, after the first message.
+    /// SCRAM only: the state after the client's first message.
     begun: Option<ScramServer>,
-    /// Of OAUTHBEARER: the client has been told, and has to say that it heard.
+    /// OAUTHBEARER only: a failure that was sent to the client and awaits its acknowledgement.
     refused: Option<Refused>,
 }
 
@@ -79,7 +82,8 @@ impl Mechanism {
         }
     }
 
-    /// What Kafka tells a client that is refused: not whether there is such a user.
+    /// Returns the error message that Kafka sends to a rejected client. It does not reveal whether the user
+    /// exists.
     #[must_use]
     pub fn told(self, why: Refusal) -> String {
         let told = match (self, why) {
@@ -120,10 +124,10 @@ impl Exchange {
         self.mechanism
     }
 
-    /// Takes the client's next message. `nonce` must be new for each message, and not to be guessed.
+    /// Processes the client's next message. `nonce` must be unpredictable and fresh for each message.
     ///
     /// # Errors
-    /// The login has failed, and is over.
+    /// Authentication failed, which ends the exchange.
     pub fn step(
         &mut self,
         message: &[u8],

@@ -1,12 +1,13 @@
-//! What a broker keeps of a SCRAM password (RFC 5802): never the password, and nothing that it could log in with.
+//! Stored SCRAM credentials (RFC 5802). A broker keeps neither the password nor anything sufficient to
+//! authenticate as the user.
 //!
 //! ```text
 //! StoredKey = H(HMAC(SaltedPassword, "Client Key"))
 //! ServerKey = HMAC(SaltedPassword, "Server Key")
 //! ```
 //!
-//! The conversation itself has a module for each side: [`ScramServer`] and [`ScramClient`]. [`TokenSecret`] has the passwords of
-//! delegation tokens.
+//! [`ScramServer`] and [`ScramClient`] implement the two sides of the exchange. [`TokenSecret`] derives the
+//! passwords of delegation tokens.
 
 mod client;
 mod message;
@@ -23,12 +24,12 @@ use hmac::digest::{Key, KeyInit};
 use hmac::{Mac, SimpleHmac};
 use sha2::{Digest, Sha256, Sha512};
 
-/// Fewer iterations are too easy to guess through.
+/// Minimum iteration count. Fewer would make brute-force attacks too cheap.
 pub const ITERATIONS_MIN: i32 = 4096;
-/// More would let whoever logs in keep the broker busy.
+/// Maximum iteration count. More would let an authenticating peer tie up the broker's CPU.
 pub const ITERATIONS_MAX: i32 = 16384;
 
-/// Kafka's number on the wire and in records.
+/// The SCRAM hash function. The discriminant is Kafka's code on the wire and in records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i8)]
 pub enum ScramMechanism {
@@ -36,14 +37,14 @@ pub enum ScramMechanism {
     Sha512 = 2,
 }
 
-/// What proves a password.
+/// The keys derived from a salted password.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ScramKeys {
     pub stored_key: Bytes,
     pub server_key: Bytes,
 }
 
-/// What a server keeps of a user's password.
+/// The stored form of a user's password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Credential {
     pub salt: Bytes,
@@ -52,8 +53,8 @@ pub struct Credential {
 }
 
 impl Credential {
-    /// What a user who does not exist is asked with: always the same for the same user, and like one that `kafka-configs.sh` makes.
-    /// Whoever does not know `secret` cannot tell it from a real one.
+    /// Builds a fake credential with which to challenge an unknown user. It is stable for each user name and
+    /// resembles one created by `kafka-configs.sh`, so it cannot be told from a real one without `secret`.
     #[must_use]
     pub fn fake(mechanism: ScramMechanism, secret: &[u8], user: &str, iterations: i32) -> Self {
         let bytes = mechanism.hmac(secret, format!("{}:{user}", mechanism.name()).as_bytes());
@@ -64,7 +65,7 @@ impl Credential {
     }
 }
 
-/// As Java writes a large number with as many letters as it can: its salts are such text.
+/// Formats a number in base 36, which is the form of the salts that Kafka's Java code generates.
 fn base_36(mut number: u128) -> String {
     const DIGITS: &[u8; 36] = b"0123456789abcdefghijklmnopqrstuvwxyz";
     let mut text = Vec::new();
@@ -90,7 +91,7 @@ impl ScramMechanism {
         self as i8
     }
 
-    /// As clients name it.
+    /// Returns the SASL mechanism name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -104,7 +105,7 @@ impl ScramMechanism {
         [Self::Sha256, Self::Sha512].into_iter().find(|mechanism| mechanism.name() == name)
     }
 
-    /// The keys that belong to a salted password; `None` for an empty one.
+    /// Derives the keys from a salted password. Returns `None` if it is empty.
     #[must_use]
     pub fn keys(self, salted_password: &[u8]) -> Option<ScramKeys> {
         (!salted_password.is_empty()).then(|| self.keys_of(salted_password))
@@ -118,7 +119,8 @@ impl ScramMechanism {
         }
     }
 
-    /// `Hi` of the RFC. Takes as long as `iterations` hashes: 4096 are a millisecond or two.
+    /// Computes the RFC's `Hi` function. The cost is linear in `iterations`: 4096 take one or two
+    /// milliseconds.
     #[must_use]
     pub fn salt_password(self, password: &str, salt: &[u8], iterations: i32) -> Vec<u8> {
         match self {
@@ -142,7 +144,7 @@ impl ScramMechanism {
     }
 }
 
-/// Keys are as good as passwords to whoever plays the server.
+/// Omits the keys, because they are enough to impersonate the server.
 impl std::fmt::Debug for ScramKeys {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("ScramKeys").finish_non_exhaustive()
@@ -155,7 +157,7 @@ fn hmac<H: Digest + BlockSizeUser>(key: &[u8], bytes: &[u8]) -> Vec<u8> {
     mac.finalize().into_bytes().to_vec()
 }
 
-/// A key of any length becomes a block, as the definition of HMAC has it.
+/// Creates an HMAC, first padding or hashing the key to one block as the HMAC definition requires.
 fn keyed<H: Digest + BlockSizeUser>(key: &[u8]) -> SimpleHmac<H> {
     let mut block = Key::<SimpleHmac<H>>::default();
     if key.len() <= block.len() {

@@ -1,17 +1,17 @@
-//! Signed tokens (JWT, RFC 7519), as identity providers issue them: what they say, and whether that counts here.
+//! Parses and validates the signed tokens (JWT, RFC 7519) that identity providers issue.
 //!
-//! Pure: the time is an argument, and so is what checks signatures.
+//! Pure: the time and the signature verifier are arguments.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::Value;
 
-/// What a token must say to count.
+/// The requirements that a token's claims must meet.
 #[derive(Clone, Debug)]
 pub struct TokenRules {
-    /// The token must be for one of these; empty: for anybody.
+    /// Accepted audiences, of which the token must name one. Empty accepts any audience.
     pub audiences: Vec<String>,
-    /// `None`: whoever issued it.
+    /// Required issuer; `None` accepts any.
     pub issuer: Option<String>,
     /// The claim that names the user.
     pub user_claim: String,
@@ -19,15 +19,16 @@ pub struct TokenRules {
     pub clock_skew_s: i64,
 }
 
-/// Whom a token belongs to.
+/// The user that a valid token identifies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TokenOwner {
     pub user: String,
-    /// In seconds since 1970.
+    /// The token's expiry in Unix seconds.
     pub ends_s: i64,
 }
 
-/// How a token is signed. The header is the client's word: it chooses among keys, and never how strictly they are used.
+/// A token's signature and the bytes that it covers. The header fields are untrusted: they may select a key,
+/// but must never weaken the verification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Signature<'a> {
     pub algorithm: &'a str,
@@ -36,7 +37,7 @@ pub struct Signature<'a> {
     pub signature: &'a [u8],
 }
 
-/// What is wrong with a token.
+/// The reason why a token is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum TokenFault {
     #[error("it is no signed token (JWT)")]
@@ -60,10 +61,10 @@ pub enum TokenFault {
 }
 
 impl TokenRules {
-    /// Whom the token belongs to, if it counts. `verify` says whether a signature is right.
+    /// Validates the token and returns its owner. `verify` checks the signature.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// The token is malformed, or its signature or a claim is unacceptable.
     pub fn owner(
         &self,
         token: &str,
@@ -86,7 +87,7 @@ impl TokenRules {
     fn check(&self, claims: &Value, now_s: i64) -> Result<TokenOwner, TokenFault> {
         let time = |name: &str| {
             let value = claims.get(name)?;
-            // Some issuers have fractions of seconds.
+            // Some issuers use fractional seconds.
             value.as_i64().or_else(|| value.to_string().split('.').next()?.parse().ok())
         };
         let ends_s = time("exp").ok_or(TokenFault::Malformed)?;

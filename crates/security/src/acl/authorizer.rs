@@ -1,4 +1,4 @@
-//! Who may do what, and by which rule.
+//! Authorization decisions, and the rule that led to each.
 
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock};
@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use super::{Acl, AclIndex, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use crate::Principal;
 
-/// What is set for the whole cluster, beside its ACLs.
+/// The cluster-wide authorization settings that apply in addition to the ACLs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Authorizer {
     super_users: HashSet<Principal>,
@@ -18,11 +18,11 @@ pub struct Authorizer {
 #[error("expected a string in format principalType:principalName but got {0}")]
 pub struct AuthorizerError(String);
 
-/// Whether a principal may do something.
+/// An access to authorize: a principal's operation on a resource.
 #[derive(Clone, Copy, Debug)]
 pub struct Question<'a> {
     pub principal: &'a Principal,
-    /// The client's address, as Java writes it.
+    /// The client's IP address, in Java's text format.
     pub host: &'a str,
     pub operation: Operation,
     pub resource_type: ResourceType,
@@ -35,13 +35,13 @@ pub struct Decision {
     pub rule: Rule,
 }
 
-/// Why something is allowed or denied.
+/// The reason for an authorization decision.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Rule {
-    /// `super.users`
+    /// The principal is listed in `super.users`.
     SuperUser,
     Acl(Arc<Acl>),
-    /// The resource has ACLs, and none of them is about this.
+    /// The resource has ACLs, but none matches this access.
     NoneMatches,
     /// The resource has no ACL: `allow.everyone.if.no.acl.found` decides.
     NoAcl,
@@ -50,10 +50,10 @@ pub enum Rule {
 static EVERYBODY: LazyLock<Principal> = LazyLock::new(|| Principal::user(WILDCARD));
 
 impl Authorizer {
-    /// `super_users`: principals with semicolons between them, as in `super.users`.
+    /// Creates an authorizer. `super_users` is a semicolon-separated list of principals, as in `super.users`.
     ///
     /// # Errors
-    /// When one of them has no type.
+    /// When a principal lacks its type prefix.
     pub fn new(super_users: &str, allows_everyone_without_acl: bool) -> Result<Self, AuthorizerError> {
         let named = super_users.split(';').map(str::trim).filter(|name| !name.is_empty());
         let parsed = named.map(|name| name.parse().map_err(|_| AuthorizerError(name.to_owned())));
@@ -65,7 +65,7 @@ impl Authorizer {
         self.super_users.contains(principal)
     }
 
-    /// As in `super.users`, in alphabetical order.
+    /// Returns the super users in the format of `super.users`, sorted alphabetically.
     #[must_use]
     pub fn super_users(&self) -> String {
         let mut names: Vec<String> = self.super_users.iter().map(ToString::to_string).collect();
@@ -73,7 +73,7 @@ impl Authorizer {
         names.join(";")
     }
 
-    /// `allow.everyone.if.no.acl.found`
+    /// Returns the value of `allow.everyone.if.no.acl.found`.
     #[must_use]
     pub fn allows_everyone_without_acl(&self) -> bool {
         self.allows_everyone_without_acl
@@ -101,8 +101,8 @@ impl Authorizer {
         Decision { is_allowed: self.allows_everyone_without_acl, rule: Rule::NoAcl }
     }
 
-    /// Whether the principal may do this with any resource of the type at all (KIP-679). What is implied by another operation
-    /// does not count.
+    /// Returns whether the principal may perform the operation on at least one resource of the type
+    /// (KIP-679). Permissions implied by another operation do not count.
     #[must_use]
     pub fn authorize_by_resource_type(
         &self,
@@ -111,7 +111,8 @@ impl Authorizer {
         host: &str,
         (operation, resource_type): (Operation, ResourceType),
     ) -> bool {
-        // Some name that nobody has an ACL for: it shows super users, ACLs of all names, and what holds without an ACL.
+        // Probing a name that is unlikely to have its own ACL covers super users, wildcard ACLs and the
+        // default for resources without ACLs.
         let question = Question { principal, host, operation, resource_type, resource_name: "hardcode" };
         if self.authorize(acls, &question).is_allowed {
             return true;
@@ -143,7 +144,8 @@ impl Authorizer {
 }
 
 impl Question<'_> {
-    /// Whether an ACL of the resource, and of the principal or everybody, is about this.
+    /// Returns whether the ACL matches this operation and host. The caller has already matched its resource
+    /// and principal.
     fn is_met_by(&self, acl: &Acl) -> bool {
         let is_about = match acl.permission {
             Permission::Allow => acl.operation.implies(self.operation),

@@ -1,4 +1,5 @@
-//! Kafka's numbers and names of what ACLs are made of. 0 stands for what is unknown, 1 for any: both in filters only.
+//! Kafka's codes and names for the components of an ACL. The codes 0 (unknown) and 1 (any) occur only in
+//! filters.
 
 use std::fmt;
 
@@ -20,19 +21,19 @@ macro_rules! codes {
                 }
             }
 
-            /// Kafka's number, on the wire and in records.
+            /// Returns Kafka's code, as used on the wire and in records.
             #[must_use]
             pub const fn code(self) -> i8 {
                 self as i8
             }
 
-            /// As `kafka-acls.sh` takes it: `DescribeConfigs`.
+            /// Returns the name as `kafka-acls.sh` accepts it, such as `DescribeConfigs`.
             #[must_use]
             pub const fn title(self) -> &'static str {
                 match self { $(Self::$variant => stringify!($variant),)+ }
             }
 
-            /// From `DescribeConfigs`, `DESCRIBE_CONFIGS` or `describe-configs`.
+            /// Parses any of the spellings `DescribeConfigs`, `DESCRIBE_CONFIGS` and `describe-configs`.
             #[must_use]
             pub fn from_name(name: &str) -> Option<Self> {
                 let name = name.replace(['_', '-'], "");
@@ -40,7 +41,7 @@ macro_rules! codes {
             }
         }
 
-        /// As `kafka-acls.sh` shows it: `DESCRIBE_CONFIGS`.
+        /// Formats the name as `kafka-acls.sh` prints it, such as `DESCRIBE_CONFIGS`.
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.pad(match self { $(Self::$variant => $constant,)+ })
@@ -50,7 +51,7 @@ macro_rules! codes {
 }
 
 codes! {
-    /// What an ACL can be about.
+    /// The type of resource that an ACL protects.
     ResourceType {
         Topic = 2, "TOPIC";
         Group = 3, "GROUP";
@@ -62,7 +63,7 @@ codes! {
 }
 
 codes! {
-    /// Which names an ACL's name stands for.
+    /// How an ACL's resource name is matched.
     PatternType {
         Literal = 3, "LITERAL";
         Prefixed = 4, "PREFIXED";
@@ -96,7 +97,8 @@ codes! {
 }
 
 impl Operation {
-    /// Whether an ACL that allows `self` allows `wanted`. One that denies does so without what it implies, but for `All`.
+    /// Returns whether an ACL that allows `self` also allows `wanted`. A DENY ACL does not extend to implied
+    /// operations, except for `All`.
     #[must_use]
     pub const fn implies(self, wanted: Self) -> bool {
         self as i8 == wanted as i8
@@ -110,7 +112,8 @@ impl Operation {
 }
 
 impl ResourceType {
-    /// What can be done with such a resource: answers that tell clients their rights look at these.
+    /// Returns the operations that apply to this resource type. Responses that report a client's authorized
+    /// operations check each of them.
     #[must_use]
     pub const fn operations(self) -> &'static [Operation] {
         use Operation as Op;

@@ -6,20 +6,20 @@ use std::sync::Arc;
 use super::{HostPattern, Operation, PatternType, Permission, ResourceType};
 use crate::Principal;
 
-/// Allows or denies a principal an operation on the resources that a pattern stands for, from some hosts.
+/// Allows or denies an operation by a principal, from given hosts, on the resources that match a pattern.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Acl {
     pub resource_type: ResourceType,
     pub resource_name: Arc<str>,
     pub pattern_type: PatternType,
-    /// `User:*` stands for everybody, whatever the type of his principal.
+    /// `User:*` matches every principal, regardless of its type.
     pub principal: Principal,
     pub host: HostPattern,
     pub operation: Operation,
     pub permission: Permission,
 }
 
-/// As Kafka's tools and logs write one.
+/// Formats the ACL as Kafka's tools and logs do.
 impl fmt::Display for Acl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(

@@ -1,10 +1,10 @@
-//! Which ACLs somebody wants to see or to delete.
+//! Filters that select ACLs to describe or delete.
 
 use std::sync::Arc;
 
 use super::{Acl, Operation, PatternType, Permission, ResourceType, WILDCARD};
 
-/// `None`, and `Patterns::Any`, let everything through.
+/// An ACL filter. A field that is `None` or `Patterns::Any` matches everything.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AclFilter {
     resource_type: Option<ResourceType>,
@@ -19,12 +19,12 @@ pub struct AclFilter {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Patterns {
     Any,
-    /// Those that stand for the resource that is named.
+    /// Every pattern that applies to the named resource: literal, prefixed or wildcard.
     Match,
     Of(PatternType),
 }
 
-/// Numbers that nobody knows: of the resource's pattern, or of what the ACL says.
+/// A filter has an unknown code, either in its resource pattern or in its access control entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UnknownFilter {
     #[error("Unknown patternFilter.")]
@@ -37,10 +37,11 @@ const ANY: i8 = 1;
 const MATCH: i8 = 2;
 
 impl AclFilter {
-    /// `resource`: type, name and pattern type. `entry`: principal, host, operation and permission. Numbers are Kafka's.
+    /// Builds a filter from Kafka's codes. `resource` is the type, name and pattern type; `entry` is the
+    /// principal, host, operation and permission.
     ///
     /// # Errors
-    /// For numbers that nobody knows.
+    /// When a code is unknown.
     pub fn new(
         resource: (i8, Option<&str>, i8),
         entry: (Option<&str>, Option<&str>, i8, i8),

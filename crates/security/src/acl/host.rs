@@ -1,6 +1,6 @@
-//! From where an ACL's principal comes: anywhere (`*`), one address, or a range of addresses (KIP-1276).
+//! The host part of an ACL: any host (`*`), one address, or a CIDR range (KIP-1276).
 //!
-//! An address is compared as text, in Java's spelling: `10.0.0.9`, `fe80:0:0:0:0:0:0:1a`.
+//! Single addresses are compared as text, in Java's format: `10.0.0.9`, `fe80:0:0:0:0:0:0:1a`.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::WILDCARD;
 
-/// The hosts that an ACL holds for.
+/// The hosts to which an ACL applies.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct HostPattern {
     text: Arc<str>,
@@ -21,13 +21,14 @@ enum Range {
     V6 { network: u128, mask: u128 },
 }
 
-/// Why a text with a `/` is no range of addresses, in Kafka's words.
+/// An invalid CIDR range. The message matches Kafka's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct InvalidCidr(String);
 
 impl HostPattern {
-    /// Any text. What is neither `*` nor a range stands for the host that is called so, if there is one.
+    /// Accepts any text. Text that is neither `*` nor a valid range matches only a host with exactly that
+    /// text.
     #[must_use]
     pub fn new(text: &str) -> Self {
         Self { text: Arc::from(text), range: Self::parse_range(text).ok().flatten() }
@@ -43,15 +44,15 @@ impl HostPattern {
         &self.text
     }
 
-    /// Whether a text that has a `/` is a range of addresses.
+    /// Validates `text` as a CIDR range if it contains a `/`.
     ///
     /// # Errors
-    /// When it is not.
+    /// When the range is malformed.
     pub fn check(text: &str) -> Result<(), InvalidCidr> {
         Self::parse_range(text).map(drop)
     }
 
-    /// `host`: an address as Java writes it.
+    /// Returns whether the pattern matches `host`, an IP address in Java's text format.
     #[must_use]
     pub fn matches(&self, host: &str) -> bool {
         &*self.text == WILDCARD || &*self.text == host || self.range.is_some_and(|range| range.contains(host))
@@ -75,7 +76,7 @@ impl fmt::Display for HostPattern {
 impl Range {
     fn contains(self, host: &str) -> bool {
         match (self, host.parse()) {
-            // Kafka takes 0.0.0.0 for no address.
+            // Kafka never treats 0.0.0.0 as part of a range.
             (Self::V4 { network, mask }, Ok(IpAddr::V4(address))) => {
                 let address = u32::from(address);
                 address != 0 && address & mask == network
@@ -86,7 +87,7 @@ impl Range {
     }
 }
 
-/// Numbers may begin with zeros, and are decimal all the same.
+/// Parses an IPv4 range. Numbers with leading zeros are still decimal.
 fn v4(text: &str, address: &str, prefix: &str) -> Result<Range, InvalidCidr> {
     let unparsable = || InvalidCidr(format!("Could not parse [{text}]"));
     let number = |digits: &str, len_max: usize, end: u8| {
@@ -98,7 +99,7 @@ fn v4(text: &str, address: &str, prefix: &str) -> Result<Range, InvalidCidr> {
     let parts: Vec<&str> = address.split('.').collect();
     let [a, b, c, d] = *parts else { return Err(unparsable()) };
     let octet = |digits| number(digits, 3, u8::MAX);
-    // What is no number at all is said before one that is too large.
+    // Report syntax errors before out-of-range values.
     for digits in [a, b, c, d, prefix] {
         let is_number = !digits.is_empty() && digits.len() <= 3 && digits.bytes().all(|b| b.is_ascii_digit());
         if !is_number {

@@ -1,11 +1,11 @@
-//! All ACLs of a cluster, so arranged that a question looks at those that can answer it.
+//! All ACLs of a cluster, indexed so that an authorization check examines only those that can affect it.
 //!
 //! ```text
-//! type of the resource ─▶ principal ─▶ pattern of names ─▶ operations, hosts, allow or deny
-//!                    └──▶ pattern of names ─▶ how many ACLs, whoever they are for
+//! resource type ─▶ principal ─▶ name pattern ─▶ operations, hosts, allow or deny
+//!           └────▶ name pattern ─▶ number of ACLs, over all principals
 //! ```
 //!
-//! Persistent: a clone costs nothing, and the image of the cluster holds one.
+//! The index is a persistent data structure, so cloning it is cheap. The metadata image holds one.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::patterns::Patterns;
 use super::{Acl, AclFilter, ResourceType};
 use crate::Principal;
 
-/// The ACLs of one principal and one pattern: a handful.
+/// The ACLs of one principal and one pattern, usually only a few.
 type Entries = Arc<Vec<Arc<Acl>>>;
 
 #[derive(Clone, Debug, Default)]
@@ -33,7 +33,7 @@ struct OfType {
     counts: Patterns<usize>,
 }
 
-/// The rest follows from the ids.
+/// Compares only `by_id`, because the other fields are derived from it.
 impl PartialEq for AclIndex {
     fn eq(&self, other: &Self) -> bool {
         self.by_id == other.by_id
@@ -50,7 +50,7 @@ impl OfType {
 }
 
 impl AclIndex {
-    /// Adds an ACL; one that had the id goes.
+    /// Adds an ACL, replacing any ACL with the same id.
     pub fn insert(&mut self, id: Uuid, acl: Acl) {
         self.remove(id);
         let acl = Arc::new(acl);
@@ -69,7 +69,7 @@ impl AclIndex {
         self.by_id.insert_mut(id, acl);
     }
 
-    /// Whether there was one.
+    /// Removes the ACL with this id and returns whether it existed.
     pub fn remove(&mut self, id: Uuid) -> bool {
         let Some(acl) = self.by_id.get(&id).cloned() else { return false };
         self.by_id.remove_mut(&id);
@@ -108,23 +108,23 @@ impl AclIndex {
         self.by_id.get(&id)
     }
 
-    /// Whether an equal ACL is there, under any id.
+    /// Returns whether an equal ACL exists under any id.
     #[must_use]
     pub fn contains(&self, acl: &Acl) -> bool {
         self.copies.contains_key(acl)
     }
 
-    /// In the order of their ids.
+    /// Iterates over all ACLs in id order.
     pub fn iter(&self) -> impl Iterator<Item = (Uuid, &Arc<Acl>)> {
         self.by_id.iter().map(|(id, acl)| (*id, acl))
     }
 
-    /// Those that a filter lets through.
+    /// Iterates over the ACLs that match `filter`.
     pub fn matching(&self, filter: &AclFilter) -> impl Iterator<Item = (Uuid, &Arc<Acl>)> {
         self.iter().filter(|(_, acl)| filter.matches(acl))
     }
 
-    /// Those of one principal that are of a resource.
+    /// Iterates over one principal's ACLs that apply to a resource.
     pub(super) fn of<'a>(
         &'a self,
         principal: &Principal,
@@ -135,7 +135,7 @@ impl AclIndex {
         patterns.into_iter().flat_map(move |patterns| patterns.of(name)).flat_map(|entries| entries.iter())
     }
 
-    /// Whether there is an ACL of the resource, whoever it is for.
+    /// Returns whether any ACL, for any principal, applies to the resource.
     pub(super) fn has_any(&self, resource_type: ResourceType, name: &str) -> bool {
         self.by_type[place(resource_type)].counts.of(name).next().is_some()
     }
@@ -149,7 +149,7 @@ impl AclIndex {
     }
 }
 
-/// Types are numbered without gaps.
+/// Returns the type's index in `by_type`. This relies on the type codes being contiguous.
 fn place(resource_type: ResourceType) -> usize {
     resource_type as usize - ResourceType::Topic as usize
 }

@@ -1,4 +1,4 @@
-//! Something for each pattern of resource names, and quickly all of it that a name belongs to.
+//! A map keyed by resource name pattern, with a fast lookup of all patterns that match a name.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use rpds::RedBlackTreeMapSync;
 
 use super::{PatternType, WILDCARD};
 
-/// Persistent, as the image of the cluster that it is part of.
+/// A persistent data structure, like the metadata image that contains it.
 #[derive(Clone, Debug)]
 pub(super) struct Patterns<V> {
     literal: RedBlackTreeMapSync<Arc<str>, V>,
@@ -21,7 +21,7 @@ impl<V> Default for Patterns<V> {
 }
 
 impl<V: Clone + Default> Patterns<V> {
-    /// Changes what there is for a pattern, and forgets it if `change` says that nothing is left.
+    /// Updates the value for a pattern, and removes the entry if `change` returns false.
     pub(super) fn change(&mut self, kind: PatternType, name: &Arc<str>, change: impl FnOnce(&mut V) -> bool) {
         let map = match kind {
             PatternType::Literal => &mut self.literal,
@@ -40,15 +40,17 @@ impl<V: Clone + Default> Patterns<V> {
         self.literal.is_empty() && self.prefixed.is_empty()
     }
 
-    /// Of the patterns that stand for `name`: itself first, then its prefixes from the longest on, then all names.
+    /// Iterates over the values of all patterns that match `name`: the exact name, then prefixes from longest
+    /// to shortest, then the wildcard.
     pub(super) fn of<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a V> {
         let wildcard = if name == WILDCARD { None } else { self.literal.get(WILDCARD) };
         self.literal.get(name).into_iter().chain(self.prefixes_of(name)).chain(wildcard)
     }
 
-    /// A step for each prefix, and at most one between two of them for each length: the number of patterns does not count.
+    /// Iterates over the prefixed patterns that match `name`. Takes one map lookup per match and at most one
+    /// more per prefix length, so the number of lookups does not depend on the number of patterns.
     fn prefixes_of<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a V> {
-        // Every prefix that is still to be found is at or below this, in the order of names.
+        // Every remaining matching prefix sorts at or below this bound.
         let mut below = Some(Bound::Included(name));
         std::iter::from_fn(move || {
             loop {
@@ -76,7 +78,7 @@ impl<V: Clone + Default> Patterns<V> {
     }
 }
 
-/// Bytes of the characters that both begin with.
+/// Returns the length in bytes of the longest common prefix that ends on a character boundary.
 fn shared_len(a: &str, b: &str) -> usize {
     a.chars().zip(b.chars()).take_while(|(a, b)| a == b).map(|(a, _)| a.len_utf8()).sum()
 }

@@ -1,15 +1,15 @@
-//! The command that would allow what was denied.
+//! Suggests the command that would allow a denied operation.
 
 use std::fmt::Write as _;
 
 use super::{Acl, PatternType, Question, ResourceType, Rule};
 
-/// Names are cut to this, in characters: they come from clients.
+/// Names come from clients, so they are truncated to this many characters.
 const NAME_MAX: usize = 256;
 
 impl Question<'_> {
-    /// What `kafka-acls.sh` is to be given, beside where the cluster is: it takes the ACL away that denied this, or adds one
-    /// that allows it.
+    /// Returns the `kafka-acls.sh` arguments, without connection options, that remove the denying ACL or add
+    /// an allowing one.
     #[must_use]
     pub fn remedy(&self, rule: &Rule) -> String {
         if let Rule::Acl(denying) = rule {
@@ -48,7 +48,7 @@ fn resource(kind: ResourceType, name: &str) -> String {
     format!("{option} {}", word(name))
 }
 
-/// A word of a shell, without what would change a log's lines.
+/// Quotes `text` as one shell word. Control characters are escaped, so that it cannot forge log lines.
 fn word(text: &str) -> String {
     let is_plain = |char: char| char.is_ascii_alphanumeric() || "._:=,@%+/-".contains(char);
     if !text.is_empty() && text.len() <= NAME_MAX && text.chars().all(is_plain) {
@@ -59,7 +59,7 @@ fn word(text: &str) -> String {
         match char {
             '\'' => quoted.push_str(r"'\''"),
             char if char.is_control() => {
-                // Nothing fails that writes into a string.
+                // Writing to a `String` cannot fail.
                 let _ = write!(quoted, "{}", char.escape_debug());
             }
             char => quoted.push(char),

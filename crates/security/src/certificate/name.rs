@@ -1,8 +1,8 @@
-//! Distinguished names as text, exactly as Java writes them: ACLs have them word for word.
+//! Formats distinguished names exactly as Java does, because ACLs match them as literal text.
 
 use crate::der::{Element, OBJECT_ID};
 
-/// The attributes that RFC 2253 names, by their object ids.
+/// The attribute keywords of RFC 2253, by object identifier.
 const KEYWORDS: [(&[u8], &str); 9] = [
     (&[0x55, 4, 3], "CN"),
     (&[0x55, 4, 6], "C"),
@@ -16,7 +16,7 @@ const KEYWORDS: [(&[u8], &str); 9] = [
 ];
 const ESCAPED: &str = ",=+<>#;\"\\";
 
-/// The last part of the name comes first.
+/// Formats a name in RFC 2253 order, which is the reverse of the encoded order.
 pub(super) fn distinguished_name(name: Element<'_>) -> Option<String> {
     let mut parts = Vec::new();
     for part in name.elements() {
@@ -42,7 +42,7 @@ fn attribute(element: Element<'_>) -> Option<String> {
     }
 }
 
-/// `None` for a value that is no text.
+/// Decodes an attribute value. Returns `None` if it is not a string type.
 fn text(value: Element<'_>) -> Option<String> {
     let latin = || value.content.iter().map(|byte| char::from(*byte)).collect();
     match value.tag {
@@ -78,7 +78,7 @@ fn escape(text: &str) -> String {
     escaped
 }
 
-/// `1.2.840.113549.1.9.1`
+/// Formats an object identifier in dotted notation, such as `1.2.840.113549.1.9.1`.
 fn dotted(id: &[u8]) -> String {
     let mut numbers = Vec::new();
     let mut number: u64 = 0;
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
     use crate::der::Elements;
 
-    /// Names in DER, and what Java's `X500Principal.getName` makes of them.
+    /// DER-encoded names, each with the output of Java's `X500Principal.getName`.
     const NAMES: &[(&str, &str)] = &[
         (
             "304d310b300906035504061302444531133011060355040a130a41636d652c20496e632e3119300a060355040b1303446576300b\

@@ -1,14 +1,15 @@
-//! Which quota counts for a client: the most particular one.
+//! Finds the quota that applies to a client. The most specific one wins, in this order:
 //!
 //! ```text
-//! user and client id ▶ user, any other client id ▶ user ▶ any other user and client id ▶ any other user, any other client id
-//!     ▶ any other user ▶ client id ▶ any other client id
+//! user + client id ▶ user + default client id ▶ user
+//!     ▶ default user + client id ▶ default user + default client id ▶ default user
+//!     ▶ client id ▶ default client id
 //! ```
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// By name, and for all others.
+/// Values for specific names, plus a default for all other names.
 #[derive(Clone, Debug)]
 struct ByName<T> {
     named: HashMap<Arc<str>, T>,
@@ -20,7 +21,7 @@ struct ByName<T> {
 pub struct Limits {
     users: ByName<f64>,
     client_ids: ByName<f64>,
-    /// Users, and their client ids.
+    /// Quotas for a user and client id pair, keyed by user first.
     both: ByName<ByName<f64>>,
 }
 
@@ -50,7 +51,8 @@ impl<T: Default> ByName<T> {
 }
 
 impl Limits {
-    /// Sets a quota. Each of the two may be a name, or `Some(None)`: whoever has none of his own.
+    /// Sets a quota. For both `user` and `client_id`, `Some(None)` selects the default entity and `None`
+    /// leaves that part out.
     pub fn set(&mut self, user: Option<Option<&str>>, client_id: Option<Option<&str>>, bound: f64) {
         match (user, client_id) {
             (Some(user), Some(client_id)) => *self.both.entry(user).entry(client_id) = bound,
@@ -65,8 +67,9 @@ impl Limits {
         self.users.is_empty() && self.client_ids.is_empty() && self.both.is_empty()
     }
 
-    /// Whose use is measured together with that of this client: all of the user's, if the client id is empty; all with the
-    /// client id, if the user is.
+    /// Returns the user and client id under which this client's usage is measured. An empty client id means
+    /// that all of the user's clients share the quota; an empty user means that all users with this client id
+    /// do.
     #[must_use]
     pub fn measured<'a>(&self, user: &'a str, client_id: &'a str) -> (&'a str, &'a str) {
         match (self.users.is_empty(), self.client_ids.is_empty(), self.both.is_empty()) {
@@ -91,7 +94,8 @@ impl Limits {
         }
     }
 
-    /// What those may use who are measured together. A client without a client id has no quota by client id, as in Kafka.
+    /// Returns the limit for a key returned by `measured`. As in Kafka, client id quotas do not apply to a
+    /// client without a client id.
     #[must_use]
     pub fn bound(&self, (user, client_id): (&str, &str)) -> Option<f64> {
         match (user.is_empty(), client_id.is_empty()) {
@@ -112,7 +116,7 @@ mod tests {
 
     type Entity = (Option<Option<&'static str>>, Option<Option<&'static str>>);
 
-    /// All that there can be for this client, the one that counts most first.
+    /// Returns every quota entity that can apply to this client, highest precedence first.
     fn by_precedence(user: &'static str, client_id: &'static str) -> Vec<Entity> {
         let (this, any) = (Some(Some(user)), Some(None));
         if client_id.is_empty() {
@@ -131,7 +135,7 @@ mod tests {
         ]
     }
 
-    /// Every set of quotas of two users and two client ids.
+    /// Tries every combination of quotas for two users and two client ids.
     #[test]
     fn the_most_particular_quota_counts() {
         let users = [None, Some(None), Some(Some("ann")), Some(Some("bob"))];

@@ -1,4 +1,4 @@
-//! What each client has used, for as long as anybody may want to know.
+//! Usage meters per quota entity, with eviction of idle ones.
 
 use std::collections::HashMap;
 
@@ -6,16 +6,16 @@ use model::Millis;
 
 use super::samples::{Samples, Windows};
 
-/// Of clients that have used nothing for this long nothing is known any more.
+/// A meter is dropped after being idle for this long.
 const FORGOTTEN_AFTER_MS: i64 = 3_600_000;
-/// Names come from clients: of more of them, those are forgotten that have used nothing for longest.
+/// Maximum number of meters. Clients choose the names, so beyond this the least recently used are evicted.
 const METERS_MAX: usize = 10_000;
-/// So many are forgotten at once, as it takes a look at all.
+/// Number of meters evicted at once, to amortize the full scan that eviction needs.
 const ROOM: usize = METERS_MAX / 8;
-/// Over which waits are averaged, as Kafka does by default.
+/// Windows over which throttle times are averaged; the same as Kafka's default.
 const THROTTLE_TIMES: Windows = Windows { count: 2, len_ms: 30_000 };
 
-/// Those who are measured together.
+/// A quota entity: the key shared by clients whose usage is measured together.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Measured {
     user: Box<str>,
@@ -29,7 +29,7 @@ struct Meter<M> {
     throttle_times: Samples,
 }
 
-/// One `M` for all who are measured together.
+/// One measurement `M` per quota entity.
 #[derive(Debug)]
 pub struct Meters<M>(HashMap<Measured, Meter<M>>);
 
@@ -40,17 +40,18 @@ impl<M> Default for Meters<M> {
 }
 
 impl<M: Default> Meters<M> {
-    /// The measure of a user and a client id, as [`super::Limits::measured`] gives them.
+    /// Returns the measurement for a key from [`super::Limits::measured`], creating it if necessary.
     pub fn of(&mut self, measured: (&str, &str), now: Millis) -> &mut M {
         &mut self.meter(measured, now).measure
     }
 
-    /// Remembers that somebody has to wait.
+    /// Records a throttle time for the entity.
     pub fn throttled(&mut self, measured: (&str, &str), throttle_ms: i64, now: Millis) {
         self.meter(measured, now).throttle_times.record(THROTTLE_TIMES, throttle_ms as f64, now);
     }
 
-    /// User, client id, measure, and the average of the waits of the last minute in milliseconds, 0 without any.
+    /// Iterates over user, client id, measurement and the mean throttle time of the last minute in
+    /// milliseconds (0 if there was none).
     pub fn all(&mut self, now: Millis) -> impl Iterator<Item = (&str, &str, &mut M, f64)> {
         self.forget_unused(now);
         self.0.iter_mut().map(move |(measured, meter)| {

@@ -1,4 +1,4 @@
-//! What was used in the last few windows of time, and the rate that follows from it.
+//! Usage samples over a sliding set of time windows, and the rate derived from them.
 
 use model::Millis;
 
@@ -15,19 +15,20 @@ impl Windows {
         Self { count: usize::try_from(count).unwrap_or(1).max(1), len_ms: i64::from(seconds.max(1)) * 1000 }
     }
 
-    /// Of all windows together, in seconds.
+    /// Returns the total length of all windows in seconds.
     pub(super) fn seconds(self) -> f64 {
         self.count as f64 * self.len_ms as f64 / 1000.0
     }
 
-    /// The most that may be used at once with a bound a second: what is more could never come below it within the windows.
+    /// Returns the largest single use that fits a limit of `bound` per second. A larger one would keep the
+    /// rate above the limit for as long as it stays in the windows.
     #[must_use]
     pub fn most_at_once(self, bound: f64) -> f64 {
         bound * self.count.saturating_sub(1) as f64 * self.len_ms as f64 / 1000.0
     }
 }
 
-/// One window. It begins with the first use after the one before has ended.
+/// One window. It starts with the first use after the previous window has ended.
 #[derive(Clone, Copy, Debug)]
 struct Sample {
     began: Millis,
@@ -36,10 +37,10 @@ struct Sample {
     uses: u32,
 }
 
-/// The last windows, and the one that is filled now: at most one more than [`Windows::count`].
+/// The recent windows and the current one: at most one more than [`Windows::count`].
 #[derive(Clone, Debug, Default)]
 pub struct Samples {
-    /// A ring.
+    /// A ring buffer, in which `current` is the window being filled.
     samples: Vec<Sample>,
     current: usize,
 }
@@ -51,7 +52,7 @@ impl Sample {
 }
 
 impl Samples {
-    /// Counts a use. A negative one takes back what was counted.
+    /// Records usage. A negative value undoes usage recorded earlier.
     pub fn record(&mut self, windows: Windows, value: f64, now: Millis) {
         let is_over = |sample: &Sample| now.0 - sample.began.0 >= windows.len_ms;
         if self.samples.get(self.current).is_some_and(is_over) {
@@ -71,23 +72,23 @@ impl Samples {
         }
     }
 
-    /// What was used a second.
+    /// Returns the usage per second.
     pub fn rate(&mut self, windows: Windows, now: Millis) -> f64 {
         let span_ms = self.span_ms(windows, now);
         self.sum() * 1000.0 / span_ms as f64
     }
 
-    /// How long to wait until the rate has come down to `bound`, in milliseconds; 0 if it is not above.
+    /// Returns the time in milliseconds until the rate falls to `bound`, or 0 if it does not exceed it.
     pub fn throttle_ms(&mut self, windows: Windows, bound: f64, now: Millis) -> i64 {
         let rate = self.rate(windows, now);
         if rate <= bound {
             return 0;
         }
-        // What is too large for an integer becomes the largest one.
+        // The cast saturates at `i64::MAX`.
         ((rate - bound) / bound * self.span_ms(windows, now) as f64).round() as i64
     }
 
-    /// What one use was on average; `None` without any.
+    /// Returns the mean of the recorded values, or `None` if there are none.
     pub fn mean(&mut self, windows: Windows, now: Millis) -> Option<f64> {
         self.forget_old(windows, now);
         let uses: u64 = self.samples.iter().map(|sample| u64::from(sample.uses)).sum();
@@ -98,8 +99,8 @@ impl Samples {
         self.samples.iter().map(|sample| sample.sum).sum()
     }
 
-    /// The time over which the sum was used. A client that has just begun is measured as if it had been silent before: what it uses
-    /// first is not taken for its rate.
+    /// Returns the time span that the samples cover. A new client counts as having been idle in the earlier
+    /// windows, so that its first burst is not mistaken for its rate.
     fn span_ms(&mut self, windows: Windows, now: Millis) -> i64 {
         self.forget_old(windows, now);
         let began = self.samples.iter().map(|sample| sample.began.0).min().unwrap_or(now.0);
@@ -120,8 +121,8 @@ impl Samples {
 mod tests {
     use super::*;
 
-    /// Uses at random times, and what Apache Kafka's own classes (`Rate` and `Avg` of kafka-clients 4.4.0) made of them: time,
-    /// value, time of the look, rate, span, mean.
+    /// Random usage with the results from Apache Kafka's `Rate` and `Avg` classes (kafka-clients 4.4.0).
+    /// Columns: time, value, measurement time, rate, span, mean.
     const OF_KAFKA: &str = include_str!("testdata/kafka.txt");
 
     #[test]
@@ -171,7 +172,7 @@ mod tests {
         let windows = Windows::new(11, 1);
         let mut samples = Samples::default();
         samples.record(windows, 20_000.0, Millis(0));
-        // 2000 a second over ten seconds, where 1000 are allowed.
+        // 2000 per second over ten seconds, against a limit of 1000.
         assert_eq!(samples.throttle_ms(windows, 1000.0, Millis(0)), 10_000);
         assert_eq!(samples.throttle_ms(windows, 2000.0, Millis(0)), 0);
         assert_eq!(samples.throttle_ms(windows, 0.0, Millis(0)), i64::MAX);

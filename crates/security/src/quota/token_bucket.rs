@@ -1,10 +1,11 @@
-//! Tokens that come back with time: who has some left may take as many as he wants, and waits until the debt is paid.
+//! A token bucket that allows debt: a client with tokens left may take any number, and is then throttled
+//! until the debt is repaid.
 
 use model::Millis;
 
 use super::samples::Windows;
 
-/// Full at first.
+/// A token bucket, initially full.
 #[derive(Clone, Copy, Debug)]
 pub struct TokenBucket {
     tokens: f64,
@@ -18,7 +19,8 @@ impl Default for TokenBucket {
 }
 
 impl TokenBucket {
-    /// What is left, with `bound` new ones a second, and no more at once than come in all windows. Below 0 if more were taken.
+    /// Refills the bucket at `bound` tokens per second and returns the balance, which is negative when in
+    /// debt. The capacity is the refill over all windows together.
     pub fn left(&mut self, windows: Windows, bound: f64, now: Millis) -> f64 {
         let new = bound * (now.0 - self.filled.0) as f64 / 1000.0;
         self.tokens = (self.tokens + new).min(bound * windows.seconds());
@@ -30,7 +32,7 @@ impl TokenBucket {
         self.tokens = self.left(windows, bound, now) - tokens;
     }
 
-    /// How long until nothing is owed any more, in milliseconds.
+    /// Returns the time in milliseconds until the debt is repaid.
     pub fn throttle_ms(&mut self, windows: Windows, bound: f64, now: Millis) -> i64 {
         let left = self.left(windows, bound, now);
         if left >= 0.0 { 0 } else { (-left / bound * 1000.0).round() as i64 }

@@ -1,11 +1,13 @@
-//! OAUTHBEARER (RFC 7628): one message with a token. Whoever is refused hears it as JSON, and answers with one byte.
+//! OAUTHBEARER (RFC 7628): the client sends one message with a token. If it is rejected, the server sends a
+//! JSON error, which the client acknowledges with one byte.
 
 use crate::refusal::{Refusal, Refused};
 
-/// What is said of a token that does not count.
+/// The error sent for an invalid token.
 pub(super) const INVALID: &str = "{\"status\":\"invalid_token\"}";
 
-/// `n,[a=authzid],^Aauth=Bearer token^A[key=value^A]^A`. Gives the user that is asked for, if any, and the token.
+/// Parses `n,[a=authzid],^Aauth=Bearer token^A[key=value^A]^A`. Returns the authorization id (empty if
+/// absent) and the token.
 pub(super) fn parse(message: &[u8]) -> Result<(&str, &str), Refused> {
     let malformed = || Refused::nobody(Refusal::Malformed);
     let text = std::str::from_utf8(message).map_err(|_| malformed())?;

@@ -6,7 +6,7 @@ use subtle::ConstantTimeEq as _;
 use super::Credentials;
 use crate::refusal::{Refusal, Refused};
 
-/// `[authzid] NUL user NUL password`. Gives the user.
+/// Verifies a message of the form `[authzid] NUL user NUL password` and returns the user name.
 pub(super) fn authenticate(message: &[u8], credentials: &impl Credentials) -> Result<String, Refused> {
     let text = std::str::from_utf8(message).map_err(|_| Refused::nobody(Refusal::Malformed))?;
     let parts: Vec<&str> = text.splitn(4, '\0').collect();
@@ -21,7 +21,7 @@ pub(super) fn authenticate(message: &[u8], credentials: &impl Credentials) -> Re
         return refuse(Refusal::NoPassword);
     }
     let known = credentials.plain(user);
-    // Hashes have one length, so that nothing is learnt from the time it takes; also not whether there is such a user.
+    // Compare fixed-length hashes, so that timing reveals neither the password nor whether the user exists.
     let (given, wanted) = (Sha256::digest(password), Sha256::digest(known.unwrap_or_default()));
     let is_right = bool::from(given.ct_eq(&wanted));
     match known {

@@ -1,4 +1,4 @@
-//! The client's side of a SCRAM login: this node at another one.
+//! The client side of SCRAM, with which this node authenticates to another.
 
 use subtle::ConstantTimeEq as _;
 
@@ -8,7 +8,7 @@ use super::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
 /// `n,,` in base64: no channel binding.
 const NO_BINDING: &str = "biws";
 
-/// A login that was begun.
+/// The client's state after its first message.
 #[derive(Debug)]
 pub struct ScramClient {
     mechanism: ScramMechanism,
@@ -16,7 +16,7 @@ pub struct ScramClient {
     bare: String,
 }
 
-/// What is wrong with the server.
+/// A protocol or verification failure caused by the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ScramClientError {
     #[error("its answer is no SCRAM message")]
@@ -29,18 +29,19 @@ pub enum ScramClientError {
     Impostor,
 }
 
-/// What the server must answer at the end to prove itself.
+/// The signature that the server must send in its final message to prove its identity.
 #[derive(Debug)]
 pub struct Expected(Vec<u8>);
 
 impl ScramClient {
-    /// Gives the first message. `nonce` must be new for each login.
+    /// Starts an exchange and returns the first message. `nonce` must be fresh for each exchange.
     #[must_use]
     pub fn begin(mechanism: ScramMechanism, user: &str, nonce: &str) -> (Self, String) {
         Self::begin_as(mechanism, format!("n={},r={nonce}", escape(user)), nonce)
     }
 
-    /// As [`Self::begin`], for a delegation token: its id takes the place of the user, its HMAC in base64 that of the password.
+    /// Like [`Self::begin`], for a delegation token: the token id is the user name, and the base64 HMAC is
+    /// the password.
     #[must_use]
     pub fn begin_with_token(mechanism: ScramMechanism, id: &str, nonce: &str) -> (Self, String) {
         Self::begin_as(mechanism, format!("n={},r={nonce},tokenauth=true", escape(id)), nonce)
@@ -51,10 +52,11 @@ impl ScramClient {
         (Self { mechanism, nonce: nonce.to_owned(), bare }, message)
     }
 
-    /// Takes the server's first answer and gives the last message. Takes a millisecond or two for each 4096 iterations.
+    /// Processes the server's first message and returns the client's final one. Takes one or two milliseconds
+    /// per 4096 iterations.
     ///
     /// # Errors
-    /// The answer is not one to go on with.
+    /// The message is malformed, or its nonce or iteration count is unacceptable.
     pub fn prove(self, answer: &[u8], password: &str) -> Result<(String, Expected), ScramClientError> {
         let answer = std::str::from_utf8(answer).map_err(|_| ScramClientError::Malformed)?;
         let first = ServerFirst::parse(answer).ok_or(ScramClientError::Malformed)?;
@@ -78,10 +80,10 @@ impl ScramClient {
 }
 
 impl Expected {
-    /// Whether the server's last answer shows that it knows the password's keys.
+    /// Verifies that the server's final message proves knowledge of the user's keys.
     ///
     /// # Errors
-    /// It does not.
+    /// The message is malformed or the signature is wrong.
     pub fn check(&self, answer: &[u8]) -> Result<(), ScramClientError> {
         let text = std::str::from_utf8(answer).ok().and_then(|text| text.strip_prefix("v="));
         let signature = text.and_then(|text| decode(text.split(',').next().unwrap_or_default()));

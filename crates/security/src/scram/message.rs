@@ -1,4 +1,4 @@
-//! The messages of RFC 5802 as text, in the form that Kafka takes: no channel binding, names in UTF-8.
+//! The text messages of RFC 5802, in the form that Kafka accepts: no channel binding, names in UTF-8.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -8,16 +8,16 @@ pub(super) struct ClientFirst<'a> {
     pub(super) authorization_id: String,
     pub(super) user: String,
     pub(super) nonce: &'a str,
-    /// All behind the header, which both sides sign.
+    /// The message without its GS2 header. Both sides sign it.
     pub(super) bare: &'a str,
-    /// `tokenauth=true`: the user is a delegation token.
+    /// Set by `tokenauth=true`: `user` is the id of a delegation token.
     pub(super) is_token: bool,
 }
 
 impl<'a> ClientFirst<'a> {
     pub(super) fn parse(message: &'a [u8]) -> Option<Self> {
         let message = std::str::from_utf8(message).ok()?;
-        // `y`: the client could bind to a channel, and believes that the server cannot.
+        // `y` means that the client supports channel binding but assumes that the server does not.
         let rest = message.strip_prefix("n,").or_else(|| message.strip_prefix("y,"))?;
         let (authorization_id, bare) = rest.split_once(',')?;
         let authorization_id = match authorization_id {
@@ -54,7 +54,7 @@ impl<'a> ServerFirst<'a> {
 pub(super) struct ClientFinal<'a> {
     pub(super) nonce: &'a str,
     pub(super) proof: Vec<u8>,
-    /// All before the proof, which both sides sign.
+    /// The message up to the proof. Both sides sign it.
     pub(super) without_proof: &'a str,
 }
 
@@ -76,7 +76,7 @@ pub(super) fn decode(text: &str) -> Option<Vec<u8>> {
     STANDARD.decode(text).ok()
 }
 
-/// A name as it stands in a message: commas and equals signs have a meaning there.
+/// Escapes the commas and equals signs in a name, which are delimiters in a message.
 pub(super) fn escape(name: &str) -> String {
     name.replace('=', "=3D").replace(',', "=2C")
 }

@@ -1,11 +1,11 @@
-//! The server's side of a SCRAM login.
+//! The server side of SCRAM authentication.
 //!
 //! ```text
 //! client-first ──▶ ScramServer::begin ──▶ server-first
 //! client-final ──▶ ScramServer::finish ──▶ server-final, or refused
 //! ```
 //!
-//! A user who does not exist is asked for a password like any other, and refused at the end.
+//! An unknown user is challenged like any other, and rejected only at the end.
 
 use subtle::ConstantTimeEq as _;
 
@@ -14,37 +14,40 @@ use super::{Credential, ScramMechanism};
 use crate::refusal::{Refusal, Refused};
 use crate::token::TokenOwner;
 
-/// A login after its first message.
+/// The server's state after the client's first message.
 #[derive(Debug)]
 pub struct ScramServer {
     mechanism: ScramMechanism,
-    /// As the client says.
+    /// The user name that the client claims.
     name: String,
     credential: Credential,
-    /// Who the client is if its last message is right, or why this login cannot succeed, whatever comes.
+    /// The client's identity if its proof turns out to be valid, or the reason why authentication will fail
+    /// regardless of the proof.
     user: Result<ScramUser, Refusal>,
-    /// The client's part, and behind it the server's.
+    /// The client's nonce followed by the server's.
     nonce: String,
     client_nonce: String,
-    /// Both first messages, which each side signs.
+    /// The first message of each side. Both sides sign them.
     signed: String,
 }
 
-/// Who has proved a password.
+/// The identity that a SCRAM exchange authenticates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScramUser {
     Named(String),
-    /// By a delegation token.
+    /// The owner of the delegation token that the client used.
     OfToken(TokenOwner),
 }
 
 impl ScramServer {
-    /// Takes the client's first message, and gives the answer to it. `nonce` must be new for each login, and not to be guessed.
-    /// `credential_of` is asked for a user, or with `true` for a delegation token by its id; it gives something to ask for even where it
-    /// gives a reason to refuse.
+    /// Processes the client's first message and returns the challenge. `nonce` must be unpredictable and
+    /// fresh for each exchange.
+    ///
+    /// `credential_of` looks up a user or, if its second argument is true, a delegation token by id. It must
+    /// return a credential for the challenge even when it also returns a reason to reject.
     ///
     /// # Errors
-    /// The message is none, or asks for what there is not.
+    /// The message is malformed, or requests an unsupported feature or another user's identity.
     pub fn begin(
         mechanism: ScramMechanism,
         message: &[u8],
@@ -63,14 +66,16 @@ impl ScramServer {
         Ok((Self { mechanism, name, credential, user, nonce, client_nonce, signed }, answer))
     }
 
-    /// Takes the client's last message. Gives the user, and the answer that proves to the client that this server knows the user.
+    /// Processes the client's final message. Returns the user and the response that proves to the client that
+    /// this server has the user's credential.
     ///
     /// # Errors
-    /// The password is wrong, or there is another reason to refuse.
+    /// The password is wrong, or authentication fails for another reason.
     pub fn finish(self, message: &[u8]) -> Result<(ScramUser, String), Refused> {
         let refused = |why| Refused { user: Some(self.name.clone()), why };
         let last = ClientFinal::parse(message).ok_or_else(|| refused(Refusal::Malformed))?;
-        // librdkafka before 2.6.1 puts its own part in front once more. Kafka 4 refuses it; the server's part is there all the same.
+        // librdkafka before 2.6.1 prepends its own nonce a second time. Kafka 4 rejects that; we accept it
+        // because the server's nonce is still included.
         let of_librdkafka = last.nonce.strip_prefix(&*self.client_nonce);
         if last.nonce != self.nonce && of_librdkafka != Some(&*self.nonce) {
             return Err(refused(Refusal::Nonce));
@@ -139,7 +144,7 @@ mod tests {
         assert_eq!(why(begin(Some(Refusal::UnknownUser)), LAST), Refusal::UnknownUser, "whatever the proof");
     }
 
-    /// Whoever has heard a conversation could use its last message again.
+    /// Without the nonce check, an eavesdropper could replay the final message of an exchange.
     #[test]
     fn cve_2024_56128_the_last_message_has_the_nonce_of_this_conversation() {
         for nonce in ["rOprNGfwEbeRWgbNEkqO", "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k1", ""] {

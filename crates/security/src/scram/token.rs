@@ -1,11 +1,12 @@
-//! Delegation tokens (KIP-48): their ids are no secret, and the password that belongs to one follows from it.
+//! Delegation tokens (KIP-48). A token's id is public, and its password is derived from the id and a secret
+//! key.
 //!
 //! ```text
-//! HMAC     = HMAC-SHA-512(delegation.token.secret.key, token id)      what the owner of a token is given
-//! password = base64(HMAC)                                             in a login by SCRAM, with tokenauth=true
+//! HMAC     = HMAC-SHA-512(delegation.token.secret.key, token id)      given to the token's owner
+//! password = base64(HMAC)                                             used in SCRAM with tokenauth=true
 //! ```
 //!
-//! So a server that knows the secret keeps neither.
+//! A server that has the secret key therefore stores neither the HMAC nor the password.
 
 use bytes::Bytes;
 use hmac::{Mac, SimpleHmac};
@@ -15,7 +16,7 @@ use subtle::ConstantTimeEq as _;
 use super::message::encode;
 use super::{Credential, ITERATIONS_MIN, ScramMechanism, keyed};
 
-/// `delegation.token.secret.key`
+/// The key from `delegation.token.secret.key`.
 #[derive(Clone)]
 pub struct TokenSecret(SimpleHmac<Sha512>);
 
@@ -25,7 +26,7 @@ impl TokenSecret {
         Self(keyed::<Sha512>(key.as_bytes()))
     }
 
-    /// The HMAC of a token.
+    /// Computes a token's HMAC.
     #[must_use]
     pub fn hmac(&self, token_id: &str) -> Vec<u8> {
         let mut mac = self.0.clone();
@@ -38,8 +39,8 @@ impl TokenSecret {
         self.hmac(token_id).ct_eq(hmac).into()
     }
 
-    /// What proves the token's password. Takes a millisecond or two. The salt is told to whoever names the token: nothing of this
-    /// secret may be in it.
+    /// Derives the token's SCRAM credential, which takes one or two milliseconds. The salt is sent to any
+    /// client that names the token, so it must not be derived from this secret.
     #[must_use]
     pub fn credential(&self, token_id: &str, mechanism: ScramMechanism, salt: Bytes) -> Credential {
         let password = encode(&self.hmac(token_id));
@@ -61,7 +62,7 @@ mod tests {
     use crate::scram::{ScramClient, ScramServer, ScramUser};
     use crate::token::TokenOwner;
 
-    /// As `openssl dgst -sha512 -hmac secret` says.
+    /// The expected value comes from `openssl dgst -sha512 -hmac secret`.
     #[test]
     fn the_hmac_of_a_token_is_kafkas() {
         let secret = TokenSecret::new("secret");

@@ -1,11 +1,11 @@
-//! The index against a matcher that looks at every ACL, and what went wrong elsewhere.
+//! Compares the ACL index with a naive linear matcher, and covers bugs seen in other implementations.
 
 use model::Uuid;
 
 use super::*;
 use crate::acl::HostPattern;
 
-/// Numbers that a seed decides (xorshift).
+/// A seeded xorshift random number generator.
 struct Dice(u64);
 
 impl Dice {
@@ -47,7 +47,7 @@ fn acl(dice: &mut Dice) -> Acl {
     }
 }
 
-/// Kafka's rules, in as few words as there are.
+/// The simplest possible implementation of Kafka's rules, used as the oracle.
 fn naive(authorizer: &Authorizer, acls: &[(Uuid, Acl)], question: &Question<'_>) -> bool {
     let of_resource = |acl: &&Acl| {
         let (pattern, name) = (&*acl.resource_name, question.resource_name);
@@ -123,7 +123,8 @@ fn the_index_decides_as_a_matcher_does_that_looks_at_every_acl() {
     }
 }
 
-/// Writing is implied by nothing, so that there is a name for which it is allowed exactly if it is for the type.
+/// Checks authorization by resource type. No other operation implies Write, so Write is allowed for the type
+/// exactly if it is allowed for some name.
 fn by_resource_type(
     seed: u64,
     authorizer: &Authorizer,
@@ -172,7 +173,7 @@ fn cve_2026_118952_a_prefix_holds_for_its_principal_type_alone_and_overlapping_o
         index.insert(Uuid::from_u128(id), allow(principal, PatternType::Prefixed, prefix));
     }
     assert!(may_read(&index, "Group:ops", "ax") && !may_read(&index, "User:ops", "ax"));
-    // Between the two that match in the order of names lies one that does not.
+    // A non-matching pattern sorts between the two matching ones.
     assert!(may_read(&index, "User:ops", "abce") && may_read(&index, "User:eve", "abce"));
 }
 
