@@ -1,8 +1,8 @@
-//! What clients measure of themselves and push to a broker (KIP-714): who is asked for what, and what they said last.
+//! Client telemetry (KIP-714): the metric subscriptions, and the latest metrics that each client has pushed.
 //!
 //! ```text
 //! client ──GetTelemetrySubscriptions──▶ subscription: which metrics, how often
-//!        ──PushTelemetry, compressed──▶ decode (bounded) ──▶ receiver keeps the newest of each client ──▶ who scrapes
+//!        ──PushTelemetry, compressed──▶ decode (bounded) ──▶ latest push per client ──▶ scraper
 //! ```
 //!
 //! Pure: no clock, no lock, no I/O.

@@ -1,4 +1,4 @@
-//! OpenTelemetry's `MetricsData`, as far as clients of Kafka fill it: numbers that are gauges or sums.
+//! Decodes the part of OpenTelemetry's `MetricsData` that Kafka clients use: numeric gauges and sums.
 //!
 //! ```text
 //! MetricsData{1 ResourceMetrics}  ResourceMetrics{1 Resource{1 KeyValue}, 2 ScopeMetrics{2 Metric}}
@@ -10,45 +10,45 @@ use model::{Compression, CompressionError, ErrorCode, decompress};
 
 use super::protobuf::{Fields, Malformed, Value};
 
-/// Points that are kept of one push. A consumer with all its metrics and a hundred partitions has about a thousand.
+/// Maximum data points kept per push. A consumer with all metrics and 100 partitions sends about 1,000.
 const POINTS_MAX: usize = 4000;
-/// Attributes that are kept of one point, or of the client.
+/// Maximum attributes kept per data point or per client.
 const ATTRIBUTES_MAX: usize = 16;
-/// Of a metric's name.
+/// Maximum length of a metric name.
 const NAME_BYTES_MAX: usize = 500;
-/// A sum that says what was added since the last one.
+/// Aggregation temporality of a sum that reports the increase since the previous push.
 const DELTA: u64 = 1;
 
-/// What a client said in one push.
+/// The decoded contents of one push.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Pushed {
-    /// Of the client: its group, its rack, its transactional id.
+    /// Attributes of the client itself, such as its group, rack or transactional id.
     pub resource: Vec<Attribute>,
     pub points: Vec<Point>,
-    /// Points beyond the bound.
+    /// Number of data points dropped because the push had too many.
     pub lost: usize,
 }
 
-/// One number, at the time of the push.
+/// The value of one metric at the time of the push.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Point {
-    /// As `org.apache.kafka.producer.connection.creation.total`.
+    /// Metric name, such as `org.apache.kafka.producer.connection.creation.total`.
     pub name: String,
     pub attributes: Vec<Attribute>,
     pub value: f64,
-    /// It only grows.
+    /// Whether the metric is a monotonic sum.
     pub is_counter: bool,
-    /// It says what was added since the last push.
+    /// Whether the client reports the increase since its previous push instead of a total.
     pub is_delta: bool,
 }
 
 /// A name and a value.
 pub type Attribute = (String, String);
 
-/// Reads the metrics of a push, which have no more than `bytes_max` bytes when they are decompressed.
+/// Decompresses and decodes the metrics of a push. `bytes_max` limits the decompressed size.
 ///
 /// # Errors
-/// `UNSUPPORTED_COMPRESSION_TYPE`, `TELEMETRY_TOO_LARGE`, or `INVALID_RECORD` for what is no such message.
+/// `UNSUPPORTED_COMPRESSION_TYPE`, `TELEMETRY_TOO_LARGE`, or `INVALID_RECORD` for a malformed payload.
 pub fn decode(compression: i8, metrics: &[u8], bytes_max: usize) -> Result<Pushed, ErrorCode> {
     let codec = u8::try_from(compression).ok().and_then(Compression::from_id);
     let codec = codec.ok_or(ErrorCode::UnsupportedCompressionType)?;
@@ -86,12 +86,13 @@ fn read_metric(metric: Value<'_>, pushed: &mut Pushed) -> Result<(), Malformed> 
     let mut name = String::new();
     for field in metric.fields() {
         match field? {
-            // Every point has a copy of it.
+            // Limit the name's length, because every data point gets a copy.
             (1, Value::Bytes(text)) if text.len() > NAME_BYTES_MAX => return Err(Malformed),
             (1, text) => name = text.text(),
             (number @ (5 | 7), data) => {
                 let (mut is_delta, mut is_counter) = (false, false);
-                // Both stand behind the points.
+                // Temporality and monotonicity are encoded after the data points, so read them in a first
+                // pass.
                 for field in data.fields() {
                     match field? {
                         (2, Value::Varint(temporality)) if number == 7 => is_delta = temporality == DELTA,
@@ -129,7 +130,7 @@ fn value(point: Fields<'_>) -> Result<f64, Malformed> {
     Ok(value)
 }
 
-/// The attributes of a message, where they have this number.
+/// Collects the attributes that `message` holds in the field with this number.
 fn attributes(message: Fields<'_>, number: u64) -> Result<Vec<Attribute>, Malformed> {
     let mut found = Vec::new();
     for field in message {
@@ -171,7 +172,7 @@ pub(crate) mod tests {
 
     use super::*;
 
-    /// A field that holds bytes.
+    /// Encodes a length-delimited field.
     fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
         let mut len = bytes.len();
         let mut out = vec![number << 3 | 2];

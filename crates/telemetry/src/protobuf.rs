@@ -1,11 +1,11 @@
-//! Reads protobuf fields as they stand in a message. Nothing is copied, and no length that a message claims sizes anything.
+//! A minimal zero-copy protobuf reader. A length from the input never sizes an allocation.
 
-/// The bytes are no protobuf message.
+/// The bytes are not a valid protobuf message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a protobuf message")]
 pub(crate) struct Malformed;
 
-/// The fields of a message, in its order.
+/// An iterator over a message's fields, in wire order.
 pub(crate) struct Fields<'a>(pub(crate) &'a [u8]);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -13,12 +13,12 @@ pub(crate) enum Value<'a> {
     Varint(u64),
     Fixed64(u64),
     Fixed32(u32),
-    /// A string, a message, or numbers.
+    /// A length-delimited value: a string, a nested message or packed numbers.
     Bytes(&'a [u8]),
 }
 
 impl<'a> Value<'a> {
-    /// Of a field that holds a message; one of another type has none.
+    /// Iterates over the fields of a nested message. A value of another wire type yields none.
     pub(crate) fn fields(self) -> Fields<'a> {
         Fields(if let Self::Bytes(bytes) = self { bytes } else { &[] })
     }

@@ -1,8 +1,8 @@
-//! The clients that have asked or pushed lately, and what each said last.
+//! Tracks the clients that recently subscribed or pushed, and the latest metrics of each.
 //!
 //! ```text
 //!             subscribe                    push                     push, terminating
-//!   unknown ───────────▶ may push at once ─────▶ waits its interval ─────────────────▶ refused until it connects anew
+//!   unknown ───────────▶ may push at once ─────▶ waits its interval ─────────────────▶ refused until it reconnects
 //!                              ▲                        │ subscribe, after the interval or a change
 //!                              └────────────────────────┘
 //! ```
@@ -14,25 +14,25 @@ use model::{ErrorCode, Millis, Uuid};
 use super::otlp::{Attribute, Point, Pushed};
 use super::subscription::{Details, Subscription, Wanted};
 
-/// Clients that are kept apart.
+/// Maximum number of tracked clients.
 const CLIENTS_MAX: usize = 16_384;
-/// What is kept of all clients together, as text.
+/// Memory limit for the stored metrics of all clients together.
 const BYTES_MAX: usize = 64 << 20;
-/// Memory that a point has beside its text.
+/// Estimated memory per data point, excluding its strings.
 const POINT_BYTES: usize = 100;
-/// The same of an attribute.
+/// Estimated memory per attribute, excluding its strings.
 const ATTRIBUTE_BYTES: usize = 100;
-/// A client is forgotten when it was silent for this long, or for three intervals.
+/// A client is evicted after being idle for this long or for three push intervals, whichever is longer.
 const SILENCE_MS_MIN: i64 = 60_000;
 
-/// Who asks, and over which connection.
+/// The client that sent a request, and its connection.
 #[derive(Clone, Debug)]
 pub struct Caller {
     pub connection: u64,
     pub details: Details,
 }
 
-/// A push as it comes.
+/// The properties of a push request that are checked before its payload is decoded.
 #[derive(Clone, Copy, Debug)]
 pub struct Push {
     pub client_instance_id: Uuid,
@@ -41,7 +41,7 @@ pub struct Push {
     pub len: usize,
 }
 
-/// The answer to a client that asks what it is to push.
+/// The response to a subscription request: which metrics to push, and how often.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subscribed {
     pub client_instance_id: Uuid,
@@ -50,15 +50,15 @@ pub struct Subscribed {
     pub metrics: Vec<String>,
 }
 
-/// One client, and what it said last.
+/// A tracked client and its latest metrics.
 #[derive(Clone, Debug)]
 pub struct Client {
     pub details: Details,
-    /// Of the client: its group, its rack.
+    /// Attributes of the client itself, such as its group or rack.
     pub resource: Vec<Attribute>,
     pub points: Vec<Point>,
     connection: u64,
-    /// Of the subscriptions from which `wanted` comes.
+    /// Version of the subscription set from which `wanted` was computed.
     version: u64,
     wanted: Wanted,
     subscribed_at: Option<Millis>,
@@ -69,7 +69,7 @@ pub struct Client {
     bytes: usize,
 }
 
-/// What a broker knows of the metrics of its clients.
+/// A broker's client telemetry state.
 #[derive(Debug)]
 pub struct Receiver {
     push_bytes_max: usize,
@@ -77,7 +77,7 @@ pub struct Receiver {
     version: u64,
     clients: HashMap<Uuid, Client>,
     bytes: usize,
-    /// Points for which there was no room.
+    /// Number of data points dropped because of a size limit.
     pub lost: u64,
 }
 
@@ -94,16 +94,17 @@ impl Receiver {
         }
     }
 
-    /// From now on clients are asked for this.
+    /// Replaces the subscriptions. Each client is matched again on its next request.
     pub fn set_subscriptions(&mut self, subscriptions: Vec<Subscription>) {
         self.subscriptions = subscriptions;
         self.version += 1;
     }
 
-    /// What a client is to push. `id` is its own, or a new one.
+    /// Returns the subscription for a client. `id` is the client's instance id, or a newly assigned one.
     ///
     /// # Errors
-    /// `THROTTLING_QUOTA_EXCEEDED` for one that asks again before its interval is over, and without need.
+    /// `THROTTLING_QUOTA_EXCEEDED` if the client asks again within its push interval, unless its last push
+    /// failed in a way that requires a new subscription.
     pub fn subscribe(&mut self, id: Uuid, caller: Caller, now: Millis) -> Result<Subscribed, ErrorCode> {
         let client = self.client(id, caller, now);
         let has_reason = matches!(
@@ -120,7 +121,7 @@ impl Receiver {
         Ok(Subscribed { client_instance_id: id, subscription_id: client.wanted.id(id), interval_ms, metrics })
     }
 
-    /// Whether a push is to be looked at.
+    /// Checks whether a push is acceptable, before its payload is decoded.
     ///
     /// # Errors
     /// `INVALID_REQUEST`, `THROTTLING_QUOTA_EXCEEDED`, `UNKNOWN_SUBSCRIPTION_ID` or `TELEMETRY_TOO_LARGE`.
@@ -137,7 +138,7 @@ impl Receiver {
         admitted
     }
 
-    /// Keeps what was in a push that was admitted, in place of what the client said before.
+    /// Stores the metrics of an admitted push, replacing the client's previous ones.
     pub fn keep(&mut self, id: Uuid, pushed: Result<Pushed, ErrorCode>) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         let mut pushed = match pushed {
@@ -167,7 +168,7 @@ impl Receiver {
         self.bytes += client.bytes;
     }
 
-    /// All clients that are not silent for too long.
+    /// Evicts idle clients and iterates over the rest.
     pub fn clients(&mut self, now: Millis) -> impl Iterator<Item = (Uuid, &Client)> {
         self.forget_silent(now);
         self.clients.iter().map(|(id, client)| (*id, client))
@@ -186,7 +187,7 @@ impl Receiver {
         let is_new = client.version != *version || client.connection != caller.connection;
         if is_new {
             let wanted = Wanted::of(subscriptions, id, &caller.details);
-            // What it said is told on.
+            // Reset the client's state, but keep exposing the metrics that it already pushed.
             let (resource, points) =
                 (std::mem::take(&mut client.resource), std::mem::take(&mut client.points));
             let bytes = client.bytes;
@@ -232,7 +233,7 @@ impl Client {
         if self.is_terminating {
             return Err(ErrorCode::InvalidRequest);
         }
-        // The first push may come at any time: clients spread them.
+        // The first push may arrive at any time, because clients add jitter.
         if self.subscribed_at > self.pushed_at || self.is_due(now) {
             self.pushed_at = Some(now);
         } else if !push.is_terminating {
@@ -247,7 +248,7 @@ impl Client {
         Ok(())
     }
 
-    /// Whether the interval since the last request is over.
+    /// Returns whether the push interval has elapsed since the last request.
     fn is_due(&self, now: Millis) -> bool {
         let last = self.subscribed_at.max(self.pushed_at);
         last.is_none_or(|last| now.0.saturating_sub(last.0) >= self.wanted.interval_ms.into())
@@ -259,7 +260,7 @@ impl Client {
     }
 }
 
-/// Where a client says what was added, it is added to what it said before.
+/// Turns delta values into running totals by adding the previously stored values.
 fn add_up(before: &[Point], points: &mut [Point]) {
     if !points.iter().any(|point| point.is_delta) {
         return;

@@ -1,25 +1,26 @@
-//! Which clients are asked for which metrics, as administrators have said.
+//! The subscriptions configured by administrators, which select metrics and the clients that must push them.
 
 use model::Uuid;
 use regex::{Regex, RegexBuilder};
 
-/// What Kafka asks all clients for that nobody said anything about: nothing, but to ask again after so long.
+/// Kafka's default push interval. A client that matches no subscription pushes nothing and asks again after
+/// this long.
 pub(crate) const INTERVAL_MS_DEFAULT: i32 = 300_000;
-/// For all metrics.
+/// Selects all metrics.
 const ALL: &str = "*";
-/// Bound of a compiled condition.
+/// Size limit for a compiled match pattern.
 const REGEX_BYTES_MAX: usize = 1 << 20;
 
 /// One client-metrics resource.
 #[derive(Clone, Debug)]
 pub struct Subscription {
-    /// Prefixes of names, or `*`.
+    /// Metric name prefixes, or `*`.
     metrics: Vec<String>,
     interval_ms: i32,
     conditions: Vec<(String, Regex)>,
 }
 
-/// Who a client is, for conditions.
+/// The properties of a client that match conditions can test.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Details {
     pub client_id: String,
@@ -29,7 +30,7 @@ pub struct Details {
     pub port: u16,
 }
 
-/// What a client is asked for.
+/// The metrics and push interval requested from one client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Wanted {
     pub(crate) metrics: Vec<String>,
@@ -37,12 +38,13 @@ pub(crate) struct Wanted {
 }
 
 impl Subscription {
-    /// `matching` has conditions such as `client_id=app.*`. One that cannot be read fits nobody: the controller takes none.
+    /// Creates a subscription. `matching` holds conditions such as `client_id=app.*`. If a pattern is
+    /// invalid, the subscription requests no metrics; the controller rejects such patterns.
     #[must_use]
     pub fn new(metrics: Vec<String>, interval_ms: i32, matching: &[String]) -> Self {
         let conditions = matching.iter().filter(|condition| !condition.is_empty()).map(|condition| {
             let (key, pattern) = condition.split_once('=').unwrap_or((condition, ""));
-            // The whole text must fit.
+            // Anchor the pattern, because it must match the whole value.
             let whole = format!("^(?:{})$", pattern.trim());
             let compiled = RegexBuilder::new(&whole).size_limit(REGEX_BYTES_MAX).build().ok();
             Some((key.trim().to_owned(), compiled?))
@@ -66,7 +68,7 @@ impl Subscription {
 }
 
 impl Wanted {
-    /// All that the subscriptions ask of a client, as often as the one that wants it most often.
+    /// Merges the subscriptions that match a client: the union of their metrics, at the shortest interval.
     pub(crate) fn of(subscriptions: &[Subscription], id: Uuid, client: &Details) -> Self {
         let (mut metrics, mut interval_ms) = (Vec::new(), INTERVAL_MS_DEFAULT);
         for subscription in subscriptions.iter().filter(|subscription| subscription.fits(id, client)) {
@@ -81,7 +83,8 @@ impl Wanted {
         Self { metrics, interval_ms }
     }
 
-    /// Tells one set of subscriptions from another, the same on every broker.
+    /// Returns the subscription id, a hash that changes with the subscription and is the same on every
+    /// broker.
     pub(crate) fn id(&self, client: Uuid) -> i32 {
         // FNV-1a with 32 bits.
         let text = format!("{:?} {} {client}", self.metrics, self.interval_ms);
