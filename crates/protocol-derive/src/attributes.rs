@@ -36,7 +36,7 @@ impl Versions {
         other.first > other.last || (self.first <= other.first && self.last >= other.last)
     }
 
-    /// An expression: is the version in this range, given that it is in `all`?
+    /// Returns an expression that tests whether the version is in this range, assuming that it is in `all`.
     pub(crate) fn test(self, all: Self) -> TokenStream {
         let Self { first, last } = self;
         if first > last {

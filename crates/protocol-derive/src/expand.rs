@@ -1,4 +1,4 @@
-//! From the annotated struct to its `Default`, `Wire`, `Describe` and, for a whole message, `Message`.
+//! Generates `Default`, `Wire`, `Describe` and, for a top-level message, `Message` for an annotated struct.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -11,7 +11,7 @@ struct Field<'a> {
     kind: &'a Type,
     attributes: Attributes,
     versions: Versions,
-    /// Versions of the struct that holds it.
+    /// Versions of the enclosing struct.
     all: Versions,
 }
 
@@ -90,7 +90,7 @@ fn fields(input: &DeriveInput, all: Versions) -> syn::Result<Vec<Field<'_>>> {
             continue;
         }
         let attributes = Attributes::parse(&field.attrs)?;
-        // Like Kafka's generator: a field with tagged versions alone exists in those.
+        // A field that declares only tagged versions exists in exactly those, as in Kafka's generator.
         let versions = attributes.versions.or(attributes.tagged).unwrap_or(all);
         fields.push(Field { name, kind: &field.ty, attributes, versions, all });
     }
@@ -165,7 +165,7 @@ impl Field<'_> {
         }
     }
 
-    /// The versions in which the field stands in its place among the others.
+    /// Returns an expression that is true in the versions where the field is encoded inline, not as a tag.
     fn in_place(&self) -> TokenStream {
         let here = self.versions.test(self.all);
         match (self.attributes.tag, self.attributes.tagged) {
