@@ -1,4 +1,5 @@
-//! For tests only: a client that sends what it is told, valid or not, record batches of every kind, valid or not, and an S3 peer.
+//! Test support: a raw client that sends valid or invalid requests, a builder for valid or invalid record
+//! batches, and a mock S3 server.
 
 pub mod moto;
 pub mod raw_batch;

@@ -1,4 +1,4 @@
-//! `moto_server`, which speaks S3's protocol, on a free port of the loopback. What it has is in its memory.
+//! Runs `moto_server`, an in-memory S3 mock, on a free loopback port.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -13,8 +13,10 @@ pub struct Moto {
 }
 
 impl Moto {
+    /// Starts the server and waits until it reports its address.
+    ///
     /// # Errors
-    /// `tests/install.sh` has not brought it here, or it does not come up.
+    /// The server was not installed by `tests/install.sh`, or fails to start.
     pub fn start() -> io::Result<Self> {
         let cache = std::env::var_os("OTTLA_CACHE").map(PathBuf::from);
         let of_home = || PathBuf::from(std::env::var_os("HOME").unwrap_or_default()).join(".cache/ottla");
@@ -36,7 +38,7 @@ impl Moto {
             .map_while(Result::ok)
             .find_map(|line| line.split_once("http://")?.1.split_whitespace().next()?.parse().ok());
         let address = address.ok_or_else(|| io::Error::other("it does not say where it listens"))?;
-        // Else it stops when its log is full.
+        // Drain the log, or the server blocks once the pipe is full.
         std::thread::spawn(move || lines.map_while(Result::ok).for_each(drop));
         Ok(Self { process, address })
     }
@@ -46,10 +48,10 @@ impl Moto {
         self.address
     }
 
-    /// The answer to a request that needs no signature, such as one that makes a bucket.
+    /// Sends an unsigned request, such as one that creates a bucket, and returns the raw response.
     ///
     /// # Errors
-    /// It is refused, or nobody answers.
+    /// The connection fails, or the status is not 200.
     pub fn request(&self, method: &str, path: &str) -> io::Result<String> {
         let mut connection = TcpStream::connect(self.address)?;
         write!(

@@ -1,11 +1,12 @@
-//! Record batches v2 whose every field can be wrong. Written by hand, so that a mistake of ours shows.
+//! Builds v2 record batches in which any field can be wrong. The encoder is independent of the broker's, so
+//! that it exposes bugs there.
 
 use bytes::{BufMut, Bytes};
 
-/// Bytes of a batch before its attributes, which the checksum does not cover.
+/// Position of the attributes, where the CRC's coverage starts.
 const CRC_COVERS_FROM: usize = 21;
 
-/// A batch; what is `None` is computed as it should be.
+/// A record batch. Fields left as `None` get their correct value when it is encoded.
 #[derive(Clone, Debug)]
 pub struct RawBatch {
     pub base_offset: i64,
@@ -22,13 +23,13 @@ pub struct RawBatch {
     pub base_sequence: i32,
     pub records_count: Option<i32>,
     pub records: Vec<RawRecord>,
-    /// Instead of the records: as they are, or compressed.
+    /// Bytes to write in place of the encoded `records`, such as a compressed block.
     pub payload: Option<Vec<u8>>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct RawRecord {
-    /// Its place among the records, when `None`.
+    /// `None` uses the record's index in the batch.
     pub offset_delta: Option<i32>,
     pub timestamp_delta: i64,
     pub key: Option<Vec<u8>>,
@@ -37,7 +38,7 @@ pub struct RawRecord {
 }
 
 impl RawBatch {
-    /// A valid batch of records without keys, at `timestamp` and each a millisecond later.
+    /// Builds a valid batch of keyless records, one millisecond apart and starting at `timestamp`.
     pub fn of(values: &[&str], timestamp: i64) -> Self {
         let record = |(delta, value): (i64, &&str)| RawRecord {
             timestamp_delta: delta,
@@ -63,13 +64,13 @@ impl RawBatch {
         }
     }
 
-    /// The same with an idempotent producer.
+    /// Sets the fields of an idempotent producer.
     #[must_use]
     pub fn by(self, producer_id: i64, producer_epoch: i16, base_sequence: i32) -> Self {
         Self { producer_id, producer_epoch, base_sequence, ..self }
     }
 
-    /// The same with its records compressed by `compress`, which makes `codec` (bits 0 to 2 of the attributes).
+    /// Compresses the records with `compress` and stores `codec` in bits 0 to 2 of the attributes.
     #[must_use]
     pub fn compressed(mut self, codec: i16, compress: impl Fn(&[u8]) -> Vec<u8>) -> Self {
         self.payload = Some(compress(&self.encode_records()));
@@ -78,7 +79,7 @@ impl RawBatch {
         self
     }
 
-    /// The records alone.
+    /// Encodes the records without the batch header.
     pub fn encode_records(&self) -> Vec<u8> {
         let mut out = Vec::new();
         (0..).zip(&self.records).for_each(|(place, record)| record.encode(place, &mut out));
@@ -132,7 +133,7 @@ impl RawRecord {
     }
 }
 
-/// A signed number, zigzag, as records have it.
+/// Appends a zigzag varint, as used in records.
 pub fn varint(out: &mut Vec<u8>, value: i64) {
     let mut rest = ((value << 1) ^ (value >> 63)).cast_unsigned();
     while rest >= 0x80 {

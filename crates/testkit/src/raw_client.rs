@@ -1,4 +1,4 @@
-//! One connection, one request at a time; also bytes that are no request.
+//! A blocking client with one connection and one request at a time. It can also send arbitrary bytes.
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -9,17 +9,17 @@ use protocol::header::end_frame;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::{ApiKey, Decoder, Encoder, Message, Request, RequestHeader, ResponseHeader, Str};
 
-/// What came of a request.
+/// The outcome of a request.
 #[derive(Debug)]
 pub enum Outcome<R> {
     Answer(R),
-    /// The broker closed the connection instead.
+    /// The broker closed the connection without responding.
     Closed,
-    /// No answer within the time-out.
+    /// No response arrived within the timeout.
     Silence,
-    /// An answer that is not such a response.
+    /// The response could not be decoded.
     Unreadable(protocol::Error),
-    /// The request cannot be written in this version.
+    /// The request cannot be encoded in this version.
     NotSent,
 }
 
@@ -48,7 +48,8 @@ impl RawClient {
         let Ok(frame) = encode_request(request, version, self.correlation_id, &self.client_id) else {
             return Outcome::NotSent;
         };
-        // A broker that refuses may close before it has read everything; what counts is what it says.
+        // Ignore write errors: a broker that rejects the request may close before reading all of it, and its
+        // response is what matters.
         drop(self.stream.write_all(&frame));
         match self.receive() {
             Ok(Some(frame)) => match decode_response(&frame, Q::API_KEY, version) {
@@ -63,10 +64,10 @@ impl RawClient {
         }
     }
 
-    /// The response of a request that the broker answers.
+    /// Sends a request that must get a response, and returns that response.
     ///
     /// # Panics
-    /// When anything else comes of it.
+    /// On any other outcome.
     #[expect(clippy::panic, reason = "only tests call it, and it fails them")]
     pub fn answer<Q: Request>(&mut self, request: &Q, version: i16) -> Q::Response {
         match self.ask(request, version) {
@@ -93,7 +94,7 @@ impl RawClient {
         assert_eq!(created.topics[0].error_code, 0, "{created:?}");
     }
 
-    /// Sends bytes as they are: no size is put in front.
+    /// Sends raw bytes, without adding a size prefix.
     ///
     /// # Errors
     /// When the connection is closed.
@@ -101,10 +102,10 @@ impl RawClient {
         self.stream.write_all(bytes)
     }
 
-    /// The next frame without its size; `None` when the broker closed the connection.
+    /// Reads the next frame and strips its size prefix. Returns `None` if the broker closed the connection.
     ///
     /// # Errors
-    /// When nothing comes within the time-out, or the connection breaks.
+    /// When the read times out or the connection breaks.
     pub fn receive(&mut self) -> io::Result<Option<Bytes>> {
         let mut size = [0; 4];
         let mut length = 0;
@@ -125,7 +126,7 @@ impl RawClient {
     }
 }
 
-/// A whole frame: size, header and request.
+/// Encodes a complete request frame: size, header and body.
 ///
 /// # Errors
 /// When a field is set that `version` cannot carry.
