@@ -1,4 +1,4 @@
-//! What one step of the metadata log changed: enough for a broker to act without comparing images.
+//! The changes made by one step of the metadata log, so that a broker can react without comparing images.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,18 +9,19 @@ use crate::image::MetadataImage;
 use crate::image::config::ConfigResource;
 use crate::image::topic::TopicImage;
 
-/// Everything that differs between two images. A topic stands in one of the three lists, in its newest form
-/// (`topics_deleted`: its last).
+/// The difference between two images. A topic appears in only one of `topics_created`, `topics_changed` and
+/// `topics_deleted`, in its latest state.
 #[derive(Clone, Debug, Default)]
 pub struct MetadataDelta {
     pub topics_created: Vec<Arc<TopicImage>>,
     pub topics_changed: Vec<TopicDelta>,
     pub topics_deleted: Vec<Arc<TopicImage>>,
-    /// Those that were deleted, now or before, and cannot come back as they were: nobody needs to keep anything of them.
+    /// Topics, deleted in this step or earlier, that can no longer be restored as they were. Nothing of them
+    /// needs to be kept.
     pub topics_gone: Vec<Arc<TopicImage>>,
-    /// Registered, unregistered, fenced, unfenced or otherwise changed.
+    /// Brokers that were registered, unregistered, fenced, unfenced or otherwise changed.
     pub brokers_changed: BTreeSet<BrokerId>,
-    /// Also the resources of deleted topics that had configs.
+    /// Resources whose configs changed, including deleted topics that had configs.
     pub configs_changed: BTreeSet<ConfigResource>,
     pub client_quotas_changed: bool,
     pub acls_changed: bool,
@@ -29,7 +30,7 @@ pub struct MetadataDelta {
     pub features_changed: bool,
 }
 
-/// A topic that existed before and after, and those of its partitions that are new or differ.
+/// A topic that exists in both images, with the ids of its new or changed partitions.
 #[derive(Clone, Debug)]
 pub struct TopicDelta {
     pub topic: Arc<TopicImage>,
@@ -54,7 +55,7 @@ impl MetadataDelta {
 }
 
 impl MetadataImage {
-    /// The delta from nothing to this image.
+    /// Returns the delta from an empty image to this one.
     #[must_use]
     pub fn as_delta(&self) -> MetadataDelta {
         MetadataDelta {

@@ -1,4 +1,5 @@
-//! What differs between two images, where the records that lie between them are not known: after a snapshot.
+//! Computes a delta by comparing two images. This is needed after loading a snapshot, when the records in
+//! between are unknown.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use crate::image::MetadataImage;
 use crate::image::topic::{PartitionImage, TopicImage};
 
 impl MetadataImage {
-    /// Everything that is another way than in `older`, as if it had changed at once.
+    /// Returns all differences from `older` as a single delta.
     #[must_use]
     pub fn delta_from(&self, older: &Self) -> MetadataDelta {
         let mut delta = MetadataDelta {
@@ -41,7 +42,7 @@ impl MetadataImage {
     }
 }
 
-/// Partitions of a topic never become fewer.
+/// Returns a topic's new or changed partitions, if any. A topic never loses partitions.
 fn topic_delta(before: &TopicImage, topic: &Arc<TopicImage>) -> Option<TopicDelta> {
     let is_changed = |(index, partition): (usize, &Arc<PartitionImage>)| {
         (before.partitions.get(index) != Some(partition)).then_some(index)
@@ -51,7 +52,7 @@ fn topic_delta(before: &TopicImage, topic: &Arc<TopicImage>) -> Option<TopicDelt
     (!partitions.is_empty()).then(|| TopicDelta { topic: Arc::clone(topic), partitions })
 }
 
-/// The keys whose values differ, or that only one of the two has.
+/// Returns the keys that were added, removed or changed.
 fn changed<K: Ord + Clone, V: PartialEq>(
     older: &RedBlackTreeMapSync<K, V>,
     newer: &RedBlackTreeMapSync<K, V>,
@@ -100,7 +101,7 @@ mod tests {
         };
         older.apply(&[broker(1), broker(2), config.into()], Offset(1)).unwrap();
         let mut newer = older.clone();
-        // "b" is another topic now.
+        // "b" is deleted and recreated with a new id.
         let gone = RemoveTopicRecord { topic_id: Uuid([2; 16]), ..Default::default() };
         let change = PartitionChangeRecord {
             partition_id: 1,

@@ -1,7 +1,7 @@
 //! The cluster as of one offset of the metadata log.
 //!
-//! Persistent maps: a clone costs nothing, a change costs as much as it changes, and whoever holds an image keeps it as
-//! it was. One file per subject beside this one.
+//! The image is built from persistent maps: cloning is cheap, an update costs in proportion to what it
+//! changes, and existing clones are unaffected. Each kind of metadata has its own submodule.
 
 pub(crate) mod acl;
 pub(crate) mod broker;
@@ -32,27 +32,27 @@ use topic::TopicImage;
 pub const PRODUCER_ID_BLOCK_SIZE: i64 = 1000;
 /// The feature whose level gates record versions and behaviour of the whole cluster.
 pub const METADATA_VERSION: &str = "metadata.version";
-/// The feature by which transactions have epochs of their own (KIP-890).
+/// The feature that gives each transaction its own producer epoch (KIP-890).
 pub const TRANSACTION_VERSION: &str = "transaction.version";
-/// The feature by which members of consumer groups are assigned by the broker (KIP-848).
+/// The feature that enables broker-side assignment for consumer groups (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
-/// Whether there are share groups (KIP-932), and from level 2 on their dead-letter queues.
+/// The feature that enables share groups (KIP-932) and, from level 2, their dead-letter queues.
 pub const SHARE_VERSION: &str = "share.version";
-/// The feature by which the broker says which member of a streams group runs which task (KIP-1071).
+/// The feature that enables broker-side task assignment for streams groups (KIP-1071).
 pub const STREAMS_VERSION: &str = "streams.version";
-/// The feature by which replicas that left the ISR, but have everything that was committed, stay known (KIP-966).
+/// The feature that tracks replicas which left the ISR but still have all committed records (KIP-966).
 pub const ELIGIBLE_LEADER_REPLICAS_VERSION: &str = "eligible.leader.replicas.version";
 
-/// Everything that the cluster agrees on. Changed by [`MetadataImage::apply`] alone.
+/// The cluster's replicated metadata. Only [`MetadataImage::apply`] changes it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetadataImage {
     pub(crate) cluster_id: Arc<str>,
-    /// Of the last applied record; −1 before the first.
+    /// Offset of the last applied record; -1 before the first.
     pub(crate) offset: Offset,
-    /// The same topics in both maps.
+    /// Holds the same topics as `topics_by_id`.
     pub(crate) topics_by_name: RedBlackTreeMapSync<Arc<str>, Arc<TopicImage>>,
     pub(crate) topics_by_id: HashTrieMapSync<Uuid, Arc<TopicImage>>,
-    /// By their ids; none of them is in the maps above.
+    /// Restorable deleted topics by id. None of them is in the maps above.
     pub(crate) deleted_topics: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     pub(crate) brokers: RedBlackTreeMapSync<BrokerId, Arc<BrokerImage>>,
     /// Resources with at least one config set.
@@ -60,13 +60,13 @@ pub struct MetadataImage {
     /// Entities with at least one quota.
     pub(crate) client_quotas: RedBlackTreeMapSync<QuotaEntity, QuotaValues>,
     pub(crate) acls: AclIndex,
-    /// By user and by Kafka's number of the mechanism.
+    /// Keyed by user name and Kafka's mechanism code.
     pub(crate) scram_credentials: RedBlackTreeMapSync<(Arc<str>, i8), ScramCredential>,
-    /// By their ids.
+    /// Keyed by token id.
     pub(crate) delegation_tokens: RedBlackTreeMapSync<Arc<str>, DelegationToken>,
-    /// Finalized levels above 0; there are a handful.
+    /// Finalized feature levels above 0. There are only a few.
     pub(crate) features: Arc<BTreeMap<Arc<str>, i16>>,
-    /// First id of the block that is handed out next.
+    /// First id of the next producer id block.
     pub(crate) next_producer_id: i64,
     pub(crate) partition_count: usize,
 }
@@ -93,7 +93,7 @@ impl Default for MetadataImage {
 }
 
 impl MetadataImage {
-    /// The image before the first record.
+    /// Creates an empty image, to which no record has been applied.
     #[must_use]
     pub fn new(cluster_id: impl Into<Arc<str>>) -> Self {
         Self { cluster_id: cluster_id.into(), ..Self::default() }
@@ -104,7 +104,7 @@ impl MetadataImage {
         &self.cluster_id
     }
 
-    /// Offset of the last applied record; −1 before the first.
+    /// Returns the offset of the last applied record, or -1 before the first.
     #[must_use]
     pub fn offset(&self) -> Offset {
         self.offset
@@ -120,12 +120,12 @@ impl MetadataImage {
         self.topics_by_id.get(&id)
     }
 
-    /// In name order.
+    /// Iterates over all topics in name order.
     pub fn topics(&self) -> impl Iterator<Item = &Arc<TopicImage>> {
         self.topics_by_name.values()
     }
 
-    /// In name order, from `name` (or where it would be) on.
+    /// Iterates in name order over the topics that sort at or after `name`.
     pub fn topics_from(&self, name: &str) -> impl Iterator<Item = &Arc<TopicImage>> {
         let from = std::ops::Bound::Included(name);
         self.topics_by_name.range::<str, _>((from, std::ops::Bound::Unbounded)).map(|(_, topic)| topic)
@@ -136,19 +136,19 @@ impl MetadataImage {
         self.topics_by_name.size()
     }
 
-    /// Partitions of all topics.
+    /// Returns the total number of partitions in all topics.
     #[must_use]
     pub fn partition_count(&self) -> usize {
         self.partition_count
     }
 
-    /// A topic that was deleted and can come back.
+    /// Returns a deleted topic that can still be restored.
     #[must_use]
     pub fn deleted_topic(&self, id: Uuid) -> Option<&Arc<DeletedTopic>> {
         self.deleted_topics.get(&id)
     }
 
-    /// In no order.
+    /// Iterates over the restorable deleted topics, in no particular order.
     pub fn deleted_topics(&self) -> impl Iterator<Item = &Arc<DeletedTopic>> {
         self.deleted_topics.values()
     }
@@ -158,7 +158,7 @@ impl MetadataImage {
         self.deleted_topics.size()
     }
 
-    /// The same, with no topic that could come back.
+    /// Returns a copy of the image without its restorable deleted topics.
     #[must_use]
     pub fn without_deleted_topics(&self) -> Self {
         Self { deleted_topics: RedBlackTreeMapSync::default(), ..self.clone() }
@@ -174,18 +174,18 @@ impl MetadataImage {
         self.brokers.values()
     }
 
-    /// What is set for the resource itself; `None` when nothing is.
+    /// Returns the configs set directly on the resource, or `None` if there are none.
     #[must_use]
     pub fn configs(&self, resource: &ConfigResource) -> Option<&ConfigImage> {
         self.configs.get(resource)
     }
 
-    /// Every resource with at least one config set, in the order of their kinds and names.
+    /// Iterates over the resources that have configs, ordered by kind and name.
     pub fn config_resources(&self) -> impl Iterator<Item = (&ConfigResource, &ConfigImage)> {
         self.configs.iter()
     }
 
-    /// What is set for the entity itself; `None` when nothing is.
+    /// Returns the quotas set directly on the entity, or `None` if there are none.
     #[must_use]
     pub fn client_quotas_of(&self, entity: &QuotaEntity) -> Option<&QuotaValues> {
         self.client_quotas.get(entity)
@@ -196,19 +196,17 @@ impl MetadataImage {
         self.client_quotas.iter()
     }
 
-    /// Who may do what.
     #[must_use]
     pub fn acls(&self) -> &AclIndex {
         &self.acls
     }
 
-    /// The credential of a user for a mechanism.
     #[must_use]
     pub fn scram_credential(&self, user: &str, mechanism: i8) -> Option<&ScramCredential> {
         self.scram_credentials.get(&(Arc::from(user), mechanism))
     }
 
-    /// Users, mechanisms and credentials, in the order of the users.
+    /// Iterates over user, mechanism and credential, ordered by user.
     pub fn scram_credentials(&self) -> impl Iterator<Item = (&str, i8, &ScramCredential)> {
         self.scram_credentials.iter().map(|((user, mechanism), credential)| (&**user, *mechanism, credential))
     }
@@ -218,7 +216,7 @@ impl MetadataImage {
         self.delegation_tokens.get(id)
     }
 
-    /// Ids and tokens, also those that have expired and are not removed yet.
+    /// Iterates over all tokens with their ids, including expired tokens that have not been removed yet.
     pub fn delegation_tokens(&self) -> impl Iterator<Item = (&Arc<str>, &DelegationToken)> {
         self.delegation_tokens.iter()
     }
@@ -234,16 +232,17 @@ impl MetadataImage {
         self.features.iter().map(|(name, level)| (&**name, *level))
     }
 
-    /// First id of the block of producer ids that is handed out next.
+    /// Returns the first id of the next producer id block.
     #[must_use]
     pub fn next_producer_id(&self) -> i64 {
         self.next_producer_id
     }
 
-    /// Every invariant of the image, for tests: that the maps agree and that no list names what is not there.
+    /// Asserts the image's invariants, for tests: the maps agree with each other and hold no dangling
+    /// references.
     ///
     /// # Panics
-    /// When one does not hold.
+    /// When an invariant is violated.
     pub fn check(&self) {
         assert_eq!(self.topics_by_name.size(), self.topics_by_id.size(), "as many names as ids");
         let mut partitions = 0;

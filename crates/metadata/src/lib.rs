@@ -1,7 +1,7 @@
-//! The state of the cluster: records that say what changed, and the image that they add up to.
+//! Cluster metadata: the records that describe changes, and the image that results from applying them.
 //!
-//! Pure: no I/O, no clock. The only road into a [`MetadataImage`] is [`MetadataImage::apply`], on the active controller,
-//! on every other broker and after a restart alike.
+//! Pure: no I/O, no clock. A [`MetadataImage`] changes only through [`MetadataImage::apply`], whether on the
+//! active controller, on any other broker or during a restart.
 
 mod delta;
 mod difference;

@@ -1,11 +1,12 @@
-//! Metadata records and their frame.
+//! Metadata records and their framing.
 //!
 //! ```text
 //! record  = frame version (unsigned varint, 1) · type (unsigned varint) · version (unsigned varint) · body
-//! value   = record+          the value of one Kafka record: all that one command decided
+//! value   = record+          the value of one Kafka record: all records of one command
 //! ```
 //!
-//! The frame is Kafka's (`MetadataRecordSerde`); a value with one record in it is exactly what Kafka writes.
+//! The framing is that of Kafka's `MetadataRecordSerde`. A value that holds a single record is exactly what
+//! Kafka writes.
 
 use bytes::Bytes;
 use protocol::records::metadata::{
@@ -30,7 +31,7 @@ use protocol::{Decoder, Encoder, Message};
 /// The only frame version that Kafka has ever written.
 const FRAME_VERSION: u32 = 1;
 
-/// Why bytes are not metadata records, or a record cannot become bytes.
+/// An error in encoding or decoding a metadata record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     #[error("frame version {0} is not {FRAME_VERSION}")]
@@ -45,7 +46,7 @@ pub enum RecordError {
 
 macro_rules! metadata_records {
     ($($variant:ident($record:ident),)*) => {
-        /// One fact about the cluster. Bodies are the schemas of [`protocol::records::metadata`].
+        /// One change to the cluster metadata. The bodies are the schemas in [`protocol::records::metadata`].
         #[derive(Clone, Debug, PartialEq)]
         pub enum MetadataRecord { $($variant($record),)* }
 
@@ -59,7 +60,7 @@ macro_rules! metadata_records {
             /// Appends the framed record, in the newest version.
             ///
             /// # Errors
-            /// When a string or array is longer than its length field can say.
+            /// When a string or array is too long for its length field.
             pub fn encode(&self, out: &mut Encoder) -> Result<(), RecordError> {
                 match self { $(Self::$variant(body) => encode(body, out),)* }
             }
@@ -111,7 +112,7 @@ impl MetadataRecord {
     /// Reads one framed record from the front of `input`.
     ///
     /// # Errors
-    /// When the bytes are not a record that this version of the program knows.
+    /// When the bytes are malformed, or the record's type or version is unknown to this release.
     pub fn decode(input: &mut Decoder) -> Result<Self, RecordError> {
         let frame_version = input.unsigned_varint()?;
         if frame_version != FRAME_VERSION {
@@ -122,7 +123,7 @@ impl MetadataRecord {
         Self::decode_body(kind, version, input)
     }
 
-    /// All records of one command as the value of one Kafka record.
+    /// Encodes all records of one controller command as the value of a single Kafka record.
     ///
     /// # Errors
     /// As [`MetadataRecord::encode`].
@@ -132,10 +133,10 @@ impl MetadataRecord {
         Ok(out.into_bytes())
     }
 
-    /// Reads what [`MetadataRecord::encode_all`] wrote.
+    /// Decodes the output of [`MetadataRecord::encode_all`].
     ///
     /// # Errors
-    /// When the bytes are not records that this version of the program knows.
+    /// When the bytes are malformed, or a record's type or version is unknown to this release.
     pub fn decode_all(value: Bytes) -> Result<Vec<Self>, RecordError> {
         let mut input = Decoder::new(value);
         let mut records = Vec::new();

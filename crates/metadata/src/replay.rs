@@ -26,8 +26,8 @@ use crate::image::topic::{PartitionImage, TopicImage};
 use crate::image::{MetadataImage, acl};
 use crate::record::MetadataRecord;
 
-/// A record that does not fit the image. The log was written by another program or is damaged: the process must stop
-/// rather than skip it.
+/// A record that is inconsistent with the image. The log is damaged or was written by other software, so the
+/// process must stop instead of skipping the record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
     #[error("no topic with id {0}")]
@@ -55,10 +55,10 @@ pub enum ReplayError {
 }
 
 impl MetadataImage {
-    /// Takes in the records that stand at `offset`: all, or none when one does not fit.
+    /// Applies the records stored at `offset` atomically: if one fails, the image is unchanged.
     ///
     /// # Errors
-    /// When a record does not fit.
+    /// When a record is inconsistent with the image.
     pub fn apply(
         &mut self,
         records: &[MetadataRecord],
@@ -79,13 +79,13 @@ impl MetadataImage {
     }
 }
 
-/// An image in the making.
+/// A working copy of the image while records are applied to it.
 struct Replay {
     image: MetadataImage,
     /// Topics that these records touch. They go into the image at the end, so that a topic of 10,000 partitions is
     /// copied once and not 10,000 times.
     edits: BTreeMap<Uuid, TopicEdit>,
-    /// Names of the topics in `edits` that are new and not removed again.
+    /// Names of the topics in `edits` that were created and not removed again.
     created_names: BTreeSet<Arc<str>>,
     /// Ids of the image's deleted topics by name, built when the first topic is created. May list ids that have left the image.
     deleted_by_name: Option<BTreeMap<Arc<str>, BTreeSet<Uuid>>>,
@@ -94,10 +94,10 @@ struct Replay {
 
 struct TopicEdit {
     topic: TopicImage,
-    /// `None` when these records create it.
+    /// The topic's previous state; `None` if these records create it.
     before: Option<Arc<TopicImage>>,
     partitions: BTreeSet<i32>,
-    /// Removed after these records touched it.
+    /// Whether one of these records removed the topic.
     is_removed: bool,
 }
 
@@ -164,7 +164,8 @@ impl Replay {
             return Err(ReplayError::TopicExists(name));
         }
         self.image.deleted_topics.remove_mut(&record.topic_id);
-        // What others keep under its name is not for this topic.
+        // Report deleted topics of the same name as gone: state that other components keep under this
+        // name, such as committed offsets, must not carry over to the new topic.
         let deleted_by_name = self.deleted_by_name.get_or_insert_with(|| {
             let mut by_name: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
             for (id, deleted) in &self.image.deleted_topics {
@@ -234,7 +235,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Forgets the eligible leader replicas of one topic, or of all.
+    /// Clears the eligible leader replicas of one topic, or of all topics.
     fn clear_elr(&mut self, record: &ClearElrRecord) -> Result<(), ReplayError> {
         let ids: Vec<Uuid> = if record.topic_name.is_empty() {
             self.image.topics_by_id.keys().copied().collect()

@@ -1,10 +1,10 @@
-//! An ACL and its record.
+//! Conversion between ACLs and their metadata records.
 
 use model::Uuid;
 use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
 use security::acl::{Acl, HostPattern, Operation, PatternType, Permission, ResourceType};
 
-/// `None` for what this version of the program has no name for.
+/// Returns `None` if the record has a code that this release does not know, or a malformed principal.
 pub(crate) fn from_record(record: &AccessControlEntryRecord) -> Option<Acl> {
     Some(Acl {
         resource_type: ResourceType::from_code(record.resource_type)?,

@@ -11,16 +11,16 @@ pub struct BrokerImage {
     pub id: BrokerId,
     /// Offset of the registration record: newer registrations have larger epochs.
     pub epoch: BrokerEpoch,
-    /// One per process; how a restarted broker differs from a second one with the same id.
+    /// Unique per process, which distinguishes a restarted broker from a second one with the same id.
     pub incarnation_id: Uuid,
     pub endpoints: Vec<Endpoint>,
     pub features: Vec<FeatureRange>,
     pub rack: Option<Arc<str>>,
-    /// A fenced broker leads nothing, is in no ISR and is not told to clients.
+    /// A fenced broker leads no partition, is in no ISR and is not advertised to clients.
     pub fenced: bool,
     pub in_controlled_shutdown: bool,
     pub log_dirs: Vec<Uuid>,
-    /// Directories that get no new partitions; `None` until the broker's first heartbeat that says.
+    /// Directories that get no new partitions; `None` until a heartbeat reports them.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
 }
 
@@ -33,7 +33,7 @@ pub struct Endpoint {
     pub security_protocol: i16,
 }
 
-/// Levels of a feature that a broker can run at.
+/// The range of levels that a broker supports for a feature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FeatureRange {
     pub name: Arc<str>,
@@ -47,21 +47,23 @@ impl BrokerImage {
         self.endpoints.iter().find(|endpoint| &*endpoint.listener_name == listener_name)
     }
 
-    /// Whether new partitions may be placed on it: some log directory must be free of a cordon.
+    /// Returns whether every log directory is cordoned, in which case no new partitions may be placed on this
+    /// broker.
     #[must_use]
     pub fn is_fully_cordoned(&self) -> bool {
         let cordoned = self.cordoned_log_dirs.as_deref().unwrap_or_default();
         !self.log_dirs.is_empty() && self.log_dirs.iter().all(|dir| cordoned.contains(dir))
     }
 
-    /// Whether it can have a replica in `directory`: one that works, or one that it will choose.
+    /// Returns whether a replica assigned to `directory` can be online: the directory works, or the broker
+    /// has yet to choose one.
     #[must_use]
     pub fn has_online(&self, directory: Uuid) -> bool {
         let is_anywhere = directory.is_reserved() && directory != Uuid::LOST_DIR || self.log_dirs.is_empty();
         directory != Uuid::DELETED_DIR && (is_anywhere || self.log_dirs.contains(&directory))
     }
 
-    /// Whether it may lead or join an ISR.
+    /// Returns whether the broker may lead a partition or join an ISR.
     #[must_use]
     pub fn is_active(&self) -> bool {
         !self.fenced && !self.in_controlled_shutdown

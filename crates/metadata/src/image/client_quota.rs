@@ -1,4 +1,4 @@
-//! Client quotas: how much users, clients and addresses may use.
+//! Client quotas for users, client ids and IP addresses.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use protocol::records::metadata::client_quota_record::ClientQuotaRecord;
 
-/// Whom a quota is for: `user`, `client-id` or both, or `ip`. A name of `None` stands for everybody who has no quota of
-/// his own.
+/// The entity that a quota applies to: `user`, `client-id` or both, or `ip`. A name of `None` is the default
+/// entity, which covers every name without its own quota.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct QuotaEntity(BTreeMap<Arc<str>, Option<Arc<str>>>);
 
@@ -15,12 +15,13 @@ pub struct QuotaEntity(BTreeMap<Arc<str>, Option<Arc<str>>>);
 pub type QuotaValues = BTreeMap<Arc<str>, f64>;
 
 impl QuotaEntity {
-    /// Types and names, in the order of the types.
+    /// Iterates over entity types and names, ordered by type.
     pub fn parts(&self) -> impl Iterator<Item = (&str, Option<&str>)> {
         self.0.iter().map(|(kind, name)| (&**kind, name.as_deref()))
     }
 
-    /// The name of this type of entity: `None` where the type is not part of it, `Some(None)` for everybody else.
+    /// Returns the name for an entity type: `None` if the entity lacks that type, `Some(None)` for the
+    /// default entity.
     #[must_use]
     pub fn name(&self, kind: &str) -> Option<Option<&str>> {
         self.0.get(kind).map(Option::as_deref)
@@ -44,14 +45,14 @@ impl QuotaEntity {
     }
 }
 
-/// Of a type that is named twice, the last name counts.
+/// If an entity type occurs twice, the last name wins.
 impl FromIterator<(Arc<str>, Option<Arc<str>>)> for QuotaEntity {
     fn from_iter<I: IntoIterator<Item = (Arc<str>, Option<Arc<str>>)>>(parts: I) -> Self {
         Self(parts.into_iter().collect())
     }
 }
 
-/// As Kafka's messages print it.
+/// Formats the entity as in Kafka's error messages.
 impl fmt::Display for QuotaEntity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("ClientQuotaEntity(entries={")?;

@@ -1,15 +1,15 @@
-//! Dynamic configuration: what was set for topics, brokers, groups and client metrics at run time.
+//! Dynamic configuration of topics, brokers, groups and client metrics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Kafka's number of the kind on the wire and in records.
+/// The type of a config resource. The discriminant is Kafka's code on the wire and in records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i8)]
 pub enum ConfigResourceKind {
     Topic = 2,
     Broker = 4,
-    /// Log levels of one process: never in the metadata log.
+    /// Log levels of one process, which are never stored in the metadata log.
     BrokerLogger = 8,
     ClientMetrics = 16,
     Group = 32,
@@ -33,7 +33,7 @@ impl ConfigResourceKind {
         self as i8
     }
 
-    /// Kafka's constant, as its messages print it.
+    /// Returns the name that Kafka uses in its messages.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -46,7 +46,7 @@ impl ConfigResourceKind {
     }
 }
 
-/// What a config is set for. The broker named `""` stands for the default of all brokers.
+/// A resource that has configs. The broker with the empty name holds the defaults for all brokers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConfigResource {
     pub kind: ConfigResourceKind,
@@ -69,14 +69,14 @@ impl ConfigResource {
         Self::new(ConfigResourceKind::Broker, id.to_string())
     }
 
-    /// The default of all brokers.
+    /// Returns the resource that holds the defaults for all brokers.
     #[must_use]
     pub fn default_broker() -> Self {
         Self::new(ConfigResourceKind::Broker, "")
     }
 }
 
-/// Names and values set for one resource, in name order. A clone shares them.
+/// The configs set on one resource, in name order. Clones share the storage.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConfigImage(Arc<BTreeMap<Arc<str>, Arc<str>>>);
 
@@ -100,7 +100,7 @@ impl ConfigImage {
         self.0.is_empty()
     }
 
-    /// The same configs with one set, or removed when `value` is `None`.
+    /// Sets a config, or removes it if `value` is `None`.
     pub(crate) fn set(&mut self, name: &str, value: Option<&str>) {
         let map = Arc::make_mut(&mut self.0);
         match value {

@@ -1,4 +1,4 @@
-//! Delegation tokens (KIP-48): whose they are, and until when. What proves them is nowhere kept.
+//! Delegation tokens (KIP-48): their owners and lifetimes. A token's HMAC is never stored.
 
 use model::Millis;
 use protocol::Str;
@@ -6,17 +6,17 @@ use protocol::records::metadata::delegation_token_record::DelegationTokenRecord;
 use security::Principal;
 use security::principal::NoPrincipal;
 
-/// A token, without its id.
+/// A delegation token. Its id is the key under which the image stores it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DelegationToken {
-    /// Whoever logs in with the token.
+    /// The principal as which the token authenticates.
     pub owner: Principal,
-    /// Who asked for it: the owner, or somebody who may have tokens for others.
+    /// The principal that requested the token: the owner, or one authorized to create tokens for others.
     pub requester: Principal,
-    /// Who may renew and end it beside the owner.
+    /// Principals other than the owner that may renew or expire the token.
     pub renewers: Vec<Principal>,
     pub issue_timestamp: Millis,
-    /// Never is it renewed beyond.
+    /// The time beyond which the token cannot be renewed.
     pub max_timestamp: Millis,
     pub expiry_timestamp: Millis,
 }
@@ -27,7 +27,7 @@ impl DelegationToken {
         self.max_timestamp.min(self.expiry_timestamp) < now
     }
 
-    /// Whether it is shown to the principal without further rights.
+    /// Returns whether the principal may describe the token without needing an ACL.
     #[must_use]
     pub fn concerns(&self, principal: &Principal) -> bool {
         self.requester == *principal || self.may_be_renewed_by(principal)

@@ -1,11 +1,12 @@
-//! Topics that were deleted and may come back: what they were, for as long as brokers keep their files.
+//! Deleted topics that can be restored. The image keeps their last state for as long as brokers keep their
+//! files.
 //!
 //! ```text
-//! RemoveTopicRecord with a time ──▶ kept ──┬─ TopicRecord with the same id ──▶ it is back
-//!                                          └─ NoOpRecord that names its id ──▶ forgotten, the files go
+//! RemoveTopicRecord with a time ──▶ kept ──┬─ TopicRecord with the same id ──▶ restored
+//!                                          └─ NoOpRecord that names its id ──▶ purged, files deleted
 //! ```
 //!
-//! Programs that do not know the tagged fields see a topic that is deleted, and one that is made.
+//! A reader that does not know the tagged fields sees an ordinary topic deletion and creation.
 
 use std::sync::Arc;
 
@@ -18,22 +19,23 @@ use super::config::ConfigImage;
 use super::topic::TopicImage;
 use crate::MetadataRecord;
 
-/// Tagged field of RemoveTopicRecord: until when the topic can come back, in ms since 1970. Without it, it cannot.
+/// Tag in RemoveTopicRecord: the deadline for restoring the topic, in Unix milliseconds. Without it, the
+/// deletion is final.
 const KEPT_UNTIL_TAG: u32 = 20_000;
-/// Tagged field of NoOpRecord: the ids of topics that cannot come back any more.
+/// Tag in NoOpRecord: the ids of deleted topics that can no longer be restored.
 const FORGOTTEN_TAG: u32 = 20_000;
 const ID_BYTES: usize = 16;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeletedTopic {
-    /// As it was when it was deleted.
+    /// The topic's state when it was deleted.
     pub topic: Arc<TopicImage>,
     pub configs: ConfigImage,
-    /// From then on it is about to be forgotten.
+    /// The time after which the topic is due to be purged.
     pub until: Millis,
 }
 
-/// The record that deletes a topic, which can come back `until` then.
+/// Builds the record that deletes a topic. With `until`, the topic can be restored up to that time.
 #[must_use]
 pub fn remove_topic(topic_id: Uuid, until: Option<Millis>) -> MetadataRecord {
     let mut record = RemoveTopicRecord { topic_id, ..RemoveTopicRecord::default() };
@@ -43,7 +45,7 @@ pub fn remove_topic(topic_id: Uuid, until: Option<Millis>) -> MetadataRecord {
     record.into()
 }
 
-/// The record by which these topics cannot come back any more.
+/// Builds the record that makes the deletion of these topics final.
 #[must_use]
 pub fn forget_topics(ids: &[Uuid]) -> MetadataRecord {
     let mut bytes = BytesMut::with_capacity(ids.len() * ID_BYTES);

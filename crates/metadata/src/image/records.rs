@@ -1,4 +1,4 @@
-//! The image as records, for a snapshot: replayed from nothing they give the same image.
+//! Serializes an image as records for a snapshot. Replaying them into an empty image reproduces it.
 
 use std::sync::Arc;
 
@@ -24,14 +24,14 @@ use super::topic::{PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage};
 use super::{MetadataImage, acl};
 use crate::MetadataRecord;
 
-/// Nobody in particular was given the producer ids before the next block.
+/// Broker id in a snapshot's producer id record, which represents no particular broker's allocation.
 const NO_BROKER: i32 = -1;
 
 impl MetadataImage {
-    /// Records that add up to this image, made one after the other as they are asked for; always the same ones in the same
-    /// order. Offset and cluster id are not in them.
+    /// Lazily generates the records that reproduce this image, in a deterministic order. They do not include
+    /// the offset or the cluster id.
     pub fn records(&self) -> impl Iterator<Item = MetadataRecord> + Send + '_ {
-        // Without `..`: whoever adds something to the image must say here how it survives a snapshot.
+        // No `..` here, so that a new field fails to compile until it is handled in snapshots.
         let Self {
             cluster_id: _,
             offset: _,
@@ -48,10 +48,10 @@ impl MetadataImage {
             next_producer_id,
             partition_count: _,
         } = self;
-        // The features come first, as in Kafka: they may decide how the rest is read.
+        // Features come first, as in Kafka, because they may determine how the rest is read.
         let features = features.iter().map(|(name, level)| feature(name, *level));
         let brokers = brokers.values().map(|broker| broker_record(broker));
-        // Before the others, which may have their names.
+        // Deleted topics precede live ones, which may have reused their names.
         let deleted = deleted_topics.values().flat_map(|deleted| deleted_records(deleted));
         let topics = topics_by_name.values().flat_map(|topic| topic_records(topic));
         let configs = configs.iter().flat_map(|(resource, config)| config_records(resource, config));
@@ -122,20 +122,20 @@ fn broker_record(broker: &BrokerImage) -> MetadataRecord {
     record.into()
 }
 
-/// Made, and deleted again.
+/// Returns records that create the topic with its configs and then delete it.
 fn deleted_records(deleted: &DeletedTopic) -> impl Iterator<Item = MetadataRecord> + Send + '_ {
     let DeletedTopic { topic, configs, until } = deleted;
     let removed = std::iter::once_with(move || remove_topic(topic.id, Some(*until)));
     topic_records(topic).chain(topic_config_records(topic, configs)).chain(removed)
 }
 
-/// What is set for a topic.
+/// Returns the records that set a topic's configs.
 #[must_use]
 pub fn topic_config_records(topic: &TopicImage, configs: &ConfigImage) -> Vec<MetadataRecord> {
     config_records(&ConfigResource::topic(Arc::clone(&topic.name)), configs).collect()
 }
 
-/// The topic and its partitions, as if they were new.
+/// Returns the records that create the topic and its partitions in their current state.
 pub fn topic_records(topic: &TopicImage) -> impl Iterator<Item = MetadataRecord> + Send + '_ {
     let TopicImage { id, name, partitions } = topic;
     let record = TopicRecord { name: (&**name).into(), topic_id: *id, ..TopicRecord::default() };

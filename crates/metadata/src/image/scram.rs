@@ -1,9 +1,9 @@
-//! SCRAM credentials of users: what proves their passwords.
+//! Stored SCRAM credentials of users.
 
 use bytes::Bytes;
 use protocol::records::metadata::user_scram_credential_record::UserScramCredentialRecord;
 
-/// One user's credential of one mechanism.
+/// One user's credential for one mechanism.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ScramCredential {
     pub salt: Bytes,
@@ -12,7 +12,7 @@ pub struct ScramCredential {
     pub iterations: i32,
 }
 
-/// Neither key nor salt ever stands in a log.
+/// Omits the keys and the salt, so that they never appear in a log.
 impl std::fmt::Debug for ScramCredential {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("ScramCredential").field("iterations", &self.iterations).finish_non_exhaustive()

@@ -10,7 +10,7 @@ use protocol::records::metadata::partition_record::PartitionRecord;
 pub struct TopicImage {
     pub id: Uuid,
     pub name: Arc<str>,
-    /// By partition id, without gaps. Shared with older images where nothing changed.
+    /// Indexed by partition id, without gaps. Unchanged partitions are shared with older images.
     pub partitions: Vec<Arc<PartitionImage>>,
 }
 
@@ -28,7 +28,7 @@ impl TopicImage {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartitionImage {
-    /// The first is the preferred leader.
+    /// The assigned replicas. The first is the preferred leader.
     pub replicas: Vec<BrokerId>,
     /// Log directory of each replica, in the order of `replicas`.
     pub directories: Vec<Uuid>,
@@ -42,15 +42,16 @@ pub struct PartitionImage {
     pub adding: Vec<BrokerId>,
     pub leader: Option<BrokerId>,
     pub leader_recovery_state: LeaderRecoveryState,
-    /// Goes up with every new leader.
+    /// Incremented with every new leader.
     pub leader_epoch: LeaderEpoch,
-    /// Goes up with every change of the partition: the compare-and-set of AlterPartition.
+    /// Incremented with every change to the partition. AlterPartition uses it for compare-and-set.
     pub partition_epoch: i32,
-    /// An operator has said which replicas there shall be: the cluster does not add any by itself.
+    /// Whether an operator chose the replicas, in which case the cluster never adds any automatically.
     pub is_placed_by_operator: bool,
 }
 
-/// Tagged field of PartitionRecord and PartitionChangeRecord, empty: [`PartitionImage::is_placed_by_operator`].
+/// Empty tag in PartitionRecord and PartitionChangeRecord whose presence sets
+/// [`PartitionImage::is_placed_by_operator`].
 pub const PLACED_BY_OPERATOR_TAG: u32 = 20_001;
 
 /// Whether the leader was elected from the ISR, or uncleanly and has not recovered yet.
@@ -91,8 +92,8 @@ impl PartitionImage {
         }
     }
 
-    /// A leader named in the change means a new leader epoch, even if it is the old leader; any change means a new
-    /// partition epoch.
+    /// Applies a change record. Every change increments the partition epoch. A record that names a leader
+    /// also increments the leader epoch, even if the leader stays the same.
     pub fn apply_change(&mut self, record: &PartitionChangeRecord) {
         let set = |list: &mut Vec<BrokerId>, new: &Option<Vec<i32>>| {
             if let Some(new) = new {

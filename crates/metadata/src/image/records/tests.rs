@@ -26,7 +26,7 @@ fn uuids() -> impl Strategy<Value = Vec<Uuid>> {
     vec(any::<u8>().prop_map(id), 0..3)
 }
 
-/// A topic with its partitions, some of which have changed since; it may be gone again.
+/// Generates records that create a topic, and may then change a partition or delete the topic.
 fn topic() -> impl Strategy<Value = Vec<MetadataRecord>> {
     let partition =
         (ids(), ids(), option::of(ids()), option::of(ids()), -1..4i32, any::<(i32, i8)>(), uuids());
@@ -112,7 +112,7 @@ fn broker() -> impl Strategy<Value = Vec<MetadataRecord>> {
     )
 }
 
-/// One that comes or goes.
+/// Generates a record that creates or removes a delegation token.
 fn delegation_token() -> impl Strategy<Value = MetadataRecord> {
     let token =
         ("[uv]", "(User|Group):[ab:]", vec("User:[ab]".prop_map(|name| (&*name).into()), 0..3), any::<i64>())
@@ -201,12 +201,12 @@ fn setting() -> impl Strategy<Value = Vec<MetadataRecord>> {
         .prop_map(|record| vec![record])
 }
 
-/// An image that some history led to.
+/// Generates an image by applying a random history of records.
 fn image() -> impl Strategy<Value = MetadataImage> {
     vec(prop_oneof![topic(), broker(), setting()], 0..40).prop_map(|steps| {
         let mut image = MetadataImage::new("c");
         for (offset, records) in (0i64..).zip(steps) {
-            // What does not fit changes nothing.
+            // Records that are inconsistent with the image are rejected and leave it unchanged.
             drop(image.apply(&records, Offset(offset)));
         }
         image
@@ -219,7 +219,7 @@ proptest! {
         let records: Vec<MetadataRecord> = image.records().collect();
         let mut again = MetadataImage::new("c");
         for some in records.chunks(at_once) {
-            // They are written, and read again.
+            // Round-trip the records through their encoding.
             let bytes = MetadataRecord::encode_all(some).unwrap();
             again.apply(&MetadataRecord::decode_all(bytes).unwrap(), image.offset()).unwrap();
         }
