@@ -1,8 +1,8 @@
 //! Reused receive buffers.
 //!
-//! A first touch of fresh memory costs as much as the whole produce path, so frames are read into buffers that
-//! are given back when the last slice of the frame is dropped. What the pool keeps is bounded, and given up when
-//! nobody asks for it; an idle connection owns nothing.
+//! Touching fresh memory for the first time costs as much as the whole produce path, so frames are read into
+//! buffers that return to a pool when the last slice of the frame is dropped. The pool is bounded and frees
+//! buffers that go unused. An idle connection holds no buffer.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -10,25 +10,26 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-/// One size of buffers and how many of them are kept for reuse.
+/// A size class and its free buffers, of which at most `kept_max` are kept for reuse.
 #[derive(Debug)]
 struct Class {
     len: usize,
     kept_max: usize,
     free: Mutex<Vec<Box<[u8]>>>,
-    /// One came back since `BufferPool::shrink`.
+    /// Whether a buffer was returned since the last `BufferPool::shrink`.
     is_used: AtomicBool,
 }
 
-/// Buffers by size class. A batch of 64 KiB, 256 KiB or 1 MiB fits its class with room for the request around it; the two
-/// largest are for what a follower fetches of several partitions, 10 MiB at most unless that is configured.
+/// Buffers by size class. A batch of 64 KiB, 256 KiB or 1 MiB fits its class together with the enclosing
+/// request. The two largest classes are for follower fetches of several partitions, which are limited to 10
+/// MiB by default.
 #[derive(Debug)]
 pub struct BufferPool {
     classes: [Class; 6],
 }
 
 impl BufferPool {
-    /// The pool of the process.
+    /// Returns the process-wide pool.
     pub fn shared() -> &'static Arc<Self> {
         static POOL: OnceLock<Arc<BufferPool>> = OnceLock::new();
         POOL.get_or_init(|| Arc::new(Self::new()))
@@ -49,10 +50,12 @@ impl BufferPool {
         }
     }
 
-    /// The largest buffer that is made on a frame's word. A larger one grows as its bytes arrive.
+    /// The largest buffer that is allocated on the basis of a frame's declared size. A larger one grows as
+    /// its bytes arrive.
     pub const PREPARED_MAX: usize = (1 << 20) + (96 << 10);
 
-    /// A buffer of at least `len` bytes with old content in it. For more than [`Self::PREPARED_MAX`] it may be one of that size.
+    /// Returns a buffer of at least `len` bytes, which may hold stale data. If `len` exceeds
+    /// [`Self::PREPARED_MAX`], the buffer may be only that large.
     pub fn take(self: &Arc<Self>, len: usize) -> PooledBuffer {
         let bytes = self.kept(len).unwrap_or_else(|| self.kept_or_new(len.min(Self::PREPARED_MAX)));
         PooledBuffer { bytes, pool: Arc::clone(self) }
@@ -79,7 +82,7 @@ impl BufferPool {
     }
 
     fn kept_or_new(&self, len: usize) -> Box<[u8]> {
-        // Fresh memory comes zeroed from the kernel page by page: what was claimed but never sent costs nothing.
+        // The kernel maps zeroed pages lazily, so bytes that a frame declares but never sends cost nothing.
         self.kept(len).unwrap_or_else(|| vec![0; self.capacity_for(len)].into())
     }
 
@@ -93,7 +96,8 @@ impl BufferPool {
     }
 }
 
-/// A buffer that goes back to its pool when it is dropped, as itself or as the last slice of [`Self::freeze`].
+/// A buffer that returns to its pool when it is dropped or, after [`Self::freeze`], when its last slice is
+/// dropped.
 #[derive(Debug)]
 pub struct PooledBuffer {
     bytes: Box<[u8]>,
@@ -114,8 +118,8 @@ impl PooledBuffer {
         self.pool.capacity_for(self.bytes.len().saturating_mul(2).min(len_max.max(self.bytes.len())))
     }
 
-    /// Makes room for twice as much, or for `len_max` if that is less, keeping the first `filled` bytes. Larger than the pool's
-    /// classes, it is not kept afterwards.
+    /// Doubles the capacity, or grows it to `len_max` if that is less, keeping the first `filled` bytes. A
+    /// buffer that outgrows the largest size class is not reused.
     pub fn grow(&mut self, filled: usize, len_max: usize) {
         let len = self.next_capacity(len_max);
         if self.pool.class_for(self.bytes.len()).is_none() {
@@ -132,7 +136,7 @@ impl PooledBuffer {
         self.pool.give_back(std::mem::replace(&mut self.bytes, larger));
     }
 
-    /// The first `len` bytes as shared slices.
+    /// Converts the first `len` bytes into shared `Bytes`.
     pub fn freeze(self, len: usize) -> Bytes {
         let len = len.min(self.bytes.len());
         Bytes::from_owner(self).slice(..len)

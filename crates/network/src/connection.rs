@@ -1,15 +1,17 @@
 //! One client connection: frames in, responses out in the order of their requests.
 //!
-//! A request has two stages. Stage 1 runs here, in the connection's order. What it leaves to wait for (replication, a
-//! flush, new records) is a future, and a produce request's wait overlaps with the stage 1 of the requests behind it.
+//! A request has two stages. Stage 1 runs here, in request order. Stage 2 is a future that waits for
+//! replication, a flush or new records. Stage 2 of a produce request overlaps with stage 1 of the following
+//! requests.
 //!
 //! An expensive stage 1 is deferred to the compute pool. The connection then reads no further request, which keeps the order, but continues to
 //! answer earlier ones.
 //!
-//! Requests that have arrived together are answered with one send, and so are those that waited for the same flush: a send costs more
-//! than all else of a small request.
+//! Responses to requests that arrived together, or that waited for the same flush, share one send: for a
+//! small request, the send costs more than everything else.
 //!
-//! A client that has used more than its quota is answered at once and then not read for a while (KIP-219).
+//! A client that exceeds its quota gets its response at once, and its connection is then muted for a while
+//! (KIP-219).
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -36,21 +38,24 @@ use super::unsent::unsent_bytes;
 use super::watchdog;
 use crate::counters::requests::RequestStamp;
 
-/// Requests of one connection that may wait for their second stage at once; then it is no longer read.
+/// Maximum number of requests in flight on one connection. At this limit, the connection stops reading.
 const IN_FLIGHT_MAX: usize = 64;
-/// Requests that have arrived are started together until they have so many bytes: the first waits a fraction of a millisecond.
+/// Requests that have already arrived are started as one batch of up to this size, which delays the first by
+/// a fraction of a millisecond.
 const TOGETHER_BYTES_MAX: usize = 192 << 10;
 /// After this much work in stage 1, a connection lets the worker's other tasks run.
 const TIME_SLICE: Duration = Duration::from_millis(2);
 
-/// How TLS begins: a handshake record of version 3.x. As the size of a frame it would be 369 MB.
+/// The first bytes of a TLS connection: a handshake record of version 3.x. Read as a frame size, they mean
+/// 369 MB.
 const TLS_HANDSHAKE: i32 = 0x1603;
-/// What a client hears that begins so where nobody speaks TLS. Since it is no TLS, all give up at once: Java with an unrecognized SSL
-/// message, librdkafka with a wrong version number, Go with a first record that does not look like TLS. An alert reads as if versions
-/// or certificates did not fit, and after a connection that ends without a word Java tries again until its time is over.
+/// Sent to a client that starts a TLS handshake on a plaintext listener. Because it is not TLS, clients fail
+/// at once: Java reports an unrecognized SSL message, librdkafka a wrong version number, and Go a first
+/// record that does not look like TLS. A TLS alert would suggest a version or certificate mismatch, and after
+/// a silent close Java retries until it times out.
 const NO_TLS: &[u8] = b"This listener does not speak TLS: see security.protocol\n";
 
-/// A response that is still waited for. `None` closes the connection.
+/// A pending response. `None` closes the connection.
 pub type ResponseFuture = Pin<Box<dyn Future<Output = Option<Response>> + Send>>;
 
 /// A first stage that has not finished yet.
@@ -64,15 +69,15 @@ pub enum Reply {
     /// The second stage of a produce request: later requests may start meanwhile. The frame no longer counts against the memory budget, so
     /// the future should not keep a slice of a large one.
     Overlapping(ResponseFuture),
-    /// Anything else that waits: the next request starts after it, as clients expect.
+    /// The second stage of any other request. The next request starts after it, as clients expect.
     Exclusive(ResponseFuture),
-    /// The request has no response (produce with acks=0). The next one is not read for so long.
+    /// The request has no response (produce with acks=0). The next request is not read for `muted_for`.
     Nothing {
         muted_for: Duration,
     },
-    /// The connection is of no further use; the reason goes to the log.
+    /// Closes the connection and logs the reason as a warning.
     Close(String),
-    /// As `Close`; who answers has told the log, or there is nothing to tell.
+    /// Like `Close`, without the warning: the handler has logged the reason, or it is not worth logging.
     CloseQuietly(String),
 }
 
@@ -90,20 +95,20 @@ impl fmt::Debug for Reply {
     }
 }
 
-/// What handles the frames of a connection.
+/// Handles the frames of one connection.
 pub trait Service: Send {
-    /// Which frames are acceptable now.
+    /// Returns the frame sizes that are currently acceptable.
     fn frame_lens(&self) -> FrameLens;
-    /// Stage 1 of one request.
+    /// Runs stage 1 of a request.
     fn call(&mut self, frame: Bytes) -> Reply;
-    /// A response of `len` bytes has left.
+    /// Called after a response of `len` bytes has been sent.
     fn answered(&mut self, stamp: Option<&RequestStamp>, len: usize);
 }
 
 enum InFlight {
-    /// `None`: there is none, and the connection ends.
+    /// `None` means that there is no response and the connection closes.
     Ready(Option<Response>),
-    /// With the end of the first stage.
+    /// The pending response, and the time at which stage 1 ended.
     Waiting(ResponseFuture, Instant),
 }
 
@@ -124,9 +129,10 @@ impl InFlight {
     }
 }
 
-/// Serves one connection until it ends. Errors of the peer are logged here, once.
-/// When `shutdown` is cancelled, the requests that were read are answered and no more are read. Gives whether the client turned
-/// out to speak TLS, to a listener that does not: it was told so.
+/// Serves one connection until it ends. Errors caused by the peer are logged here, once. When `shutdown` is
+/// cancelled, the requests already read are answered and no more are read.
+///
+/// Returns `true` if the client attempted TLS on a plaintext listener and was sent a notice.
 pub async fn serve(
     stream: Stream,
     peer: SocketAddr,
@@ -145,7 +151,7 @@ pub async fn serve(
         worked: Duration::ZERO,
         exclusive: false,
         muted_until: None,
-        // Each look at a token takes its lock: not one that all connections share.
+        // Checking a token takes its lock, so avoid the token that all connections share.
         shutdown: shutdown.child_token(),
     };
     let end = tokio::select! {
@@ -156,7 +162,7 @@ pub async fn serve(
         (Err(End::Frame(FrameError::Size { size, .. })), Stream::Plain(socket))
             if size >> 16 == TLS_HANDSHAKE =>
         {
-            // A socket this young has room for it.
+            // The send buffer of a new socket has room for this.
             drop(socket.try_write(NO_TLS));
             true
         }
@@ -168,7 +174,7 @@ pub async fn serve(
         Err(End::Frame(FrameError::Io(error)) | End::Write(error)) => {
             debug!(%peer, %error, "connection ended");
         }
-        // A client that speaks TLS is told of with what would help.
+        // A TLS attempt is logged separately, with advice on how to fix it.
         Err(reason @ (End::Refused(_) | End::Frame(_))) if !is_tls => {
             warn!(client = %peer.ip().to_canonical(), %reason, "connection closed: a request was not understood");
         }
@@ -206,7 +212,7 @@ struct Connection<'a> {
     worked: Duration,
     /// The last request in flight must be answered before the next one starts.
     exclusive: bool,
-    /// No request is read before.
+    /// No request is read before this time.
     muted_until: Option<Instant>,
     shutdown: CancellationToken,
 }
@@ -230,7 +236,7 @@ impl Connection<'_> {
             self.exclusive &= !self.in_flight.is_empty();
             self.muted_until = self.muted_until.filter(|until| *until > Instant::now());
             let reading = self.may_read();
-            // Requests that were read from the socket are still to be answered, whether the peer has gone or not.
+            // Requests already read from the socket must be handled even if the peer has disconnected.
             let may_end = self.muted_until.is_none() || self.reader.is_idle();
             self.note_activity();
             if self.worked >= TIME_SLICE {
@@ -288,7 +294,8 @@ impl Connection<'_> {
             && !self.shutdown.is_cancelled()
     }
 
-    /// Starts a request and those that are there behind it, for as long as the response to the last one may wait for theirs.
+    /// Starts `first` and the requests that have already arrived behind it, as long as the latest response
+    /// may wait for theirs.
     fn start_arrived(&mut self, service: &mut impl Service, first: Bytes) -> Result<(), End> {
         watchdog::arm();
         let (mut bytes, began) = (first.len(), Instant::now());
@@ -317,7 +324,7 @@ impl Connection<'_> {
         front.poll(context).map(Ok)
     }
 
-    /// The response whose turn it is, if it is there.
+    /// Takes the oldest response, if it is ready.
     fn take_ready(&mut self) -> Option<Result<Response, End>> {
         let InFlight::Ready(response) = self.in_flight.front_mut()? else { return None };
         let mut response = response.take();
@@ -331,7 +338,8 @@ impl Connection<'_> {
         Some(response.ok_or(End::NoResponse))
     }
 
-    /// Sends a response, and with it those behind it that are ready. Breaks when it is the last of the connection.
+    /// Sends `response` together with the following responses that are ready. Returns `Break` after the
+    /// connection's last response.
     async fn answer(
         &mut self,
         service: &mut impl Service,
@@ -357,7 +365,8 @@ impl Connection<'_> {
         Ok(if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     }
 
-    /// Whether the next response can be sent now: what waited for one flush is answered together.
+    /// Returns whether the next response can join this send, so that requests that waited for the same flush
+    /// are answered together.
     fn is_next_ready(&mut self) -> bool {
         // An exclusive request may queue for something that others need, and must not do so while a slow client stalls the send.
         let is_exclusive = self.exclusive && self.in_flight.len() == 1;
@@ -419,7 +428,7 @@ impl Connection<'_> {
     }
 }
 
-/// What waited since `handled` has come.
+/// Marks a response as ready and records how long it waited since stage 1 ended at `handled`.
 fn answered(mut response: Option<Response>, handled: Instant) -> InFlight {
     if let Some(stamp) = response.as_mut().and_then(|response| response.stamp.as_mut()) {
         stamp.answered_later(handled, Instant::now());
@@ -427,10 +436,10 @@ fn answered(mut response: Option<Response>, handled: Instant) -> InFlight {
     InFlight::Ready(response)
 }
 
-/// Returns when requests may be read again; never, if they may be now.
+/// Resolves when the mute expires. Never resolves if the connection is not muted.
 async fn unmuted(muted_until: Option<Instant>) {
     match muted_until {
-        // Apart, as connections that need none should not have room for it.
+        // Boxed, so that connections that are never muted do not pay for the timer's size.
         Some(until) => Box::pin(sleep_until(until)).await,
         None => std::future::pending().await,
     }

@@ -1,4 +1,4 @@
-//! What connections and requests add to: one relaxed addition, no lock, no look-up.
+//! Connection and request counters. An update is one relaxed addition, with no lock and no lookup.
 
 pub mod histogram;
 pub mod peers;

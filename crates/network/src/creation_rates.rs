@@ -1,7 +1,8 @@
-//! How many connections a second are accepted (KIP-612): by the broker, by a listener, from one address.
+//! Connection creation rate limits (KIP-612): per broker, per listener and per IP address.
 //!
-//! Beyond the rate of the broker or of a listener clients wait to be accepted. Who comes from an address with too many of them is
-//! accepted, not answered, and closed after a while: a client that is refused at once would be back at once.
+//! Above the broker or listener rate, clients wait to be accepted. A connection from an address that exceeds
+//! its rate is accepted, ignored, and closed after a delay, because a client that is refused at once would
+//! reconnect at once.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -16,25 +17,25 @@ use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-/// Connections that wait to be closed. Others are closed at once.
+/// Maximum number of refused connections awaiting a delayed close. Further ones are closed at once.
 const REFUSED_MAX: usize = 1000;
 
-/// Connections a second; what is not in here has no limit.
+/// Limits in connections per second. A missing entry means unlimited.
 #[derive(Clone, Debug)]
 pub struct CreationLimits {
-    /// Over which connections are counted. One of them is the longest wait.
+    /// Sampling windows for the rates. A delay lasts at most one window.
     pub windows: Windows,
     pub broker: Option<f64>,
-    /// By the listener's name, in upper case.
+    /// Keyed by upper-case listener name.
     pub per_listener: HashMap<String, f64>,
-    /// Of every address that is not in `per_ip`.
+    /// Default for addresses that are not in `per_ip`.
     pub any_ip: Option<f64>,
     pub per_ip: HashMap<IpAddr, f64>,
 }
 
 #[derive(Debug)]
 pub struct CreationRates {
-    /// As long as there is none, nothing is counted.
+    /// Whether any limit is set. If none is, nothing is counted.
     is_any_set: AtomicBool,
     started: Instant,
     counted: Mutex<Counted>,
@@ -79,7 +80,7 @@ impl Default for CreationRates {
 }
 
 impl CreationRates {
-    /// New limits count at once.
+    /// Replaces the limits, with immediate effect.
     pub fn set(&self, limits: CreationLimits) {
         let is_any_set = limits.broker.is_some()
             || limits.any_ip.is_some()
@@ -89,7 +90,8 @@ impl CreationRates {
         self.is_any_set.store(is_any_set, Ordering::Relaxed);
     }
 
-    /// Counts a connection. Gives how long it has to wait to be accepted. `is_common`: the broker's own rate is for its listener.
+    /// Counts a connection and returns how long to delay accepting it. `is_common` means that the broker-wide
+    /// rate applies to its listener.
     pub(crate) fn wait(&self, listener: &Arc<str>, is_common: bool) -> Duration {
         if !self.is_any_set.load(Ordering::Relaxed) {
             return Duration::ZERO;
@@ -103,7 +105,8 @@ impl CreationRates {
         of_broker.max(count(of_listener, windows, limits.per_listener.get(&**listener).copied(), now))
     }
 
-    /// Counts a connection from an address. `None` if it may stay; otherwise it does not count, and is closed after so long.
+    /// Counts a connection from `ip`. Returns `None` if it is within the limit. Otherwise the connection is
+    /// removed from the counts, and the result is the delay before closing it.
     pub(crate) fn refuse(&self, ip: IpAddr, listener: &Arc<str>, is_common: bool) -> Option<Duration> {
         if !self.is_any_set.load(Ordering::Relaxed) {
             return None;
@@ -125,7 +128,7 @@ impl CreationRates {
         Some(wait)
     }
 
-    /// Closes a connection that was refused.
+    /// Closes a refused connection after `wait`.
     pub(crate) fn close_after(&self, wait: Duration, stream: TcpStream) {
         if let Ok(place) = Arc::clone(&self.refused).try_acquire_owned() {
             tokio::spawn(async move {
@@ -140,7 +143,7 @@ impl CreationRates {
     }
 }
 
-/// At most a window long.
+/// Records a connection and returns its throttle time, which is at most one window.
 fn count(samples: &mut Samples, windows: Windows, bound: Option<f64>, now: Millis) -> Duration {
     samples.record(windows, 1.0, now);
     let wait_ms = bound.map_or(0, |bound| samples.throttle_ms(windows, bound, now).min(windows.len_ms));
@@ -154,7 +157,7 @@ mod tests {
     const ONE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
     const OTHER: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 2));
 
-    /// How many of a hundred connections at once need not wait.
+    /// Returns how many of 100 simultaneous connections are accepted without delay.
     fn at_once(rates: &CreationRates, listener: &str, is_common: bool) -> usize {
         let listener = Arc::from(listener);
         (0..100).take_while(|_| rates.wait(&listener, is_common).is_zero()).count()
@@ -171,7 +174,7 @@ mod tests {
         };
         let rates = CreationRates::default();
         rates.set(limits());
-        // As if there had been none for ten seconds.
+        // The rate is computed as if the previous ten seconds had seen no connections.
         assert_eq!(at_once(&rates, "A", true), 50);
         assert_eq!(at_once(&rates, "C", false), 100, "the listener of brokers has its own limit only");
         let rates = CreationRates::default();

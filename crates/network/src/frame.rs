@@ -16,11 +16,13 @@ use super::stream::Stream;
 
 /// Bytes of the size field before each frame.
 const SIZE_LEN: usize = 4;
-/// What one read takes while the next frame's size is unknown: several small requests, or a batch's first pages.
+/// Read size while the next frame's size is unknown: enough for several small requests, or the first pages of
+/// a batch.
 const SCRATCH_LEN: usize = 16 << 10;
 /// After a frame longer than this, the next is expected to be long too: only its head is read into scratch.
 const LONG_FRAME: usize = 16 << 10;
-/// So much is also asked for behind the end of a frame: if it does not come the socket is empty, and no other call has to tell.
+/// Bytes requested beyond the end of a frame. A short read then shows that the socket is drained, which saves
+/// a system call.
 const HEAD_LEN: usize = 64;
 
 thread_local! {
@@ -37,10 +39,10 @@ pub enum FrameError {
     Io(#[from] io::Error),
 }
 
-/// Where a connection is within its stream of frames. Owns no buffer between frames.
+/// The read state of a connection's frame stream. Holds no buffer between frames.
 #[derive(Debug, Default)]
 pub struct FrameReader {
-    /// Bytes that were read beyond the last frame; little more than one read into scratch.
+    /// Bytes read beyond the last frame. Never much more than one scratch read.
     ahead: BytesMut,
     current: Option<Partial>,
     last_was_long: bool,
@@ -84,7 +86,7 @@ impl Partial {
     }
 }
 
-/// How long a frame may be, in bytes.
+/// Allowed frame sizes, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FrameLens {
     pub min: usize,
@@ -92,7 +94,8 @@ pub struct FrameLens {
 }
 
 impl FrameLens {
-    /// Of messages with a header: key, version and correlation id at least.
+    /// Returns the bounds for messages with a header, which has at least an API key, a version and a
+    /// correlation ID.
     #[must_use]
     pub const fn up_to(max: usize) -> Self {
         Self { min: 8, max }
@@ -115,12 +118,12 @@ impl FrameReader {
         self.current.is_none() && self.ahead.is_empty()
     }
 
-    /// The next frame's body, or `None` when the peer closed between frames. `progress` hears of bytes of a frame that is not whole
-    /// yet.
+    /// Returns the next frame's body, or `None` if the peer closed between frames. Calls `progress` whenever
+    /// part of an incomplete frame arrives.
     ///
     /// # Errors
-    /// A size that is negative or not within `lens`, and whatever the socket reports; a peer that closes in
-    /// the middle of a frame is `UnexpectedEof`.
+    /// Fails if the size is negative or outside `lens`, or on a socket error. A peer that closes in the
+    /// middle of a frame causes `UnexpectedEof`.
     pub async fn next(
         &mut self,
         stream: &Stream,
@@ -150,7 +153,8 @@ impl FrameReader {
         }
     }
 
-    /// As [`Self::next`], if all of the frame has arrived. That the peer has closed is for `next` to tell.
+    /// Like [`Self::next`], but returns a frame only if it has fully arrived. Leaves it to `next` to report
+    /// that the peer closed.
     pub(crate) fn next_arrived(
         &mut self,
         stream: &Stream,
@@ -173,7 +177,7 @@ impl FrameReader {
         }
     }
 
-    /// A frame that is complete in what was already read.
+    /// Takes a complete frame from the bytes already read, if there is one.
     fn take_buffered(&mut self, lens: FrameLens) -> Result<Option<Bytes>, FrameError> {
         if self.current.is_none() && self.ahead.len() >= SIZE_LEN {
             let size = i32::from_be_bytes([self.ahead[0], self.ahead[1], self.ahead[2], self.ahead[3]]);

@@ -1,7 +1,7 @@
-//! Which connections exist, how many are allowed, and which have been silent for too long.
+//! The connection registry: enforces connection limits and idle timeouts.
 //!
-//! A client that finds no place waits for one, as in Kafka (`ConnectionQuotas`). The listener on which brokers talk to each other
-//! always has a place: for it, the connection of another listener that was silent for longest is closed.
+//! At the limit, a new client waits for a free slot, as in Kafka (`ConnectionQuotas`). The inter-broker
+//! listener always gets a slot: the longest-idle connection of another listener is closed to make room.
 
 mod eviction;
 
@@ -20,34 +20,35 @@ use tokio::time::Instant;
 use super::creation_rates::CreationRates;
 use super::memory::{Account, MemoryBudget};
 
-/// How often silent connections are looked for.
+/// Interval between scans for idle and stalled connections.
 const REAP_INTERVAL: Duration = Duration::from_secs(1);
-/// A peer that has begun a frame and sends no more of it for this long is closed.
+/// A connection is closed if a partly received frame makes no progress for this long.
 const FRAME_STALL: Duration = Duration::from_secs(30);
-/// A peer that takes no byte of a response for this long is closed.
+/// A connection is closed if the peer reads nothing of a response for this long.
 const WRITE_STALL: Duration = Duration::from_secs(60);
 
-/// Limits from the configuration; `usize::MAX` stands for none.
+/// Configured limits. `usize::MAX` means unlimited.
 #[derive(Clone, Debug)]
 pub struct ConnectionLimits {
     pub connections_max: usize,
-    /// Of all listeners together, whatever their share: more would take the descriptors that files need.
+    /// Limit across all listeners, whatever their `Share`. More sockets would use up the descriptors that
+    /// files need.
     pub sockets_max: usize,
-    /// By the listener's name, in upper case; one that is not in here has no limit of its own.
+    /// Keyed by upper-case listener name. A listener without an entry has no limit of its own.
     pub per_listener_max: HashMap<String, usize>,
     pub connections_per_ip_max: usize,
     pub per_ip_overrides: HashMap<IpAddr, usize>,
     pub idle_max: Duration,
 }
 
-/// How a listener takes part in `max.connections`.
+/// How `max.connections` applies to a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Share {
-    /// Its clients wait while there are so many.
+    /// New connections wait while the limit is reached.
     Common,
-    /// Its connections count, but never wait: others make room.
+    /// Connections count but never wait: other connections are closed to make room.
     Protected,
-    /// Its connections do not count: controllers' listeners.
+    /// Connections do not count. Used for controller listeners.
     Apart,
 }
 
@@ -68,47 +69,48 @@ struct Inner {
     entries: Slab<Arc<ConnectionEntry>>,
     per_ip: HashMap<IpAddr, usize>,
     per_listener: HashMap<Arc<str>, usize>,
-    /// Those that count for `max.connections`, and how many of them were told to make room.
+    /// Connections that count towards `max.connections`. `leaving` of them are closing to make room.
     counted: usize,
     leaving: usize,
-    /// Those that may be told so.
+    /// Connections that can still be closed to make room.
     common: usize,
 }
 
-/// What a connection is waiting for.
+/// The event that a connection is waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
-    /// The next request: `connections.max.idle.ms` counts.
+    /// The next request. `connections.max.idle.ms` applies.
     Idle,
-    /// More of a frame that has begun.
+    /// The rest of a partly received frame.
     Receiving,
-    /// That the peer takes more of a response.
+    /// The peer to read more of a response.
     Sending,
-    /// The broker: that is not idleness, however long it takes.
+    /// The broker to handle a request. This never counts as idle time.
     Working,
 }
 
-/// The bits of an activity.
+/// Mask for the `Activity` bits of `ConnectionEntry::last`.
 const ACTIVITY: u64 = 3;
 
-/// What the registry knows of one connection.
+/// The registry's state for one connection.
 #[derive(Debug)]
 pub struct ConnectionEntry {
     ip: IpAddr,
     listener: Arc<str>,
     share: Share,
     started: Instant,
-    /// Milliseconds since `started` when bytes flowed last or work began, and the [`Activity`] in the two lowest bits.
+    /// Time of the last transfer or start of work, in milliseconds since `started`, with the [`Activity`] in
+    /// the two lowest bits.
     last: AtomicU64,
     is_leaving: AtomicBool,
     account: Arc<Account>,
     /// Set when the connection must close because other requests need its memory.
     is_evicted: AtomicBool,
-    /// Told to close, or to look whether it should.
+    /// Notified when the connection must close, or must check whether it has stalled.
     closing: Notify,
 }
 
-/// Gives the slot back when the connection ends.
+/// A connection's slot in the registry, released on drop.
 #[derive(Debug)]
 pub struct ConnectionSlot {
     registry: Arc<ConnectionRegistry>,
@@ -116,7 +118,7 @@ pub struct ConnectionSlot {
     entry: Arc<ConnectionEntry>,
 }
 
-/// Where the connections of one listener are let in.
+/// Admission control for one listener.
 #[derive(Clone, Debug)]
 pub struct Gate {
     registry: Arc<ConnectionRegistry>,
@@ -126,9 +128,9 @@ pub struct Gate {
 
 enum Entrance {
     Open(ConnectionSlot),
-    /// There are as many connections as there may be.
+    /// A connection limit is reached.
     Full,
-    /// The address has as many as it may have.
+    /// The limit for the client's address is reached.
     Refused,
 }
 
@@ -150,7 +152,7 @@ impl ConnectionRegistry {
         &self.budget
     }
 
-    /// New limits count at once: where there are more connections, those close that were silent for longest.
+    /// Replaces the limits, with immediate effect. Excess connections are closed, longest idle first.
     pub fn set_limits(&self, limits: ConnectionLimits) {
         let limits = Arc::new(limits);
         self.limits.store(Arc::clone(&limits));
@@ -170,7 +172,7 @@ impl ConnectionRegistry {
         Gate { registry: Arc::clone(self), listener: Arc::clone(listener), share }
     }
 
-    /// Closes connections that are silent for too long, for ever. One task of the broker runs this.
+    /// Closes idle and stalled connections in an endless loop. The broker runs this in one task.
     pub async fn reap(self: Arc<Self>) {
         loop {
             tokio::time::sleep(REAP_INTERVAL).await;
@@ -186,13 +188,13 @@ impl ConnectionRegistry {
 }
 
 impl Gate {
-    /// A slot for a new connection, once there is one; `None` if `ip` has all that `max.connections.per.ip` allows.
+    /// Waits for a slot for a new connection. Returns `None` if `ip` has reached `max.connections.per.ip`.
     pub async fn admit(&self, ip: IpAddr) -> Option<ConnectionSlot> {
         loop {
             let freed = self.registry.slot_freed.notified();
             tokio::pin!(freed);
-            // What is freed from here on wakes every listener that waits: one whose clients do not come must not take the news
-            // from the others.
+            // From here on, a freed slot wakes every waiting listener, so that a listener without clients
+            // cannot consume a wake-up that another one needs.
             freed.as_mut().enable();
             match self.enter(ip.to_canonical()) {
                 Entrance::Open(slot) => return Some(slot),
@@ -206,8 +208,8 @@ impl Gate {
         &self.listener
     }
 
-    /// The rates at which connections are made, with what they must know of this listener: its name, and whether the rate of the
-    /// whole broker is for it.
+    /// Returns the rate limiter, the listener's name, and whether the broker-wide rate applies to this
+    /// listener.
     pub(super) fn creation_rates(&self) -> (&CreationRates, &Arc<str>, bool) {
         (&self.registry.creation_rates, &self.listener, self.share == Share::Common)
     }
@@ -252,7 +254,7 @@ impl Gate {
 }
 
 impl Inner {
-    /// Has as many connections close as there are too many, those first that were silent for longest.
+    /// Signals excess connections to close, longest idle first.
     fn make_room(&mut self, limits: &ConnectionLimits) {
         let excess = (self.counted - self.leaving).saturating_sub(limits.connections_max);
         let excess = excess.max(self.staying().saturating_sub(limits.sockets_max));
@@ -271,7 +273,7 @@ impl Inner {
         }
     }
 
-    /// Without those that were told to make room.
+    /// Returns the number of connections, excluding those that are closing to make room.
     fn staying(&self) -> usize {
         self.entries.len() - self.leaving
     }
@@ -302,13 +304,13 @@ impl ConnectionEntry {
         &self.account
     }
 
-    /// From now on the connection waits for this.
+    /// Records the connection's current activity and restarts its timeout.
     pub fn note(&self, activity: Activity) {
         self.last.store((self.now_ms() << 2) | activity as u64, Ordering::Relaxed);
     }
 
-    /// Returns when the connection is to close: to make room, or because no byte flows any more. `unsent` tells how many bytes the
-    /// peer has not taken yet of those that the kernel has; as long as they become fewer the peer is there.
+    /// Resolves when the connection must close, to make room or because it has stalled. `unsent` returns the
+    /// bytes in the kernel's send queue: as long as that number falls, the peer is alive.
     pub async fn closed(&self, unsent: impl Fn() -> usize) {
         let mut before = None;
         loop {
@@ -318,7 +320,7 @@ impl ConnectionEntry {
                 return;
             }
             match before {
-                // Told twice.
+                // Duplicate notification.
                 Some((seen, _)) if seen == last && self.silent_for(last) < FRAME_STALL => continue,
                 Some((seen, unsent)) if seen == last && left >= unsent => return,
                 _ => {}
@@ -396,7 +398,7 @@ mod tests {
         registry.gate(&Arc::from(listener), share)
     }
 
-    /// A slot, if there is one now.
+    /// Returns a slot if one is free now.
     fn now(gate: &Gate) -> Option<ConnectionSlot> {
         gate.admit(LOCAL).now_or_never().flatten()
     }
@@ -425,7 +427,7 @@ mod tests {
         let mut of_busy = Box::pin(busy.admit(LOCAL));
         assert!(of_quiet.as_mut().now_or_never().is_none() && of_busy.as_mut().now_or_never().is_none());
         drop(first);
-        // The other listener was woken first, and does not look.
+        // The other listener was woken first, but is not polled.
         assert!(of_busy.await.is_some());
         assert!(of_quiet.now_or_never().is_some(), "the slot is free again");
     }
@@ -513,7 +515,7 @@ mod tests {
         tokio::spawn(registry.clone().reap());
         slot.entry().note(Activity::Sending);
         let (started, looks) = (Instant::now(), AtomicU64::new(0));
-        // Ten times fewer, then the peer is gone.
+        // The queue shrinks on ten checks, then the peer stops reading.
         let unsent = || 20 - usize::try_from(looks.fetch_add(1, Ordering::Relaxed).min(9)).unwrap();
         slot.entry().closed(unsent).await;
         assert_eq!(started.elapsed().as_secs() / WRITE_STALL.as_secs(), 11);

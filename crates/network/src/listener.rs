@@ -13,8 +13,8 @@ use super::limits::{ConnectionSlot, Gate};
 /// Pause after a failed accept (out of descriptors), so that the loop does not spin.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Binds `address` and starts to queue connections; they are accepted by [`accept_loop`]. The errors are the operating system's,
-/// `AddrInUse` above all.
+/// Binds `address` and starts queueing connections for [`accept_loop`]. Returns OS errors unchanged, most
+/// often `AddrInUse`.
 fn bind(address: SocketAddr, backlog: i32) -> io::Result<StdListener> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
     if address.is_ipv6() && address.ip().is_unspecified() {
@@ -27,16 +27,16 @@ fn bind(address: SocketAddr, backlog: i32) -> io::Result<StdListener> {
     Ok(socket.into())
 }
 
-/// Listens where a configuration says. An empty host is all addresses of this machine, IPv6 and IPv4.
+/// Listens on a configured address. An empty host means all IPv6 and IPv4 addresses of this machine.
 ///
 /// # Errors
-/// As the operating system gives it, `AddrInUse` above all; also for a name that has no address.
+/// Returns the OS error, most often `AddrInUse`. Also fails if `host` does not resolve.
 pub async fn open(host: &str, port: u16, backlog: i32) -> io::Result<StdListener> {
     if !host.is_empty() {
         return bind(resolve(host, port).await?, backlog);
     }
     match bind((Ipv6Addr::UNSPECIFIED, port).into(), backlog) {
-        // A machine without IPv6.
+        // Fall back to IPv4 on a machine without IPv6.
         Err(error) if !matches!(error.kind(), io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied) => {
             bind((Ipv4Addr::UNSPECIFIED, port).into(), backlog)
         }
@@ -44,15 +44,15 @@ pub async fn open(host: &str, port: u16, backlog: i32) -> io::Result<StdListener
     }
 }
 
-/// The address to listen on. Where a name has addresses of both kinds, clients try IPv4 as well; a second socket
-/// would need a second port.
+/// Resolves the address to listen on. Prefers IPv4 if a name has both kinds of address: clients try IPv4 too,
+/// and a second socket would need a second port.
 async fn resolve(host: &str, port: u16) -> io::Result<SocketAddr> {
     let addresses = lookup_host((host, port)).await?;
     let preferred = addresses.min_by_key(SocketAddr::is_ipv6);
     preferred.ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
 }
 
-/// Hands each accepted connection with its slot to `serve`, for ever.
+/// Passes each accepted connection and its slot to `serve`. Never returns.
 pub async fn accept_loop(
     listener: TcpListener,
     gate: Gate,

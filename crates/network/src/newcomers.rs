@@ -1,7 +1,7 @@
-//! Connections whose clients are not known yet: so many at once, and each for so long.
+//! Limits the number and the lifetime of unauthenticated connections.
 //!
-//! When there are too many, the one that has waited longest goes. Whoever logs in without delay gets in, however many others
-//! connect and say nothing.
+//! At the limit, the oldest is closed. A client that authenticates promptly therefore gets in, however many
+//! others connect and stay silent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-/// All newcomers of a node.
+/// All unauthenticated connections of a node.
 #[derive(Debug)]
 pub struct Newcomers {
     max: usize,
@@ -19,12 +19,12 @@ pub struct Newcomers {
 
 #[derive(Debug, Default)]
 struct Waiting {
-    /// In the order of their coming.
+    /// Keyed by arrival order.
     leave: BTreeMap<u64, CancellationToken>,
     next: u64,
 }
 
-/// Held until the client is known, or gone.
+/// Held until the client authenticates or disconnects.
 #[derive(Debug)]
 pub struct Newcomer {
     all: Arc<Newcomers>,
@@ -32,7 +32,7 @@ pub struct Newcomer {
     settled: CancellationToken,
 }
 
-/// How long the connection of a newcomer may last.
+/// Bounds the lifetime of an unauthenticated connection.
 #[derive(Debug)]
 pub struct Welcome {
     leave: CancellationToken,
@@ -62,7 +62,8 @@ impl Newcomers {
 }
 
 impl Welcome {
-    /// Returns when the connection must end because its client is still not known: after `max`, or to make room.
+    /// Resolves when the connection must close because it is still unauthenticated: after `max`, or to make
+    /// room.
     pub async fn outstayed(self, max: Duration) {
         tokio::select! {
             () = self.settled.cancelled() => std::future::pending().await,

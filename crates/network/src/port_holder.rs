@@ -1,4 +1,4 @@
-//! Which process listens at a port. As far as `/proc` shows it: processes of other users stay unknown.
+//! Finds the process that listens on a port, using `/proc`. Processes of other users are not visible.
 
 use std::fmt;
 use std::fs;
@@ -28,8 +28,8 @@ pub fn find(port: u16) -> Option<PortHolder> {
         })
 }
 
-/// Sockets in state LISTEN at `port`. The columns: number, local address, remote address, state, …, the tenth is the
-/// inode.
+/// Returns the sockets in state LISTEN on `port`. The table's columns start with number, local address,
+/// remote address and state. The tenth is the inode.
 fn inodes_in(table: &str, port: u16) -> Vec<String> {
     const LISTEN: &str = "0A";
     let suffix = format!(":{port:04X}");

@@ -1,4 +1,4 @@
-//! What goes back to a client: bytes and slices of segment files, sent in order without copying record bytes.
+//! Responses: bytes and slices of segment files, sent in order without copying record data.
 
 use std::io;
 use std::time::Duration;
@@ -19,10 +19,10 @@ use crate::tls::TlsStream;
 /// Below this, copying a slice into the response costs less than a `sendfile` call.
 const SENDFILE_MIN: usize = 16 << 10;
 
-/// Small parts are gathered until they are so much, and leave with one send.
+/// Small parts are gathered into one send of about this size.
 const GATHERED_BYTES: usize = 64 << 10;
 
-/// So much is read into the page cache at once before it is sent.
+/// Bytes loaded into the page cache at a time before they are sent.
 const FILL_BYTES: usize = 1 << 20;
 
 /// Bytes of a mapped slice offered for encryption at once: the size of rustls's send buffer.
@@ -51,11 +51,11 @@ impl Part {
 #[derive(Debug, Default)]
 pub struct Response {
     pub parts: Vec<Part>,
-    /// Of the request that it answers; `None` for one that is not counted.
+    /// Timing of the request that this answers, or `None` if it is not counted in the metrics.
     pub stamp: Option<RequestStamp>,
-    /// The connection ends behind it.
+    /// Whether the connection closes after this response.
     pub is_last: bool,
-    /// The client has used more than its quota: its next request is not read for so long.
+    /// Throttle time of a client that exceeded its quota. Its next request is not read for this long.
     pub muted_for: Duration,
     /// Memory of the encoded bytes, if they are large. The connection holds it until they are sent.
     pub memory: Option<Box<Reservation>>,
@@ -66,7 +66,7 @@ impl Response {
         Self { parts: vec![Part::Bytes(bytes)], ..Self::default() }
     }
 
-    /// In bytes.
+    /// Returns the size in bytes.
     pub fn len(&self) -> usize {
         self.parts.iter().map(Part::len).sum()
     }
@@ -75,17 +75,18 @@ impl Response {
         self.len() == 0
     }
 
-    /// Whether it is small, needs no disk, and changes nothing for the requests behind it.
+    /// Returns whether the response is small, needs no disk access, and does not affect the following
+    /// requests.
     pub(crate) fn may_share_a_send(&self) -> bool {
         let is_small = matches!(&self.parts[..], [Part::Bytes(bytes)] if bytes.len() < SENDFILE_MIN);
         is_small && !self.is_last && self.muted_for.is_zero()
     }
 
-    /// Sends the whole frame. When this returns `Ok`, the kernel has taken every byte. `progress` hears when it took some after it had
-    /// no room, and when a part has come from the disk.
+    /// Sends the whole frame. On `Ok`, the kernel has accepted every byte. Calls `progress` when a blocked
+    /// socket accepts more bytes, and when a part has been read from disk.
     ///
     /// # Errors
-    /// What the socket or the segment file reports; the frame is then incomplete and the connection must close.
+    /// Fails on a socket or segment file error. The frame is then incomplete and the connection must close.
     pub async fn send(self, stream: &Stream, progress: impl Fn()) -> io::Result<()> {
         let stream = match stream {
             Stream::Plain(socket) => socket,
@@ -124,7 +125,7 @@ impl Response {
                 Part::Slice(slice) => send_slice_encrypted(stream, &slice, &progress).await?,
             }
         }
-        // Whatever the last part was.
+        // Any kind of last part may have left bytes in the TLS buffer.
         stream.flush(&progress).await
     }
 }
@@ -153,7 +154,7 @@ async fn send_bytes(
     more: bool,
     progress: &impl Fn(),
 ) -> io::Result<()> {
-    // MSG_MORE lets a header leave in one packet with the records behind it.
+    // MSG_MORE lets a header share a packet with the records that follow it.
     let flags = SendFlags::NOSIGNAL | if more { SendFlags::MORE } else { SendFlags::empty() };
     while !bytes.is_empty() {
         let send = || rustix::net::send(stream, bytes, flags).map_err(io::Error::from);
@@ -170,7 +171,7 @@ async fn send_bytes(
     Ok(())
 }
 
-/// Gives `bytes` with those of the slice behind them.
+/// Appends the contents of `slice` to `bytes`.
 async fn read(slice: LogSlice, mut bytes: Vec<u8>, progress: &impl Fn()) -> io::Result<Vec<u8>> {
     match without_waiting(|| slice.read_unmapped_to(&mut bytes)) {
         Some(read) => read.map(|()| bytes),
@@ -189,7 +190,9 @@ async fn send_file(stream: &TcpStream, mut slice: LogSlice, progress: &impl Fn()
     Ok(())
 }
 
-/// `sendfile` waits for what is not in the page cache. Returns how far into the slice it need not; all is before `from`.
+/// Ensures that the next part of the slice is in the page cache, because `sendfile` would otherwise block on
+/// the disk. Bytes before `from` are already done. Returns the position in the slice up to which it is safe
+/// to send.
 async fn in_cache(slice: LogSlice, from: usize, progress: &impl Fn()) -> io::Result<(LogSlice, usize)> {
     let len = slice.len();
     if slice.is_new() {
@@ -202,14 +205,15 @@ async fn in_cache(slice: LogSlice, from: usize, progress: &impl Fn()) -> io::Res
     from_disk(move || slice.fill_cache(from, to).map(|()| (slice, to)), progress).await
 }
 
-/// The peer is not to blame for the time that a disk takes.
+/// Runs `work` on the blocking pool, then reports progress so that disk time does not count as a stall of the
+/// peer.
 async fn from_disk<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static, progress: &impl Fn()) -> T {
     let done = file_work::run(work).await;
     progress();
     done
 }
 
-/// Sends what lies between two positions in the slice.
+/// Sends the range `from..to` of the slice.
 async fn send_part(
     stream: &TcpStream,
     slice: &LogSlice,
@@ -256,7 +260,7 @@ mod tests {
 
     use super::*;
 
-    /// More than the kernel keeps for both ends.
+    /// Larger than the kernel's send and receive buffers together.
     const LARGE: usize = 32 << 20;
 
     #[tokio::test]

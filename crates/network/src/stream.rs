@@ -1,4 +1,4 @@
-//! The bytes of a connection: as they are, or within TLS.
+//! A connection's byte stream, plaintext or TLS.
 
 use std::io;
 
@@ -8,7 +8,8 @@ use tokio::net::TcpStream;
 
 use crate::tls::TlsStream;
 
-/// Both read and write with `&self`. A plain one has its records sent by the kernel, from the file to the socket.
+/// Both variants read and write through `&self`. On a plaintext stream, the kernel sends records straight
+/// from the file to the socket.
 #[derive(Debug)]
 pub enum Stream {
     Plain(TcpStream),
@@ -24,7 +25,7 @@ impl Stream {
         }
     }
 
-    /// Waits until there is something to read, or the end.
+    /// Waits for data or end of stream.
     pub(crate) async fn readable(&self) -> io::Result<()> {
         match self {
             Self::Plain(socket) => socket.readable().await,
@@ -32,7 +33,7 @@ impl Stream {
         }
     }
 
-    /// What has come, at most as much as `buffer` takes; 0 at the end.
+    /// Reads available bytes into `buffer` without waiting. Returns 0 at end of stream.
     pub(crate) fn receive(&self, buffer: &mut [u8]) -> io::Result<usize> {
         match self {
             Self::Plain(socket) => receive(socket, buffer),
@@ -40,7 +41,6 @@ impl Stream {
         }
     }
 
-    /// Sends all of some bytes.
     pub(crate) async fn write_all(&self, mut bytes: &[u8]) -> io::Result<()> {
         let socket = match self {
             Self::Plain(socket) => socket,
@@ -58,17 +58,18 @@ impl Stream {
         Ok(())
     }
 
-    /// Tells the peer that nothing more comes, as far as its socket takes that at once.
+    /// Sends TLS `close_notify`, if the socket accepts it without blocking.
     pub(crate) fn end(&self) {
         if let Self::Tls(stream) = self {
             stream.end();
         }
     }
 
-    /// Resolves when the peer has gone; never, if it has sent something instead, which waits.
+    /// Resolves when the peer disconnects. Never resolves if unread data is waiting.
     pub(crate) async fn closed(&self) -> io::Result<()> {
         match self {
-            // Not `ready`: that may still hold from the read that brought the request, and would tell nothing any more.
+            // `ready` would not work here: readiness may still be set from the read that delivered the
+            // request.
             Self::Plain(socket) => match socket.peek(&mut [0]).await? {
                 0 => Ok(()),
                 _ => std::future::pending().await,
@@ -78,13 +79,13 @@ impl Stream {
     }
 }
 
-/// Less than `buffer` takes has emptied the socket: the next read waits for the socket's word instead of asking in vain, which
-/// spares a small request one of its four system calls.
+/// Reads from the socket. A short read means that the socket is drained, so the next read waits for readiness
+/// instead of failing with `WouldBlock`. This saves one of the four system calls of a small request.
 fn receive(stream: &TcpStream, buffer: &mut [u8]) -> io::Result<usize> {
     let mut received = 0;
     let is_drained = stream.try_io(Interest::READABLE, || {
         received = rustix::net::recv(stream, &mut *buffer, RecvFlags::empty())?.1;
-        // How the runtime learns that nothing is left. An end stays readable.
+        // `WouldBlock` makes the runtime clear readiness. At end of stream, the socket stays readable.
         if received == 0 || received == buffer.len() { Ok(()) } else { Err(io::ErrorKind::WouldBlock.into()) }
     });
     match is_drained {

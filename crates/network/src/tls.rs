@@ -1,6 +1,6 @@
-//! TLS: this node's keys, whom it trusts, and the bytes of a connection within it.
+//! TLS: this node's keys, its trusted certificates, and encrypted streams.
 //!
-//! rustls does the work, with one provider of cryptography, which is always passed to it.
+//! Built on rustls with a single crypto provider, which is always passed explicitly.
 
 mod any_name;
 mod contents;
@@ -15,6 +15,6 @@ mod stream;
 
 pub use material::{Material, TlsError};
 pub use renewal::{ClientTls, ServerTls, Tls};
-/// Why a handshake fails, and what is wrong with a certificate, as rustls says it.
+/// The rustls errors for invalid certificates and failed handshakes.
 pub use rustls::{CertificateError, Error as TlsFailure};
 pub use stream::{HandshakeError, TlsStream};

@@ -1,4 +1,4 @@
-//! What a peer has not taken yet.
+//! Queries the length of a socket's send queue.
 #![allow(unsafe_code)]
 
 use std::os::fd::AsFd;
@@ -7,7 +7,8 @@ use rustix::ioctl::{Getter, Opcode, ioctl};
 
 const TIOCOUTQ: Opcode = libc::TIOCOUTQ as Opcode;
 
-/// Bytes that were written to a socket and that its peer has not acknowledged; 0 if the socket does not say.
+/// Returns the number of bytes written to the socket that the peer has not acknowledged, or 0 if the query
+/// fails.
 pub(super) fn unsent_bytes(socket: impl AsFd) -> usize {
     // SAFETY: the kernel answers TIOCOUTQ with one int.
     let answer = unsafe { ioctl(socket, Getter::<TIOCOUTQ, libc::c_int>::new()) };

@@ -1,4 +1,5 @@
-//! Small documents of web servers, such as the keys and tokens of an identity provider: one request, one answer, the end.
+//! A minimal HTTP client for small documents, such as an identity provider's keys and tokens. Each connection
+//! carries one request.
 
 mod url;
 
@@ -27,19 +28,19 @@ pub struct WebAddress {
     path: String,
 }
 
-/// What is said to a server beside the address. The default asks for a document.
+/// The optional parts of an HTTP request. The default is a plain GET.
 #[derive(Clone, Debug, Default)]
 pub struct WebQuestion<'a> {
-    /// As the header says it, such as `Basic …`.
+    /// Value of the `Authorization` header, such as `Basic …`.
     pub authorization: Option<Secret>,
     /// Content type and content of a POST.
     pub body: Option<(&'a str, &'a str)>,
 }
 
-/// What a server says.
+/// An HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WebAnswer {
-    /// The first line.
+    /// The status line.
     pub status: String,
     pub body: Vec<u8>,
 }
@@ -68,10 +69,11 @@ impl WebAddress {
         is_possible.then_some(Self { is_tls, host, port, path })
     }
 
-    /// The document, if the server has it. `authorization`: as in [`WebQuestion`].
+    /// Fetches the document. `authorization` is as in [`WebQuestion`].
     ///
     /// # Errors
-    /// The server cannot be reached within ten seconds, is not trusted, answers anything but 200, or more than a MiB.
+    /// The server does not respond within ten seconds, is not trusted, or sends a status other than 200 or
+    /// more than 1 MiB.
     pub async fn get(&self, tls: &Arc<ClientTls>, authorization: Option<&Secret>) -> io::Result<Vec<u8>> {
         let question = WebQuestion { authorization: authorization.cloned(), body: None };
         let answer = self.ask(Some(tls), &question).await?;
@@ -81,22 +83,23 @@ impl WebAddress {
         }
     }
 
-    /// `https`: there is TLS to be had for [`Self::ask`].
+    /// Returns whether the scheme is `https`, in which case [`Self::ask`] needs a TLS configuration.
     #[must_use]
     pub fn is_tls(&self) -> bool {
         self.is_tls
     }
 
-    /// Another document of the same server: `path` goes on where this address ends.
+    /// Returns this address with `path` appended.
     #[must_use]
     pub fn below(&self, path: &str) -> Self {
         Self { path: format!("{}{path}", self.path.trim_end_matches('/')), ..self.clone() }
     }
 
-    /// Whatever the server says.
+    /// Sends a request and returns the response, whatever its status.
     ///
     /// # Errors
-    /// The server cannot be reached within ten seconds, is not trusted, or answers no HTTP, or more than a MiB.
+    /// The server does not respond within ten seconds, is not trusted, or sends invalid HTTP or more than 1
+    /// MiB.
     pub async fn ask(
         &self,
         tls: Option<&Arc<ClientTls>>,
@@ -168,7 +171,7 @@ fn answer(answer: &[u8]) -> io::Result<WebAnswer> {
     Ok(WebAnswer { status, body })
 }
 
-/// What comes in chunks, each with its length in front.
+/// Decodes a body with chunked transfer encoding.
 fn joined(mut rest: &[u8]) -> Option<Vec<u8>> {
     const LINE_END: &[u8] = b"\r\n";
     let mut content = Vec::new();

@@ -12,7 +12,7 @@ use crate::memory::MemoryBudget;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// Answers as many requests as there are replies, and remembers them.
+/// A service that plays back scripted replies and records the requests.
 struct Scripted(VecDeque<Reply>, Arc<Mutex<Vec<Bytes>>>);
 
 impl Service for Scripted {
@@ -28,7 +28,7 @@ impl Service for Scripted {
     fn answered(&mut self, _: Option<&RequestStamp>, _: usize) {}
 }
 
-/// A client, and what becomes of its connection: the requests that were read.
+/// Returns a client, and a future that yields the requests that were read once the connection ends.
 async fn serve_with<const N: usize>(replies: [Reply; N]) -> (TcpStream, impl Future<Output = Vec<Bytes>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();

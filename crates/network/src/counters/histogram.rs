@@ -1,4 +1,5 @@
-//! Durations in buckets: four to each doubling, so that a quantile is off by an eighth at most.
+//! Duration histogram with four buckets per doubling, so that a quantile is overestimated by at most a
+//! quarter.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -8,7 +9,6 @@ const PER_DOUBLING: u32 = 4;
 const DOUBLINGS: u32 = 27;
 const BUCKETS: usize = ((DOUBLINGS - 1) * PER_DOUBLING) as usize;
 
-/// Counts durations.
 #[derive(Debug)]
 pub struct Histogram {
     buckets: [AtomicU64; BUCKETS],
@@ -21,7 +21,7 @@ impl Default for Histogram {
     }
 }
 
-/// What was counted, at one moment.
+/// A snapshot of a histogram.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counted {
     buckets: [u64; BUCKETS],
@@ -52,7 +52,8 @@ impl Histogram {
     }
 }
 
-/// The first four are single microseconds. Too long a duration is in the last one.
+/// Returns the bucket for a duration. The first four are one microsecond wide, and the last also takes all
+/// longer durations.
 fn bucket_of(us: u64) -> usize {
     if us < u64::from(PER_DOUBLING) {
         return us as usize;
@@ -62,7 +63,7 @@ fn bucket_of(us: u64) -> usize {
     (((doubling - 1) * PER_DOUBLING + quarter) as usize).min(BUCKETS - 1)
 }
 
-/// Where a bucket ends, exclusive.
+/// Returns the exclusive upper bound of a bucket.
 fn end_us(bucket: usize) -> u64 {
     let bucket = bucket as u64;
     let per_doubling = u64::from(PER_DOUBLING);
@@ -84,14 +85,14 @@ impl Counted {
         self.sum_us
     }
 
-    /// How many took less than `2^doubling` microseconds.
+    /// Returns the number of samples below `2^doubling` microseconds.
     #[must_use]
     pub fn below(&self, doubling: u32) -> u64 {
         let buckets = (doubling.saturating_sub(1) * PER_DOUBLING) as usize;
         self.buckets.iter().take(buckets).sum()
     }
 
-    /// The same, and so many that took no time.
+    /// Adds `count` samples of zero duration.
     #[must_use]
     pub fn with_zeros(mut self, count: u64) -> Self {
         if let Some(shortest) = self.buckets.first_mut() {
@@ -100,7 +101,7 @@ impl Counted {
         self
     }
 
-    /// What both counted.
+    /// Merges two snapshots.
     #[must_use]
     pub fn and(mut self, other: &Self) -> Self {
         for (bucket, more) in self.buckets.iter_mut().zip(&other.buckets) {
@@ -110,7 +111,7 @@ impl Counted {
         self
     }
 
-    /// What was counted since `earlier`.
+    /// Returns the samples recorded since `earlier`.
     #[must_use]
     pub fn since(&self, earlier: &Self) -> Self {
         let mut since = self.clone();
@@ -121,8 +122,8 @@ impl Counted {
         since
     }
 
-    /// The duration in microseconds that the share `quantile` did not exceed, the end of its bucket; `None` if nothing
-    /// was counted.
+    /// Returns the upper bound, in microseconds, of the bucket that contains `quantile`, or `None` if there
+    /// are no samples.
     #[must_use]
     #[allow(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     pub fn quantile_us(&self, quantile: f64) -> Option<u64> {

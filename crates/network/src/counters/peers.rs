@@ -1,8 +1,8 @@
-//! What this node asks of others.
+//! Counters for requests that this node sends to other nodes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Requests to other nodes and what came back, sizes of frames included.
+/// Requests to other nodes and their responses. Byte counts include the frame size field.
 #[derive(Debug, Default)]
 pub struct PeerTraffic {
     pub requests: AtomicU64,

@@ -1,4 +1,4 @@
-//! Requests by API: how many in which version, how long they took and for what, which errors they were answered with.
+//! Request metrics per API: counts by version, latency by stage, and error codes.
 
 mod stamp;
 
@@ -13,29 +13,29 @@ use super::shards::Shards;
 
 pub use stamp::RequestStamp;
 
-/// Fetches of followers count by themselves, behind the keys of all APIs.
+/// Follower fetches are counted separately, at an index above all API keys.
 const FETCH_FOLLOWER: u8 = 126;
 const KINDS: usize = 127;
-/// Higher than any that Kafka knows.
+/// Higher than any API version in Kafka.
 const VERSIONS: usize = 24;
-/// From −1 on; what is beyond counts as the first, UNKNOWN_SERVER_ERROR.
+/// Number of error codes tracked, starting at −1. Codes out of range count as −1, `UNKNOWN_SERVER_ERROR`.
 const ERROR_CODES: usize = 160;
 
-/// What metrics tell requests apart by.
+/// The request type by which metrics are labelled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RequestKind(u8);
 
-/// All requests of a broker.
+/// Request metrics of one broker.
 #[derive(Debug)]
 pub struct RequestMetrics {
     shards: Shards<Kinds>,
-    /// Errors are few: they need no shards.
+    /// Not sharded, because errors are rare.
     errors: Box<[OnceLock<Box<Errors>>]>,
 }
 
 type Errors = [AtomicU64; ERROR_CODES];
 
-/// Made for a kind when the first request of it is answered.
+/// Counters per request kind, allocated when the first request of that kind is answered.
 #[derive(Debug)]
 struct Kinds(Box<[OnceLock<Box<OfKind>>]>);
 
@@ -44,29 +44,29 @@ struct OfKind {
     by_version: [AtomicU64; VERSIONS],
     times: Histogram,
     first_stages: Histogram,
-    /// Only of those that waited, as are the next.
+    /// `waits` and `turns` only record requests that actually waited.
     waits: Histogram,
     turns: Histogram,
     sendings: Histogram,
 }
 
-/// The requests of one kind, at one moment.
+/// A snapshot of the metrics of one request kind.
 #[derive(Clone, Debug, Default)]
 pub struct CountedRequests {
     pub by_version: [u64; VERSIONS],
-    /// From the request's arrival until its response has left.
+    /// Total time from the request's arrival until its response was sent.
     pub times: Counted,
-    /// What was done at once.
+    /// Time spent in stage 1.
     pub first_stages: Counted,
-    /// For replicas, disks, records or other members.
+    /// Time spent waiting for replicas, disks, records or other group members.
     pub waits: Counted,
-    /// Until the responses before it had left.
+    /// Time spent waiting for earlier responses to be sent.
     pub turns: Counted,
     pub sendings: Counted,
 }
 
 impl CountedRequests {
-    /// Those of both.
+    /// Merges two snapshots.
     #[must_use]
     pub fn and(mut self, other: &Self) -> Self {
         for (sum, count) in self.by_version.iter_mut().zip(&other.by_version) {
@@ -84,7 +84,7 @@ impl CountedRequests {
 }
 
 impl RequestKind {
-    /// A follower's fetch is [`RequestKind::fetch_of_follower`].
+    /// Returns the kind for an API. For follower fetches, use [`RequestKind::fetch_of_follower`].
     #[must_use]
     pub fn of(api_key: ApiKey) -> Self {
         Self(u8::try_from(api_key.code()).unwrap_or(FETCH_FOLLOWER - 1))
@@ -95,7 +95,7 @@ impl RequestKind {
         Self(FETCH_FOLLOWER)
     }
 
-    /// As in `request="…"`.
+    /// Returns the value of the `request` label.
     #[must_use]
     pub fn name(self) -> &'static str {
         match ApiKey::from_code(i16::from(self.0)) {
@@ -105,7 +105,7 @@ impl RequestKind {
         }
     }
 
-    /// Whether it is a consumer's fetch or a follower's.
+    /// Returns whether this is a fetch, from either a consumer or a follower.
     #[must_use]
     pub fn is_fetch(self) -> bool {
         self == Self::of(ApiKey::Fetch) || self == Self::fetch_of_follower()
@@ -134,7 +134,7 @@ impl Default for RequestMetrics {
 }
 
 impl RequestMetrics {
-    /// The response has left, or there is none.
+    /// Records a completed request: its response was sent, or it has none.
     #[inline]
     pub fn answered(&self, stamp: &RequestStamp) {
         let Some(slot) = self.shards.here().0.get(stamp.kind.index()) else { return };
@@ -148,7 +148,7 @@ impl RequestMetrics {
         let [first_stage, wait, turn] = stamp.parts();
         of_kind.first_stages.record(first_stage);
         of_kind.sendings.record(took.saturating_sub(first_stage + wait + turn));
-        // Most wait for nothing, and that is known without a counter.
+        // Most requests do not wait. Their zeros are derived from the total when the metrics are read.
         for (histogram, waited) in [(&of_kind.waits, wait), (&of_kind.turns, turn)] {
             if waited > Duration::ZERO {
                 histogram.record(waited);
@@ -156,7 +156,7 @@ impl RequestMetrics {
         }
     }
 
-    /// An error code of a response; 0 is none.
+    /// Counts an error code in a response. Code 0 is ignored.
     #[inline]
     pub fn error(&self, kind: RequestKind, code: i16) {
         if code != 0 {
@@ -175,7 +175,7 @@ impl RequestMetrics {
         }
     }
 
-    /// The kinds that there were requests of.
+    /// Returns a snapshot for each kind that has had requests.
     #[must_use]
     pub fn counted(&self) -> Vec<(RequestKind, CountedRequests)> {
         let mut all = Vec::new();
@@ -203,7 +203,7 @@ impl RequestMetrics {
         all
     }
 
-    /// Kind, error code and how often.
+    /// Returns `(kind, error code, count)` for each error that has occurred.
     #[must_use]
     pub fn errors(&self) -> Vec<(RequestKind, i16, u64)> {
         let mut all = Vec::new();

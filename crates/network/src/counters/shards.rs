@@ -2,14 +2,14 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// More threads than this share.
+/// With more threads than this, several threads share a shard.
 const SHARDS_MAX: usize = 64;
 
-/// A `T` for each worker thread, or for few of them.
+/// One `T` per worker thread, or per small group of threads.
 #[derive(Debug)]
 pub struct Shards<T>(Box<[Shard<T>]>);
 
-/// Two cache lines, since processors fetch them in pairs.
+/// Aligned to two cache lines, because CPUs fetch them in pairs.
 #[derive(Debug, Default)]
 #[repr(align(128))]
 struct Shard<T>(T);
@@ -18,7 +18,7 @@ thread_local! {
     static THREAD: usize = next_thread();
 }
 
-/// Threads in the order in which they first count something.
+/// Numbers threads in the order of their first use of a counter.
 fn next_thread() -> usize {
     static NEXT: AtomicUsize = AtomicUsize::new(0);
     NEXT.fetch_add(1, Ordering::Relaxed)
@@ -33,7 +33,7 @@ impl<T: Default> Default for Shards<T> {
 }
 
 impl<T> Shards<T> {
-    /// The one of this thread.
+    /// Returns the current thread's shard.
     #[inline]
     #[allow(clippy::indexing_slicing, reason = "the index is masked by the length, a power of two")]
     pub fn here(&self) -> &T {

@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::shards::Shards;
 
-/// What comes and goes on one listener.
+/// Traffic counters of one listener.
 #[derive(Debug)]
 pub struct ListenerTraffic {
     pub name: Arc<str>,
     shards: Shards<Counters>,
-    /// Clients that have said who they are, and those that were not believed.
+    /// Successful authentications. Failures are counted in `logins_failed`.
     logins: AtomicU64,
     logins_failed: AtomicU64,
 }
@@ -23,11 +23,11 @@ struct Counters {
     bytes_out: AtomicU64,
 }
 
-/// Counts one connection from its start to its end.
+/// Counts a connection as open until dropped.
 #[derive(Debug)]
 pub struct OpenConnection(Arc<ListenerTraffic>);
 
-/// What was counted, at one moment.
+/// A snapshot of a listener's traffic counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CountedTraffic {
     pub opened: u64,
@@ -46,7 +46,8 @@ impl ListenerTraffic {
     pub fn counted(&self) -> CountedTraffic {
         let mut sum = CountedTraffic::default();
         for shard in self.shards.iter() {
-            // Closed ones first: what closes meanwhile then seems open rather than never opened.
+            // Read `closed` first, so that a connection that closes meanwhile appears open rather than never
+            // opened.
             sum.closed += shard.closed.load(Ordering::Relaxed);
             sum.bytes_in += shard.bytes_in.load(Ordering::Relaxed);
             sum.bytes_out += shard.bytes_out.load(Ordering::Relaxed);
@@ -62,7 +63,7 @@ impl ListenerTraffic {
         counter.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Those that succeeded and those that failed.
+    /// Returns the numbers of successful and failed authentications.
     #[must_use]
     pub fn logins(&self) -> (u64, u64) {
         (self.logins.load(Ordering::Relaxed), self.logins_failed.load(Ordering::Relaxed))

@@ -1,4 +1,4 @@
-//! Servers that are trusted whatever their name is: `ssl.endpoint.identification.algorithm` set to nothing.
+//! Server verification without the host name check, for an empty `ssl.endpoint.identification.algorithm`.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 
-/// Asks for everything but the name.
+/// Verifies everything except the host name.
 #[derive(Debug)]
 pub(super) struct AnyName(pub(super) Arc<WebPkiServerVerifier>);
 
@@ -20,7 +20,7 @@ impl ServerCertVerifier for AnyName {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        // The name is looked at last: who fails there has passed everything else.
+        // The name is checked last, so a certificate that fails here has passed all other checks.
         match self.0.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now) {
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },

@@ -1,4 +1,4 @@
-//! What is in a key or trust store, whatever its format.
+//! The contents of a keystore or truststore, independent of its format.
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use security::Certificate;
@@ -10,7 +10,8 @@ pub(super) struct Contents {
 }
 
 impl Contents {
-    /// The certificates as TLS wants them: the owner's first, and behind each the one of its issuer. Stores have them in any order.
+    /// Orders certificates as TLS requires: the leaf first, and each one followed by its issuer. Keystores
+    /// hold them in any order.
     pub(super) fn chain(certificates: Vec<CertificateDer<'static>>) -> Vec<CertificateDer<'static>> {
         let parsed: Option<Vec<Certificate>> =
             certificates.iter().map(|der| Certificate::parse(der)).collect();

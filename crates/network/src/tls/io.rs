@@ -1,4 +1,4 @@
-//! A connection within TLS as tokio's traits have it, for programs of others, such as a server of HTTP.
+//! `AsyncRead` and `AsyncWrite` for a TLS stream, for use with libraries such as an HTTP server.
 
 use std::io;
 use std::pin::Pin;
@@ -30,12 +30,12 @@ impl AsyncRead for TlsStream {
 
 impl AsyncWrite for TlsStream {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        // What was encrypted before leaves first: no more than one piece waits here.
+        // Send earlier ciphertext first, so that at most one chunk is buffered.
         ready!(self.poll_send(context))?;
         let taken = self.encrypt(bytes)?;
         match self.poll_send(context) {
             Poll::Ready(Err(error)) => Poll::Ready(Err(error)),
-            // The rest goes with the next write, or a flush.
+            // The rest is sent by the next write or flush.
             _ => Poll::Ready(Ok(taken)),
         }
     }

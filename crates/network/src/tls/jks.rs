@@ -1,4 +1,4 @@
-//! Java's own key stores (JKS), for reading.
+//! Reader for Java keystores (JKS).
 //!
 //! ```text
 //! FEEDFEED, version, count, then for each entry
@@ -19,7 +19,7 @@ const BROKEN: &str = "it is no whole JKS store";
 
 struct Input<'a>(&'a [u8]);
 
-/// All keys and certificates. The error is a sentence for people.
+/// Reads all keys and certificates. The error is a message for the user.
 pub(super) fn read(bytes: &[u8], key_password: &str) -> Result<Contents, &'static str> {
     let mut input = Input(bytes.get(MAGIC.len()..).unwrap_or_default());
     let _version = input.number().ok_or(BROKEN)?;
@@ -67,7 +67,8 @@ impl<'a> Input<'a> {
     }
 }
 
-/// The key is combined with a chain of hashes that begins with the password and a salt: `salt, key, hash`.
+/// Decrypts a key stored as `salt, key, hash`. The key is XORed with a hash chain seeded by the password and
+/// the salt.
 fn unprotect(info: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, &'static str> {
     let data = Elements(info).expect(SEQUENCE).and_then(|info| {
         let mut parts = info.elements();

@@ -1,4 +1,5 @@
-//! Keys and certificates, out of the files and texts that the configuration names: PEM, PKCS12 or JKS, as the bytes say.
+//! Loads keys and certificates from the configured files or inline text. The format (PEM, PKCS12 or JKS) is
+//! detected from the content.
 
 use std::fmt;
 use std::path::Path;
@@ -13,17 +14,17 @@ use super::contents::Contents;
 use super::pbes2::OLD_CIPHER;
 use super::{jks, pkcs12};
 
-/// What TLS needs of this node.
+/// This node's TLS key material.
 pub struct Material {
-    /// The certificates, the node's own first, and its key.
+    /// The certificate chain, leaf first, and the private key.
     pub own: Option<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>)>,
-    /// The authorities that are trusted; `None`: those of the system.
+    /// Trusted CA certificates. `None` selects the system's CAs.
     pub trusted: Option<Vec<CertificateDer<'static>>>,
-    /// Lists of certificates that count no more.
+    /// Certificate revocation lists (CRLs).
     pub revocations: Vec<CertificateRevocationListDer<'static>>,
 }
 
-/// Why TLS cannot be set up. Never tells a key.
+/// An error in setting up TLS. Never contains key material.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     #[error("{place}: {error}")]
@@ -41,10 +42,10 @@ impl fmt::Debug for Material {
 }
 
 impl Material {
-    /// Reads files.
+    /// Loads the configured keystore, truststore and CRLs. Reads files.
     ///
     /// # Errors
-    /// A file cannot be read, or has no such thing.
+    /// A file is unreadable or lacks the expected content.
     pub fn load(config: &TlsConfig) -> Result<Self, TlsError> {
         let own = match &config.keystore {
             Some(store) => Some(own_keys(store, config.key_password.as_ref())?),
@@ -79,7 +80,8 @@ fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<OwnKeys, Tls
         let reason = "there is more than one private key in it: keep the one of this node".to_owned();
         return Err(TlsError::Content { place: place(store), reason });
     }
-    // The node's own has the public half of the key in it; others may be trusted ones.
+    // The node's certificate is the one that contains the key's public half. The others may be trusted
+    // certificates.
     let signing = any_supported_type(&key).ok();
     let public = signing.as_ref().and_then(|key| key.public_key());
     let is_own = |certificate: &CertificateDer<'_>| {
@@ -91,7 +93,7 @@ fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<OwnKeys, Tls
     Ok((Contents::chain(certificates), key))
 }
 
-/// PEM or DER.
+/// Reads CRLs from a PEM or DER file.
 fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>, TlsError> {
     let place = || path.display().to_string();
     let bytes = std::fs::read(path).map_err(|error| TlsError::Read { place: place(), error })?;

@@ -1,4 +1,5 @@
-//! Keys and certificates that a password protects (PBES2 of RFC 8018), as OpenSSL 3 and Java since 17 write them.
+//! Decrypts password-protected keys and certificates (PBES2, RFC 8018), as written by OpenSSL 3 and by Java
+//! 17 and later.
 
 use aws_lc_rs::cipher::{AES_128, AES_256, DecryptionContext, PaddedBlockDecryptingKey, UnboundCipherKey};
 use aws_lc_rs::iv::FixedLength;
@@ -13,16 +14,16 @@ const HMAC_SHA_512: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x02, 0x0b];
 /// 2.16.840.1.101.3.4.1.2 and .42
 const AES_128_CBC: &[u8] = &[0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x01, 0x02];
 const AES_256_CBC: &[u8] = &[0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04, 0x01, 0x2a];
-/// More would keep the start waiting for minutes: a damaged file.
+/// A higher count would delay startup by minutes, and indicates a corrupt file.
 const ITERATIONS_MAX: i32 = 10_000_000;
 
 pub(super) const OLD_CIPHER: &str = "it is encrypted in an old way";
 const WRONG_PASSWORD: &str = "the password is wrong";
 
-/// `algorithm` says how `data` is encrypted. The error is a sentence for people.
+/// Decrypts `data` with the scheme that `algorithm` describes. The error is a message for the user.
 pub(super) fn decrypt(algorithm: Element<'_>, data: &[u8], password: &str) -> Result<Vec<u8>, &'static str> {
     let asked = parameters(algorithm).ok_or(OLD_CIPHER)?;
-    // PBKDF2 is what SCRAM does to passwords.
+    // SCRAM salts passwords with PBKDF2, so its implementation is reused here.
     let mut key = asked.hash.salt_password(password, asked.salt, asked.iterations);
     let cipher = if asked.is_long { &AES_256 } else { &AES_128 };
     key.truncate(if asked.is_long { 32 } else { 16 });
@@ -41,7 +42,7 @@ struct Parameters<'a> {
     start: [u8; 16],
 }
 
-/// `None` for what is encrypted in another way.
+/// Parses the PBES2 parameters. Returns `None` for an unsupported scheme.
 fn parameters(algorithm: Element<'_>) -> Option<Parameters<'_>> {
     let mut parts = algorithm.elements();
     parts.expect(OBJECT_ID).filter(|id| id.content == PBES2)?;

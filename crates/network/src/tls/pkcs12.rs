@@ -1,4 +1,5 @@
-//! PKCS12 (RFC 7292), for reading. Its own checksum is not looked at: what is damaged does not decrypt, or is no certificate.
+//! Reader for PKCS12 keystores (RFC 7292). The file's MAC is not verified: corrupt data fails to decrypt or
+//! to parse as a certificate.
 
 use rustls::pki_types::PrivateKeyDer;
 use security::der::{Element, Elements, OBJECT_ID, OCTET_STRING, SEQUENCE};
@@ -10,14 +11,14 @@ const EXPLICIT: u8 = 0xa0;
 const IMPLICIT: u8 = 0x80;
 /// 1.2.840.113549.1.7.6; other content is not encrypted.
 const ENCRYPTED_DATA: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x07, 0x06];
-/// 1.2.840.113549.1.12.10.1, and the kind behind it.
+/// 1.2.840.113549.1.12.10.1, followed by the bag type.
 const BAG: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x0c, 0x0a, 0x01];
 const KEY: u8 = 1;
 const ENCRYPTED_KEY: u8 = 2;
 const CERTIFICATE: u8 = 3;
 const BROKEN: &str = "it is no whole PKCS12 store";
 
-/// All keys and certificates. The error is a sentence for people.
+/// Reads all keys and certificates. The error is a message for the user.
 pub(super) fn read(bytes: &[u8], password: &str, key_password: &str) -> Result<Contents, &'static str> {
     let mut store = Elements(bytes).expect(SEQUENCE).ok_or(BROKEN)?.elements();
     let _version = store.next();
@@ -74,7 +75,7 @@ fn add(contents: &mut Contents, bag: Element<'_>, password: &str) -> Result<(), 
     Ok(())
 }
 
-/// `SEQUENCE { algorithm, OCTET STRING }`, also on its own in PEM.
+/// Decrypts `SEQUENCE { algorithm, OCTET STRING }`, which also occurs on its own in PEM files.
 pub(super) fn encrypted_key(
     info: Element<'_>,
     password: &str,

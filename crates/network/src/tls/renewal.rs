@@ -1,4 +1,4 @@
-//! TLS of a listener, and of this node as a client, made anew when the files or the settings have changed.
+//! Server and client TLS configurations that are reloaded when their files or settings change.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,28 +13,29 @@ use security::{Certificate, list_ends};
 use super::material::{Material, TlsError};
 use super::settings::{client_config, server_config};
 
-/// TLS of one listener.
+/// The TLS configuration of one listener.
 pub type ServerTls = Tls<ServerConfig>;
-/// TLS of this node as a client.
+/// The TLS configuration of this node's outgoing connections.
 pub type ClientTls = Tls<ClientConfig>;
 
 #[derive(Debug)]
 pub struct Tls<T> {
     make: fn(&TlsConfig, Material) -> Result<Arc<T>, TlsError>,
-    /// For the connections to come.
+    /// The configuration for new connections.
     current: ArcSwap<T>,
     state: Mutex<State>,
 }
 
-/// What was refused is tried again after so many seconds: it may have become valid, or readable.
+/// Seconds before a rejected configuration is retried. It may have become valid or readable by then.
 const RETRY_S: i64 = 60;
 
 #[derive(Debug)]
 struct State {
     in_force: InForce,
-    /// When what was refused last is tried again, in seconds since 1970. None: it was taken.
+    /// Unix time in seconds at which the rejected configuration is retried. `None` if the last one was
+    /// accepted.
     again_s: Option<i64>,
-    /// What was taken or refused last.
+    /// The configuration that was last accepted or rejected.
     tried: Tried,
 }
 
@@ -48,26 +49,27 @@ struct InForce {
 #[derive(Clone, Debug, PartialEq)]
 struct Tried {
     config: Arc<TlsConfig>,
-    /// When each changed last, and its length.
+    /// Modification time and length of each file.
     files: Vec<(PathBuf, Option<(SystemTime, u64)>)>,
 }
 
 impl ServerTls {
-    /// Reads files.
+    /// Builds a listener's TLS configuration. Reads files.
     ///
     /// # Errors
-    /// Keys or settings are of no use.
+    /// The keys or settings are invalid.
     pub fn new(config: TlsConfig) -> Result<Self, TlsError> {
         Self::made(config, server_config)
     }
 
-    /// Whether a listener with the settings `before` could take those of `after`. Reads files, and changes nothing.
+    /// Checks that a listener could switch from the settings `before` to `after`. Reads files but changes
+    /// nothing.
     ///
     /// # Errors
-    /// What [`Tls::renew`] would say.
+    /// The same as for [`Tls::renew`].
     pub fn check(before: &TlsConfig, after: &TlsConfig, now_s: i64) -> Result<(), TlsError> {
         let material = Material::load(after)?;
-        // The files of before may be gone.
+        // The old files may no longer exist.
         let before = Material::load(before).ok().as_ref().and_then(own_certificate);
         check_change(after, before.as_ref(), own_certificate(&material).as_ref(), now_s)?;
         server_config(after, material).map(drop)
@@ -75,10 +77,10 @@ impl ServerTls {
 }
 
 impl ClientTls {
-    /// Reads files.
+    /// Builds a client's TLS configuration. Reads files.
     ///
     /// # Errors
-    /// Keys or settings are of no use.
+    /// The keys or settings are invalid.
     pub fn new(config: TlsConfig) -> Result<Self, TlsError> {
         Self::made(config, client_config)
     }
@@ -101,29 +103,29 @@ impl<T> Tls<T> {
         self.current.load_full()
     }
 
-    /// The settings in force.
+    /// Returns the active settings.
     #[must_use]
     pub fn config(&self) -> Arc<TlsConfig> {
         Arc::clone(&self.state.lock().in_force.config)
     }
 
-    /// What the other side is shown.
+    /// Returns the certificate that is presented to peers.
     #[must_use]
     pub fn certificate(&self) -> Option<Certificate> {
         self.state.lock().in_force.own.clone()
     }
 
-    /// When the first of the lists of revoked certificates should have been replaced by a newer one, in seconds since 1970.
+    /// Returns the earliest time at which a CRL is due for replacement, as Unix time in seconds.
     #[must_use]
     pub fn lists_end_s(&self) -> Option<i64> {
         self.state.lock().in_force.lists_end_s
     }
 
-    /// Looks whether files have changed, or the settings, and takes what is new for the connections to come. Gives whether there
-    /// was something.
+    /// Reloads the configuration for new connections if the files or settings have changed. Returns whether
+    /// it was reloaded.
     ///
     /// # Errors
-    /// What is new is of no use: what was there before stays, and is tried again a minute later.
+    /// The new configuration is invalid. The old one stays active, and the new one is retried a minute later.
     pub fn renew(&self, wanted: TlsConfig, now_s: i64) -> Result<bool, TlsError> {
         let tried = Tried::of(wanted);
         let config = Arc::clone(&tried.config);
@@ -173,7 +175,8 @@ fn own_certificate(material: &Material) -> Option<Certificate> {
     material.own.as_ref().and_then(|(chain, _)| Certificate::parse(chain.first()?))
 }
 
-/// A certificate that is over, or another node's, is a mistake that would lock everybody out.
+/// Rejects a new certificate that is not currently valid or belongs to another node, because it would lock
+/// all clients out.
 fn check_change(
     config: &TlsConfig,
     before: Option<&Certificate>,

@@ -1,4 +1,4 @@
-//! What rustls is told for a listener, and for connections to other nodes.
+//! Builds the rustls configurations for listeners and for connections to other nodes.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig, SupportedProtocolVersion
 use super::any_name::AnyName;
 use super::material::{Material, TlsError};
 
-/// Where Linux systems keep the authorities that they trust.
+/// Locations of the system CA bundle on Linux.
 const SYSTEM_AUTHORITIES: [&str; 2] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"];
 
@@ -47,7 +47,7 @@ fn versions(config: &TlsConfig) -> Vec<&'static SupportedProtocolVersion> {
 
 fn roots(trusted: Vec<CertificateDer<'static>>) -> Arc<RootCertStore> {
     let mut roots = RootCertStore::empty();
-    // One of many that cannot be read does no harm: it is trusted by nobody.
+    // A certificate that fails to parse is harmless: it is simply not trusted.
     roots.add_parsable_certificates(trusted);
     Arc::new(roots)
 }
@@ -63,7 +63,7 @@ pub(super) fn server_config(config: &TlsConfig, material: Material) -> Result<Ar
         (auth, trusted) => {
             let trusted = trusted.map_or_else(system_authorities, Ok)?;
             let verifier = WebPkiClientVerifier::builder_with_provider(roots(trusted), provider);
-            // Nobody is asked for lists where there are none.
+            // Without CRLs, revocation is not checked.
             let verifier = verifier.with_crls(material.revocations);
             let verifier =
                 if auth == ClientAuth::Requested { verifier.allow_unauthenticated() } else { verifier };
@@ -96,7 +96,8 @@ pub(super) fn client_config(config: &TlsConfig, material: Material) -> Result<Ar
     Ok(Arc::new(made.map_err(|error| wrong(format!("certificate and key are of no use: {error}")))?))
 }
 
-/// As Java trusts those of its installation where no trust store is named.
+/// Loads the system's CA certificates. Like Java's default truststore, they apply when no truststore is
+/// configured.
 fn system_authorities() -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let path = SYSTEM_AUTHORITIES.into_iter().find(|path| std::fs::exists(path).unwrap_or(false));
     let path = path.unwrap_or(SYSTEM_AUTHORITIES[0]).into();

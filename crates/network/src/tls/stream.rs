@@ -1,4 +1,5 @@
-//! One connection within TLS. Reading and writing need no more than `&self`, as with a plain socket: two tasks may do one each.
+//! A TLS connection. As with a plain socket, reads and writes take `&self`, so one task can read while
+//! another writes.
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
@@ -15,11 +16,11 @@ use tokio::net::TcpStream;
 #[derive(Debug)]
 pub struct TlsStream {
     socket: TcpStream,
-    /// Held for as long as it takes to encrypt or decrypt what is at hand, never across a wait.
+    /// Locked only to encrypt or decrypt available data, never across an await.
     session: Mutex<Connection>,
 }
 
-/// Why two sides do not come together.
+/// The cause of a failed handshake.
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
     #[error(transparent)]
@@ -28,7 +29,7 @@ pub enum HandshakeError {
     Tls(#[from] rustls::Error),
 }
 
-/// A socket as rustls uses it: what would wait is an error.
+/// Adapts a socket to rustls. Operations that would block return `WouldBlock`.
 struct Direct<'a>(&'a TcpStream);
 
 impl Read for Direct<'_> {
@@ -52,18 +53,18 @@ impl Write for Direct<'_> {
 }
 
 impl TlsStream {
-    /// The server's side of a handshake.
+    /// Performs the server side of a handshake.
     ///
     /// # Errors
-    /// The client does not speak TLS, has no certificate that is wanted, or goes away.
+    /// The client does not use TLS, lacks an acceptable certificate, or disconnects.
     pub async fn accept(socket: TcpStream, config: Arc<ServerConfig>) -> Result<Self, HandshakeError> {
         Self::shake_hands(socket, ServerConnection::new(config)?.into()).await
     }
 
-    /// The client's side.
+    /// Performs the client side of a handshake.
     ///
     /// # Errors
-    /// The server does not speak TLS, is not trusted, or goes away.
+    /// The server does not use TLS, is not trusted, or disconnects.
     pub async fn connect(
         socket: TcpStream,
         config: Arc<ClientConfig>,
@@ -87,7 +88,7 @@ impl TlsStream {
             }
             let processed = stream.session.lock().process_new_packets();
             if let Err(error) = processed {
-                // The other side hears why, if its socket takes it.
+                // Send the alert to the peer, if the socket accepts it now.
                 drop(stream.session.lock().write_tls(&mut Direct(&stream.socket)));
                 return Err(error.into());
             }
@@ -103,30 +104,31 @@ impl TlsStream {
         &mut self.socket
     }
 
-    /// The certificate that the other side has shown.
+    /// Returns the certificate that the peer presented.
     #[must_use]
     pub fn peer_certificate(&self) -> Option<CertificateDer<'static>> {
         let session = self.session.lock();
         session.peer_certificates().and_then(|chain| chain.first()).map(|first| first.clone().into_owned())
     }
 
-    /// Waits until there is something to read, or the end.
+    /// Waits for data or end of stream.
     pub(crate) async fn readable(&self) -> io::Result<()> {
         match self.session.lock().process_new_packets() {
             Ok(state) if state.plaintext_bytes_to_read() == 0 && !state.peer_has_closed() => {}
-            // An error is found again by who reads.
+            // The next read reports the error again.
             _ => return Ok(()),
         }
         self.socket.readable().await
     }
 
-    /// What has come; 0 at the end. `WouldBlock` where nothing has.
+    /// Reads available plaintext. Returns 0 at end of stream, and `WouldBlock` if nothing has arrived.
     pub(crate) fn receive(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut session = self.session.lock();
         loop {
             match session.reader().read(buffer) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                // Many leave without a word of TLS. Frames know their length: nothing is cut short unnoticed.
+                // Many peers close without `close_notify`. Frames carry their length, so truncation is still
+                // detected.
                 Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(0),
                 read => return read,
             }
@@ -134,19 +136,20 @@ impl TlsStream {
         }
     }
 
-    /// Decrypts what is in the socket.
+    /// Reads and decrypts the bytes available on the socket.
     fn fetch(&self, session: &mut MutexGuard<'_, Connection>) -> io::Result<IoState> {
         session.read_tls(&mut Direct(&self.socket))?;
         let state =
             session.process_new_packets().map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error));
         if session.wants_write() {
-            // An alert, or an answer to new keys. What the socket does not take now leaves with the next write.
+            // An alert, or the reply to a key update. Bytes that the socket does not accept now go out with
+            // the next write.
             drop(session.write_tls(&mut Direct(&self.socket)));
         }
         state
     }
 
-    /// Resolves when the other side has gone; never, if it has sent something instead.
+    /// Resolves when the peer disconnects. Never resolves if unread data is waiting.
     pub(crate) async fn closed(&self) -> io::Result<()> {
         loop {
             let state = self.session.lock().process_new_packets().map_err(io::Error::other)?;
@@ -167,8 +170,8 @@ impl TlsStream {
         }
     }
 
-    /// Encrypts and sends. With `more`, bytes may stay here until the rest comes. `progress` hears when the socket took some after it
-    /// had no room.
+    /// Encrypts and sends `bytes`. With `more`, some may stay buffered until the rest follows. Calls
+    /// `progress` when a blocked socket becomes writable.
     pub(crate) async fn send(&self, mut bytes: &[u8], more: bool, progress: &impl Fn()) -> io::Result<()> {
         while !bytes.is_empty() {
             let taken = self.session.lock().writer().write(bytes)?;
@@ -199,19 +202,19 @@ impl TlsStream {
         }
     }
 
-    /// Without it some libraries complain of a connection that was cut.
+    /// Sends `close_notify`. Without it, some libraries report a truncated connection.
     pub(crate) fn end(&self) {
         let mut session = self.session.lock();
         session.send_close_notify();
         drop(session.write_tls(&mut Direct(&self.socket)));
     }
 
-    /// Takes some of the bytes, to be sent by [`Self::poll_send`].
+    /// Encrypts a prefix of `bytes` for [`Self::poll_send`] to send, and returns its length.
     pub(super) fn encrypt(&self, bytes: &[u8]) -> io::Result<usize> {
         self.session.lock().writer().write(bytes)
     }
 
-    /// As [`Self::flush`], for who is polled.
+    /// The polling form of [`Self::flush`].
     pub(super) fn poll_send(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         loop {
             let written = {
@@ -230,7 +233,7 @@ impl TlsStream {
         }
     }
 
-    /// Sends what was encrypted and is still here.
+    /// Sends all buffered ciphertext.
     pub(crate) async fn flush(&self, progress: &impl Fn()) -> io::Result<()> {
         loop {
             let written = {

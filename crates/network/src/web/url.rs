@@ -1,10 +1,11 @@
-//! Addresses of web servers as people write them: who logs in, and how text is put into them.
+//! URL helpers: embedded credentials and percent-encoding.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use config::Secret;
 
-/// The address without `USER:PASSWORD@`, and what stands there: only the rest is to be shown.
+/// Splits `USER:PASSWORD@` off a URL. Returns the remaining URL, which is the only part that may be
+/// displayed, and the credentials.
 #[must_use]
 pub fn without_user(url: &str) -> (String, Option<Secret>) {
     const SCHEME_END: &str = "://";
@@ -16,13 +17,13 @@ pub fn without_user(url: &str) -> (String, Option<Secret>) {
     }
 }
 
-/// `USER:PASSWORD` as the header `Authorization` says it.
+/// Encodes `USER:PASSWORD` as the value of a Basic `Authorization` header.
 #[must_use]
 pub fn basic(user: &str) -> Secret {
     Secret(format!("Basic {}", STANDARD.encode(user)))
 }
 
-/// As in forms and addresses.
+/// Percent-encodes `text` for forms and URLs.
 #[must_use]
 pub fn encoded(text: &str) -> String {
     let mut encoded = String::with_capacity(text.len());
@@ -37,7 +38,7 @@ pub fn encoded(text: &str) -> String {
     encoded
 }
 
-/// `%40` is `@`; a percent sign without a number stays.
+/// Decodes percent-encoding, such as `%40` for `@`. A percent sign without two hex digits is kept.
 fn decoded(text: &str) -> String {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();

@@ -1,4 +1,4 @@
-//! What goes along with a request until it is answered: what it is, and where its time went.
+//! Per-request timing.
 
 use std::time::Duration;
 
@@ -6,13 +6,13 @@ use tokio::time::Instant;
 
 use super::RequestKind;
 
-/// What goes along with a request until it is answered.
+/// The kind and stage timings of a request, carried along until it is answered.
 #[derive(Clone, Copy, Debug)]
 pub struct RequestStamp {
     pub kind: RequestKind,
     pub version: i16,
     pub received: Instant,
-    /// What a response waited for before it was sent, if it did.
+    /// The reason, if any, why the response was delayed.
     waited_for: Wait,
     first_stage_us: u32,
     waited_us: u32,
@@ -21,9 +21,9 @@ pub struct RequestStamp {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Wait {
     Nothing,
-    /// Replicas, a disk, records, other members.
+    /// Replicas, a disk, records or other group members.
     SecondStage,
-    /// The responses of the requests before it.
+    /// The responses to earlier requests.
     Turn,
 }
 
@@ -33,27 +33,28 @@ impl RequestStamp {
         Self { kind, version, received, waited_for: Wait::Nothing, first_stage_us: 0, waited_us: 0 }
     }
 
-    /// The response is there after the first stage. `is_next`: no other must be sent before it.
+    /// Records that stage 1 produced the response. `is_next` means that no other response must be sent before
+    /// it.
     pub(crate) fn answered_at_once(&mut self, now: Instant, is_next: bool) {
         self.first_stage_us = micros(now.saturating_duration_since(self.received));
         self.waited_for = if is_next { Wait::Nothing } else { Wait::Turn };
     }
 
-    /// The response is there `now`; the first stage was over at `handled`.
+    /// Records that the response became ready at `now`, after stage 1 ended at `handled`.
     pub(crate) fn answered_later(&mut self, handled: Instant, now: Instant) {
         self.first_stage_us = micros(handled.saturating_duration_since(self.received));
         self.waited_for = Wait::SecondStage;
         self.waited_us = micros(now.saturating_duration_since(handled));
     }
 
-    /// The response is sent from now on.
+    /// Records that sending of the response begins.
     pub(crate) fn turn_came(&mut self) {
         if self.waited_for == Wait::Turn {
             self.waited_us = micros(self.received.elapsed()).saturating_sub(self.first_stage_us);
         }
     }
 
-    /// The first stage, the wait for the second, and that for the responses before it.
+    /// Returns the time spent in stage 1, in stage 2, and waiting for earlier responses.
     pub(super) fn parts(&self) -> [Duration; 3] {
         let waited = |wait| if self.waited_for == wait { self.waited_us } else { 0 };
         [self.first_stage_us, waited(Wait::SecondStage), waited(Wait::Turn)]
@@ -61,7 +62,7 @@ impl RequestStamp {
     }
 }
 
-/// An hour and more is as good as an hour.
+/// Converts to microseconds, saturating at a little over an hour.
 fn micros(duration: Duration) -> u32 {
     u32::try_from(duration.as_micros()).unwrap_or(u32::MAX)
 }
