@@ -1,5 +1,5 @@
-//! What administrators ask for, one file per noun: each spreads a call over the brokers that it concerns, and gives an answer for
-//! each item.
+//! Admin operations, one file per resource type. Each routes its requests to the brokers concerned and
+//! returns a result per item.
 
 pub mod acls;
 pub mod configs;
@@ -23,5 +23,5 @@ pub use spread::on_all_brokers;
 
 use super::ClientError;
 
-/// What came of each item.
+/// One result per item, paired with the item's name.
 pub type Answers<T> = Vec<(String, Result<T, ClientError>)>;

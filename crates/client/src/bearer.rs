@@ -1,4 +1,4 @@
-//! Where the tokens of OAUTHBEARER come from: a file, or an identity provider that knows this client.
+//! Token sources for OAUTHBEARER: a file, or an identity provider with which this client is registered.
 
 use std::io;
 use std::path::PathBuf;
@@ -15,12 +15,12 @@ use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-/// Of a token whose end is not told.
+/// Assumed lifetime of a token if the provider reports none.
 const LIFETIME: Duration = Duration::from_secs(60);
 
 type Fetched<'a> = Pin<Box<dyn Future<Output = io::Result<Secret>> + Send + 'a>>;
 
-/// Read for each connection: somebody renews it.
+/// A token file. It is read for each connection, because another process renews it.
 #[derive(Debug)]
 pub(super) struct TokenFile(pub(super) PathBuf);
 
@@ -40,17 +40,17 @@ impl TokenSource for TokenFile {
     }
 }
 
-/// As whom this client asks for tokens.
+/// The client credentials with which tokens are requested.
 #[derive(Debug)]
 pub(super) struct Credentials {
     pub(super) id: String,
     pub(super) secret: Secret,
     pub(super) scope: Option<String>,
-    /// Id and secret are encoded as in an address, which the RFC wants and few providers do.
+    /// Whether to URL-encode the ID and secret. The RFC requires this, but few providers follow it.
     pub(super) is_encoded: bool,
 }
 
-/// The grant `client_credentials` of RFC 6749. A token is kept until shortly before its end.
+/// The `client_credentials` grant of RFC 6749. A token is cached until shortly before it expires.
 #[derive(Debug)]
 pub(super) struct ClientCredentials(Arc<Provider>);
 
@@ -62,7 +62,7 @@ struct Provider {
     authorization: Secret,
     form: String,
     kept: Mutex<Option<(Secret, Instant)>>,
-    /// Held while a token is asked for, so that one is.
+    /// Held during a token request, so that only one runs at a time.
     asking: Semaphore,
 }
 
@@ -95,7 +95,8 @@ impl TokenSource for ClientCredentials {
     fn token(&self) -> Fetched<'_> {
         let provider = Arc::clone(&self.0);
         Box::pin(async move {
-            // Goes on when a connection does not wait for it: the next one finds the token.
+            // Spawned so that the request survives a cancelled connection attempt. The next attempt finds the
+            // token cached.
             let fetched = tokio::spawn(async move { provider.token().await }).await;
             fetched.map_err(io::Error::other)?
         })
@@ -128,7 +129,7 @@ impl Provider {
     }
 }
 
-/// Whatever a provider says of its tokens.
+/// Upper bound on a token's lifetime in the cache, whatever the provider reports.
 const MAX_KEPT: Duration = Duration::from_hours(24);
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The certificate that a broker shows to its clients.
+//! Fetches the certificate that a broker presents to clients.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::ClientOptions;
 
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// `None` without TLS, and for a broker that does not get as far.
+/// Returns the broker's certificate, or `None` if TLS is not configured or the handshake does not complete.
 pub async fn certificate(options: &ClientOptions, host: &str, port: u16) -> Option<Certificate> {
     let tls = options.security.tls.as_ref()?;
     let name = ServerName::try_from(host.to_owned()).ok()?;

@@ -1,4 +1,4 @@
-//! A cluster as its clients see it: requests find the broker that they are for.
+//! A client's view of a cluster. Routes each request to the right broker.
 
 mod node;
 mod question;
@@ -22,11 +22,11 @@ pub(crate) use node::Lane;
 use node::Node;
 use question::{Asked, Question};
 
-/// Between two tries of what will be possible soon.
+/// Initial backoff between retries after a transient error.
 const PAUSE: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// Opens connections as it needs them, and learns who leads what. Cheap to share behind an `Arc`.
+/// A cluster handle that connects on demand and caches metadata. Cheap to share behind an `Arc`.
 #[derive(Debug)]
 pub struct Cluster {
     options: ClientOptions,
@@ -35,7 +35,7 @@ pub struct Cluster {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Those of the options, the one that answered last first.
+    /// The bootstrap servers, starting with the one that responded last.
     bootstrap: Vec<Arc<Node>>,
     brokers: HashMap<BrokerId, Arc<Node>>,
     controller: Option<BrokerId>,
@@ -43,7 +43,7 @@ struct State {
     topics: HashMap<String, Arc<Topic>>,
 }
 
-/// What is coordinated.
+/// The type of a coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CoordinatorKind {
     Group = 0,
@@ -52,7 +52,7 @@ pub enum CoordinatorKind {
     Share = 2,
 }
 
-/// Which broker a request is for.
+/// The destination of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target<'a> {
     Any,
@@ -61,7 +61,7 @@ pub enum Target<'a> {
     Coordinator(CoordinatorKind, &'a str),
 }
 
-/// How a request is sent.
+/// Options for sending one request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Way {
     pub(crate) version_max: i16,
@@ -70,7 +70,7 @@ pub(crate) struct Way {
 }
 
 impl Cluster {
-    /// Opens nothing yet.
+    /// Does not connect yet.
     #[must_use]
     pub fn new(options: ClientOptions) -> Self {
         let bootstrap =
@@ -84,18 +84,19 @@ impl Cluster {
         &self.options
     }
 
-    /// Topics that do not exist are not made, and stand in the answer with their error.
+    /// Fetches metadata. Missing topics are not created, and appear in the result with an error code.
     ///
     /// # Errors
-    /// No broker answers.
+    /// No broker responds.
     pub async fn metadata(&self, topics: Topics<'_>) -> Result<Metadata, ClientError> {
         self.ask_metadata(topics, false).await
     }
 
-    /// As [`Self::metadata`], but has missing topics made if the cluster does that (`auto.create.topics.enable`).
+    /// Like [`Self::metadata`], but creates missing topics if the cluster allows it
+    /// (`auto.create.topics.enable`).
     ///
     /// # Errors
-    /// No broker answers.
+    /// No broker responds.
     pub async fn metadata_creating(&self, topics: &[&str]) -> Result<Metadata, ClientError> {
         self.ask_metadata(Topics::Named(topics), true).await
     }
@@ -129,16 +130,16 @@ impl Cluster {
         }
     }
 
-    /// To whichever broker answers.
+    /// Sends a request to any reachable broker.
     ///
     /// # Errors
-    /// None does, or it does not know the API.
+    /// No broker responds, or the broker does not support the API.
     pub async fn send_any<Q: Request>(&self, request: &Q) -> Result<Q::Response, ClientError> {
         self.send(Target::Any, request).await
     }
 
     /// # Errors
-    /// As [`Self::send`].
+    /// See [`Self::send`].
     pub async fn send_to<Q: Request>(
         &self,
         broker: BrokerId,
@@ -148,13 +149,13 @@ impl Cluster {
     }
 
     /// # Errors
-    /// As [`Self::send`].
+    /// See [`Self::send`].
     pub async fn send_to_controller<Q: Request>(&self, request: &Q) -> Result<Q::Response, ClientError> {
         self.send(Target::Controller, request).await
     }
 
     /// # Errors
-    /// As [`Self::send`].
+    /// See [`Self::send`].
     pub async fn send_to_coordinator<Q: Request>(
         &self,
         kind: CoordinatorKind,
@@ -164,11 +165,12 @@ impl Cluster {
         self.send(Target::Coordinator(kind, key), request).await
     }
 
-    /// The version is the highest that both sides know and that has every field that is set. A controller or coordinator that
-    /// has moved is looked for again.
+    /// Sends a request in the highest version that both sides support and that has every field that is set.
+    /// Retries if the controller or coordinator has moved.
     ///
     /// # Errors
-    /// The broker is not there, does not answer, or does not know the API. Error codes in the answer are left to the caller.
+    /// The broker is unreachable, does not respond, or does not support the API. Error codes in the response
+    /// are left to the caller.
     pub async fn send<Q: Request>(
         &self,
         target: Target<'_>,
@@ -177,10 +179,10 @@ impl Cluster {
         self.send_at_most(target, Q::VERSION_MAX, request).await
     }
 
-    /// As [`Self::send`], in no version above `version_max`.
+    /// Like [`Self::send`], but uses no version above `version_max`.
     ///
     /// # Errors
-    /// As [`Self::send`].
+    /// See [`Self::send`].
     pub async fn send_at_most<Q: Request>(
         &self,
         target: Target<'_>,
@@ -202,7 +204,7 @@ impl Cluster {
         asked.response.ok_or_else(|| ClientError::Invalid("no answer".to_owned()))
     }
 
-    /// In a box, so that all requests share its code.
+    /// Returns a boxed future, so that all request types share one copy of the code.
     fn ask<'a>(
         &'a self,
         target: Target<'a>,
@@ -252,7 +254,7 @@ impl Cluster {
         };
         let mut failed = None;
         for node in candidates {
-            // One that does not even say what it knows has carried out nothing: another one may.
+            // If ApiVersions fails, the request itself was never sent, so it is safe to try another broker.
             let answered = match node.versions().await {
                 Err(error) if error.is_of_network() => {
                     failed.get_or_insert(error);
@@ -271,7 +273,7 @@ impl Cluster {
         Err(failed.unwrap_or_else(|| ClientError::Invalid("no broker is named".to_owned())))
     }
 
-    /// Asks this one first from now on.
+    /// Makes `node` the first broker to try.
     fn prefer(&self, node: &Arc<Node>) {
         let mut state = self.state.lock();
         match state.bootstrap.iter().position(|known| Arc::ptr_eq(known, node)) {
@@ -291,7 +293,7 @@ impl Cluster {
         }
     }
 
-    /// A broker that is named by the cluster and cannot be reached is a frequent mistake in its configuration.
+    /// Adds a hint when an advertised broker address is unreachable, which is a common misconfiguration.
     fn explain(&self, error: ClientError, node: &Arc<Node>) -> ClientError {
         match error {
             ClientError::Unreachable { address, reason }
@@ -322,10 +324,10 @@ impl Cluster {
         find().ok_or_else(|| ClientError::Invalid(format!("broker {id} is not in the cluster")))
     }
 
-    /// Who coordinates a group, transactional id or share partition.
+    /// Returns the coordinator of a group, transactional ID or share partition.
     ///
     /// # Errors
-    /// The cluster does not say within the time-out of a request.
+    /// No coordinator is found within the request timeout.
     pub async fn coordinator(&self, kind: CoordinatorKind, key: &str) -> Result<BrokerId, ClientError> {
         let known = self.state.lock().coordinators.get(&(kind, key.to_owned())).copied();
         if let Some(known) = known {
@@ -382,10 +384,10 @@ impl Cluster {
         }
     }
 
-    /// A topic as it was when it was last asked for.
+    /// Returns a topic's metadata, from the cache if possible.
     ///
     /// # Errors
-    /// There is none, or it may not be seen.
+    /// The topic does not exist, or the client is not authorized to see it.
     pub async fn topic(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
         if let Some(known) = self.state.lock().topics.get(name) {
             return Ok(Arc::clone(known));
@@ -397,10 +399,10 @@ impl Cluster {
         Ok(Arc::new(topic))
     }
 
-    /// Waits for a topic that is being made, as long as a request may take.
+    /// Waits up to the request timeout for a topic that is being created.
     ///
     /// # Errors
-    /// As [`Self::topic`].
+    /// See [`Self::topic`].
     pub async fn await_topic(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
         let deadline = Instant::now() + self.options.request_timeout;
         loop {
@@ -418,10 +420,10 @@ impl Cluster {
         }
     }
 
-    /// Waits until a topic that is being enlarged has so many partitions, as long as a request may take.
+    /// Waits up to the request timeout for a topic to have at least `count` partitions.
     ///
     /// # Errors
-    /// As [`Self::topic`].
+    /// See [`Self::topic`].
     pub async fn await_partitions(&self, name: &str, count: usize) -> Result<(), ClientError> {
         let deadline = Instant::now() + self.options.request_timeout;
         loop {
@@ -433,18 +435,18 @@ impl Cluster {
         }
     }
 
-    /// As it was when the topic was last asked for.
+    /// Returns the partition's leader according to the cached metadata.
     pub(crate) fn known_leader(&self, topic: &str, partition: i32) -> Option<BrokerId> {
         let state = self.state.lock();
         state.topics.get(topic)?.partitions.iter().find(|known| known.index == partition)?.leader
     }
 
-    /// What is known of the topic may be wrong: it is asked for anew.
+    /// Drops a topic's cached metadata, so that the next use fetches it again.
     pub fn forget_topic(&self, name: &str) {
         self.state.lock().topics.remove(name);
     }
 
-    /// Waits for one to be elected, as long as a request may take.
+    /// Returns a partition's leader, waiting up to the request timeout for one to be elected.
     ///
     /// # Errors
     /// There is no such partition, or it has no leader.
@@ -473,15 +475,15 @@ impl Cluster {
         }
     }
 
-    /// What a broker serves; any one's without an id.
+    /// Returns the API versions that `broker` supports, or those of any broker for `None`.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The broker does not respond.
     pub async fn versions(&self, broker: Option<BrokerId>) -> Result<ApiVersionsResponse, ClientError> {
         let node = match broker {
             Some(id) => self.node(id).await?,
             None => {
-                // Finds one that answers.
+                // Fetching metadata moves a reachable broker to the front of `bootstrap`.
                 if self.state.lock().brokers.is_empty() {
                     self.metadata(Topics::None).await?;
                 }

@@ -1,4 +1,4 @@
-//! What members of classic groups tell each other, with its version in front.
+//! Version-prefixed subscriptions and assignments of the classic consumer protocol.
 
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use protocol::Message;
@@ -7,7 +7,7 @@ use super::ClientError;
 
 const VERSION: i16 = 3;
 
-/// As members write it.
+/// Encodes a message with its version prefix.
 pub(crate) fn with_version<M: Message>(message: &M) -> Result<Bytes, ClientError> {
     let encoded = message.to_bytes(VERSION);
     let encoded = encoded.map_err(|error| ClientError::Invalid(error.to_string()))?;
@@ -17,7 +17,7 @@ pub(crate) fn with_version<M: Message>(message: &M) -> Result<Bytes, ClientError
     Ok(bytes.freeze())
 }
 
-/// Newer versions have more fields at the end, which are not read.
+/// Decodes a version-prefixed message. Trailing fields of newer versions are ignored.
 pub(crate) fn without_version<M: Message>(bytes: &Bytes) -> Result<M, ClientError> {
     let wrong =
         |error: protocol::Error| ClientError::Invalid(format!("what a member says of itself: {error}"));

@@ -1,26 +1,26 @@
-//! Why a cluster did not do what it was asked for.
+//! Client errors.
 
 use std::time::Duration;
 
 use model::ErrorCode;
 use network::peer::PeerError;
 
-/// What failed, the value seen, and where there is one, the likely fix.
+/// A failed operation. The message names the operation, the value seen and, where possible, the likely fix.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
     /// Nothing was sent.
     #[error("{address} cannot be reached: {reason}")]
     Unreachable { address: String, reason: String },
-    /// The request may have been carried out.
+    /// The request may have been applied.
     #[error("the connection to {address} broke: {reason}")]
     Disconnected { address: String, reason: String },
-    /// The cluster said no.
+    /// The cluster returned an error code.
     #[error("{what}: {code}{}", said(message.as_deref()))]
     Refused {
         code: ErrorCode,
-        /// The cluster's own words.
+        /// The error message from the response.
         message: Option<String>,
-        /// What was asked for, such as `topic orders`.
+        /// The subject of the request, such as `topic orders`.
         what: String,
     },
     #[error(
@@ -28,10 +28,10 @@ pub enum ClientError {
         versions(*theirs)
     )]
     UnsupportedVersion { api: &'static str, address: String, theirs: Option<(i16, i16)> },
-    /// The request may have been carried out.
+    /// The request may have been applied.
     #[error("{address} did not answer within {after:?}")]
     TimedOut { address: String, after: Duration },
-    /// What was asked for cannot be, or the answer is not one.
+    /// The request or the response is invalid.
     #[error("{0}")]
     Invalid(String),
 }
@@ -44,8 +44,9 @@ fn versions(theirs: Option<(i16, i16)>) -> String {
     theirs.map_or_else(|| "it has none".to_owned(), |(min, max)| format!("it has {min} to {max}"))
 }
 
-/// Whether a partition says this while its leader changes: the old one knows, the new one may not know yet that it leads, that the topic is
-/// there, or where the committed records end. Whoever reads may ask again.
+/// Returns whether `code` can result from a leader change, in which case a read can be retried. The old
+/// leader knows that it no longer leads. The new one may not yet know that it leads, that the topic exists,
+/// or the high watermark.
 pub(crate) fn is_between_leaders(code: ErrorCode) -> bool {
     matches!(
         code,
@@ -63,10 +64,10 @@ pub(crate) fn is_between_leaders(code: ErrorCode) -> bool {
 }
 
 impl ClientError {
-    /// What an item of an answer says: nothing for `NONE`.
+    /// Converts an error code from a response into a `Result`.
     ///
     /// # Errors
-    /// The code is one.
+    /// The code is not `NONE`.
     pub fn check(code: i16, message: Option<&str>, what: impl FnOnce() -> String) -> Result<(), Self> {
         match ErrorCode::from_code(code) {
             ErrorCode::None => Ok(()),
@@ -74,7 +75,7 @@ impl ClientError {
         }
     }
 
-    /// The error code of a cluster that said no.
+    /// Returns the Kafka error code, if there is one.
     #[must_use]
     pub fn code(&self) -> Option<ErrorCode> {
         match self {
@@ -84,7 +85,7 @@ impl ClientError {
         }
     }
 
-    /// The other side was not there, or went away: it may be back soon.
+    /// Returns whether this is a network failure or timeout, which may be transient.
     #[must_use]
     pub fn is_of_network(&self) -> bool {
         matches!(self, Self::Unreachable { .. } | Self::Disconnected { .. } | Self::TimedOut { .. })

@@ -1,4 +1,4 @@
-//! A member of a consumer group (the classic protocol): reads what is assigned to it, and commits.
+//! A consumer group member that uses the classic protocol. Reads its assigned partitions and commits offsets.
 //!
 //! ```text
 //!          ┌── rebalance, or the member is unknown ──┐
@@ -28,23 +28,23 @@ use membership::Membership;
 pub struct GroupOptions {
     pub group: String,
     pub topics: Subscription,
-    /// Where to begin in partitions without a commit; `None` is an error then.
+    /// Start position in partitions without a committed offset. With `None`, such a partition is an error.
     pub start: Option<OffsetSpec>,
     pub session_timeout: Duration,
-    /// How long others may take to join.
+    /// Time that other members have to rejoin during a rebalance.
     pub rebalance_timeout: Duration,
     /// `group.instance.id`
     pub instance_id: Option<String>,
-    /// How often offsets are committed by themselves; `None`: never.
+    /// Auto-commit interval. `None` disables auto-commit.
     pub commit_interval: Option<Duration>,
     pub reader: ReaderOptions,
 }
 
-/// Which topics a member wants to read.
+/// The topics that a member subscribes to.
 #[derive(Clone)]
 pub enum Subscription {
     Named(Vec<String>),
-    /// Those for which it says yes.
+    /// All topics whose name satisfies the predicate.
     Matching(Arc<dyn Fn(&str) -> bool + Send + Sync>),
 }
 
@@ -58,7 +58,7 @@ impl fmt::Debug for Subscription {
 }
 
 impl GroupOptions {
-    /// As Java's consumer has them, from the end where nothing was committed.
+    /// Returns the Java consumer's defaults, which start at the end of partitions without a committed offset.
     #[must_use]
     pub fn new(group: &str, topics: Subscription) -> Self {
         Self {
@@ -74,21 +74,22 @@ impl GroupOptions {
     }
 }
 
-/// Before a group is joined again whose coordinator was not there.
+/// Backoff before rejoining after the coordinator was unreachable.
 const PAUSE: Duration = Duration::from_millis(50);
 
 type Offsets = BTreeMap<(String, i32), i64>;
 
-/// Dropping it leaves the group only when its session is over: call [`Self::close`].
+/// A group member. Call [`Self::close`] when done: a dropped member stays in the group until its session
+/// expires.
 #[derive(Debug)]
 pub struct GroupConsumer {
     cluster: Arc<Cluster>,
     options: GroupOptions,
-    /// Kept over rebalances.
+    /// Kept across rebalances.
     member_id: String,
     joined: Option<Joined>,
     committed_at: Instant,
-    /// Since when the group cannot be joined.
+    /// Start of the current series of failed joins.
     failing: Option<Instant>,
 }
 
@@ -97,23 +98,23 @@ struct Joined {
     membership: Membership,
     heartbeat: Heartbeat,
     reader: Reader,
-    /// Behind the records that the caller has.
+    /// Offsets after the records returned to the caller.
     given: Offsets,
-    /// Behind those that he has come back from.
+    /// Offsets after the records that the caller has finished processing.
     done: Offsets,
     committed: Offsets,
 }
 
 impl GroupConsumer {
-    /// Joins with the first [`Self::next`].
+    /// Creates a consumer, which joins the group on the first call to [`Self::next`].
     #[must_use]
     pub fn new(cluster: Arc<Cluster>, options: GroupOptions) -> Self {
         let (joined, failing) = (None, None);
         Self { cluster, options, member_id: String::new(), joined, committed_at: Instant::now(), failing }
     }
 
-    /// The next records, perhaps none. To be called again within the time of a rebalance; records of the call before count as
-    /// done then, and may be committed.
+    /// Returns the next records, possibly none. Must be called again within the rebalance timeout. Each call
+    /// marks the previous call's records as processed, so they may be committed.
     ///
     /// # Errors
     /// The group cannot be joined, or a partition cannot be read.
@@ -124,7 +125,7 @@ impl GroupConsumer {
                 Standing::Stable => {}
                 Standing::Rebalancing => {
                     if self.options.commit_interval.is_some() {
-                        // Whoever gets the partition reads these again if this fails.
+                        // If this fails, the partition's next owner reads these records again.
                         drop(self.commit_done().await);
                     }
                     self.joined = None;
@@ -150,7 +151,7 @@ impl GroupConsumer {
         if self.options.commit_interval.is_some_and(|interval| self.committed_at.elapsed() >= interval) {
             self.committed_at = Instant::now();
             match self.commit_done().await {
-                // The next heartbeat says what comes of it.
+                // The next heartbeat determines the member's state.
                 Err(error) if error.is_of_network() || is_of_rebalance(&error) => {}
                 committed => committed?,
             }
@@ -167,7 +168,8 @@ impl GroupConsumer {
         Ok(records)
     }
 
-    /// This record, and those behind it in its partition, are not to be committed: somebody else reads them.
+    /// Excludes this record and all later ones of its partition from commits, so that another consumer reads
+    /// them.
     pub fn give_back(&mut self, record: &Record) {
         let key = (record.topic.to_string(), record.partition);
         if let Some(given) = self.joined.as_mut().and_then(|joined| joined.given.get_mut(&key)) {
@@ -180,27 +182,27 @@ impl GroupConsumer {
         since.elapsed() > self.cluster.options().request_timeout
     }
 
-    /// The partitions of this member.
+    /// Returns the partitions assigned to this member.
     #[must_use]
     pub fn assigned(&self) -> &[(String, i32)] {
         self.joined.as_ref().map_or(&[], |joined| &joined.membership.assigned)
     }
 
-    /// Where each partition is read next.
+    /// Returns the next offset to read in each partition.
     pub fn positions(&self) -> impl Iterator<Item = (&str, i32, i64)> {
         self.joined.iter().flat_map(|joined| joined.reader.positions())
     }
 
-    /// Commits behind all records that were given out.
+    /// Commits the offsets after all records returned so far.
     ///
     /// # Errors
-    /// They may not count: the group has been rebalanced, perhaps.
+    /// The commit may not have been applied, for example because the group has rebalanced.
     pub async fn commit(&mut self) -> Result<(), ClientError> {
         self.mark_done();
         self.commit_done().await
     }
 
-    /// The caller has come back from all records that were given out, as he says with the next [`Self::next`] too.
+    /// Marks all records returned so far as processed. [`Self::next`] does this too.
     pub fn mark_done(&mut self) {
         if let Some(joined) = &mut self.joined {
             joined.done.clone_from(&joined.given);
@@ -223,24 +225,25 @@ impl GroupConsumer {
         Ok(())
     }
 
-    /// Commits, if that is done by itself, and leaves the group.
+    /// Commits if auto-commit is enabled, and leaves the group.
     ///
     /// # Errors
-    /// One of them failed; the member is gone when its session is over.
+    /// Committing or leaving failed. At the latest, the member is removed when its session expires.
     pub async fn close(mut self) -> Result<(), ClientError> {
         self.mark_done();
         self.leave().await
     }
 
-    /// As [`Self::close`], but what was given out since [`Self::mark_done`] or [`Self::next`] is left to others.
+    /// Like [`Self::close`], but does not commit records returned since the last [`Self::mark_done`], or by
+    /// the last [`Self::next`].
     ///
     /// # Errors
-    /// One of them failed; the member is gone when its session is over.
+    /// Committing or leaving failed. At the latest, the member is removed when its session expires.
     pub async fn leave(mut self) -> Result<(), ClientError> {
         let committed =
             if self.options.commit_interval.is_some() { self.commit_done().await } else { Ok(()) };
         let member_id = std::mem::take(&mut self.member_id);
-        // Without its heartbeats, whether it has joined or was about to.
+        // Stop the heartbeats. The member leaves whether or not it has finished joining.
         drop(self.joined.take());
         if !member_id.is_empty() {
             membership::leave(&self.cluster, &self.options, &member_id).await?;
@@ -266,7 +269,7 @@ impl GroupConsumer {
         })
     }
 
-    /// Where each partition goes on.
+    /// Returns the offset at which to resume each assigned partition.
     async fn starts(&self, assigned: &[(String, i32)]) -> Result<Offsets, ClientError> {
         let committed = groups::offsets(&self.cluster, &self.options.group).await?;
         let committed: Offsets =

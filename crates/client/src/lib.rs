@@ -1,13 +1,14 @@
-//! A client of any Kafka cluster: for the commands of `ottla`, Kafka's tools, the console, tests and measurements.
+//! A client for any Kafka cluster, used by the `ottla` commands, the Kafka tools, the console, tests and
+//! benchmarks.
 //!
 //! ```text
 //! admin, Producer, Reader, GroupConsumer
 //!         │ requests
-//! Cluster: who leads, who coordinates, which version both sides know ──▶ network's PeerClient, two for each broker
+//! Cluster: leaders, coordinators, version negotiation ──▶ network's PeerClient, two per broker
 //! ```
 //!
-//! Nothing is opened before it is asked for, and nothing runs at start: a program that has this crate and does not use it pays
-//! nothing. A runtime of one thread is enough.
+//! Connections open on demand and nothing runs at startup, so linking this crate costs nothing until it is
+//! used. A single-threaded runtime is enough.
 
 pub mod admin;
 mod bearer;

@@ -1,4 +1,4 @@
-//! Who logs in and with what, from the names that Java's clients and librdkafka have for it.
+//! Reads SASL settings from Java or librdkafka property names.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::tls::client_tls;
 use super::{Properties, PropertyError};
 
 const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
-/// Those of Java's clients, which the others may be written as.
+/// Java's property names. The librdkafka names are accepted as aliases.
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
@@ -117,7 +117,8 @@ fn client_credentials(
     Ok(ClientCredentials::new(endpoint, &url, tls, &credentials))
 }
 
-/// Trusted as any server of the world, or by an authority of its own.
+/// Builds the TLS settings for the token endpoint. Trusts the CA in `https.ca.location` if set, otherwise the
+/// system's CAs.
 fn endpoint_tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyError> {
     let authority = properties.get("https.ca.location").filter(|path| !matches!(*path, "" | "probe"));
     client_tls(authority.map(|path| Store::File { path: path.into(), password: None }))

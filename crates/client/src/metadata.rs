@@ -1,4 +1,4 @@
-//! What a cluster says of itself.
+//! Cluster metadata.
 
 use model::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
 use protocol::Str;
@@ -6,7 +6,7 @@ use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponsePartition, MetadataResponseTopic,
 };
 
-/// Which topics to ask for.
+/// The topics to request metadata for.
 #[derive(Clone, Copy, Debug)]
 pub enum Topics<'a> {
     All,
@@ -17,11 +17,11 @@ pub enum Topics<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Metadata {
     pub cluster_id: Option<Str>,
-    /// With KRaft any broker, which passes on what is for the controller.
+    /// With KRaft, an arbitrary broker that forwards requests to the controller.
     pub controller: Option<BrokerId>,
-    /// By id.
+    /// Sorted by ID.
     pub brokers: Vec<Broker>,
-    /// By name.
+    /// Sorted by name.
     pub topics: Vec<Topic>,
 }
 
@@ -40,7 +40,7 @@ pub struct Topic {
     pub id: Uuid,
     pub is_internal: bool,
     pub error: ErrorCode,
-    /// By number.
+    /// Sorted by index.
     pub partitions: Vec<Partition>,
 }
 

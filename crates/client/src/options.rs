@@ -1,4 +1,4 @@
-//! How to reach a cluster, from the names that Java's clients and librdkafka have for it.
+//! Connection settings, read from Java or librdkafka property names.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,19 +13,19 @@ use super::{Properties, PropertyError};
 const PORT: u16 = 9092;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How to reach a cluster.
+/// Settings for connecting to a cluster.
 #[derive(Clone, Debug)]
 pub struct ClientOptions {
-    /// Brokers to ask for the others.
+    /// Brokers from which the rest of the cluster is discovered.
     pub bootstrap: Vec<(String, u16)>,
     pub client_id: String,
-    /// How long a broker may be silent that was asked for something.
+    /// Maximum time that a broker may stay silent after a request.
     pub request_timeout: Duration,
     pub security: PeerSecurity,
 }
 
 impl ClientOptions {
-    /// Plain connections to this broker and the rest of its cluster.
+    /// Returns options for plaintext connections, with one bootstrap server.
     #[must_use]
     pub fn new(host: &str, port: u16) -> Self {
         Self {
@@ -36,11 +36,12 @@ impl ClientOptions {
         }
     }
 
-    /// Of Java's names and librdkafka's: `bootstrap.servers`, `security.protocol`, `ssl.*`, `sasl.*`, `client.id`,
-    /// `request.timeout.ms`. Others are not looked at. Reads the files of keys and certificates.
+    /// Reads `bootstrap.servers`, `security.protocol`, `ssl.*`, `sasl.*`, `client.id` and
+    /// `request.timeout.ms` under their Java or librdkafka names, and ignores other properties. Reads key and
+    /// certificate files.
     ///
     /// # Errors
-    /// The first setting that is of no use.
+    /// Reports the first invalid setting.
     pub fn from_properties(properties: &Properties) -> Result<Self, PropertyError> {
         let servers = properties.first(&["bootstrap.servers", "metadata.broker.list"]);
         let servers = servers.unwrap_or("localhost:9092").split(',').map(str::trim);
@@ -67,7 +68,7 @@ impl ClientOptions {
 }
 
 fn address(text: &str) -> Result<(String, u16), PropertyError> {
-    // PLAINTEXT://host:port, as listeners are written.
+    // Accept listener syntax: PLAINTEXT://host:port.
     let bare = text.split_once("://").map_or(text, |(_, bare)| bare);
     if !bare.contains(':') {
         return Ok((bare.to_owned(), PORT));

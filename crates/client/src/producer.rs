@@ -1,4 +1,5 @@
-//! Writes records: in batches, in the order of each partition, again when that may help.
+//! The producer: batches records, preserves their order within each partition, and retries transient
+//! failures.
 //!
 //! ```text
 //! send ──record──▶ queues (one for each partition, bounded) ──batches──▶ sender.rs ──Produce──▶ leaders
@@ -27,28 +28,28 @@ use identity::Identity;
 pub use partitioner::{murmur2, partition_of};
 use queues::Queues;
 
-/// Uncompressed records that may wait; [`Producer::send`] waits when there are more.
+/// Limit on buffered records, in uncompressed bytes. [`Producer::send`] waits while it is reached.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 
-/// Before a cluster is asked again that was not there.
+/// Backoff before retrying an unreachable cluster.
 const PAUSE: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug)]
 pub struct ProducerOptions {
-    /// −1: all in-sync replicas must have a record, 1: the leader, 0: as 1, but what it answers is not looked at.
+    /// −1 waits for all in-sync replicas, and 1 for the leader. 0 is sent as 1, but the response is ignored.
     pub acks: i16,
     pub compression: Compression,
     pub compression_level: Option<i32>,
     /// How long a batch waits for more records.
     pub linger: Duration,
     pub batch_bytes: usize,
-    /// A batch that is sent again is written once. Needs `acks` = −1.
+    /// Whether a retried batch is written only once. Requires `acks` = −1.
     pub idempotent: bool,
     pub transactional_id: Option<String>,
     pub transaction_timeout: Duration,
-    /// How long a record is tried to be written.
+    /// Time limit for retrying a record.
     pub delivery_timeout: Duration,
-    /// Missing topics are made, if the cluster does that.
+    /// Whether to create missing topics, if the cluster allows it.
     pub creates_topics: bool,
 }
 
@@ -73,17 +74,18 @@ impl Default for ProducerOptions {
 #[derive(Clone, Debug, Default)]
 pub struct NewRecord {
     pub topic: Arc<str>,
-    /// `None`: by the key, as Java's producer does, or any.
+    /// With `None`, the partition is derived from the key as in Java's producer, or is arbitrary if there is
+    /// no key.
     pub partition: Option<i32>,
     pub key: Option<Bytes>,
     /// `None` is a tombstone.
     pub value: Option<Bytes>,
     pub headers: Vec<(String, Option<Bytes>)>,
-    /// Milliseconds since the epoch; `None`: now.
+    /// Milliseconds since the epoch. `None` means now.
     pub timestamp: Option<i64>,
 }
 
-/// Where a record was written.
+/// The partition and offset of a written record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Delivered {
     pub partition: i32,
@@ -91,7 +93,7 @@ pub struct Delivered {
     pub offset: i64,
 }
 
-/// What becomes of one record: to be awaited, or dropped.
+/// The pending result of one record. Await it, or drop it to ignore the result.
 #[derive(Debug)]
 pub struct Delivery {
     outcome: watch::Receiver<Option<Outcome>>,
@@ -99,7 +101,7 @@ pub struct Delivery {
     index: i64,
 }
 
-/// A partition.
+/// A topic and partition.
 type Key = (Arc<str>, i32);
 
 /// The offset of a batch's first record.
@@ -107,7 +109,7 @@ type Outcome = Result<i64, ClientError>;
 
 impl Delivery {
     /// # Errors
-    /// The record was not written, or it is not known whether it was.
+    /// The record was not written, or its outcome is unknown.
     pub async fn wait(mut self) -> Result<Delivered, ClientError> {
         let outcome = self.outcome.wait_for(Option::is_some).await;
         let outcome = outcome.ok().and_then(|outcome| outcome.clone());
@@ -126,7 +128,8 @@ impl IntoFuture for Delivery {
     }
 }
 
-/// Lives in a task of the runtime that it is made in; what was not written when it is dropped is lost.
+/// A producer, with a background task on the runtime in which it was created. Dropping it discards unwritten
+/// records.
 #[derive(Debug)]
 pub struct Producer {
     shared: Arc<Shared>,
@@ -138,9 +141,9 @@ struct Shared {
     cluster: Arc<Cluster>,
     options: ProducerOptions,
     queues: Mutex<Queues>,
-    /// There is something to send.
+    /// Notified when there are batches to send.
     work: Notify,
-    /// Something was delivered, or given up.
+    /// Notified when a batch was delivered or has failed.
     settled: Notify,
     identity: Identity,
 }
@@ -152,7 +155,7 @@ impl Drop for Producer {
 }
 
 impl Producer {
-    /// Opens nothing yet.
+    /// Does not connect yet.
     #[must_use]
     pub fn new(cluster: Arc<Cluster>, options: ProducerOptions) -> Self {
         let shared = Arc::new(Shared {
@@ -167,10 +170,10 @@ impl Producer {
         Self { shared, sender }
     }
 
-    /// Takes a record; waits as long as too many are on their way.
+    /// Queues a record. Waits while the buffer is full.
     ///
     /// # Errors
-    /// There is no such topic or partition, or it may not be seen.
+    /// The topic or partition does not exist, or the client is not authorized to see it.
     pub async fn send(&self, record: NewRecord) -> Result<Delivery, ClientError> {
         let shared = &self.shared;
         let deadline = Instant::now() + shared.options.delivery_timeout;
@@ -213,7 +216,7 @@ impl Producer {
         Ok(i32::try_from(known.partitions.len()).unwrap_or(i32::MAX))
     }
 
-    /// Waits until nothing is on its way. What became of each record its [`Delivery`] tells.
+    /// Waits until no record is queued or in flight. Each record's result is in its [`Delivery`].
     pub async fn flush(&self) {
         loop {
             let settled = self.shared.settled.notified();
@@ -225,19 +228,21 @@ impl Producer {
         }
     }
 
-    /// Ends the transaction that began with the first record since the last one ended: its records count.
+    /// Commits the current transaction, which began with the first record after the previous one ended.
     ///
     /// # Errors
-    /// It was not committed, or it is not known whether it was. Records that were not delivered must be looked at before.
+    /// The commit failed, or its outcome is unknown. Callers must check for failed deliveries before they
+    /// commit.
     pub async fn commit_transaction(&self) -> Result<(), ClientError> {
         self.flush().await;
         self.shared.identity.end(&self.shared.cluster, true).await
     }
 
-    /// As [`Self::commit_transaction`], but nobody who reads committed records sees them.
+    /// Like [`Self::commit_transaction`], but aborts, so that `read_committed` consumers never see the
+    /// records.
     ///
     /// # Errors
-    /// It will be aborted when its time is over.
+    /// The abort failed. The coordinator aborts the transaction when it times out.
     pub async fn abort_transaction(&self) -> Result<(), ClientError> {
         self.flush().await;
         self.shared.identity.end(&self.shared.cluster, false).await

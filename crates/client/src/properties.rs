@@ -1,29 +1,29 @@
-//! Settings as `key=value`, from a file in Java's syntax or one by one.
+//! Client properties, read from a Java properties file or set individually.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::path::Path;
 
-/// A setting that is of no use: the key, the value, and what would do.
+/// An invalid setting. The message names the key, the value and what is expected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct PropertyError(pub String);
 
-/// What a client is told, such as the content of a `client.properties`. Later settings replace earlier ones.
+/// Client properties, such as the content of `client.properties`. Later settings replace earlier ones.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Properties(BTreeMap<String, String>);
 
 impl Properties {
     /// # Errors
-    /// The file cannot be read, or a line of it is not in Java's syntax (`InvalidData`).
+    /// The file cannot be read, or is not a valid Java properties file (`InvalidData`).
     pub fn read(path: &Path) -> io::Result<Self> {
         let text = config::read_text(path)?;
         Self::parse(&text).map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))
     }
 
     /// # Errors
-    /// The line that is not in Java's syntax.
+    /// Reports the line that is not valid Java properties syntax.
     pub fn parse(text: &str) -> Result<Self, String> {
         let named = |(key, value): (String, String)| (one_name(&key).to_owned(), value);
         config::read_properties(text).map(|entries| Self(entries.into_iter().map(named).collect()))
@@ -38,7 +38,7 @@ impl Properties {
         self.0.get(key).map(String::as_str)
     }
 
-    /// The first of several names for the same that is set.
+    /// Returns the value of the first of several aliases that is set.
     #[must_use]
     pub fn first(&self, keys: &[&str]) -> Option<&str> {
         keys.iter().find_map(|key| self.get(key))
@@ -48,7 +48,7 @@ impl Properties {
         self.0.iter().map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
-    /// Takes over all of `other`, which counts more.
+    /// Merges `other` into these properties. Its values take precedence.
     pub fn extend(&mut self, other: Self) {
         self.0.extend(other.0);
     }
@@ -63,7 +63,7 @@ fn one_name(key: &str) -> &str {
     }
 }
 
-/// Passwords are among the values.
+/// Prints only the keys, because values may be passwords.
 impl fmt::Debug for Properties {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set().entries(self.0.keys()).finish()

@@ -21,16 +21,16 @@ use super::{ClientError, Record};
 use batches::Fetched;
 pub use raw::RawBatches;
 
-/// Before a broker is asked again that had no answer for a partition.
+/// Backoff before retrying a failed fetch.
 const PAUSE: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug)]
 pub struct ReaderOptions {
-    /// Only records whose transactions are committed (`read_committed`).
+    /// Whether to skip records of open and aborted transactions (`read_committed`).
     pub committed_only: bool,
     /// How long a broker waits for records when there are none.
     pub max_wait: Duration,
-    /// Of one answer; one batch comes whole.
+    /// Size limit of one fetch response. A single larger batch is still returned whole.
     pub bytes_max: i32,
     pub partition_bytes_max: i32,
 }
@@ -48,9 +48,9 @@ impl Default for ReaderOptions {
 
 type Key = (Arc<str>, i32);
 
-/// What a reader makes of an answer.
+/// An item type that a reader can produce from fetch responses.
 trait Readable: Sized {
-    /// Adds what was fetched of a partition to `out`; gives the offset to go on from.
+    /// Appends a partition's fetched data to `out`, and returns the next offset to fetch.
     fn take(
         key: &Key,
         wanted: Range<i64>,
@@ -58,7 +58,7 @@ trait Readable: Sized {
         out: &mut Vec<Self>,
     ) -> Result<i64, String>;
 
-    /// The error of one partition as an item, if others are read on beside it.
+    /// Converts a partition's error into an item, if this type lets the other partitions continue.
     fn failed(key: &Key, error: &ClientError) -> Option<Self>;
 }
 
@@ -79,18 +79,18 @@ impl Readable for Record {
     }
 }
 
-/// Reads ahead by one answer of each broker while the caller looks at records.
+/// A partition reader. Prefetches one response per broker while the caller processes records.
 #[derive(Debug)]
 pub struct Reader {
     cluster: Arc<Cluster>,
     options: ReaderOptions,
     positions: BTreeMap<Key, Position>,
     fetches: JoinSet<Answer>,
-    /// Brokers that were asked and have not answered.
+    /// Brokers with a fetch in flight.
     asked: BTreeSet<BrokerId>,
-    /// How often was asked.
+    /// Number of fetches sent.
     turn: usize,
-    /// Since when no broker could be asked.
+    /// Start of the current series of failed fetches.
     failing: Option<Instant>,
 }
 
@@ -103,7 +103,7 @@ struct Position {
 #[derive(Debug)]
 struct Answer {
     broker: BrokerId,
-    /// From which offset each partition was asked for.
+    /// The fetch offset of each requested partition.
     asked: HashMap<Key, i64>,
     names: HashMap<model::Uuid, Arc<str>>,
     response: Result<FetchResponse, ClientError>,
@@ -123,8 +123,8 @@ impl Reader {
         }
     }
 
-    /// Reads this partition too, from `start` up to `end`, which is not read; `None` goes on for ever. One that is read already
-    /// begins anew there.
+    /// Adds a partition to read from `start` up to but excluding `end`, or indefinitely if that is `None`. A
+    /// partition that was already added restarts at `start`.
     pub fn add(&mut self, topic: &str, partition: i32, start: i64, end: Option<i64>) {
         let position = Position { next: start, end: end.unwrap_or(i64::MAX) };
         self.positions.insert((topic.into(), partition), position);
@@ -140,25 +140,26 @@ impl Reader {
         self.positions.values().all(|position| position.next >= position.end)
     }
 
-    /// Where each partition is read next, records that [`Self::next`] gave not included.
+    /// Returns each partition's next offset, after the records that [`Self::next`] has returned.
     pub fn positions(&self) -> impl Iterator<Item = (&str, i32, i64)> {
         self.positions.iter().map(|((topic, partition), position)| (&**topic, *partition, position.next))
     }
 
-    /// The next records, in the order of each partition. None when all is read, or when a broker had nothing for as long as it
-    /// waits.
+    /// Returns the next records, in order within each partition. The result is empty when everything has been
+    /// read, or when a broker had no records within `max_wait`.
     ///
     /// # Errors
-    /// A partition cannot be read, now or for longer than a request may take. The reader may be asked again.
+    /// A partition has a permanent error, or has been unreadable for longer than the request timeout. The
+    /// reader remains usable.
     pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         self.next_as().await
     }
 
-    /// As [`Self::next`], but batches as they are, and an item also for a partition that had nothing new. What cannot be read is told
-    /// with its partition, which is not read any more then.
+    /// Like [`Self::next`], but returns undecoded batches, including an empty item for a partition without
+    /// new data. A partition's error is returned as its item, and that partition is no longer read.
     ///
     /// # Errors
-    /// No partition can be read, for longer than a request may take. The reader may be asked again.
+    /// No partition has been readable for longer than the request timeout. The reader remains usable.
     pub async fn next_batches(&mut self) -> Result<Vec<RawBatches>, ClientError> {
         self.next_as().await
     }
@@ -172,13 +173,13 @@ impl Reader {
         self.asked.remove(&answer.broker);
         let records = self.take(answer).await?;
         if !records.is_empty() {
-            // The next answers come while the caller is busy with these; what fails is told next time.
+            // Prefetch while the caller processes these records. The next call reports any failure.
             drop(self.ask().await);
         }
         Ok(records)
     }
 
-    /// Asks each leader that has not been asked.
+    /// Sends a fetch to each leader that has none in flight.
     async fn ask(&mut self) -> Result<(), ClientError> {
         let mut by_leader: BTreeMap<BrokerId, Vec<(Key, i64)>> = BTreeMap::new();
         for (key, position) in self.positions.iter().filter(|(_, position)| position.next < position.end) {
@@ -230,8 +231,8 @@ impl Reader {
                 }
             }
         }
-        // Another one is first each time: none is starved by those before it.
-        // Mixed: where two brokers take turns, one would have even numbers for ever.
+        // Rotate the order, so that earlier partitions cannot starve later ones. The counter is hashed
+        // because, with two brokers taking turns, one would always get even numbers.
         let turn = self.turn.wrapping_mul(0x9e37_79b9) >> 8;
         for topic in &mut topics {
             let first = turn % topic.partitions.len().max(1);
@@ -263,7 +264,7 @@ impl Reader {
             for partition in topic.partitions {
                 let key = (Arc::clone(&name), partition.partition_index);
                 let position = self.positions.get(&key).copied();
-                // What was moved or removed meanwhile is not what was asked for.
+                // Skip partitions that were repositioned or removed since the fetch was sent.
                 let Some(position) =
                     position.filter(|position| answer.asked.get(&key) == Some(&position.next))
                 else {
@@ -286,7 +287,7 @@ impl Reader {
                             self.positions.remove(&key);
                             continue;
                         }
-                        // What others had is given out first; this one is asked again, and fails again.
+                        // Return the other partitions' records first. The next fetch of this one fails again.
                         return if records.is_empty() { Err(error) } else { Ok(records) };
                     }
                 };
@@ -298,7 +299,7 @@ impl Reader {
         Ok(records)
     }
 
-    /// Where to go on in a partition that answered with an error.
+    /// Handles a partition's fetch error, and returns the offset at which to continue.
     async fn recover(&mut self, key: &Key, position: Position, code: i16) -> Result<i64, ClientError> {
         let code = ErrorCode::from_code(code);
         let refused = |message| {
@@ -307,7 +308,7 @@ impl Reader {
         };
         match code {
             ErrorCode::OffsetOutOfRange => {
-                // Deleted meanwhile, by retention for instance: what is left is read.
+                // If the records were deleted meanwhile, for example by retention, continue at the log start.
                 let wanted = [Wanted::new(&key.0, key.1, OffsetSpec::Earliest)];
                 let listed = offsets::list(&self.cluster, &wanted, false).await?;
                 match listed.into_iter().next().map(|(_, found)| found).transpose()? {
@@ -327,7 +328,8 @@ impl Reader {
         }
     }
 
-    /// A broker that is away may be back, or its partitions led by others, before the time of a request is over.
+    /// Tolerates network errors for up to the request timeout, in which the broker may return or its
+    /// partitions may move.
     async fn give_up_later<T>(
         &mut self,
         asked: &HashMap<Key, i64>,

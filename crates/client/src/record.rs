@@ -1,11 +1,11 @@
-//! A record as it is read.
+//! A consumed record.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use model::TimestampType;
 
-/// One record. Key, value and headers share the memory of the batch that they came in.
+/// One record. Its key, value and headers share the memory of their batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     pub topic: Arc<str>,
@@ -17,7 +17,7 @@ pub struct Record {
     pub leader_epoch: i32,
     pub key: Option<Bytes>,
     pub value: Option<Bytes>,
-    /// Names are text by Kafka's rules, which nobody checks.
+    /// Kafka specifies that header names are text, but this is not enforced.
     pub headers: Vec<(Bytes, Option<Bytes>)>,
 }
 

@@ -1,4 +1,5 @@
-//! A schema registry, from the names that Java's serializers have for it: what the ids mean that records have of their schemas.
+//! A schema registry client, configured with the property names of Java's serializers. Resolves the schema
+//! IDs in records.
 
 mod id;
 
@@ -16,7 +17,7 @@ pub use id::SchemaId;
 const URL: &str = "schema.registry.url";
 const USER: [&str; 2] = ["basic.auth.user.info", "schema.registry.basic.auth.user.info"];
 
-/// Asks the server for each schema anew: whoever needs one often keeps it.
+/// A registry client without a cache. Callers that need a schema repeatedly should keep it.
 #[derive(Debug)]
 pub struct SchemaRegistry {
     url: String,
@@ -25,7 +26,7 @@ pub struct SchemaRegistry {
     authorization: Option<Secret>,
 }
 
-/// As the registry has it.
+/// A schema as stored in the registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegisteredSchema {
     pub id: SchemaId,
@@ -35,13 +36,14 @@ pub struct RegisteredSchema {
 }
 
 impl SchemaRegistry {
-    /// `None` if none is named. `http://USER:PASSWORD@HOST` says as whom to ask, where no other setting does.
+    /// Returns `None` if no registry is configured. Credentials in the URL (`http://USER:PASSWORD@HOST`)
+    /// apply unless another property sets them.
     ///
     /// # Errors
-    /// A setting that is of no use.
+    /// A setting is invalid.
     pub fn from_properties(properties: &Properties) -> Result<Option<Self>, PropertyError> {
         let mut urls = properties.get(URL).unwrap_or_default().split(',').map(str::trim);
-        // Several are copies of one.
+        // Multiple URLs are instances of the same registry, so the first is enough.
         let Some(url) = urls.find(|url| !url.is_empty()) else { return Ok(None) };
         let (url, of_url) = without_user(url);
         let address = WebAddress::parse(&url)
@@ -60,7 +62,7 @@ impl SchemaRegistry {
     }
 
     /// # Errors
-    /// The registry does not answer, or has no such schema.
+    /// The registry does not respond, or has no such schema.
     pub async fn schema(&self, id: SchemaId) -> Result<RegisteredSchema, ClientError> {
         let kind = match id {
             SchemaId::Number(_) => "ids",
@@ -70,10 +72,10 @@ impl SchemaRegistry {
         self.read(&said, Some(id))
     }
 
-    /// The newest of a subject.
+    /// Returns the latest schema of a subject.
     ///
     /// # Errors
-    /// The registry does not answer, or has no such subject.
+    /// The registry does not respond, or has no such subject.
     pub async fn latest(&self, subject: &str) -> Result<RegisteredSchema, ClientError> {
         let said = self.ask(&format!("/subjects/{}/versions/latest", encoded(subject))).await?;
         self.read(&said, None)

@@ -1,4 +1,4 @@
-//! TLS of this client, from the names that Java's clients and librdkafka have for it.
+//! Client TLS settings, read from Java or librdkafka property names.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use security::PrincipalMapping;
 
 use super::{Properties, PropertyError};
 
-/// For brokers.
+/// Builds the TLS settings for connections to brokers.
 pub(super) fn tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyError> {
     if properties.get("enable.ssl.certificate.verification").is_some_and(|value| value.trim() == "false") {
         return Err(PropertyError(
@@ -28,7 +28,7 @@ pub(super) fn tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyErr
     })
 }
 
-/// For servers that need to know nothing of this client. Without a store, the system's authorities are trusted.
+/// Builds TLS settings without a client certificate. Without a truststore, the system's CAs are trusted.
 pub(super) fn client_tls(truststore: Option<Store>) -> Result<Arc<ClientTls>, PropertyError> {
     made_tls(tls_config(truststore)?)
 }
@@ -69,7 +69,7 @@ fn truststore(properties: &Properties) -> Option<Store> {
     Some(Store::File { path: path.into(), password: secret(properties, &["ssl.truststore.password"]) })
 }
 
-/// This client's own key and certificates. librdkafka has them in two files.
+/// Reads this client's key and certificate chain. librdkafka keeps them in two files.
 fn keystore(properties: &Properties) -> Result<Option<Store>, PropertyError> {
     if let Some(path) = properties.get("ssl.keystore.location") {
         let password = secret(properties, &["ssl.keystore.password"]);

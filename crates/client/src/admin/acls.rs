@@ -1,4 +1,5 @@
-//! Who may do what. Kinds, operations and permissions are the protocol's numbers: `security::acl` has their names.
+//! ACLs. Resource types, operations and permissions are the protocol's numeric codes. `security::acl` has
+//! their names.
 
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsMatchingAcl, DeleteAclsRequest};
@@ -6,10 +7,10 @@ use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResourc
 
 use crate::{ClientError, Cluster};
 
-/// Those that the filter lets through, by resource.
+/// Returns the ACLs that match `filter`, grouped by resource.
 ///
 /// # Errors
-/// The cluster refuses, or has no authorizer.
+/// The cluster rejects the request or has no authorizer.
 pub async fn describe(
     cluster: &Cluster,
     filter: &DescribeAclsRequest,
@@ -19,10 +20,10 @@ pub async fn describe(
     Ok(response.resources)
 }
 
-/// An answer for each, in their order.
+/// Creates ACLs. Returns one result per ACL, in input order.
 ///
 /// # Errors
-/// The controller does not answer.
+/// The controller does not respond.
 pub async fn create(
     cluster: &Cluster,
     creations: Vec<AclCreation>,
@@ -35,10 +36,10 @@ pub async fn create(
     Ok(checked.collect())
 }
 
-/// Deletes what the filters let through, and gives it back.
+/// Deletes the ACLs that match `filters`, and returns them.
 ///
 /// # Errors
-/// The controller refuses one of them.
+/// The controller rejects a filter or a deletion.
 pub async fn delete(
     cluster: &Cluster,
     filters: Vec<DeleteAclsFilter>,

@@ -18,14 +18,14 @@ use crate::{ClientError, Cluster};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ResourceKind {
     Topic = 2,
-    /// The name is a broker's id; empty for what counts for all.
+    /// The name is a broker ID, or empty for the cluster-wide defaults.
     Broker = 4,
     BrokerLogger = 8,
     ClientMetrics = 16,
     Group = 32,
 }
 
-/// What has a configuration.
+/// A resource that has a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Resource {
     pub kind: ResourceKind,
@@ -35,11 +35,11 @@ pub struct Resource {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
     Set = 0,
-    /// Back to the default.
+    /// Resets the key to its default.
     Delete = 1,
-    /// To a list.
+    /// Appends to a list value.
     Append = 2,
-    /// From a list.
+    /// Removes from a list value.
     Subtract = 3,
 }
 
@@ -63,25 +63,26 @@ impl Resource {
         format!("{kind} {}", self.name)
     }
 
-    /// A broker alone knows what is set in its files.
+    /// Returns the broker that must handle this resource, if any. Only that broker knows its static
+    /// configuration.
     fn broker(&self) -> Option<BrokerId> {
         let is_broker = matches!(self.kind, ResourceKind::Broker | ResourceKind::BrokerLogger);
         self.name.parse().ok().filter(|_| is_broker).map(BrokerId)
     }
 }
 
-/// A key, what to do, and with which value.
+/// A key, an operation and its value.
 pub type KeyChange = (String, Change, Option<String>);
 
-/// What came of each resource.
+/// One result per resource.
 pub type ConfigAnswers<T> = Vec<(Resource, Result<T, ClientError>)>;
 
-/// Those of a kind for which something is set, as far as the cluster can list them.
+/// Lists the resources of `kind` that have a configuration, as far as the cluster can list them.
 ///
 /// # Errors
-/// The cluster refuses.
+/// The cluster rejects the request.
 pub async fn list(cluster: &Cluster, kind: ResourceKind) -> Result<Vec<Resource>, ClientError> {
-    // No kinds are named: version 0 cannot, and lists client metrics alone.
+    // The request names no resource types, because version 0 cannot: it lists only client metrics.
     let response = match cluster.send_any(&ListConfigResourcesRequest::default()).await {
         Err(ClientError::UnsupportedVersion { .. }) => return Ok(Vec::new()),
         answered => answered?,
@@ -91,7 +92,7 @@ pub async fn list(cluster: &Cluster, kind: ResourceKind) -> Result<Vec<Resource>
     Ok(of_kind.map(|resource| Resource::new(kind, &resource.resource_name)).collect())
 }
 
-/// What is set for each, with where it comes from.
+/// Returns the configuration of each resource, with the source of each value.
 pub async fn describe(
     cluster: &Cluster,
     resources: &[Resource],
@@ -127,7 +128,7 @@ pub async fn describe(
     answers
 }
 
-/// Changes single keys, or only looks whether that could be done.
+/// Changes individual keys, or only validates the changes if `validate_only` is set.
 pub async fn alter(
     cluster: &Cluster,
     changes: &[(Resource, Vec<KeyChange>)],

@@ -1,4 +1,4 @@
-//! Batches of another cluster, written with the offsets that they have there. Only Ottla's brokers take them.
+//! Appends batches from another cluster at their original offsets. Only Ottla brokers support this.
 
 use bytes::Bytes;
 use model::ErrorCode;
@@ -10,34 +10,37 @@ use protocol::messages::produce::{
 use super::spread::AtLeaders as _;
 use crate::{ClientError, Cluster};
 
-/// As `docs/formats.md` has it: where the log begins in the request, where it ends in the response.
+/// Tagged field with the log start offset in requests and the log end offset in responses. See
+/// `docs/formats.md`.
 const COPIES_TAG: u32 = 20_000;
 
-/// What is to be written to one partition.
+/// Batches to append to one partition.
 #[derive(Clone, Debug)]
 pub struct Copies {
     pub topic: String,
     pub partition: i32,
-    /// Where the log begins that they are from: there an empty log begins as well.
+    /// Start offset of the source log. An empty target log starts there too.
     pub log_start_offset: i64,
-    /// Whole batches; none to learn where the log ends.
+    /// Complete batches. Leave empty to query the log end offset.
     pub batches: Bytes,
 }
 
-/// What came of it.
+/// The outcome of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Appended {
-    /// The log ends there now, and everything before is committed.
+    /// The new log end offset. Everything before it is committed.
     Until(i64),
-    /// Nothing was written, as there are records at these offsets: the log ends there.
+    /// Nothing was written because the offsets are already in use. Holds the log end offset.
     Taken(i64),
 }
 
-/// An answer for each, in their order. A cluster that does not know such copies writes nothing of a request without batches: one
-/// must be answered before others are sent. Batches are sent once: after an error it is not known whether they were written, and
-/// [`Appended::Taken`] may then be the answer to the next try.
+/// Appends the batches. Returns one result per item, in input order.
+///
+/// A request without batches must succeed before any batches are sent: it writes nothing even on a cluster
+/// that lacks this feature. Batches are never retried. After an error it is unknown whether they were
+/// written, and the next attempt may return [`Appended::Taken`].
 pub async fn append(cluster: &Cluster, copies: &[Copies]) -> Vec<Result<Appended, ClientError>> {
-    // Newer requests name topics by their ids.
+    // Newer request versions identify topics by ID.
     let mut items = Vec::with_capacity(copies.len());
     for copies in copies {
         let id = cluster.topic(&copies.topic).await.map(|topic| topic.id);

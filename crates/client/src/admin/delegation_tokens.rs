@@ -1,4 +1,4 @@
-//! Tokens that let others log in as whoever made them. Principals are a type and a name.
+//! Delegation tokens, which let others authenticate as the token's owner. A principal is a type and a name.
 
 use bytes::Bytes;
 use protocol::messages::create_delegation_token::{CreatableRenewers, CreateDelegationTokenRequest};
@@ -12,18 +12,18 @@ use security::Principal;
 
 use crate::{ClientError, Cluster};
 
-/// What a new token is to be like.
+/// Options for a new token.
 #[derive(Clone, Debug, Default)]
 pub struct NewToken {
-    /// `None`: whoever asks.
+    /// `None` means the requesting principal.
     pub owner: Option<Principal>,
     pub renewers: Vec<Principal>,
-    /// How long it can be renewed; the cluster's maximum without it.
+    /// Maximum lifetime, within which the token can be renewed. Defaults to the cluster's maximum.
     pub lifetime_ms: Option<i64>,
 }
 
 /// # Errors
-/// The cluster has no tokens, or does not give this one.
+/// Delegation tokens are disabled, or the cluster rejects this one.
 pub async fn create(cluster: &Cluster, wanted: &NewToken) -> Result<DescribedDelegationToken, ClientError> {
     let renewer = |renewer: &Principal| CreatableRenewers {
         principal_type: (&*renewer.kind).into(),
@@ -59,10 +59,10 @@ pub async fn create(cluster: &Cluster, wanted: &NewToken) -> Result<DescribedDel
     })
 }
 
-/// Those that whoever asks may see, of one owner or of all.
+/// Returns the tokens that the caller may see, optionally only those of `owner`.
 ///
 /// # Errors
-/// The cluster has no tokens.
+/// Delegation tokens are disabled.
 pub async fn describe(
     cluster: &Cluster,
     owner: Option<&Principal>,
@@ -81,10 +81,11 @@ pub async fn describe(
     Ok(response.tokens)
 }
 
-/// Gives when it ends then, in milliseconds since 1970. Without a period it is the cluster's.
+/// Renews a token and returns its new expiry time in milliseconds since the epoch. The period defaults to the
+/// cluster's.
 ///
 /// # Errors
-/// There is no such token, or somebody else renews it.
+/// The token does not exist, or the caller may not renew it.
 pub async fn renew(cluster: &Cluster, hmac: Bytes, period_ms: Option<i64>) -> Result<i64, ClientError> {
     let request = RenewDelegationTokenRequest {
         hmac,
@@ -96,10 +97,11 @@ pub async fn renew(cluster: &Cluster, hmac: Bytes, period_ms: Option<i64>) -> Re
     Ok(response.expiry_timestamp_ms)
 }
 
-/// Ends a token after a period, or at once. Gives when, in milliseconds since 1970.
+/// Expires a token after `period_ms`, or immediately. Returns the expiry time in milliseconds since the
+/// epoch.
 ///
 /// # Errors
-/// There is no such token, or somebody else's.
+/// The token does not exist or belongs to another principal.
 pub async fn expire(cluster: &Cluster, hmac: Bytes, period_ms: Option<i64>) -> Result<i64, ClientError> {
     let request = ExpireDelegationTokenRequest {
         hmac,

@@ -1,4 +1,4 @@
-//! Topics that were deleted and can come back. Only Ottla's brokers know of them.
+//! Deleted topics that can still be restored. Only Ottla brokers support this.
 
 use protocol::deleted_topics::{DELETED_ID_TAG, DeletedTopic, DeletedTopics, LIST_TAG};
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
@@ -6,12 +6,13 @@ use protocol::{Bytes, Message as _};
 
 use crate::{ClientError, Cluster};
 
-/// Those that this user may see; `None` from a cluster that keeps none.
+/// Lists the deleted topics that the caller may see. Returns `None` if the cluster does not keep deleted
+/// topics.
 ///
 /// # Errors
-/// The controller does not answer.
+/// The controller does not respond.
 pub async fn list(cluster: &Cluster) -> Result<Option<Vec<DeletedTopic>>, ClientError> {
-    // Should somebody look at the request for what it is without the field, nothing is made.
+    // With `validate_only`, a broker that ignores the tagged field creates nothing.
     let mut request = CreateTopicsRequest { validate_only: true, ..CreateTopicsRequest::default() };
     request.unknown_tags.push(LIST_TAG, Bytes::new());
     let response = cluster.send_to_controller(&request).await?;
@@ -20,17 +21,17 @@ pub async fn list(cluster: &Cluster) -> Result<Option<Vec<DeletedTopic>>, Client
     found.map(|found| Some(found.topics)).map_err(|error| ClientError::Invalid(error.to_string()))
 }
 
-/// Brings a topic back, or only looks whether that could be done. Its partitions have leaders some seconds later, where a broker
-/// has their files.
+/// Restores a topic, or only validates that if `validate_only` is set. Its partitions get leaders a few
+/// seconds later, provided that a broker still has their files.
 ///
 /// # Errors
-/// Why it cannot come back.
+/// The topic cannot be restored.
 pub async fn bring_back(
     cluster: &Cluster,
     topic: &DeletedTopic,
     validate_only: bool,
 ) -> Result<(), ClientError> {
-    // Without partitions nobody makes a new topic of it.
+    // The request has no partitions, so no broker can mistake it for the creation of a new topic.
     let mut wanted = CreatableTopic { name: topic.name.clone(), ..CreatableTopic::default() };
     wanted.unknown_tags.push(DELETED_ID_TAG, Bytes::copy_from_slice(&topic.topic_id.0));
     let request =

@@ -1,4 +1,4 @@
-//! Groups: who there is, who is in them, and what they have committed.
+//! Groups, their members and their committed offsets.
 
 mod describe;
 
@@ -23,7 +23,7 @@ use crate::{ClientError, Cluster, CoordinatorKind};
 
 pub use describe::{GroupDescription, GroupKind, GroupMember, describe};
 
-/// The last version in which topics go by their names.
+/// The last version that identifies topics by name.
 const NAMED_VERSION_MAX: i16 = 9;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub struct GroupOffset {
     pub metadata: String,
 }
 
-/// In whose name offsets are committed.
+/// The member on whose behalf offsets are committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Committer {
     pub member_id: String,
@@ -43,17 +43,18 @@ pub struct Committer {
 }
 
 impl Committer {
-    /// Somebody outside the group, which must be empty.
+    /// Returns a committer that is not a member. The group must be empty.
     #[must_use]
     pub fn outsider() -> Self {
         Self { member_id: String::new(), generation_id: -1 }
     }
 }
 
-/// All groups of all brokers, by name. `types`: such as `consumer` or `share`; none for all.
+/// Lists the groups of all brokers, sorted by name. `types`, such as `consumer` or `share`, filters them
+/// unless it is empty.
 ///
 /// # Errors
-/// A broker does not answer.
+/// A broker does not respond.
 pub async fn list(cluster: &Cluster, types: &[&str]) -> Result<Vec<ListedGroup>, ClientError> {
     let types_filter = types.iter().map(|name| Str::from(*name)).collect();
     let request = ListGroupsRequest { types_filter, ..ListGroupsRequest::default() };
@@ -68,10 +69,11 @@ pub async fn list(cluster: &Cluster, types: &[&str]) -> Result<Vec<ListedGroup>,
     Ok(groups)
 }
 
-/// What the group has committed, by topic and partition. Empty for a group that does not exist.
+/// Returns the group's committed offsets, sorted by topic and partition. The result is empty if the group
+/// does not exist.
 ///
 /// # Errors
-/// The coordinator refuses.
+/// The coordinator rejects the request.
 pub async fn offsets(cluster: &Cluster, group: &str) -> Result<Vec<GroupOffset>, ClientError> {
     let target = Target::Coordinator(CoordinatorKind::Group, group);
     let wanted = OffsetFetchRequestGroup {
@@ -127,7 +129,7 @@ pub async fn offsets(cluster: &Cluster, group: &str) -> Result<Vec<GroupOffset>,
 /// Sets offsets of a group without members.
 ///
 /// # Errors
-/// As [`commit_as`].
+/// See [`commit_as`].
 pub async fn commit(
     cluster: &Cluster,
     group: &str,
@@ -136,10 +138,10 @@ pub async fn commit(
     commit_as(cluster, group, &Committer::outsider(), offsets).await
 }
 
-/// Commits topic, partition and offset of the next record to read. Answers go by `topic-partition`.
+/// Commits `(topic, partition, next offset to read)` entries. Results are keyed by `topic-partition`.
 ///
 /// # Errors
-/// The coordinator does not answer.
+/// The coordinator does not respond.
 pub async fn commit_as(
     cluster: &Cluster,
     group: &str,
@@ -156,10 +158,10 @@ pub async fn commit_as(
     commit_all(cluster, group, committer, &offsets.iter().map(offset).collect::<Vec<_>>()).await
 }
 
-/// As [`commit_as`], with the metadata that members keep beside their offsets.
+/// Like [`commit_as`], but includes the metadata that members store with their offsets.
 ///
 /// # Errors
-/// The coordinator does not answer.
+/// The coordinator does not respond.
 pub async fn commit_all(
     cluster: &Cluster,
     group: &str,
@@ -220,10 +222,11 @@ pub async fn delete(cluster: &Cluster, groups: &[&str]) -> Answers<()> {
     answers
 }
 
-/// Deletes what a group has committed for partitions that it does not read. Answers go by `topic-partition`.
+/// Deletes a group's committed offsets for partitions that it is not consuming. Results are keyed by
+/// `topic-partition`.
 ///
 /// # Errors
-/// The coordinator refuses, for the whole group.
+/// The coordinator returns a group-level error.
 pub async fn delete_offsets(
     cluster: &Cluster,
     group: &str,
@@ -259,10 +262,10 @@ pub async fn delete_offsets(
     Ok(answers.collect())
 }
 
-/// Has members leave, by their ids; static ones by their instance ids.
+/// Removes members by member ID, or static members by instance ID.
 ///
 /// # Errors
-/// The coordinator refuses, for the whole group.
+/// The coordinator returns a group-level error.
 pub async fn remove_members(
     cluster: &Cluster,
     group: &str,
@@ -290,7 +293,7 @@ pub async fn remove_members(
     Ok(answers.collect())
 }
 
-/// Whether the answer says that there is no such group, or one of another kind.
+/// Returns whether the error code means that the group does not exist or has another type.
 fn is_other(code: i16) -> bool {
     matches!(ErrorCode::from_code(code), ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion)
 }

@@ -1,4 +1,4 @@
-//! Where brokers keep their data, and how much of it there is.
+//! Log directories and their disk usage.
 
 use model::BrokerId;
 use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
@@ -6,10 +6,11 @@ use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogD
 use super::on_all_brokers;
 use crate::{ClientError, Cluster};
 
-/// The log directories of every broker, with all partitions in them. One that is offline has its error code.
+/// Returns every broker's log directories with all their partitions. An offline directory carries an error
+/// code.
 ///
 /// # Errors
-/// The cluster does not say which brokers there are.
+/// The list of brokers cannot be fetched.
 pub async fn describe(
     cluster: &Cluster,
 ) -> Result<Vec<(BrokerId, Result<Vec<DescribeLogDirsResult>, ClientError>)>, ClientError> {

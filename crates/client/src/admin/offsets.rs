@@ -1,4 +1,4 @@
-//! ListOffsets: where partitions begin, end, and which record was first at a time.
+//! ListOffsets: start offsets, end offsets and lookups by timestamp.
 
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -7,17 +7,17 @@ use protocol::messages::list_offsets::{
 use super::spread::AtLeaders as _;
 use crate::{ClientError, Cluster};
 
-/// A place in a partition.
+/// Selects an offset in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OffsetSpec {
     Earliest,
     Latest,
     /// The record with the highest timestamp.
     MaxTimestamp,
-    /// The first that is not only in remote storage.
+    /// The first offset that is still stored locally.
     EarliestLocal,
     LatestTiered,
-    /// The first that is not older than this time, in milliseconds since the epoch.
+    /// The first record at or after this timestamp, in milliseconds since the epoch.
     At(i64),
 }
 
@@ -30,15 +30,15 @@ pub struct Wanted {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Listed {
-    /// −1: there is none.
+    /// −1 if no record matches.
     pub offset: i64,
-    /// −1 but for a time.
+    /// −1 unless the lookup was by timestamp.
     pub timestamp: i64,
     pub leader_epoch: i32,
 }
 
 impl OffsetSpec {
-    /// As the protocol has it in place of a timestamp.
+    /// Returns the value for the request's timestamp field.
     #[must_use]
     pub fn code(self) -> i64 {
         match self {
@@ -59,10 +59,11 @@ impl Wanted {
     }
 }
 
-/// What was found for each, in their order. `committed_only`: the end is where the oldest open transaction begins.
+/// Looks up offsets. Returns one result per item, in input order. With `committed_only`, the latest offset is
+/// the last stable offset.
 ///
 /// # Errors
-/// None at present: what fails is told for each.
+/// Currently none: failures are reported per item.
 pub async fn list(
     cluster: &Cluster,
     wanted: &[Wanted],
@@ -72,10 +73,10 @@ pub async fn list(
     Ok(wanted.iter().cloned().zip(found).collect())
 }
 
-/// As [`list`], but the end where there is no record of that time or later.
+/// Like [`list`], but falls back to the end offset if no record is at or after the timestamp.
 ///
 /// # Errors
-/// The first that failed.
+/// Returns the error of the first failed lookup.
 pub async fn starts(
     cluster: &Cluster,
     wanted: &[Wanted],

@@ -1,4 +1,4 @@
-//! Partitions: on which brokers they are, and who leads them.
+//! Partition reassignment and leader election.
 
 use std::collections::BTreeMap;
 
@@ -15,11 +15,11 @@ use protocol::messages::list_partition_reassignments::{
 use super::Answers;
 use crate::{ClientError, Cluster};
 
-/// Moves partitions to these brokers, the first of which is to lead; `None` gives up a move that is going on. Answers go by
-/// `topic-partition`.
+/// Reassigns partitions to the given replicas, of which the first is the preferred leader. `None` cancels an
+/// ongoing reassignment. Results are keyed by `topic-partition`.
 ///
 /// # Errors
-/// The controller refuses all of them.
+/// The controller rejects the whole request.
 pub async fn reassign(
     cluster: &Cluster,
     moves: &[(String, i32, Option<Vec<i32>>)],
@@ -54,10 +54,10 @@ pub async fn reassign(
     Ok(answers.collect())
 }
 
-/// The moves that are going on.
+/// Lists the ongoing reassignments.
 ///
 /// # Errors
-/// The controller refuses.
+/// The controller rejects the request.
 pub async fn reassignments(cluster: &Cluster) -> Result<Vec<OngoingTopicReassignment>, ClientError> {
     let request =
         ListPartitionReassignmentsRequest { topics: None, ..ListPartitionReassignmentsRequest::default() };
@@ -66,11 +66,12 @@ pub async fn reassignments(cluster: &Cluster) -> Result<Vec<OngoingTopicReassign
     Ok(response.topics)
 }
 
-/// Has the preferred replicas lead, or with `unclean` any that is there, which may lose records. Without partitions: all. Gives
-/// those that were looked at; where the right one leads already is no error.
+/// Elects the preferred leaders or, with `unclean`, any live replica, which may lose records. `None` selects
+/// all partitions. Returns a result per partition considered. A partition that needs no election counts as a
+/// success.
 ///
 /// # Errors
-/// The controller refuses all of them.
+/// The controller rejects the whole request.
 pub async fn elect(
     cluster: &Cluster,
     partitions: Option<&[(String, i32)]>,

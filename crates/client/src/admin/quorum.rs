@@ -1,4 +1,4 @@
-//! The controllers, the features of the cluster, and brokers that are gone.
+//! The controller quorum, feature levels and broker unregistration.
 
 use model::BrokerId;
 use protocol::messages::describe_quorum::{
@@ -9,10 +9,10 @@ use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesReques
 
 use crate::{ClientError, Cluster};
 
-/// Who leads the metadata log, who votes, who follows, and where the nodes are.
+/// Returns the metadata quorum's leader, voters and observers, and the nodes' endpoints.
 ///
 /// # Errors
-/// The cluster refuses, or has no quorum.
+/// The cluster rejects the request or has no quorum.
 pub async fn describe(cluster: &Cluster) -> Result<(ResponsePartitionData, Vec<Node>), ClientError> {
     let topic = RequestTopicData {
         topic_name: "__cluster_metadata".into(),
@@ -29,10 +29,10 @@ pub async fn describe(cluster: &Cluster) -> Result<(ResponsePartitionData, Vec<N
     Ok((partition, response.nodes))
 }
 
-/// Sets the level of a feature, or only looks whether that could be done.
+/// Sets a feature level, or only validates the change if `validate_only` is set.
 ///
 /// # Errors
-/// The controller refuses.
+/// The controller rejects the request.
 pub async fn update_feature(
     cluster: &Cluster,
     feature: &str,
@@ -57,10 +57,10 @@ pub async fn update_feature(
     })
 }
 
-/// Forgets a broker that will not come back.
+/// Unregisters a broker that is permanently gone.
 ///
 /// # Errors
-/// The controller refuses.
+/// The controller rejects the request.
 pub async fn unregister(cluster: &Cluster, broker: BrokerId) -> Result<(), ClientError> {
     let request = UnregisterBrokerRequest { broker_id: broker.0, ..UnregisterBrokerRequest::default() };
     let response = cluster.send_to_controller(&request).await?;

@@ -1,4 +1,4 @@
-//! Quotas of users, clients and addresses.
+//! Quotas of users, client IDs and IP addresses.
 
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, OpData, RequestEntityData, RequestEntryData,
@@ -7,23 +7,23 @@ use protocol::messages::describe_client_quotas::{DescribeClientQuotasRequest, En
 
 use crate::{ClientError, Cluster};
 
-/// Type (`user`, `client-id`, `ip`) and name; no name for the default.
+/// Pairs of entity type (`user`, `client-id` or `ip`) and name. A missing name selects the default.
 pub type Entity = Vec<(String, Option<String>)>;
 
-/// All quotas that are set.
+/// Returns all configured quotas.
 ///
 /// # Errors
-/// The cluster refuses.
+/// The cluster rejects the request.
 pub async fn describe(cluster: &Cluster) -> Result<Vec<EntryData>, ClientError> {
     let response = cluster.send_any(&DescribeClientQuotasRequest::default()).await?;
     ClientError::check(response.error_code, response.error_message.as_deref(), || "quotas".to_owned())?;
     Ok(response.entries.unwrap_or_default())
 }
 
-/// Sets keys of one entity; `None` removes one.
+/// Sets quota keys of one entity. A value of `None` removes the key.
 ///
 /// # Errors
-/// The controller refuses.
+/// The controller rejects the request.
 pub async fn alter(
     cluster: &Cluster,
     entity: &Entity,

@@ -1,4 +1,4 @@
-//! Share groups: who is in them, and where they read.
+//! Share groups: members and offsets.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ pub async fn describe(cluster: &Cluster, group: &str) -> Result<DescribedGroup, 
     Ok(found)
 }
 
-/// Where the group reads each partition; how far behind it is, where the cluster says so.
+/// Returns the group's start offset for each partition, and its lag if the cluster reports that.
 ///
 /// # Errors
 /// There is no such share group.
@@ -54,10 +54,11 @@ pub async fn offsets(
     Ok(found.topics)
 }
 
-/// Sets where an empty group reads: topic, partition, offset. Answers go by `topic-partition`.
+/// Sets the start offsets of an empty group from `(topic, partition, offset)` entries. Results are keyed by
+/// `topic-partition`.
 ///
 /// # Errors
-/// The coordinator refuses, for the whole group.
+/// The coordinator returns a group-level error.
 pub async fn alter_offsets(
     cluster: &Cluster,
     group: &str,
@@ -95,10 +96,10 @@ pub async fn alter_offsets(
     Ok(answers.collect())
 }
 
-/// Has an empty group forget topics.
+/// Deletes an empty group's offsets for `topics`.
 ///
 /// # Errors
-/// The coordinator refuses, for the whole group.
+/// The coordinator returns a group-level error.
 pub async fn delete_offsets(
     cluster: &Cluster,
     group: &str,

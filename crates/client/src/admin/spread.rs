@@ -1,4 +1,4 @@
-//! One question to several brokers.
+//! Fans a request out to several brokers.
 
 use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
@@ -13,10 +13,10 @@ use crate::{ClientError, Cluster, Topics};
 
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Asks every broker of the cluster the same.
+/// Sends the same request to every broker.
 ///
 /// # Errors
-/// The cluster does not say which there are.
+/// The list of brokers cannot be fetched.
 pub async fn on_all_brokers<Q: Request>(
     cluster: &Cluster,
     request: &Q,
@@ -26,7 +26,7 @@ pub async fn on_all_brokers<Q: Request>(
     Ok(join_all(asked).await)
 }
 
-/// What a request to the leaders of partitions is made of, and how its answer is read.
+/// An operation that is sent to partition leaders. Defines how to build its request and read its response.
 pub(super) trait AtLeaders {
     type Item;
     type Request: Request;
@@ -34,24 +34,26 @@ pub(super) trait AtLeaders {
 
     fn partition(item: &Self::Item) -> (&str, i32);
     fn request(&self, items: &[&Self::Item]) -> Self::Request;
-    /// `None`: nothing is said of this item.
+    /// Extracts the item's result. Returns `None` if the response does not mention it.
     fn answer(
         response: &<Self::Request as Request>::Response,
         item: &Self::Item,
     ) -> Option<Result<Self::Answer, ClientError>>;
 
-    /// Whether it may be asked twice: a leader may have done it before it lost its place, and say only that.
+    /// Returns whether the item is safe to retry. A leader may have applied it before losing leadership, and
+    /// report only the loss.
     fn may_repeat(_: &Self::Item) -> bool {
         true
     }
 
-    /// An answer for each item, in their order. Leaders that have changed, or have only just begun to lead, are looked for again.
+    /// Returns one result per item, in input order. Retries with fresh metadata if a leader has changed or is
+    /// not ready yet.
     async fn ask(&self, cluster: &Cluster, items: &[Self::Item]) -> Vec<Result<Self::Answer, ClientError>> {
         let deadline = Instant::now() + cluster.options().request_timeout;
         let mut answers: Vec<Option<_>> = items.iter().map(|_| None).collect();
         loop {
             let mut by_leader: BTreeMap<BrokerId, Vec<usize>> = BTreeMap::new();
-            // A broker refuses a request that names a partition twice.
+            // A broker rejects a request that names a partition twice.
             let mut named = HashSet::new();
             let mut is_next =
                 |at: &usize| answers[*at].is_none() && named.insert(Self::partition(&items[*at]));

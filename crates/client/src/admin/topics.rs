@@ -1,4 +1,4 @@
-//! Topics: made, deleted, enlarged, emptied.
+//! Creates and deletes topics, adds partitions and deletes records.
 
 use protocol::Str;
 use protocol::messages::create_partitions::{
@@ -20,10 +20,10 @@ use crate::{ClientError, Cluster};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NewTopic {
     pub name: String,
-    /// `None`: as the cluster has it for new topics.
+    /// `None` uses the cluster's default.
     pub partitions: Option<i32>,
     pub replicas: Option<i16>,
-    /// The brokers of each partition, instead of the two numbers.
+    /// Explicit replicas of each partition, as an alternative to `partitions` and `replicas`.
     pub assignments: Vec<Vec<i32>>,
     pub configs: Vec<(String, String)>,
 }
@@ -32,10 +32,10 @@ fn timeout_ms(cluster: &Cluster) -> i32 {
     i32::try_from(cluster.options().request_timeout.as_millis()).unwrap_or(i32::MAX)
 }
 
-/// Makes topics, or only looks whether that could be done.
+/// Creates topics, or only validates them if `validate_only` is set.
 ///
 /// # Errors
-/// The controller does not answer.
+/// The controller does not respond.
 pub async fn create(
     cluster: &Cluster,
     topics: &[NewTopic],
@@ -78,7 +78,7 @@ pub async fn create(
 }
 
 /// # Errors
-/// The controller does not answer.
+/// The controller does not respond.
 pub async fn delete(cluster: &Cluster, names: &[&str]) -> Result<Answers<()>, ClientError> {
     let state =
         |name: &&str| DeleteTopicState { name: Some(Str::from(*name)), ..DeleteTopicState::default() };
@@ -107,11 +107,11 @@ pub async fn delete(cluster: &Cluster, names: &[&str]) -> Result<Answers<()>, Cl
     Ok(answers.collect())
 }
 
-/// Gives topics more partitions: as many as named, the ones there are included. `assignments`: the brokers of the new ones, or
-/// none.
+/// Adds partitions. Each entry holds a topic, its new total partition count, and optionally the replicas of
+/// each new partition.
 ///
 /// # Errors
-/// The controller does not answer.
+/// The controller does not respond.
 pub async fn add_partitions(
     cluster: &Cluster,
     topics: &[(String, i32, Vec<Vec<i32>>)],
@@ -144,7 +144,8 @@ pub async fn add_partitions(
     Ok(answers.collect())
 }
 
-/// Deletes the records before an offset; −1: all that are committed. Gives where each log begins then.
+/// Deletes the records before an offset, where −1 means the high watermark. Returns each partition's new log
+/// start offset.
 pub async fn delete_records(
     cluster: &Cluster,
     before: &[(String, i32, i64)],

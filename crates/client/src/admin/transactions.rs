@@ -1,4 +1,4 @@
-//! Transactions: which there are, in which partitions, and how one that hangs is ended.
+//! Lists and describes transactions, and aborts hanging ones.
 
 use std::collections::BTreeMap;
 
@@ -16,10 +16,10 @@ use super::spread::AtLeaders as _;
 use super::{Answers, on_all_brokers};
 use crate::{ClientError, Cluster, CoordinatorKind};
 
-/// All transactional ids, by name, with the broker that coordinates each.
+/// Lists all transactional IDs, sorted, each with its coordinator.
 ///
 /// # Errors
-/// A broker does not answer.
+/// A broker does not respond.
 pub async fn list(cluster: &Cluster) -> Result<Vec<(BrokerId, TransactionState)>, ClientError> {
     let mut found = Vec::new();
     for (broker, answer) in on_all_brokers(cluster, &ListTransactionsRequest::default()).await? {
@@ -31,7 +31,7 @@ pub async fn list(cluster: &Cluster) -> Result<Vec<(BrokerId, TransactionState)>
     Ok(found)
 }
 
-/// What is known of each transactional id.
+/// Describes each transactional ID.
 pub async fn describe(cluster: &Cluster, ids: &[&str]) -> Answers<described::TransactionState> {
     let mut answers = Vec::with_capacity(ids.len());
     for id in ids {
@@ -51,7 +51,7 @@ pub async fn describe(cluster: &Cluster, ids: &[&str]) -> Answers<described::Tra
     answers
 }
 
-/// Who writes to each partition, and where their open transactions begin.
+/// Returns each partition's active producers and the start offsets of their open transactions.
 pub async fn producers(
     cluster: &Cluster,
     partitions: &[(String, i32)],
@@ -59,10 +59,10 @@ pub async fn producers(
     Question.ask(cluster, partitions).await
 }
 
-/// Ends a transaction that hangs in one partition, as its leader has it: no record of it counts.
+/// Aborts a hanging transaction in one partition, using the producer state that its leader reported.
 ///
 /// # Errors
-/// The leader refuses.
+/// The leader rejects the request.
 pub async fn abort(
     cluster: &Cluster,
     (topic, partition): (&str, i32),

@@ -1,4 +1,4 @@
-//! Users who log in with SCRAM.
+//! SCRAM users.
 
 use bytes::Bytes;
 use model::ErrorCode;
@@ -13,7 +13,7 @@ use security::scram::ScramMechanism;
 use super::Answers;
 use crate::{ClientError, Cluster};
 
-/// A password as the cluster keeps it.
+/// A salted password, in the form that is sent to the cluster.
 #[derive(Clone, Debug)]
 pub struct ScramCredential {
     pub user: String,
@@ -24,10 +24,10 @@ pub struct ScramCredential {
 }
 
 impl ScramCredential {
-    /// How much work it is to try a password, if nobody says otherwise.
+    /// Default iteration count, which sets the cost of guessing a password.
     pub const ITERATIONS: i32 = 8192;
 
-    /// Of a password, with new salt. Takes a while: these are thousands of hashes.
+    /// Derives a credential from `password` with a fresh salt. This is slow: it computes thousands of hashes.
     #[must_use]
     pub fn new(user: &str, mechanism: ScramMechanism, password: &str, iterations: i32) -> Self {
         const SALT_BYTES: usize = 16;
@@ -37,10 +37,10 @@ impl ScramCredential {
     }
 }
 
-/// Every user with a password, and for which mechanisms.
+/// Lists every user that has a credential, with its mechanisms.
 ///
 /// # Errors
-/// The cluster refuses.
+/// The cluster rejects the request.
 pub async fn describe(cluster: &Cluster) -> Result<Vec<DescribeUserScramCredentialsResult>, ClientError> {
     let request =
         DescribeUserScramCredentialsRequest { users: None, ..DescribeUserScramCredentialsRequest::default() };
@@ -52,10 +52,10 @@ pub async fn describe(cluster: &Cluster) -> Result<Vec<DescribeUserScramCredenti
     Ok(response.results)
 }
 
-/// Sets passwords, and deletes others.
+/// Sets and deletes credentials.
 ///
 /// # Errors
-/// The controller does not answer.
+/// The controller does not respond.
 pub async fn alter(
     cluster: &Cluster,
     set: &[ScramCredential],

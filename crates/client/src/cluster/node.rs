@@ -1,4 +1,4 @@
-//! One broker: its connections, and which versions both sides know.
+//! One broker's connections and version negotiation.
 
 use network::peer::{PeerClient, PeerError, PeerOptions};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
@@ -9,14 +9,16 @@ use super::question::Question;
 use crate::ClientError;
 use crate::ClientOptions;
 
-/// The newest first: a broker that knows none of them answers in version 0.
+/// ApiVersions versions to try, newest first. A broker that does not support the requested one responds in
+/// version 0.
 const API_VERSIONS_TRIED: [i16; 3] = [4, 3, 0];
 
-/// A broker answers the requests of a connection in order: what it may hold back has one of its own.
+/// Selects a connection. A broker answers a connection's requests in order, so requests that may block use a
+/// separate one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lane {
     Quick,
-    /// Fetches, and joins of a group.
+    /// Fetches and group joins.
     Waiting,
 }
 
@@ -28,12 +30,12 @@ pub(super) struct Node {
 }
 
 impl Node {
-    /// Opens nothing yet.
+    /// Does not connect yet.
     pub(super) fn new(options: &ClientOptions, host: &str, port: u16) -> Self {
         let options = PeerOptions {
             request_timeout: options.request_timeout,
             security: options.security.clone(),
-            // Callers have bounds of their own, and do not ask again after a refusal.
+            // Callers enforce their own limits, and would not retry a request that this one rejected.
             in_flight_max: usize::MAX,
             ..PeerOptions::new(host, port, &options.client_id)
         };
@@ -71,7 +73,7 @@ impl Node {
                     let what = || format!("{}: ApiVersions", self.address());
                     failed = ClientError::check(response.error_code, None, what).err();
                 }
-                // An answer in another version than that of the request.
+                // The response may be in a different version than the request.
                 Err(PeerError::Protocol(error)) => {
                     failed = Some(ClientError::Invalid(format!(
                         "{}: the answer is not one of a Kafka broker: {error}",
@@ -84,7 +86,8 @@ impl Node {
         Err(failed.unwrap_or_else(|| ClientError::Invalid(format!("{} answers nothing", self.address()))))
     }
 
-    /// In the highest version that both sides know, `way` allows, and that has every field that is set.
+    /// Sends in the highest version that both sides support, that `way` allows, and that has every field that
+    /// is set.
     pub(super) async fn send(&self, way: Way, question: &mut dyn Question) -> Result<(), ClientError> {
         let api = question.api();
         let versions = self.versions().await?;

@@ -1,11 +1,12 @@
-//! A request and the place of its response, without their types: what finds a broker and asks it is compiled once, and not for each API.
+//! A type-erased request with a slot for its response, so that the routing code is compiled once rather than
+//! for each API.
 
 use bytes::Bytes;
 use model::ErrorCode;
 use protocol::header::{decode_response, encode_request};
 use protocol::{Request, Wire as _, wire};
 
-/// Which API is asked.
+/// The API of a request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Api {
     pub(super) key: i16,
@@ -17,9 +18,9 @@ pub(super) struct Api {
 pub(super) trait Question: Send + Sync {
     fn api(&self) -> Api;
     fn encode(&self, version: i16, correlation_id: i32, client_id: &str) -> wire::Result<Bytes>;
-    /// Takes the response out of its frame, and keeps it.
+    /// Decodes the response from `frame` and stores it.
     fn answer(&mut self, frame: Bytes, version: i16) -> wire::Result<()>;
-    /// Whether the answer is that of a broker which is not, or not yet, the right one.
+    /// Returns whether the response shows that the broker is not, or not yet, the controller or coordinator.
     fn has_moved(&self) -> bool;
 }
 

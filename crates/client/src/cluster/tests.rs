@@ -1,4 +1,4 @@
-//! Against a broker that is as old as Kafka 2.3: what later versions changed is asked for in its own way.
+//! Tests against a mock Kafka 2.3 broker, which needs the older forms of requests that have since changed.
 
 use bytes::Bytes;
 use protocol::header::{encode_response_of, read_request_of};
@@ -23,7 +23,7 @@ use super::*;
 use crate::admin::offsets::{self, OffsetSpec, Wanted};
 use crate::admin::{groups, quorum, topics};
 
-/// The newest version of each API.
+/// The highest supported version of each API.
 const KNOWN: [(ApiKey, i16); 6] = [
     (ApiKey::ApiVersions, 2),
     (ApiKey::Metadata, 5),
@@ -33,7 +33,8 @@ const KNOWN: [(ApiKey, i16); 6] = [
     (ApiKey::ListOffsets, 5),
 ];
 
-/// What a new leader answers who does not know yet where the committed records end, one after the other, and then the end.
+/// Errors that a new leader returns in turn until it knows the high watermark. It then returns the end
+/// offset.
 static END: Mutex<Vec<ErrorCode>> = Mutex::new(vec![]);
 
 async fn serve(mut stream: TcpStream, port: u16) -> Option<()> {
@@ -44,7 +45,7 @@ async fn serve(mut stream: TcpStream, port: u16) -> Option<()> {
     }
 }
 
-/// Every topic that is asked for has one partition, which the only broker leads.
+/// Reports one partition for every requested topic, led by the only broker.
 fn metadata(request: &MetadataRequest, port: u16) -> MetadataResponse {
     let broker = MetadataResponseBroker {
         node_id: 1,

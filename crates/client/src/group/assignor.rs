@@ -1,4 +1,5 @@
-//! `range`, as Java's `RangeAssignor` does it: each member gets neighbouring partitions of each of its topics.
+//! The `range` assignor, compatible with Java's `RangeAssignor`. Each member gets a contiguous range of
+//! partitions of each of its topics.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use protocol::Str;
 #[derive(Clone, Debug)]
 pub(super) struct Subscriber {
     pub(super) member_id: Str,
-    /// Orders the members, if there is one.
+    /// If set, determines the member's position in the assignment order.
     pub(super) instance_id: Option<Str>,
     pub(super) topics: Vec<Str>,
 }
@@ -16,7 +17,8 @@ pub(super) struct Subscriber {
 /// Partitions by topic, for each member.
 pub(super) type Assignments = BTreeMap<Str, BTreeMap<Str, Vec<i32>>>;
 
-/// `partitions`: how many each topic has; topics that are not there are assigned to nobody.
+/// Computes the assignment. `partitions` holds each topic's partition count. Topics missing from it are not
+/// assigned.
 pub(super) fn assign(mut members: Vec<Subscriber>, partitions: &BTreeMap<Str, usize>) -> Assignments {
     let order = |member: &Subscriber| {
         let instance = member.instance_id.clone();

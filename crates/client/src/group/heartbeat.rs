@@ -1,4 +1,4 @@
-//! The task that tells the coordinator that a member lives, and hears of rebalances.
+//! The background task that sends heartbeats and detects rebalances.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -12,16 +12,17 @@ use super::GroupOptions;
 use super::membership::Membership;
 use crate::{Cluster, CoordinatorKind};
 
-/// Kafka's `heartbeat.interval.ms`, or a third of a shorter session.
+/// The default of Kafka's `heartbeat.interval.ms`. The interval is a third of the session timeout if that is
+/// shorter.
 const INTERVAL_MAX: Duration = Duration::from_secs(3);
 
-/// What the coordinator thinks of the member.
+/// The member's state according to the coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Standing {
     Stable,
-    /// It must join again.
+    /// The member must rejoin.
     Rebalancing,
-    /// It must join as a new one.
+    /// The member must rejoin with a new member ID.
     Lost,
 }
 
@@ -55,7 +56,7 @@ impl Heartbeat {
                 let answer = cluster.send_to_coordinator(CoordinatorKind::Group, &group, &request).await;
                 let code = answer.map(|answer| ErrorCode::from_code(answer.error_code));
                 let standing = match code {
-                    // A coordinator that cannot be reached is asked again until the session is over.
+                    // Keep retrying an unreachable coordinator. The session may expire meanwhile.
                     Ok(ErrorCode::None) | Err(_) => continue,
                     Ok(ErrorCode::RebalanceInProgress) => Standing::Rebalancing,
                     Ok(_) => Standing::Lost,

@@ -1,4 +1,4 @@
-//! Joining a group, as one of it or as the one that assigns, and leaving it.
+//! Joins a group, as a follower or as its leader, and leaves it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,12 +26,12 @@ const PAUSE: Duration = Duration::from_millis(50);
 pub(super) struct Membership {
     pub(super) member_id: Str,
     pub(super) generation_id: i32,
-    /// By topic and number.
+    /// Sorted by topic and partition.
     pub(super) assigned: Vec<(String, i32)>,
 }
 
 impl Membership {
-    /// Returns once the group has settled; `member_id` is kept for the next time.
+    /// Joins the group and returns once the rebalance is complete. Updates `member_id` for the next join.
     pub(super) async fn join(
         cluster: &Cluster,
         options: &GroupOptions,
@@ -75,7 +75,7 @@ impl Membership {
     }
 }
 
-/// One with an instance id stays, as Java's does: it is expected back.
+/// Leaves the group. As in Java, a static member stays in it, because it is expected to return.
 pub(super) async fn leave(
     cluster: &Cluster,
     options: &GroupOptions,
@@ -131,7 +131,7 @@ async fn send_join(
     send(cluster, options, &request).await
 }
 
-/// What the members of the group get of their topics.
+/// Computes the assignments of all members, as the group leader.
 async fn lead(
     cluster: &Cluster,
     joined: &JoinGroupResponse,
@@ -166,7 +166,7 @@ async fn lead(
     Ok(assignments)
 }
 
-/// What this member gets; `None` if the group has begun anew meanwhile.
+/// Returns this member's assignment, or `None` if another rebalance has started.
 async fn sync(
     cluster: &Cluster,
     options: &GroupOptions,
@@ -205,7 +205,7 @@ async fn sync(
     Ok(Some(assigned))
 }
 
-/// The coordinator answers when all members have come.
+/// Sends a request that the coordinator may hold until all members have joined.
 async fn send<Q: protocol::Request>(
     cluster: &Cluster,
     options: &GroupOptions,

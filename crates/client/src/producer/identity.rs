@@ -1,4 +1,4 @@
-//! Who a producer is to the cluster: so that a batch sent twice is written once, and for transactions.
+//! The producer ID and epoch, for idempotence and transactions.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,9 +16,9 @@ use super::{Key, ProducerOptions};
 use crate::cluster::Target;
 use crate::{ClientError, Cluster, CoordinatorKind};
 
-/// From the next version on, partitions of a transaction are added by the brokers, and each end changes the epoch.
+/// In later versions, brokers add partitions to a transaction implicitly, and every EndTxn bumps the epoch.
 const END_TXN_VERSION_MAX: i16 = 4;
-/// Of those who tell the coordinator themselves.
+/// The last Produce version for transactional producers that send AddPartitionsToTxn themselves.
 pub(super) const PRODUCE_VERSION_MAX: i16 = 11;
 const PAUSE: Duration = Duration::from_millis(20);
 
@@ -34,7 +34,7 @@ pub(super) struct Identity {
     transactional_id: Option<String>,
     transaction_timeout: Duration,
     current: Mutex<Arc<OnceCell<ProducerIdentity>>>,
-    /// The partitions of the transaction that is going on.
+    /// Partitions added to the current transaction.
     added: Mutex<HashSet<Key>>,
 }
 
@@ -53,7 +53,7 @@ impl Identity {
         self.transactional_id.as_deref()
     }
 
-    /// `None` where none is needed.
+    /// Returns the producer ID and epoch, fetching them on first use, or `None` if this producer needs none.
     pub(super) async fn current(&self, cluster: &Cluster) -> Result<Option<ProducerIdentity>, ClientError> {
         if !self.is_needed {
             return Ok(None);
@@ -62,7 +62,8 @@ impl Identity {
         cell.get_or_try_init(|| self.ask(cluster)).await.copied().map(Some)
     }
 
-    /// A batch is lost, and with it the order of sequences: the next ones are another producer's.
+    /// Discards the identity after a lost batch has left a gap in the sequence numbers. Later batches use a
+    /// new one.
     pub(super) fn renew(&self) {
         *self.current.lock() = Arc::default();
     }
@@ -89,7 +90,7 @@ impl Identity {
         })
     }
 
-    /// Makes the partitions part of the transaction, if there is one.
+    /// Adds the partitions to the transaction, if this producer is transactional.
     pub(super) async fn add(&self, cluster: &Cluster, keys: &[Key]) -> Result<(), ClientError> {
         let Some(id) = &self.transactional_id else { return Ok(()) };
         let missing: Vec<Key> = {
@@ -146,14 +147,14 @@ impl Identity {
         .await?;
         self.added.lock().clear();
         if !is_committed {
-            // Records may be missing among those of the partitions.
+            // Failed batches may have left gaps in the partitions' sequence numbers.
             self.renew();
         }
         Ok(())
     }
 }
 
-/// Again while the end of the transaction before is being written, or the cluster has just started.
+/// Retries while the previous transaction is still completing, or the cluster has only just started.
 async fn until_settled<T, F>(cluster: &Cluster, mut ask: impl FnMut() -> F) -> Result<T, ClientError>
 where
     F: Future<Output = Result<(i16, T), ClientError>>,

@@ -1,6 +1,6 @@
-//! Which partition a record with a key belongs to, as Java's producer decides it.
+//! Key-based partitioning, compatible with Java's producer.
 
-/// The partition of `count` for this key.
+/// Returns the partition for `key` in a topic with `count` partitions.
 #[must_use]
 pub fn partition_of(key: &[u8], count: i32) -> i32 {
     (murmur2(key) & i32::MAX) % count.max(1)

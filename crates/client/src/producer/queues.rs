@@ -1,4 +1,4 @@
-//! Records on their way, by partition: what is sent next, and what comes of it.
+//! Per-partition queues of batches. Decides which batch is sent next and records its outcome.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -12,13 +12,13 @@ use super::identity::ProducerIdentity;
 use super::{Delivery, Key, NewRecord, Outcome, ProducerOptions, partition_of};
 use crate::now_ms;
 
-/// Lengths and deltas of a record, about.
+/// Approximate size of a record's length and delta fields.
 const RECORD_OVERHEAD_BYTES: usize = 24;
 
 #[derive(Debug, Default)]
 pub(super) struct Queues {
     queues: HashMap<Key, Queue>,
-    /// The partition that records without a key go to, by topic, until its batch is full.
+    /// Each topic's current partition for records without a key. It changes when the batch is full.
     sticky: HashMap<Arc<str>, i32>,
     waiting_bytes: usize,
     is_flushing: bool,
@@ -27,19 +27,19 @@ pub(super) struct Queues {
 #[derive(Debug, Default)]
 struct Queue {
     batches: VecDeque<Batch>,
-    /// One batch of a partition at a time keeps them in order.
+    /// Whether a batch is in flight. Allowing only one per partition preserves order.
     is_busy: bool,
     sequence: i32,
-    /// Whose sequence it is.
+    /// The producer identity to which `sequence` belongs.
     identity: Option<ProducerIdentity>,
-    /// Nothing is sent before, after an error.
+    /// End of the backoff after an error.
     pause_until: Option<Instant>,
 }
 
 #[derive(Debug)]
 pub(super) struct Batch {
     builder: BatchBuilder,
-    /// As it was sent first: again it must be the same.
+    /// The encoded batch from the first attempt. Retries must send identical bytes.
     pub(super) built: Option<Bytes>,
     bytes: usize,
     records: i32,
@@ -52,7 +52,7 @@ impl Queues {
         self.waiting_bytes
     }
 
-    /// Whether nothing is on its way; what waits for more records waits no longer.
+    /// Makes lingering batches ready to send. Returns whether nothing is queued or in flight.
     pub(super) fn flush(&mut self) -> bool {
         let is_empty = self.queues.values().all(|queue| queue.batches.is_empty() && !queue.is_busy);
         self.is_flushing = !is_empty;
@@ -103,7 +103,8 @@ impl Queues {
         Delivery { outcome, partition, index }
     }
 
-    /// Takes what may be sent now, and says when there will be more if no record comes.
+    /// Takes the batches that are ready. Also returns the time at which the next one becomes ready if no
+    /// further record arrives.
     pub(super) fn take(
         &mut self,
         options: &ProducerOptions,
@@ -128,7 +129,7 @@ impl Queues {
         (ready, wake_at)
     }
 
-    /// Makes the batch's bytes, with the next sequence of its partition.
+    /// Encodes the batch with its partition's next sequence number.
     pub(super) fn build(
         &mut self,
         key: &Key,
@@ -155,7 +156,7 @@ impl Queues {
         built
     }
 
-    /// Sends it again, after a pause.
+    /// Requeues a batch, to be retried at `pause_until`.
     pub(super) fn put_back(&mut self, key: &Key, batch: Batch, pause_until: Instant) {
         if let Some(queue) = self.queues.get_mut(key) {
             queue.batches.push_front(batch);
@@ -163,7 +164,7 @@ impl Queues {
         }
     }
 
-    /// It is written, or given up.
+    /// Completes a batch that was written or has failed permanently.
     pub(super) fn settle(&mut self, key: &Key, batch: &Batch, outcome: Outcome) {
         self.waiting_bytes = self.waiting_bytes.saturating_sub(batch.bytes);
         if let Some(queue) = self.queues.get_mut(key) {

@@ -19,7 +19,7 @@ use super::{Key, Shared};
 use crate::ClientError;
 use crate::cluster::Target;
 
-/// Before a batch is sent again.
+/// Backoff before a batch is retried.
 const PAUSE: Duration = Duration::from_millis(50);
 
 pub(super) async fn run(shared: Arc<Shared>) {
@@ -47,7 +47,8 @@ pub(super) async fn run(shared: Arc<Shared>) {
     }
 }
 
-/// One request. Without a known leader, that of the first partition is looked for; others go back until it is known.
+/// Sends one Produce request. If the leader is unknown, looks up that of the first partition and requeues the
+/// other batches.
 async fn send(shared: Arc<Shared>, leader: Option<BrokerId>, mut batches: Vec<(Key, Batch)>) {
     if leader.is_none() && batches.len() > 1 {
         let mut queues = shared.queues.lock();
@@ -58,7 +59,7 @@ async fn send(shared: Arc<Shared>, leader: Option<BrokerId>, mut batches: Vec<(K
     for ((key, batch), answer) in batches.into_iter().zip(answers) {
         let now = Instant::now();
         match answer {
-            // Written before, when the answer was lost.
+            // An earlier attempt was written, but its response was lost.
             Err(error) if error.code() == Some(ErrorCode::DuplicateSequenceNumber) => {
                 shared.queues.lock().settle(&key, &batch, Ok(-1));
             }
@@ -79,7 +80,7 @@ async fn send(shared: Arc<Shared>, leader: Option<BrokerId>, mut batches: Vec<(K
     shared.work.notify_one();
 }
 
-/// An answer for each batch.
+/// Sends the batches and returns one result for each.
 async fn exchange(
     shared: &Shared,
     leader: Option<BrokerId>,
@@ -114,7 +115,7 @@ async fn try_exchange(
     Ok((request, response))
 }
 
-/// Topics come back by name or by id.
+/// Finds a partition in the response, which identifies topics by name or by ID.
 fn answer_of<'a>(
     (name, partition): &Key,
     request: &ProduceRequest,
@@ -161,7 +162,7 @@ async fn request(shared: &Shared, batches: &mut [(Key, Batch)]) -> Result<Produc
     let timeout_ms = i32::try_from(shared.cluster.options().request_timeout.as_millis()).unwrap_or(i32::MAX);
     Ok(ProduceRequest {
         transactional_id: transactional_id.map(Into::into),
-        // Without an answer nobody would know when the next request may be sent.
+        // Without a response, the sender could not tell when to send the next request.
         acks: if shared.options.acks == 0 { 1 } else { shared.options.acks },
         timeout_ms,
         topic_data,

@@ -1,4 +1,4 @@
-//! From the bytes of a fetch to records: pure.
+//! Decodes fetched bytes into records. Pure: no I/O.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
@@ -14,22 +14,22 @@ use protocol::messages::fetch::AbortedTransaction;
 
 use crate::Record;
 
-/// What was fetched of one partition.
+/// The fetched data of one partition.
 pub(super) struct Fetched<'a> {
     pub(super) topic: &'a Arc<str>,
     pub(super) partition: i32,
     pub(super) bytes: Bytes,
-    /// Records with other offsets are left out: a batch comes whole.
+    /// Records outside this range are skipped, because brokers return whole batches.
     pub(super) wanted: Range<i64>,
-    /// Whose records do not count, from which offset on.
+    /// Producer ID and first offset of each aborted transaction.
     pub(super) aborted: Vec<AbortedTransaction>,
 }
 
 impl Fetched<'_> {
-    /// Adds the records to `out`; gives the offset to go on from.
+    /// Appends the records to `out`, and returns the next offset to fetch.
     ///
     /// # Errors
-    /// What cannot be read, in words.
+    /// Describes the data that could not be decoded.
     pub(super) fn decode(mut self, out: &mut Vec<Record>) -> Result<i64, String> {
         self.aborted.sort_by_key(|transaction| transaction.first_offset);
         let mut aborted = VecDeque::from(std::mem::take(&mut self.aborted));
@@ -99,7 +99,8 @@ impl Fetched<'_> {
     }
 }
 
-/// Control batches are never compressed; the type is the second number of the key.
+/// Returns whether a control batch is an abort marker. Control batches are never compressed, and the type is
+/// the key's second field.
 fn is_abort(header: &BatchHeader, batch: &[u8]) -> bool {
     let block = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
     let record = Records::new(block, header.records_count).next().and_then(Result::ok);
@@ -154,7 +155,7 @@ mod tests {
                 read(bytes.clone().into(), 1..4, &[]),
                 (vec!["1 b".into(), "2 c".into(), "3 d".into()], 4)
             );
-            // The last batch is cut short, as brokers do it.
+            // Brokers may truncate the last batch of a response.
             let cut = Bytes::from(bytes).slice(..bytes_of_first(codec) + 20);
             assert_eq!(read(cut, 2..9, &[]), (vec!["2 c".into()], 3));
         }

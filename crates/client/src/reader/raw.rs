@@ -1,4 +1,5 @@
-//! Batches as a cluster has them: nothing is decompressed or left out, control batches and aborted records included.
+//! Raw batches as the cluster stores them: not decompressed, and including control batches and aborted
+//! records.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,15 +12,15 @@ use protocol::messages::fetch::PartitionData;
 use super::{Key, Readable};
 use crate::ClientError;
 
-/// What one fetch gave of a partition.
+/// One partition's result from one fetch.
 #[derive(Clone, Debug)]
 pub struct RawBatches {
     pub topic: Arc<str>,
     pub partition: i32,
-    /// Whole batches, the first of which may begin before the offset that was asked for; empty if there is nothing new. An error
-    /// ends the reading of this partition.
+    /// Complete batches, or empty if there is no new data. The first may start before the requested offset.
+    /// After an error, the partition is no longer read.
     pub read: Result<Bytes, ClientError>,
-    /// The offset that was asked for, and the one behind the batches.
+    /// From the requested offset to the offset after the last batch.
     pub offsets: Range<i64>,
     pub high_watermark: i64,
     pub log_start_offset: i64,

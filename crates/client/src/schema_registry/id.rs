@@ -1,8 +1,9 @@
-//! What records have of their schemas, in the two forms of Confluent's serializers:
+//! Schema IDs in records, in the two formats of Confluent's serializers:
 //!
 //! ```text
-//! key or value: 0, number (4 bytes), what was written
-//! header:       1, GUID (16 bytes)                      in __key_schema_id or __value_schema_id; the key or value has what was written alone
+//! key or value: 0, number (4 bytes), payload
+//! header:       1, GUID (16 bytes), in __key_schema_id or __value_schema_id;
+//!               the key or value is then just the payload
 //! ```
 
 use std::fmt;
@@ -11,20 +12,20 @@ use std::str::FromStr;
 const NUMBER: u8 = 0;
 const GUID: u8 = 1;
 
-/// Stands for a schema.
+/// Identifies a schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SchemaId {
-    /// In one registry.
+    /// Unique within one registry.
     Number(i32),
-    /// The same in all.
+    /// The same in every registry.
     Guid(u128),
 }
 
 impl SchemaId {
-    /// The headers for keys and for values.
+    /// Names of the headers that hold the key's and the value's schema ID.
     pub const HEADERS: [&str; 2] = ["__key_schema_id", "__value_schema_id"];
 
-    /// What stands before a key or value, and what comes behind it.
+    /// Splits a key or value into its schema ID prefix and its payload.
     #[must_use]
     pub fn before(bytes: &[u8]) -> Option<(Self, &[u8])> {
         let (prefix, rest) = bytes.split_first_chunk::<5>()?;
@@ -33,7 +34,7 @@ impl SchemaId {
         (id >= 0).then_some((Self::Number(id), rest))
     }
 
-    /// What a header says. Readers take numbers there as well.
+    /// Parses a schema ID header. Deserializers also accept numeric IDs there.
     #[must_use]
     pub fn of_header(value: &[u8]) -> Option<Self> {
         let guid = || {
@@ -44,7 +45,7 @@ impl SchemaId {
         Self::before(value).map(|(id, _)| id).or_else(guid)
     }
 
-    /// As it is written, before a key or value or in a header.
+    /// Encodes the ID for use as a key or value prefix, or as a header.
     #[must_use]
     pub fn to_bytes(self) -> Vec<u8> {
         match self {

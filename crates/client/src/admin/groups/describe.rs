@@ -1,4 +1,4 @@
-//! Who is in a group, whatever protocol its members speak.
+//! Describes groups of both the classic and the consumer protocol.
 
 use futures_util::future::join_all;
 use model::{BrokerId, ErrorCode};
@@ -15,7 +15,7 @@ use crate::{ClientError, Cluster, CoordinatorKind};
 
 const CONSUMER_PROTOCOL: &str = "consumer";
 
-/// By which protocol a group is led.
+/// The rebalance protocol of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupKind {
     Classic,
@@ -29,12 +29,12 @@ pub struct GroupDescription {
     pub kind: GroupKind,
     /// Such as `Stable` or `Empty`.
     pub state: String,
-    /// Of classic groups: `consumer`, `connect` …
+    /// Protocol type of a classic group, such as `consumer` or `connect`.
     pub protocol_type: String,
     pub assignor: String,
     pub coordinator: BrokerId,
     pub members: Vec<GroupMember>,
-    /// Of newer groups.
+    /// The group epoch. Only KIP-848 groups have one.
     pub epoch: Option<i32>,
 }
 
@@ -48,7 +48,7 @@ pub struct GroupMember {
     pub assigned: Vec<(String, i32)>,
 }
 
-/// What each group is and who is in it.
+/// Describes each group and its members.
 pub async fn describe(cluster: &Cluster, groups: &[&str]) -> Answers<GroupDescription> {
     let asked = groups.iter().map(|group| async move { ((*group).to_owned(), one(cluster, group).await) });
     join_all(asked).await
@@ -78,7 +78,7 @@ async fn one(cluster: &Cluster, group: &str) -> Result<GroupDescription, ClientE
     let found = groups.into_iter().next().ok_or_else(missing)?;
     ClientError::check(found.error_code, found.error_message.as_deref(), what)?;
     if found.group_state == "Dead" {
-        // What brokers before Kafka 4.0 say of a group that there is not.
+        // Brokers before Kafka 4.0 report a missing group as `Dead`.
         return Err(ClientError::Refused { code: ErrorCode::GroupIdNotFound, message: None, what: what() });
     }
     Ok(of_classic(found, cluster.coordinator(kind, group).await?))
@@ -110,7 +110,7 @@ fn of_newer(group: newer::DescribedGroup, coordinator: BrokerId) -> GroupDescrip
     }
 }
 
-/// What members of other protocols than `consumer` say of themselves is theirs alone.
+/// Converts a classic group. Member metadata is opaque unless the protocol type is `consumer`.
 fn of_classic(group: classic::DescribedGroup, coordinator: BrokerId) -> GroupDescription {
     let is_consumer = group.protocol_type == CONSUMER_PROTOCOL;
     let member = |member: classic::DescribedGroupMember| {
