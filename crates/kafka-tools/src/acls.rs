@@ -1,4 +1,4 @@
-//! `kafka-acls.sh`: who may do what.
+//! `kafka-acls.sh`: lists, adds and removes ACLs.
 
 mod options;
 mod wanted;

@@ -1,5 +1,5 @@
-//! What Java's tools have as `Admin`: requests to the right brokers, answers by topic, partition or group, and errors as
-//! exceptions.
+//! The counterpart of Java's `Admin`. Routes requests to the right brokers, returns results by topic,
+//! partition or group, and reports errors as Java exceptions.
 
 mod acls;
 mod configs;
@@ -34,9 +34,9 @@ use tokio::time::Instant;
 
 use crate::throwable::{Throwable, check};
 
-/// How long brokers have for what they decide together, in requests.
+/// The timeout sent in requests, which bounds how long brokers may take to complete an operation.
 const REQUEST_TIMEOUT_MS: i32 = 30_000;
-/// How long is tried what will work soon: a leader that is being elected, a coordinator that loads.
+/// Default time limit for retrying transient errors, such as a leader election or a loading coordinator.
 const TRY_MAX: Duration = Duration::from_secs(30);
 const TRY_PAUSE: Duration = Duration::from_millis(100);
 
@@ -73,10 +73,10 @@ pub(crate) struct Node {
     pub(crate) rack: Option<String>,
 }
 
-/// One outcome for each partition.
+/// One result per partition.
 pub(crate) type ByPartition<T> = BTreeMap<Partition, Result<T, Throwable>>;
 
-/// The partitions of each topic.
+/// Groups partition indexes by topic.
 pub(super) fn by_topic<'a>(
     partitions: impl IntoIterator<Item = &'a Partition>,
 ) -> BTreeMap<&'a str, Vec<i32>> {
@@ -92,7 +92,7 @@ impl Admin {
         Self { cluster, try_max: TRY_MAX }
     }
 
-    /// Gives up earlier or later on what will work soon.
+    /// Sets the time limit for retrying transient errors.
     pub(crate) fn trying_for(self, try_max: Duration) -> Self {
         Self { try_max, ..self }
     }
@@ -101,7 +101,7 @@ impl Admin {
         &self.cluster
     }
 
-    /// Asks any broker.
+    /// Sends a request to any broker.
     async fn ask<Q: Request>(&self, request: &Q) -> Result<Q::Response, Throwable> {
         self.cluster.send_any(request).await.map_err(|error| thrown(&error))
     }
@@ -114,7 +114,7 @@ impl Admin {
         self.cluster.send_to_controller(request).await.map_err(|error| thrown(&error))
     }
 
-    /// The brokers that live, by id.
+    /// Returns the live brokers, sorted by ID.
     pub(crate) async fn nodes(&self) -> Result<Vec<Node>, Throwable> {
         let request = DescribeClusterRequest::default();
         let response = self.ask(&request).await?;
@@ -130,20 +130,20 @@ impl Admin {
         Ok(nodes)
     }
 
-    /// The versions of each API that a broker speaks.
+    /// Returns the API versions that a broker supports.
     pub(crate) async fn api_versions(&self, id: i32) -> Result<Vec<ApiVersion>, Throwable> {
         let response = self.cluster.versions(Some(BrokerId(id))).await.map_err(|error| thrown(&error))?;
         check(response.error_code, None)?;
         Ok(response.api_keys)
     }
 
-    /// When to give up on what is begun now.
+    /// Returns the retry deadline for an operation that starts now.
     fn deadline(&self) -> Instant {
         Instant::now() + self.try_max
     }
 }
 
-/// Waits a moment, if `error` says that the next try may work and there is time for it.
+/// Backs off and returns `true` if `code` is a transient error and the deadline allows a retry.
 async fn may_try_again(code: i16, deadline: Instant) -> bool {
     let is_passing = matches!(
         ErrorCode::from_code(code),
@@ -165,7 +165,7 @@ async fn may_try_again(code: i16, deadline: Instant) -> bool {
     true
 }
 
-/// What Java's client would throw.
+/// Converts an error into the exception that Java's client would throw.
 pub(crate) fn thrown(error: &ClientError) -> Throwable {
     match error {
         ClientError::Refused { code, message, .. } => Throwable::of_error_code(*code, message.as_deref()),

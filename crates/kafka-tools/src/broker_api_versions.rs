@@ -1,4 +1,4 @@
-//! `kafka-broker-api-versions.sh`: which versions of which APIs each broker speaks.
+//! `kafka-broker-api-versions.sh`: prints the API versions that each broker supports.
 
 mod options;
 
@@ -47,7 +47,7 @@ async fn say_versions(admin: &Admin, console: &mut Console) -> Outcome {
     Ok(())
 }
 
-/// One line for each API: those that the broker has, and those that clients know.
+/// Formats one line for each API that the broker supports or that clients know.
 fn table(versions: &[ApiVersion]) -> String {
     let mut lines: BTreeMap<i16, String> = BTreeMap::new();
     let is_for_clients = |key: &&ApiKey| matches!(key.listener(), Listener::Broker | Listener::Both);

@@ -1,4 +1,4 @@
-//! The only place of this crate that asks the system for the time.
+//! The only module of this crate that reads the wall clock.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 

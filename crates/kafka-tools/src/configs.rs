@@ -43,7 +43,7 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     let entities = Entities::new(&options)?;
     check(&options, &entities)?;
     let properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;
-    // A controller answers as a broker does.
+    // A controller is addressed in the same way as a broker.
     let bootstrap = match options.text(&opt::BOOTSTRAP_SERVER)? {
         Some(bootstrap) => bootstrap,
         None => options.text_or_empty(&opt::BOOTSTRAP_CONTROLLER)?,

@@ -1,4 +1,4 @@
-//! From a command line to a cluster.
+//! Builds a client from command-line options and runs a tool's async work.
 
 use std::fs::File;
 use std::path::Path;
@@ -11,7 +11,7 @@ use crate::admin::Admin;
 use crate::end::{Outcome, usage};
 use crate::throwable::Throwable;
 
-/// What a file with properties says; nothing without a file.
+/// Reads a properties file. Returns empty properties if `file` is `None`.
 pub(crate) fn properties(file: Option<&str>) -> Result<Properties, Throwable> {
     let Some(path) = file else { return Ok(Properties::default()) };
     File::open(path).map_err(|error| Throwable::of_file(path, &error))?;
@@ -19,7 +19,7 @@ pub(crate) fn properties(file: Option<&str>) -> Result<Properties, Throwable> {
         .map_err(|error| Throwable::new("java.io.IOException", error.to_string()))
 }
 
-/// Whether `text` is `HOST:PORT`, or several with commas between them; if not, the line above the page of usage.
+/// Checks that `text` is a comma-separated list of `HOST:PORT`. Otherwise returns a usage error.
 pub(crate) fn check_bootstrap(text: &str) -> Outcome {
     if text.trim().is_empty() {
         return usage("Error while validating the bootstrap address\n");
@@ -34,7 +34,7 @@ pub(crate) fn check_bootstrap(text: &str) -> Outcome {
     usage("Please provide valid host:port like host1:9091,host2:9092\n")
 }
 
-/// The options of a client that goes to `bootstrap`; `class` is that of Java's client, for errors.
+/// Builds the options of a client for `bootstrap`. `class` names the Java client in error messages.
 pub(crate) fn client_options(
     mut properties: Properties,
     bootstrap: &str,
@@ -51,18 +51,20 @@ pub(crate) fn client_options(
     })
 }
 
-/// What a tool asks for. Nothing is sent yet.
+/// Creates a tool's admin client. Does not connect yet.
 pub(crate) fn admin(properties: Properties, bootstrap: &str, client_id: &str) -> Result<Admin, Throwable> {
     let options = client_options(properties, bootstrap, ("KafkaAdminClient", client_id))?;
     Ok(Admin::new(Cluster::new(options)))
 }
 
-/// Carries out what waits for a cluster. One thread does it: a tool has nothing to do beside.
+/// Runs `work` to completion on the current thread, which is enough because a tool does nothing else
+/// meanwhile.
 pub(crate) fn wait<T>(work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
     wait_in(&mut Builder::new_current_thread(), work)
 }
 
-/// As [`wait`], but what `work` starts goes on in a second thread, even while stdout takes nothing.
+/// Like [`wait`], but tasks that `work` spawns run on a second thread, so they continue while stdout is
+/// blocked.
 pub(crate) fn wait_beside<T>(work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
     wait_in(Builder::new_multi_thread().worker_threads(1), work)
 }
@@ -70,10 +72,10 @@ pub(crate) fn wait_beside<T>(work: impl Future<Output = Outcome<T>>) -> Outcome<
 fn wait_in<T>(runtime: &mut Builder, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
     let runtime = runtime.enable_all().build();
     let runtime = runtime.map_err(|error| Throwable::new("java.io.IOException", error.to_string()))?;
-    // In a box: all tools share what drives it.
+    // Boxed, so that all tools share one instance of `block_on`.
     let work: Pin<Box<dyn Future<Output = Outcome<T>> + '_>> = Box::pin(work);
     let outcome = runtime.block_on(work);
-    // What a client still does in the background is not waited for.
+    // Do not wait for the client's background tasks.
     runtime.shutdown_background();
     outcome
 }

@@ -1,13 +1,13 @@
-//! Where a tool says what it has to say.
+//! A tool's output to stdout and stderr.
 
 use std::io::{self, BufWriter, IsTerminal, Stdout, Write};
 
-/// Stdout, with a buffer, and stderr. On a terminal, control characters of users' bytes are shown instead of obeyed.
+/// Buffered stdout, and stderr. On a terminal, control characters in user data are escaped.
 #[derive(Debug)]
 pub(crate) struct Console {
     out: BufWriter<Stdout>,
     is_terminal: [bool; 2],
-    /// Whether stdout takes nothing any more: its reader has gone, or the disk is full.
+    /// Whether a write to stdout has failed, because the reader is gone or the disk is full.
     is_broken: bool,
 }
 
@@ -19,44 +19,44 @@ impl Console {
         Self { out: BufWriter::with_capacity(BUFFER_BYTES, io::stdout()), is_terminal, is_broken: false }
     }
 
-    /// A line on stdout.
+    /// Writes a line to stdout.
     pub(crate) fn say(&mut self, line: impl AsRef<str>) {
         self.write(line.as_ref().as_bytes());
         self.write(b"\n");
     }
 
-    /// Text on stdout, as it is.
+    /// Writes text to stdout without a newline.
     pub(crate) fn print(&mut self, text: impl AsRef<str>) {
         self.write(text.as_ref().as_bytes());
     }
 
-    /// Bytes on stdout.
+    /// Writes bytes to stdout.
     pub(crate) fn write(&mut self, bytes: &[u8]) {
         let written =
             if self.is_terminal[0] { self.out.write_all(&shown(bytes)) } else { self.out.write_all(bytes) };
         self.is_broken |= written.is_err();
     }
 
-    /// A line on stderr, after all that was said before.
+    /// Writes a line to stderr, after flushing stdout.
     pub(crate) fn complain(&mut self, line: impl AsRef<str>) {
         self.complain_text(format!("{}\n", line.as_ref()));
     }
 
-    /// Text on stderr, as it is.
+    /// Writes text to stderr without a newline.
     pub(crate) fn complain_text(&mut self, text: impl AsRef<str>) {
         self.flush();
         let bytes = text.as_ref().as_bytes();
         let shown = if self.is_terminal[1] { shown(bytes) } else { bytes.to_vec() };
-        // Nobody is left who could be told.
+        // There is nowhere to report a failure of stderr.
         drop(io::stderr().write_all(&shown));
     }
 
-    /// A line of the log on stderr. `OTTLA_LOG=off` has none.
+    /// Logs a warning to stderr, unless `OTTLA_LOG=off`.
     pub(crate) fn warn(&mut self, text: &str) {
         self.log("WARN", text);
     }
 
-    /// As [`Self::warn`], of what failed.
+    /// Like [`Self::warn`], but at error level.
     pub(crate) fn error(&mut self, text: &str) {
         self.log("ERROR", text);
     }
@@ -72,18 +72,19 @@ impl Console {
         self.is_broken |= self.out.flush().is_err();
     }
 
-    /// Whether what is said gets lost.
+    /// Returns whether output to stdout is being lost.
     pub(crate) fn is_broken(&self) -> bool {
         self.is_broken
     }
 
-    /// Whether a person sits at both ends.
+    /// Returns whether both stdin and stdout are terminals.
     pub(crate) fn is_dialogue(&self) -> bool {
         self.is_terminal[0] && io::stdin().is_terminal()
     }
 }
 
-/// What moves the cursor or worse. Line feeds and tabs are part of what tools print.
+/// Returns whether a terminal would interpret `byte`. Line feeds and tabs are exempt because tools print
+/// them.
 fn is_control(byte: &u8) -> bool {
     matches!(byte, 0..=8 | 11..=31 | 127)
 }
@@ -92,7 +93,7 @@ fn shown(bytes: &[u8]) -> Vec<u8> {
     let mut shown = Vec::with_capacity(bytes.len() + 16);
     let mut before = 0;
     for byte in bytes {
-        // In UTF-8, the second 32 control characters are two bytes.
+        // In UTF-8, the C1 control characters take two bytes.
         let is_second = before == 0xc2 && (0x80..=0x9f).contains(byte);
         if is_control(byte) || is_second {
             shown.extend(byte.escape_ascii());

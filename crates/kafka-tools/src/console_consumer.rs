@@ -78,7 +78,7 @@ fn check(options: &Options) -> Outcome {
     options.require(&[opt::BOOTSTRAP_SERVER])
 }
 
-/// An option whose name changed, as it is written here.
+/// Returns whichever name of a renamed option was used, and warns if it is the deprecated one.
 fn renamed(options: &Options, old: Opt, new: Opt, console: &mut Console) -> Outcome<Opt> {
     match (options.has(&old), options.has(&new)) {
         (true, true) => {
@@ -95,7 +95,7 @@ fn renamed(options: &Options, old: Opt, new: Opt, console: &mut Console) -> Outc
     }
 }
 
-/// The properties of the consumer.
+/// Builds the consumer's properties.
 fn settings(options: &Options, console: &mut Console) -> Outcome<Properties> {
     let property = renamed(options, opt::CONSUMER_PROPERTY, opt::COMMAND_PROPERTY, console)?;
     let config = renamed(options, opt::CONSUMER_CONFIG, opt::COMMAND_CONFIG, console)?;
@@ -147,7 +147,7 @@ fn settings(options: &Options, console: &mut Console) -> Outcome<Properties> {
     Ok(settings)
 }
 
-/// What is read, and from where.
+/// Returns the topics or the partition and offset to read.
 fn place(options: &Options) -> Outcome<Place> {
     let offset = match options.text_or_empty(&opt::OFFSET)? {
         _ if !options.has(&opt::OFFSET) && options.has(&opt::FROM_BEGINNING) => EARLIEST,

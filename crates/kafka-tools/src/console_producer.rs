@@ -21,13 +21,13 @@ pub(crate) const TOOL: Tool = Tool { name: "kafka-console-producer", options: op
 
 const LINE_READER: &str = "org.apache.kafka.tools.LineMessageReader";
 
-/// Options whose names changed: the old one, the new one, and what the old one was.
+/// Renamed options, as pairs of the old and the new name.
 const RENAMED: [(Opt, Opt); 3] = [
     (opt::PRODUCER_PROPERTY, opt::COMMAND_PROPERTY),
     (opt::PRODUCER_CONFIG, opt::COMMAND_CONFIG),
     (opt::PROPERTY, opt::READER_PROPERTY),
 ];
-/// Options that stand for a property of the producer, as far as the property is not set.
+/// Options that map to producer properties. An option's default applies only if the property is not set.
 const SETTINGS: [(Opt, &str); 11] = [
     (opt::TIMEOUT, "linger.ms"),
     (opt::REQUEST_REQUIRED_ACKS, "acks"),
@@ -78,7 +78,7 @@ fn check(options: &Options, console: &mut Console) -> Outcome {
     check_bootstrap(options.text_or_empty(&opt::BOOTSTRAP_SERVER)?)
 }
 
-/// The one of an option's two names that is used.
+/// Returns whichever of an option's two names was used.
 fn renamed(options: &Options, new: Opt) -> Opt {
     let old = RENAMED.iter().find(|(old, one)| one.name == new.name && options.has(old));
     old.map_or(new, |(old, _)| *old)

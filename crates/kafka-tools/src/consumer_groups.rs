@@ -1,4 +1,5 @@
-//! `kafka-consumer-groups.sh`: lists and describes groups of consumers, deletes them, and sets or forgets their offsets.
+//! `kafka-consumer-groups.sh`: lists, describes and deletes consumer groups, and resets or deletes their
+//! offsets.
 
 mod csv;
 mod delete;
@@ -24,7 +25,7 @@ pub(crate) const TOOL: Tool = Tool { name: "kafka-consumer-groups", options: opt
 
 const ACTIONS: [Opt; 6] =
     [opt::LIST, opt::DESCRIBE, opt::DELETE, opt::RESET_OFFSETS, opt::DELETE_OFFSETS, opt::VALIDATE_REGEX];
-/// Where a reset goes to.
+/// The options that select the target of an offset reset.
 const SCENARIOS: [Opt; 8] = [
     opt::TO_OFFSET,
     opt::SHIFT_BY,
@@ -48,7 +49,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
     }
     match run(&options, console) {
         Err(Stop::Thrown(error)) if error.is_illegal_argument() => usage(error.message()),
-        // Nobody learns it from the exit code: so it is with Java's tool.
+        // Exit with 0 despite the error, as Java's tool does.
         Err(Stop::Thrown(error)) => {
             say_error(
                 console,
@@ -151,7 +152,7 @@ async fn act(options: &Options, admin: &Admin, console: &mut Console) -> Outcome
     }
 }
 
-/// The groups that are named, or all.
+/// Returns the groups named with `--group`, or all groups for `--all-groups`.
 async fn chosen(options: &Options, admin: &Admin) -> Result<Vec<String>, Throwable> {
     if options.has(&opt::ALL_GROUPS) {
         let groups = admin.consumer_groups().await.map_err(|error| error.in_execution().in_runtime())?;
@@ -187,7 +188,7 @@ fn say_error(console: &mut Console, text: &str) {
     console.say(format!("\nError: {text}"));
 }
 
-/// Says what is special about the state of a group; whether there is more to say.
+/// Prints a notice if the group is not stable. Returns whether there are details to print.
 fn say_state(group: &Group, console: &mut Console) -> Result<bool, Throwable> {
     let id = &group.id;
     match &*group.state {

@@ -36,7 +36,7 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     wait(delete(&before, &admin, console))
 }
 
-/// `{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":3}]}`
+/// Parses `{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":3}]}`.
 fn offsets(text: &str) -> Result<BTreeMap<Partition, i64>, Throwable> {
     let file = json::parse_or_refuse(text)?;
     json::check_version(&file)?;

@@ -1,20 +1,20 @@
-//! How a tool ends.
+//! The ways in which a tool exits.
 
 use crate::throwable::Throwable;
 
-/// What a tool, or a part of it, gives back.
+/// The result of a tool or of one of its steps.
 pub(crate) type Outcome<T = ()> = Result<T, Stop>;
 
-/// Why there is nothing left to do.
+/// A reason to exit early.
 #[derive(Debug)]
 pub(crate) enum Stop {
-    /// This line on stderr, then the page of usage; exit code 1.
+    /// Prints this line and the usage page to stderr, and exits with 1.
     Usage(String),
-    /// The version on stdout.
+    /// Prints the version to stdout.
     Version,
-    /// Everything is said.
+    /// Exits with this code. All output has been printed.
     Exit(u8),
-    /// An exception; what nobody catches is said as by Java's machine.
+    /// An exception. If uncaught, it is printed as the JVM would print it.
     Thrown(Throwable),
 }
 
@@ -24,7 +24,7 @@ impl From<Throwable> for Stop {
     }
 }
 
-/// The page of usage under a line.
+/// Returns a usage error that prints `line` above the usage page.
 ///
 /// # Errors
 /// Always.
@@ -32,10 +32,10 @@ pub(crate) fn usage<T>(line: impl Into<String>) -> Outcome<T> {
     Err(Stop::Usage(line.into()))
 }
 
-/// Gives an exception to `report`, which says it; the exit code is 1 then.
+/// Catches an exception, passes it to `report` for printing, and turns it into exit code 1.
 ///
 /// # Errors
-/// As `outcome`, but never an exception.
+/// The error of `outcome`, but never `Stop::Thrown`.
 pub(crate) fn caught<T>(outcome: Outcome<T>, report: impl FnOnce(&Throwable)) -> Outcome<T> {
     outcome.map_err(|stop| match stop {
         Stop::Thrown(throwable) => {

@@ -1,4 +1,4 @@
-//! `kafka-get-offsets.sh`: the offsets of partitions, at their begin, end or at a time.
+//! `kafka-get-offsets.sh`: prints the start offsets, end offsets or offsets at a timestamp of partitions.
 
 mod filter;
 mod options;
@@ -16,7 +16,7 @@ use options as opt;
 pub(crate) const TOOL: Tool = Tool { name: "kafka-get-offsets", options: opt::ALL, main };
 
 const ABOUT: &str = "An interactive shell for getting topic-partition offsets.";
-/// The times that have names, by Kafka's number.
+/// Named values of `--time`, with their protocol codes.
 const TIMES: [(&str, i64); 6] = [
     ("latest", -1),
     ("earliest", -2),
@@ -36,7 +36,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
     })
 }
 
-/// Of errors without a trace.
+/// The exception class whose errors are printed without a trace.
 const TERSE: &str = "org.apache.kafka.tools.TerseException";
 
 fn terse(message: impl Into<String>) -> Throwable {

@@ -1,4 +1,4 @@
-//! `ottla install-kafka-tools DIR`: a link with the name of each of Kafka's scripts, to this program.
+//! `ottla install-kafka-tools DIR`: creates a symlink to this program for each of Kafka's scripts.
 
 use std::fs;
 use std::io;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::TOOLS;
 
-/// Why there are no links.
+/// A failure to install the links.
 #[derive(Debug, thiserror::Error)]
 pub enum InstallError {
     #[error("{0} is not there: make it first, with `mkdir -p {0}`")]
@@ -24,8 +24,8 @@ pub enum InstallError {
     Io(PathBuf, io::Error),
 }
 
-/// Makes the links, or none of them if one cannot be made; gives their paths. What somebody else put there is only replaced if
-/// `is_forced`.
+/// Creates the links and returns their paths. Checks all paths for conflicts before it creates any link.
+/// Files other than links to `ottla` are replaced only if `is_forced`.
 ///
 /// # Errors
 /// See [`InstallError`].
@@ -54,12 +54,12 @@ pub fn install(dir: &Path, program: &Path, is_forced: bool) -> Result<Vec<PathBu
     Ok(links)
 }
 
-/// A link to this program, or to an ottla that was somewhere else.
+/// Returns whether `link` points to this program, or to an `ottla` at another path.
 fn is_ours(link: &Path, program: &Path) -> bool {
     fs::read_link(link).is_ok_and(|target| target == program || target.file_name() == Some("ottla".as_ref()))
 }
 
-/// At any time there is the old file or the new link.
+/// Replaces `link` atomically.
 fn replace(link: &Path, program: &Path) -> io::Result<()> {
     let new = link.with_extension(format!("new-{}", std::process::id()));
     symlink(program, &new)?;

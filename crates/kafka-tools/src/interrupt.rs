@@ -1,8 +1,8 @@
-//! What ends a tool that would go on for ever.
+//! Signal handling for tools that run until interrupted.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// SIGINT and SIGTERM, from now on.
+/// Listens for SIGINT and SIGTERM.
 #[derive(Debug)]
 pub(crate) struct Interrupts {
     interrupt: Option<Signal>,
@@ -10,7 +10,7 @@ pub(crate) struct Interrupts {
 }
 
 impl Interrupts {
-    /// Where a signal cannot be caught, it ends the process by itself.
+    /// Installs the handlers. If that fails, the signal keeps its default action and ends the process.
     pub(crate) fn new() -> Self {
         Self {
             interrupt: signal(SignalKind::interrupt()).ok(),
@@ -18,7 +18,7 @@ impl Interrupts {
         }
     }
 
-    /// Waits for the next one, and gives the exit code of a program that was ended so.
+    /// Waits for the next signal and returns its conventional exit code.
     pub(crate) async fn next(&mut self) -> u8 {
         tokio::select! {
             () = received(&mut self.interrupt) => 130,

@@ -1,4 +1,4 @@
-//! JSON files, with the errors that Java's parser has for them.
+//! Reads JSON files and reports errors as Java's parser does.
 
 use serde_json::Value;
 
@@ -24,7 +24,7 @@ pub(crate) fn parse(text: &str) -> Result<Value, Throwable> {
     })
 }
 
-/// The last bracket that was not closed.
+/// Returns the innermost unclosed bracket.
 fn innermost(text: &str) -> Option<char> {
     let mut open = Vec::new();
     let (mut is_text, mut is_escaped) = (false, false);
@@ -41,7 +41,7 @@ fn innermost(text: &str) -> Option<char> {
     open.pop()
 }
 
-/// A field that has to be there.
+/// Returns a required field.
 pub(crate) fn field<'a>(object: &'a Value, name: &str) -> Result<&'a Value, Throwable> {
     if !object.is_object() {
         return Err(Throwable::new(MAPPING, format!("Expected JSON object, received {object}")));
@@ -49,7 +49,7 @@ pub(crate) fn field<'a>(object: &'a Value, name: &str) -> Result<&'a Value, Thro
     object.get(name).ok_or_else(|| Throwable::new(MAPPING, format!("No such field exists: `{name}`")))
 }
 
-/// The items of a list.
+/// Returns the items of an array.
 pub(crate) fn items(value: &Value) -> Result<&[Value], Throwable> {
     let items = value.as_array().map(Vec::as_slice);
     items.ok_or_else(|| Throwable::new(MAPPING, format!("Expected JSON array, received {value}")))
@@ -71,7 +71,7 @@ fn unexpected(expected: &str, value: &Value) -> Throwable {
     Throwable::new(MAPPING, format!("Expected `{expected}` value, received {value}"))
 }
 
-/// Every file has the version 1, or none.
+/// Checks that the file's version is 1 or absent.
 pub(crate) fn check_version(file: &Value) -> Result<(), Throwable> {
     match file.get("version").map(integer).transpose()? {
         None | Some(1) => Ok(()),
@@ -79,12 +79,12 @@ pub(crate) fn check_version(file: &Value) -> Result<(), Throwable> {
     }
 }
 
-/// What Java's tools throw about such a file.
+/// Returns the exception that Java's tools throw for an invalid file.
 pub(crate) fn operation_failed(message: impl Into<String>) -> Throwable {
     Throwable::new("org.apache.kafka.tools.AdminOperationException", message)
 }
 
-/// Of a text that is no JSON, where the tool does not say why.
+/// Like `parse`, for tools that report invalid JSON without details.
 pub(crate) fn parse_or_refuse(text: &str) -> Result<Value, Throwable> {
     parse(text).map_err(|_| operation_failed("The input string is not a valid JSON"))
 }

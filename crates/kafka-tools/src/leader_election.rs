@@ -1,4 +1,4 @@
-//! `kafka-leader-election.sh`: makes the preferred replica of a partition its leader, or any that lives.
+//! `kafka-leader-election.sh`: elects each partition's preferred replica, or any live replica, as its leader.
 
 mod options;
 
@@ -71,7 +71,7 @@ fn check(options: &Options) -> Outcome {
     }
 }
 
-/// `None` for all.
+/// Returns the selected partitions, or `None` for all.
 fn partitions(options: &Options) -> Result<Option<Vec<Partition>>, Throwable> {
     if let Some(path) = options.text(&opt::PATH_TO_JSON_FILE)? {
         return listed(&files::read(path).map_err(Throwable::in_runtime)?).map(Some);
@@ -80,7 +80,7 @@ fn partitions(options: &Options) -> Result<Option<Vec<Partition>>, Throwable> {
     Ok(options.text(&opt::TOPIC)?.map(|topic| vec![Partition::new(topic, index)]))
 }
 
-/// `{"partitions":[{"topic":"orders","partition":0}]}`
+/// Parses `{"partitions":[{"topic":"orders","partition":0}]}`.
 fn listed(text: &str) -> Result<Vec<Partition>, Throwable> {
     let file = json::parse(text).map_err(|_| json::operation_failed("Replica election data is empty"))?;
     let partitions = file

@@ -1,13 +1,14 @@
-//! Kafka's command-line tools: called by the name of one of Java's scripts, `ottla` takes the same options, prints the same text
-//! and ends with the same exit code.
+//! Kafka's command-line tools. When invoked under the name of one of Kafka's scripts, `ottla` accepts the
+//! same options, prints the same text and returns the same exit code.
 //!
 //! ```text
 //! kafka-topics.sh ──link──▶ ottla ── find(name) ──▶ Tool ── options/ ──▶ topics/<action>.rs ── admin/<noun>.rs ──▶ cluster
 //!                                                                              │
-//!                                                           throwable.rs, console.rs: what is said, and how Java would
+//!                                                           throwable.rs, console.rs: Java-compatible output
 //! ```
 //!
-//! One file or folder for each tool. Which lines Java's tools print is recorded in `tests/tools/expected`, and compared there.
+//! Each tool has its own file or folder. The output of Java's tools is recorded in `tests/tools/expected`,
+//! and tests compare against it.
 
 mod acls;
 mod admin;
@@ -42,13 +43,13 @@ use console::Console;
 use end::{Outcome, Stop};
 use options::{Opt, page};
 
-/// Of the Apache Kafka whose tools these are like.
+/// The Apache Kafka version whose tools these emulate.
 const KAFKA_VERSION: &str = "4.4.0";
 
 /// One of Kafka's command-line tools.
 #[derive(Debug)]
 pub struct Tool {
-    /// That of the script, without `.sh`.
+    /// The script's name, without `.sh`.
     name: &'static str,
     options: &'static [Opt],
     main: fn(&[String], &mut Console) -> Outcome,
@@ -69,7 +70,7 @@ const TOOLS: [&Tool; 12] = [
     &topics::TOOL,
 ];
 
-/// The tool that a program's name stands for, with or without `.sh`.
+/// Returns the tool for a program name, with or without `.sh`.
 #[must_use]
 pub fn find(program: &OsStr) -> Option<&'static Tool> {
     let name = Path::new(program).file_name()?.to_str()?;
@@ -78,7 +79,7 @@ pub fn find(program: &OsStr) -> Option<&'static Tool> {
 }
 
 impl Tool {
-    /// Does what the tool is asked for, and gives its exit code.
+    /// Runs the tool and returns its exit code.
     #[must_use]
     pub fn run(&self, arguments: &[String]) -> u8 {
         let mut console = Console::new();

@@ -1,4 +1,4 @@
-//! `kafka-log-dirs.sh`: what lies in the log directories of brokers, as one line of JSON.
+//! `kafka-log-dirs.sh`: prints the contents of brokers' log directories as one line of JSON.
 
 mod options;
 
@@ -17,7 +17,7 @@ use options as opt;
 
 pub(crate) const TOOL: Tool = Tool { name: "kafka-log-dirs", options: opt::ALL, main };
 
-/// Of errors without a trace.
+/// The exception class whose errors are printed without a trace.
 const TERSE: &str = "org.apache.kafka.tools.TerseException";
 
 fn main(arguments: &[String], console: &mut Console) -> Outcome {

@@ -1,17 +1,17 @@
-//! The options of a tool: declared once, from which come parsing ([`Options`]), what may stand together ([`checks`]) and the
-//! page of usage ([`page`]).
+//! A tool's options. One declaration drives parsing ([`Options`]), the checks on combinations ([`checks`])
+//! and the usage page ([`page`]).
 //!
-//! The rules are those of joptsimple, with which Java's tools read theirs:
+//! The syntax is that of joptsimple, the parser that Java's tools use:
 //!
 //! | written | means |
 //! |---|---|
 //! | `--topic orders`, `--topic=orders`, `-topic orders` | the same |
-//! | `--list=x` | `--list`: what takes no argument does not look at it |
-//! | `--topic a --topic b` | both, where many are taken; an error where one is |
-//! | `--state --list` | `--state` alone, as its argument is optional and what follows is an option |
+//! | `--list=x` | `--list`: a flag ignores its argument |
+//! | `--topic a --topic b` | both values if the option is repeatable, otherwise an error |
+//! | `--state --list` | `--state` alone, because its argument is optional and another option follows |
 //! | `--` | no options after it |
 //!
-//! Names are not shortened: `--boot` is not `--bootstrap-server`.
+//! Names cannot be abbreviated: `--boot` is not `--bootstrap-server`.
 
 mod checks;
 mod line;
@@ -31,9 +31,9 @@ pub(crate) struct Opt {
     kind: Kind,
     described_as: &'static str,
     default: Option<&'static str>,
-    /// One argument may be several values.
+    /// Whether the argument is a comma-separated list.
     is_list: bool,
-    /// The names of options of which one has to be there too.
+    /// Names of other options, one of which must also be present.
     only_with: &'static [&'static str],
 }
 
@@ -44,13 +44,13 @@ enum Argument {
     Required,
 }
 
-/// What an argument has to be.
+/// The type of an argument.
 #[derive(Clone, Copy, Debug)]
 enum Kind {
     Text,
     Integer,
     Long,
-    /// One of some words, and how the page writes them.
+    /// The allowed words, and their notation on the usage page.
     OneOf(&'static [&'static str], &'static str),
 }
 
@@ -72,7 +72,7 @@ impl Opt {
         Self { argument: Argument::Required, described_as, ..Self::flag(name, help) }
     }
 
-    /// The argument may be left out.
+    /// Makes the argument optional.
     pub(crate) const fn optional(self) -> Self {
         Self { argument: Argument::Optional, ..self }
     }
@@ -89,7 +89,7 @@ impl Opt {
         Self { kind: Kind::OneOf(words, pattern), ..self }
     }
 
-    /// What holds where the option is not given.
+    /// Sets the default value.
     pub(crate) const fn or(self, default: &'static str) -> Self {
         Self { default: Some(default), ..self }
     }
@@ -103,18 +103,18 @@ impl Opt {
     }
 }
 
-/// As messages of Java's tools name it.
+/// Formats the option as Java's tools do in messages.
 impl std::fmt::Display for Opt {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "[{}]", self.name)
     }
 }
 
-/// What every tool takes.
+/// Every tool accepts `--help` and `--version`.
 pub(crate) const HELP: Opt = Opt::flag("help", "Print usage information.");
 pub(crate) const VERSION: Opt = Opt::flag("version", "Display Kafka version.");
 
-/// Declares the options of a tool as constants, and `ALL` of them.
+/// Declares a tool's options as constants, and a list `ALL` of them.
 #[macro_export]
 #[doc(hidden)]
 macro_rules! options {

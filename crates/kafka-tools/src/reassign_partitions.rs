@@ -27,7 +27,7 @@ pub(crate) const TOOL: Tool = Tool { name: "kafka-reassign-partitions", options:
 
 const ACTIONS: [Opt; 5] = [opt::GENERATE, opt::EXECUTE, opt::VERIFY, opt::CANCEL, opt::LIST];
 
-/// Of errors that are said as they are.
+/// The exception class whose errors are printed without a trace.
 const TERSE: &str = "org.apache.kafka.tools.TerseException";
 
 fn terse(message: impl Into<String>) -> Throwable {
@@ -80,7 +80,7 @@ fn check(options: &Options) -> Outcome {
     }
 }
 
-/// What an action needs, and what else it takes.
+/// Returns an action's required and optional options.
 fn company(action: &Opt) -> (&'static [Opt], &'static [Opt]) {
     match action.name {
         "generate" => (&[opt::TOPICS_TO_MOVE_JSON_FILE, opt::BROKER_LIST], &[opt::DISABLE_RACK_AWARE]),

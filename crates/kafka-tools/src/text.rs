@@ -1,20 +1,20 @@
-//! Text as Java writes and reads it.
+//! Java-compatible text formatting and parsing.
 
 use regex::Regex;
 
 use crate::throwable::Throwable;
 
-/// Things with something between them.
+/// Joins `items` with `separator`.
 pub(crate) fn join<T: ToString>(items: impl IntoIterator<Item = T>, separator: &str) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(separator)
 }
 
-/// A value or a dash.
+/// Formats a value, or a dash for `None`.
 pub(crate) fn or_dash(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
-/// Which topics are meant: a regular expression, or names with commas between them, for the whole name.
+/// Compiles a topic filter: a regular expression or a comma-separated list, which must match the whole name.
 pub(crate) fn topic_pattern(text: &str) -> Result<Regex, Throwable> {
     let pattern = text.trim().replace(',', "|").replace(' ', "");
     let pattern = pattern.trim_start_matches(['"', '\'']).trim_end_matches(['"', '\'']);
@@ -22,17 +22,17 @@ pub(crate) fn topic_pattern(text: &str) -> Result<Regex, Throwable> {
         .map_err(|_| Throwable::new("java.lang.RuntimeException", format!("{pattern} is an invalid regex.")))
 }
 
-/// Matches all of a text or nothing.
+/// Compiles a pattern that must match the whole text.
 pub(crate) fn whole(pattern: &str) -> Result<Regex, regex::Error> {
     Regex::new(&format!("^(?:{pattern})$"))
 }
 
-/// An integer in a list.
+/// Parses an integer from a list. Fails with Java's `NumberFormatException`.
 pub(crate) fn integer(text: &str) -> Result<i32, Throwable> {
     text.parse().map_err(|_| Throwable::number_format(text))
 }
 
-/// What stands more than once.
+/// Returns the items that occur more than once.
 pub(crate) fn duplicates<T: PartialEq + Clone>(items: &[T]) -> Vec<T> {
     let mut duplicates: Vec<T> = Vec::new();
     for (place, item) in items.iter().enumerate() {
@@ -43,7 +43,7 @@ pub(crate) fn duplicates<T: PartialEq + Clone>(items: &[T]) -> Vec<T> {
     duplicates
 }
 
-/// A number with a fraction, as `Double.toString` writes it.
+/// Formats a number like `Double.toString`.
 pub(crate) fn double(value: f64) -> String {
     let magnitude = value.abs();
     if value == 0.0 || (1e-3..1e7).contains(&magnitude) || !value.is_finite() {
@@ -59,7 +59,7 @@ pub(crate) fn double(value: f64) -> String {
     format!("{digits}{point}E{exponent}")
 }
 
-/// `KEY=VALUE` pairs; without a value, it is empty.
+/// Parses `KEY=VALUE` pairs. A missing value is empty.
 pub(crate) fn pairs<'a>(arguments: &[&'a str]) -> Vec<(&'a str, &'a str)> {
     arguments.iter().map(|argument| argument.split_once('=').unwrap_or((argument, ""))).collect()
 }

@@ -1,5 +1,4 @@
-//! Exceptions of Java, as far as its tools show them: class, message and cause. Where Java says in which lines of its code it
-//! was, nothing is said.
+//! Java exceptions as the tools print them: class, message and cause, without stack frames.
 
 mod of_error_code;
 
@@ -23,7 +22,7 @@ impl Throwable {
         Self { class: class.into(), message: Some(message.into()), cause: None, suppressed: Vec::new() }
     }
 
-    /// Its message is what the cause is.
+    /// Wraps `cause` in an exception whose message is the cause's class and message.
     pub(crate) fn caused_by(class: &'static str, cause: Self) -> Self {
         Self::new(class, cause.to_string()).because(cause)
     }
@@ -44,7 +43,7 @@ impl Throwable {
         Self::new("java.lang.NumberFormatException", format!("For input string: \"{text}\""))
     }
 
-    /// What an admin client's future throws.
+    /// Wraps this in the `ExecutionException` that an admin client's future throws.
     pub(crate) fn in_execution(self) -> Self {
         Self::caused_by("java.util.concurrent.ExecutionException", self)
     }
@@ -53,7 +52,7 @@ impl Throwable {
         Self::caused_by("java.lang.RuntimeException", self)
     }
 
-    /// Of a file that cannot be opened.
+    /// Returns the exception for a file that cannot be opened.
     pub(crate) fn of_file(path: &str, error: &io::Error) -> Self {
         match error.kind() {
             io::ErrorKind::NotFound => Self::new("java.nio.file.NoSuchFileException", path),
@@ -71,23 +70,23 @@ impl Throwable {
         self.message.as_deref().unwrap_or("null")
     }
 
-    /// Whether it is of this class; a name without package is looked for in Kafka's errors.
+    /// Returns whether this is of exactly `class`. An unqualified name refers to Kafka's errors package.
     pub(crate) fn is(&self, class: &str) -> bool {
         let of_kafka = self.class.strip_prefix(KAFKA_ERRORS);
         self.class == class || of_kafka == Some(class)
     }
 
-    /// `IllegalArgumentException` and what extends it.
+    /// Returns whether this is `IllegalArgumentException` or a subclass.
     pub(crate) fn is_illegal_argument(&self) -> bool {
         self.is("java.lang.IllegalArgumentException") || self.is("java.lang.NumberFormatException")
     }
 
-    /// What joptsimple throws.
+    /// Returns whether this is a joptsimple exception.
     pub(crate) fn is_about_options(&self) -> bool {
         self.class.starts_with("joptsimple.")
     }
 
-    /// Each line ends with a line feed.
+    /// Formats the exception with its causes. Every line ends with a newline.
     pub(crate) fn trace(&self) -> String {
         let mut text = String::new();
         self.write_trace(&mut text, "", "");

@@ -1,10 +1,11 @@
-//! Points in time and durations as they are written on the command line.
+//! Parses timestamps and durations on the command line.
 
 use crate::throwable::Throwable;
 
 const DAY_MS: i64 = 86_400_000;
 
-/// Milliseconds since 1970 of `2026-12-20T04:05:06.789`, with `Z` or an offset such as `+01:00` behind it; without, it is UTC.
+/// Parses `2026-12-20T04:05:06.789` into milliseconds since the epoch. It may end in `Z` or an offset such as
+/// `+01:00`, and is UTC otherwise.
 pub(crate) fn point(text: &str) -> Result<i64, Throwable> {
     let parse_error = |message: String| Throwable::new("java.text.ParseException", message).in_runtime();
     let Some((date, time)) = text.split_once('T').filter(|(_, time)| !time.is_empty()) else {
@@ -25,7 +26,7 @@ fn number(text: &str, max: i64) -> Option<i64> {
     text.parse().ok().filter(|number| is_number && *number <= max)
 }
 
-/// Days since 1970.
+/// Parses a date into days since the epoch.
 fn day(date: &str) -> Option<i64> {
     let parts: Vec<&str> = date.split('-').collect();
     let [year, month, day] = parts[..] else { return None };
@@ -40,7 +41,7 @@ fn day(date: &str) -> Option<i64> {
     if month == 0 || day == 0 || day > length {
         return None;
     }
-    // Years that begin in March have their leap day at the end.
+    // Counting years from March puts the leap day at the end.
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let of_years = year * 365 + year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
     Some(of_years + (153 * month + 2) / 5 + day - 1 - 719_468)
@@ -53,7 +54,7 @@ fn milliseconds(clock: &str) -> Option<i64> {
     Some((minutes * 60 + number(seconds, 59)?) * 1000 + number(millis, 999)?)
 }
 
-/// Milliseconds that a zone is ahead of UTC.
+/// Parses a time zone into its offset from UTC, in milliseconds.
 fn offset(zone: &str) -> Option<i64> {
     let digits = zone.get(1..).unwrap_or_default().replace(':', "");
     let sign = match zone.chars().next() {
@@ -68,7 +69,7 @@ fn offset(zone: &str) -> Option<i64> {
     Some(sign * (number(hours, 23)? * 60 + minutes) * 60_000)
 }
 
-/// Milliseconds of `P1DT2H3M4.5S`; each part may have a sign.
+/// Parses `P1DT2H3M4.5S` into milliseconds. Each part may have a sign.
 pub(crate) fn duration(text: &str) -> Result<i64, Throwable> {
     parse_duration(&text.to_uppercase()).ok_or_else(|| {
         Throwable::new("java.time.format.DateTimeParseException", "Text cannot be parsed to a Duration")

@@ -17,7 +17,7 @@ use options as opt;
 pub(crate) const TOOL: Tool = Tool { name: "kafka-topics", options: opt::ALL, main };
 
 const ACTIONS: [Opt; 5] = [opt::LIST, opt::DESCRIBE, opt::CREATE, opt::ALTER, opt::DELETE];
-/// Each of them shows some partitions alone.
+/// Options that restrict `--describe` to certain partitions.
 const REPORTS: [Opt; 4] = [
     opt::UNDER_REPLICATED_PARTITIONS,
     opt::UNDER_MIN_ISR_PARTITIONS,
@@ -91,7 +91,7 @@ fn check(options: &Options, console: &mut Console) -> Outcome {
     check_company(options)
 }
 
-/// Which options belong to which actions.
+/// Checks that each option is valid for the chosen action.
 fn check_company(options: &Options) -> Outcome {
     let only_for = |option: &Opt, actions: &[Opt]| {
         let others = ACTIONS.into_iter().filter(|action| actions.iter().all(|one| one.name != action.name));
@@ -130,7 +130,7 @@ async fn act(options: &Options, admin: &Admin, console: &mut Console) -> Outcome
     Ok(())
 }
 
-/// The topics that `--topic` stands for, or all.
+/// Returns the topics that match `--topic`, or all topics.
 async fn chosen(options: &Options, admin: &Admin) -> Result<Vec<TopicListing>, Throwable> {
     let pattern = options.text(&opt::TOPIC)?.map(topic_pattern).transpose()?;
     let mut topics = admin.topics().await?;
@@ -141,7 +141,7 @@ async fn chosen(options: &Options, admin: &Admin) -> Result<Vec<TopicListing>, T
     Ok(topics)
 }
 
-/// As [`chosen`]; without `--if-exists` there has to be one.
+/// Like [`chosen`], but fails if no topic matches, unless `--if-exists` is given.
 async fn existing(options: &Options, admin: &Admin) -> Result<Vec<String>, Throwable> {
     let names: Vec<String> = chosen(options, admin).await?.into_iter().map(|topic| topic.name).collect();
     match options.text(&opt::TOPIC)? {

@@ -1,4 +1,4 @@
-//! Which ACLs a command line is about.
+//! Builds the ACLs that a command line refers to.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::options::{Opt, Options};
 use crate::text::join;
 use crate::throwable::Throwable;
 
-/// As [`wanted`], but each resource has something to add.
+/// Like [`wanted`], but requires at least one entry for each resource.
 pub(super) fn to_add(options: &Options) -> Outcome<Acls> {
     let kind = pattern_kind(options)?;
     if !kind.is_specific() {
@@ -28,7 +28,7 @@ pub(super) fn to_add(options: &Options) -> Outcome<Acls> {
     Ok(wanted)
 }
 
-/// The resources that are named, with the entries for each; none stands for all when ACLs are removed.
+/// Returns the named resources with their entries. When removing, an empty set of entries means all.
 pub(super) fn wanted(options: &Options) -> Outcome<Acls> {
     use Operation as Op;
     let patterns = patterns(options)?;
@@ -108,7 +108,7 @@ fn pattern_kind(options: &Options) -> Result<PatternKind, Stop> {
     })?)
 }
 
-/// The resources that are named.
+/// Returns the resource patterns named on the command line.
 pub(super) fn patterns(options: &Options) -> Outcome<Vec<Pattern>> {
     let kind = pattern_kind(options)?;
     let named = [
@@ -130,7 +130,7 @@ pub(super) fn patterns(options: &Options) -> Outcome<Vec<Pattern>> {
     Ok(patterns)
 }
 
-/// Who is named, each with the type of his name.
+/// Returns the principals given with `option`, each of which must have the form `type:name`.
 pub(super) fn principals(options: &Options, option: &Opt) -> Result<Vec<String>, Throwable> {
     let principal = |text: &str| {
         let text = text.trim();

@@ -14,7 +14,7 @@ use crate::throwable::{Throwable, check};
 /// Matches everything, in filters.
 const ANY: i8 = 1;
 
-/// Who may or may not do what.
+/// An access control entry: allows or denies an operation to a principal on a host.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct AclEntry {
     pub(crate) principal: String,
@@ -30,7 +30,7 @@ impl fmt::Display for AclEntry {
     }
 }
 
-/// The resources that ACLs are for.
+/// A resource pattern to which ACLs apply.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Pattern {
     pub(crate) resource_type: ResourceType,
@@ -38,10 +38,10 @@ pub(crate) struct Pattern {
     pub(crate) kind: PatternKind,
 }
 
-/// Which patterns are looked for: written as a pattern is, but may be of kind `ANY` or `MATCH`.
+/// A filter for patterns. Unlike a pattern, it may be of kind `ANY` or `MATCH`.
 pub(crate) type PatternFilter = Pattern;
 
-/// Kafka's number of a pattern type.
+/// The protocol code of a pattern type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PatternKind(i8);
 
@@ -56,7 +56,7 @@ impl PatternKind {
         i8::try_from(place).ok().map(Self)
     }
 
-    /// Whether an ACL can be of this kind: the others are for filters.
+    /// Returns whether an ACL can have this kind. The other kinds are only for filters.
     pub(crate) fn is_specific(self) -> bool {
         self >= Self::LITERAL
     }
@@ -80,7 +80,7 @@ impl fmt::Display for Pattern {
 pub(crate) type Acls = BTreeMap<Pattern, BTreeSet<AclEntry>>;
 
 impl Admin {
-    /// The ACLs of the patterns that `filter` matches, or all.
+    /// Returns the ACLs whose pattern matches `filter`, or all ACLs without a filter.
     pub(crate) async fn acls(&self, filter: Option<&PatternFilter>) -> Result<Acls, Throwable> {
         let mut request = DescribeAclsRequest::all();
         if let Some(filter) = filter {
@@ -128,7 +128,7 @@ impl Admin {
             .try_for_each(|result| check(result.error_code, result.error_message.as_deref()))
     }
 
-    /// Deletes these entries, or all without any, of the patterns that `filter` matches.
+    /// Deletes `entries` from the patterns that match `filter`. An empty set deletes all their entries.
     pub(crate) async fn delete_acls(
         &self,
         filter: &PatternFilter,

@@ -1,4 +1,4 @@
-//! Configuration of topics, brokers, groups and others.
+//! Configuration of topics, brokers, groups and other resources.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use protocol::messages::list_config_resources::ListConfigResourcesRequest;
 use super::Admin;
 use crate::throwable::{Throwable, check};
 
-/// What is configured, with Kafka's number.
+/// The type of a configurable resource, with its protocol code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i8)]
 pub(crate) enum ResourceType {
@@ -24,7 +24,7 @@ pub(crate) enum ResourceType {
     Group = 32,
 }
 
-/// One thing that is configured. An empty name stands for all brokers.
+/// A configurable resource. An empty name means the defaults for all brokers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Resource {
     pub(crate) kind: ResourceType,
@@ -36,7 +36,7 @@ impl Resource {
         Self { kind, name: name.to_owned() }
     }
 
-    /// Its own broker answers for it.
+    /// Returns the broker that must handle requests for this resource, if any.
     fn broker(&self) -> Option<i32> {
         let is_of_broker = matches!(self.kind, ResourceType::Broker | ResourceType::BrokerLogger);
         if is_of_broker { self.name.parse().ok() } else { None }
@@ -53,7 +53,7 @@ pub(crate) struct ConfigEntry {
     pub(crate) synonyms: Vec<(i8, String, Option<String>)>,
 }
 
-/// Kafka's names of where a value comes from, by number.
+/// Kafka's names for configuration sources, indexed by protocol code.
 const SOURCES: [&str; 9] = [
     "UNKNOWN",
     "DYNAMIC_TOPIC_CONFIG",
@@ -76,11 +76,11 @@ impl ConfigEntry {
     }
 }
 
-/// A change: the name of a key and its new value, or none to unset it.
+/// A key and its new value, or `None` to unset it.
 pub(crate) type Change = (String, Option<String>);
 
 impl Admin {
-    /// The configuration of each resource.
+    /// Returns the configuration of each resource.
     pub(crate) async fn describe_configs(
         &self,
         resources: &[Resource],
@@ -117,7 +117,7 @@ impl Admin {
         Ok(described)
     }
 
-    /// Changes single keys and leaves the others.
+    /// Changes the given keys and leaves all others unchanged.
     pub(crate) async fn alter_configs(&self, changes: &[(Resource, Vec<Change>)]) -> Result<(), Throwable> {
         let resources: Vec<Resource> = changes.iter().map(|(resource, _)| resource.clone()).collect();
         for (broker, resources) in by_broker(&resources) {
@@ -137,7 +137,7 @@ impl Admin {
         Ok(())
     }
 
-    /// The names of all resources of this type that have a configuration.
+    /// Returns the names of all resources of this type that have a configuration.
     pub(crate) async fn config_resources(&self, kind: ResourceType) -> Result<Vec<String>, Throwable> {
         let request = ListConfigResourcesRequest { resource_types: vec![kind as i8], ..Default::default() };
         let response = self.ask(&request).await?;

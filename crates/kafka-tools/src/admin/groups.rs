@@ -1,4 +1,4 @@
-//! Groups of consumers: who is in them, in which state they are.
+//! Consumer groups: their members and state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ pub(crate) struct GroupListing {
     pub(crate) state: String,
 }
 
-/// A group that reads topics, of the classic or the newer protocol.
+/// A consumer group of the classic or the KIP-848 protocol.
 #[derive(Clone, Debug)]
 pub(crate) struct Group {
     pub(crate) id: String,
@@ -48,25 +48,25 @@ pub(crate) struct Member {
     pub(crate) epoch: Option<i32>,
     pub(crate) assignment: BTreeSet<Partition>,
     pub(crate) target_assignment: BTreeSet<Partition>,
-    /// Whether it speaks the newer protocol; `None` where the broker does not say it.
+    /// Whether the member uses the KIP-848 protocol. `None` if the broker does not report it.
     pub(crate) is_upgraded: Option<bool>,
 }
 
-/// The type of a group from a broker that does not know types.
+/// The type assumed if a broker does not report group types.
 const CLASSIC: &str = "Classic";
-/// As tools write them; brokers write them in small letters.
+/// Group types as the tools print them. Brokers send them in lower case.
 const TYPES: [&str; 4] = [CLASSIC, "Consumer", "Share", "Streams"];
-/// Of OffsetFetch and OffsetCommit.
+/// The last version of OffsetFetch and OffsetCommit that identifies topics by name.
 const LAST_VERSION_WITH_NAMES: i16 = 9;
 const CONSUMER_PROTOCOL: &str = "consumer";
 
 impl Admin {
-    /// The groups of all brokers, by name.
+    /// Lists the groups of all brokers, sorted by name.
     pub(crate) async fn groups(&self) -> Result<Vec<GroupListing>, Throwable> {
         let mut groups = BTreeMap::new();
         for node in self.nodes().await? {
             let response = self.ask_broker(node.id, &ListGroupsRequest::default()).await?;
-            // A broker whose coordinator does not run has no groups.
+            // A broker whose coordinator is not running has no groups.
             if ErrorCode::from_code(response.error_code) != ErrorCode::CoordinatorNotAvailable {
                 check(response.error_code, None)?;
             }
@@ -85,7 +85,7 @@ impl Admin {
         Ok(groups.into_values().collect())
     }
 
-    /// The groups that read topics as consumers do.
+    /// Lists only the consumer groups.
     pub(crate) async fn consumer_groups(&self) -> Result<Vec<GroupListing>, Throwable> {
         let mut groups = self.groups().await?;
         groups.retain(|group| {
@@ -105,7 +105,7 @@ impl Admin {
         sent.map_err(|error| super::thrown(&error))
     }
 
-    /// As [`Self::ask_coordinator`], in a version in which topics have names: newer ones have ids.
+    /// Like [`Self::ask_coordinator`], but in a version that identifies topics by name rather than by ID.
     pub(super) async fn ask_coordinator_by_name<Q: Request>(
         &self,
         group: &str,
@@ -135,7 +135,7 @@ impl Admin {
         }
     }
 
-    /// One group, or why it is not known.
+    /// Describes one group, retrying transient errors.
     pub(crate) async fn describe_group(&self, id: &str) -> Result<Group, Throwable> {
         let deadline = self.deadline();
         loop {
@@ -147,7 +147,7 @@ impl Admin {
         }
     }
 
-    /// The newer protocol first: who is not in a group of it may be in a classic one.
+    /// Tries ConsumerGroupDescribe first, then falls back to DescribeGroups for a classic group.
     async fn describe_at(
         &self,
         coordinator: Node,
@@ -173,7 +173,7 @@ impl Admin {
         Ok((group.error_code, checked.and_then(|()| classic(group, coordinator))))
     }
 
-    /// Deletes groups: one outcome for each.
+    /// Deletes groups and returns one result per group.
     pub(crate) async fn delete_groups(
         &self,
         ids: &[String],
@@ -256,7 +256,7 @@ fn classic(group: ClassicGroup, coordinator: Node) -> Result<Group, Throwable> {
     })
 }
 
-/// What the leader of a classic group gave a member. What cannot be read is nothing.
+/// Decodes a classic member's assignment. An undecodable assignment counts as empty.
 fn assigned(bytes: &protocol::Bytes) -> BTreeSet<Partition> {
     let Some((version, rest)) = bytes.split_first_chunk::<2>() else { return BTreeSet::new() };
     let version = i16::from_be_bytes(*version).clamp(0, ConsumerProtocolAssignment::VERSION_MAX);

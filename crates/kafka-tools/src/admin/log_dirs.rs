@@ -1,4 +1,4 @@
-//! Where brokers keep replicas.
+//! Log directories of brokers and replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -26,7 +26,7 @@ impl fmt::Display for Replica {
     }
 }
 
-/// Where a replica is, and where it moves to.
+/// A replica's current directory, and its future directory while it is moving.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReplicaDirs {
     pub(crate) current: Option<String>,
@@ -34,7 +34,7 @@ pub(crate) struct ReplicaDirs {
 }
 
 impl Admin {
-    /// The log directories of a broker.
+    /// Describes a broker's log directories.
     pub(crate) async fn log_dirs(&self, broker: i32) -> Result<Vec<DescribeLogDirsResult>, Throwable> {
         self.log_dirs_with(broker, None).await
     }
@@ -56,7 +56,7 @@ impl Admin {
         Ok(response.results)
     }
 
-    /// The directories of these replicas; those that are nowhere have none.
+    /// Returns the directories of `replicas`. Both are `None` for a replica that is not found.
     pub(crate) async fn replica_dirs(
         &self,
         replicas: &BTreeSet<Replica>,
@@ -85,7 +85,7 @@ impl Admin {
         Ok(found)
     }
 
-    /// Has replicas move to other directories: the code of the answer for each.
+    /// Starts moving replicas to other directories. Returns each replica's error code.
     pub(crate) async fn move_replicas(
         &self,
         moves: &BTreeMap<Replica, String>,

@@ -1,4 +1,4 @@
-//! Offsets: of partitions, and those that groups have committed.
+//! Partition offsets and committed group offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGro
 use super::{Admin, ByPartition, Partition, REQUEST_TIMEOUT_MS, by_topic, may_try_again};
 use crate::throwable::{Throwable, check};
 
-/// Which offset of a partition, as Kafka numbers those that are no time.
+/// A ListOffsets timestamp: either a time or one of Kafka's negative special values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OffsetAt(pub(crate) i64);
 
@@ -26,7 +26,7 @@ impl OffsetAt {
     pub(crate) const EARLIEST: Self = Self(-2);
 }
 
-/// What a group has committed of a partition.
+/// A group's committed offset for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Committed {
     pub(crate) offset: i64,
@@ -34,7 +34,7 @@ pub(crate) struct Committed {
 }
 
 impl Admin {
-    /// The offset of each partition, −1 where there is none.
+    /// Returns each partition's offset, or −1 if there is none.
     pub(crate) async fn list_offsets(
         &self,
         partitions: &[Partition],
@@ -66,7 +66,7 @@ impl Admin {
         Ok(found)
     }
 
-    /// As [`Self::list_offsets`], but the first error is that of all.
+    /// Like [`Self::list_offsets`], but fails with the first partition error.
     pub(crate) async fn offsets(
         &self,
         partitions: &[Partition],
@@ -103,7 +103,7 @@ impl Admin {
         Ok(answers.collect())
     }
 
-    /// The partitions of each leader, and those that have none, with the code that says why.
+    /// Groups partitions by leader. Those without one are grouped by error code.
     async fn by_leader(
         &self,
         partitions: &BTreeSet<Partition>,
@@ -130,7 +130,7 @@ impl Admin {
         Ok(grouped)
     }
 
-    /// Deletes the records before an offset, −1 for all; gives where the log begins then.
+    /// Deletes the records before an offset, or all for −1. Returns each partition's new log start offset.
     pub(crate) async fn delete_records(
         &self,
         before: &BTreeMap<Partition, i64>,
@@ -169,7 +169,7 @@ impl Admin {
         Ok(deleted)
     }
 
-    /// What a group has committed.
+    /// Returns a group's committed offsets.
     pub(crate) async fn committed(&self, group: &str) -> Result<BTreeMap<Partition, Committed>, Throwable> {
         let asked = OffsetFetchRequestGroup {
             group_id: group.into(),
@@ -240,7 +240,7 @@ impl Admin {
         }
     }
 
-    /// Forgets what a group has committed: the error of all, or one for each partition.
+    /// Deletes committed offsets. Returns the group-level error code and one code per partition.
     pub(crate) async fn delete_offsets(
         &self,
         group: &str,

@@ -1,4 +1,4 @@
-//! Quotas of users, clients and addresses.
+//! Quotas of users, client IDs and IP addresses.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,10 @@ use protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQu
 use super::Admin;
 use crate::throwable::{Throwable, check};
 
-/// For whom a quota is: the name by type (`user`, `client-id`, `ip`), none for the default.
+/// Maps entity types (`user`, `client-id`, `ip`) to names. `None` selects the default entity.
 pub(crate) type QuotaEntity = BTreeMap<String, Option<String>>;
 
-/// How an entity is looked for by type: by name, the default, or any.
+/// Matches an entity of one type: by name, the default entity, or any.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Match {
     Name(String),
@@ -22,7 +22,7 @@ pub(crate) enum Match {
 }
 
 impl Admin {
-    /// The quotas of the entities that have just these types.
+    /// Returns the quotas of the matching entities that have exactly these types.
     pub(crate) async fn quotas(
         &self,
         filter: &[(&str, Match)],
@@ -57,7 +57,7 @@ impl Admin {
         Ok(entries.collect())
     }
 
-    /// Sets quotas, or removes those without a value.
+    /// Sets quotas. A value of `None` removes the quota.
     pub(crate) async fn alter_quotas(
         &self,
         entity: &QuotaEntity,

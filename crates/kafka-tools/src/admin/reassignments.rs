@@ -1,4 +1,4 @@
-//! Partitions on their way to other brokers, and elections of leaders.
+//! Partition reassignments and leader elections.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ pub(crate) struct Reassignment {
 }
 
 impl Admin {
-    /// What moves, of these partitions or of all.
+    /// Lists the ongoing reassignments of `partitions`, or of all partitions for `None`.
     pub(crate) async fn reassignments(
         &self,
         partitions: Option<&[Partition]>,
@@ -53,7 +53,7 @@ impl Admin {
         Ok(found)
     }
 
-    /// Begins reassignments, or cancels those without replicas; gives what was refused.
+    /// Starts reassignments, or cancels those whose replicas are `None`. Returns the rejected partitions.
     pub(crate) async fn reassign(
         &self,
         partitions: &BTreeMap<Partition, Option<Vec<i32>>>,
@@ -88,7 +88,7 @@ impl Admin {
         Ok(refused)
     }
 
-    /// Elects leaders, of these partitions or of all that need one: one outcome for each.
+    /// Elects leaders for `partitions`, or for all that need an election. Returns one result per partition.
     pub(crate) async fn elect_leaders(
         &self,
         is_unclean: bool,

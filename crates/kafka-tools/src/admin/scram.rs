@@ -1,4 +1,4 @@
-//! Passwords of users who log in by SCRAM.
+//! SCRAM credentials.
 
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
@@ -9,7 +9,7 @@ use security::scram::ScramMechanism;
 use super::Admin;
 use crate::throwable::{Throwable, check};
 
-/// A new password, and how often it is hashed.
+/// A new password and its iteration count.
 #[derive(Clone, Debug)]
 pub(crate) struct NewPassword {
     pub(crate) mechanism: ScramMechanism,
@@ -19,11 +19,11 @@ pub(crate) struct NewPassword {
 
 const SALT_BYTES: usize = 24;
 
-/// What is known of a user's passwords: mechanism and iterations.
+/// The mechanism and iteration count of each of a user's credentials.
 pub(crate) type Passwords = Vec<(String, i32)>;
 
 impl Admin {
-    /// The users with a password, of these or of all.
+    /// Describes the credentials of `users`, or of all users if it is empty. Users without any are omitted.
     pub(crate) async fn passwords(
         &self,
         users: &[String],
@@ -48,7 +48,8 @@ impl Admin {
         Ok(passwords)
     }
 
-    /// Sets passwords of a user, and removes those of some mechanisms. The broker never sees the password itself.
+    /// Sets a user's passwords and removes those of the `removed` mechanisms. The broker never sees a
+    /// plaintext password.
     pub(crate) async fn alter_passwords(
         &self,
         user: &str,

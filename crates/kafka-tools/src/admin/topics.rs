@@ -18,7 +18,7 @@ use protocol::messages::metadata::{
 use super::{Admin, REQUEST_TIMEOUT_MS};
 use crate::throwable::{Throwable, check};
 
-/// Partitions in one answer.
+/// Default limit on partitions per DescribeTopicPartitions response.
 pub(crate) const PARTITIONS_IN_RESPONSE_MAX: i32 = 2000;
 
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ pub(crate) struct TopicListing {
 pub(crate) struct TopicInfo {
     pub(crate) name: String,
     pub(crate) id: Uuid,
-    /// By index.
+    /// Sorted by index.
     pub(crate) partitions: Vec<PartitionInfo>,
 }
 
@@ -42,16 +42,16 @@ pub(crate) struct PartitionInfo {
     pub(crate) leader: Option<i32>,
     pub(crate) replicas: Vec<i32>,
     pub(crate) isr: Vec<i32>,
-    /// `None` where the broker does not say it.
+    /// Eligible leader replicas. `None` if the broker does not report them.
     pub(crate) elr: Option<Vec<i32>>,
     pub(crate) last_known_elr: Option<Vec<i32>>,
 }
 
-/// What is known of each topic that was asked for.
+/// The description or error for each requested topic.
 pub(crate) type Described = BTreeMap<String, Result<TopicInfo, Throwable>>;
 
 impl Admin {
-    /// All topics, by name.
+    /// Lists all topics, sorted by name.
     pub(crate) async fn topics(&self) -> Result<Vec<TopicListing>, Throwable> {
         let request =
             MetadataRequest { topics: None, allow_auto_topic_creation: false, ..Default::default() };
@@ -65,7 +65,7 @@ impl Admin {
         Ok(topics)
     }
 
-    /// The topics of these names, asked for in answers of so many partitions.
+    /// Describes the named topics, in pages of at most `limit` partitions.
     pub(crate) async fn describe_topics(&self, names: &[String], limit: i32) -> Result<Described, Throwable> {
         let mut request = DescribeTopicPartitionsRequest {
             topics: names
@@ -100,7 +100,7 @@ impl Admin {
                 }
             }
             let Some(cursor) = response.next_cursor else { return Ok(described) };
-            // What was answered is not asked for again.
+            // Do not request completed topics again.
             request.topics.retain(|topic| *topic.name >= *cursor.topic_name);
             request.cursor = Some(Box::new(RequestCursor {
                 topic_name: cursor.topic_name,
@@ -110,7 +110,7 @@ impl Admin {
         }
     }
 
-    /// As [`Self::describe_topics`], but the first error is that of all.
+    /// Like [`Self::describe_topics`], but fails with the first topic error.
     pub(crate) async fn topics_named(&self, names: &[String]) -> Result<Vec<TopicInfo>, Throwable> {
         self.describe_topics(names, PARTITIONS_IN_RESPONSE_MAX).await?.into_values().collect()
     }
@@ -122,7 +122,7 @@ impl Admin {
         Ok(response.topics.into_iter().map(described).collect())
     }
 
-    /// The topic with this id.
+    /// Describes the topic with this ID.
     pub(crate) async fn topic_with_id(&self, id: Uuid) -> Result<TopicInfo, Throwable> {
         let of_id = MetadataRequestTopic { topic_id: id, name: None, ..Default::default() };
         let topic = self.metadata(vec![of_id]).await?.topics.into_iter().next();
@@ -148,8 +148,8 @@ impl Admin {
         response.topics.iter().try_for_each(|topic| check(topic.error_code, topic.error_message.as_deref()))
     }
 
-    /// Each topic with the number of partitions that it shall have, and the replicas of the new ones, if they are not left to the
-    /// controller.
+    /// Adds partitions. Each entry holds a topic, its new partition count, and the replicas of the new
+    /// partitions unless the controller is to choose them.
     pub(crate) async fn create_partitions(
         &self,
         topics: Vec<(String, i32, Option<NewReplicas>)>,

@@ -1,4 +1,4 @@
-//! `--add-config`: `k1=v1,k2=[v1,v2]`.
+//! Parses `--add-config`: `k1=v1,k2=[v1,v2]`.
 
 use std::collections::BTreeMap;
 

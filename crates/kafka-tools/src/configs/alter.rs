@@ -1,4 +1,4 @@
-//! Changes single keys and leaves the others.
+//! `--alter`: changes the given keys and leaves all others unchanged.
 
 use std::collections::BTreeMap;
 
@@ -88,7 +88,7 @@ fn invalid(message: String) -> Throwable {
     Throwable::new("org.apache.kafka.common.errors.InvalidConfigurationException", message)
 }
 
-/// Quotas or passwords.
+/// Alters the quotas or SCRAM credentials of a user or client.
 async fn alter_user(
     entities: &Entities,
     added: &Added,
@@ -129,7 +129,7 @@ async fn alter_user(
     admin.alter_passwords(&entities.names[0], &new, &removed).await.map_err(Throwable::in_execution)
 }
 
-/// `[iterations=N,]password=TEXT`
+/// Parses `[iterations=N,]password=TEXT`.
 fn new_password(name: &str, text: &str) -> Result<NewPassword, Throwable> {
     let refuse = || Throwable::illegal_argument(format!("Invalid credential property {name}={text}"));
     let mechanism = ScramMechanism::from_name(name).ok_or_else(refuse)?;

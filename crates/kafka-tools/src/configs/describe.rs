@@ -1,4 +1,4 @@
-//! Shows what is configured.
+//! `--describe`: prints configurations.
 
 use super::entities::{
     BROKER_LOGGERS, BROKERS, CLIENT_METRICS, CLIENTS, Entities, GROUPS, IPS, TOPICS, USERS,
@@ -75,7 +75,7 @@ async fn say_resources(
     Ok(())
 }
 
-/// All that there are, the default of brokers too.
+/// Returns the names of all resources of `kind`. For brokers, this includes the empty name of the default.
 async fn known(kind: ResourceType, admin: &Admin) -> Result<Vec<String>, Throwable> {
     Ok(match kind {
         ResourceType::Topic => admin.topics().await?.into_iter().map(|topic| topic.name).collect(),
@@ -100,7 +100,7 @@ async fn known(kind: ResourceType, admin: &Admin) -> Result<Vec<String>, Throwab
     })
 }
 
-/// What is set for the resource itself.
+/// Returns the configuration source of values that are set on the resource itself.
 fn own_source(resource: &Resource) -> &'static str {
     match resource.kind {
         ResourceType::Topic => "DYNAMIC_TOPIC_CONFIG",
@@ -112,7 +112,7 @@ fn own_source(resource: &Resource) -> &'static str {
     }
 }
 
-/// What is set for a resource.
+/// Returns the entries that are set on the resource itself.
 pub(super) async fn wanted_entries(
     resource: &Resource,
     admin: &Admin,
@@ -132,7 +132,7 @@ fn line(entry: &ConfigEntry) -> String {
     format!("  {name}={value} sensitive={is_sensitive} synonyms={{{}}}", join(synonyms, ", "))
 }
 
-/// Which quotas are meant, by Kafka's names of the types.
+/// Builds the quota filter for `entities`, using the protocol's entity type names.
 pub(super) fn quota_filter(entities: &Entities) -> Result<Vec<(&'static str, Match)>, Throwable> {
     if entities.names.len() > entities.types.len() {
         return Err(Throwable::illegal_argument("More entity names specified than entity types"));

@@ -1,4 +1,5 @@
-//! What is configured: `--entity-type topics --entity-name orders`, or `--topic orders` for short.
+//! Parses the entities to configure: `--entity-type topics --entity-name orders`, or the shorthand
+//! `--topic orders`.
 
 use std::net::ToSocketAddrs;
 
@@ -37,9 +38,9 @@ const DEFAULT_FLAGS: [(Opt, &str); 4] = [
 #[derive(Debug)]
 pub(super) struct Entities {
     pub(super) types: Vec<String>,
-    /// As many as types, or fewer; an empty one stands for the default.
+    /// One name per type, or fewer. An empty name means the default entity.
     pub(super) names: Vec<String>,
-    /// Whether one was written for short.
+    /// Whether a shorthand flag such as `--topic` was used.
     pub(super) has_flags: bool,
 }
 
@@ -65,14 +66,15 @@ impl Entities {
         Ok(Self { types, names, has_flags })
     }
 
-    /// Of one of them, as sentences have it.
+    /// Returns the first entity type in the singular, for messages.
     pub(super) fn singular(&self) -> &str {
         let kind = self.types.first().map(String::as_str).unwrap_or_default();
         kind.strip_suffix('s').unwrap_or(kind)
     }
 }
 
-/// Whether it is an address or the name of one. Names in `invalid` have none (RFC 6761), and nobody is asked for them.
+/// Returns whether `name` is an IP address or resolves to one. Names under `.invalid` never resolve (RFC
+/// 6761), so they are not looked up.
 pub(super) fn is_host(name: &str) -> bool {
     !name.ends_with(".invalid") && (name, 0).to_socket_addrs().is_ok_and(|mut found| found.next().is_some())
 }

@@ -1,4 +1,4 @@
-//! Reads records as they come, and writes them.
+//! The consume loop: reads records and prints them as they arrive.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::console::Console;
 use crate::end::{Outcome, Stop, caught};
 use crate::interrupt::Interrupts;
 
-/// Before a cluster that is away is asked again.
+/// Backoff before retrying an unreachable cluster.
 const PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
@@ -55,13 +55,13 @@ struct Pump<'a> {
     source: Source,
     wish: Wish,
     written: usize,
-    /// Whether it is said that the cluster is away.
+    /// Whether the warning about the unreachable cluster has been printed.
     is_waiting: bool,
     console: &'a mut Console,
 }
 
 impl Pump<'_> {
-    /// Until there is enough, or nothing for too long.
+    /// Consumes until `--max-messages` or `--timeout-ms` is reached.
     async fn run(&mut self) -> Outcome {
         let mut interrupts = Interrupts::new();
         while self.wish.max_messages != Some(self.written) && !self.console.is_broken() {
@@ -114,7 +114,7 @@ impl Pump<'_> {
         self.written += wanted.len();
         self.is_waiting = false;
         self.console.flush();
-        // What did not get out is read again.
+        // Do not commit records that were not printed, so that they are read again.
         self.source.give_back(if self.console.is_broken() { records } else { others });
         if self.console.is_broken() {
             self.console.complain("Unable to write to standard out, closing consumer.");

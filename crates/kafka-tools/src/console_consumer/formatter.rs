@@ -1,4 +1,4 @@
-//! How a record is written.
+//! Record formatters.
 
 mod coordinator;
 mod deserializer;
@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use crate::throwable::Throwable;
 use deserializer::Deserializer;
 
-/// A record, as far as it can be shown.
+/// The printable parts of a record.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Shown<'a> {
     pub(super) partition: i32,
     pub(super) offset: i64,
     pub(super) timestamp: i64,
-    /// Whether the time is that of the append, and not that of the producer.
+    /// Whether the timestamp is the log append time rather than the producer's create time.
     pub(super) is_append_time: bool,
     pub(super) key: Option<&'a [u8]>,
     pub(super) value: Option<&'a [u8]>,
@@ -26,17 +26,17 @@ pub(super) enum Formatter {
     Default(Box<Columns>),
     /// Writes nothing.
     NoOp,
-    /// Records of coordinators as JSON.
+    /// Prints coordinator records as JSON.
     Coordinator(coordinator::Kind),
 }
 
 const PACKAGE: &str = "org.apache.kafka.tools.consumer.";
 
 impl Formatter {
-    /// `class` is the name of one of Java's formatters.
+    /// Creates the equivalent of the Java formatter named `class`.
     pub(super) fn new(class: &str, properties: &BTreeMap<String, String>) -> Result<Self, Throwable> {
         match class.strip_prefix(PACKAGE) {
-            // What the second one also writes to the log is not wanted twice.
+            // LoggingMessageFormatter also logs each record, which would only duplicate the output.
             Some("DefaultMessageFormatter" | "LoggingMessageFormatter") => {
                 Ok(Self::Default(Box::new(Columns::new(properties))))
             }
@@ -57,7 +57,7 @@ impl Formatter {
     }
 }
 
-/// What is shown of a record, in this order.
+/// The printable columns, in output order.
 const COLUMNS: [&str; 8] =
     ["timestamp", "partition", "offset", "delivery", "epoch", "headers", "key", "value"];
 
@@ -113,7 +113,7 @@ impl Columns {
             "timestamp" => format!("CreateTime:{}", record.timestamp),
             "partition" => format!("Partition:{}", record.partition),
             "offset" => format!("Offset:{}", record.offset),
-            // Of share groups, and of consumers that know it.
+            // Delivery counts exist only for share groups, and epochs only for consumers that track them.
             "delivery" => "Delivery:NOT_PRESENT".to_owned(),
             "epoch" => "Epoch:NOT_PRESENT".to_owned(),
             "headers" if record.headers.is_empty() => "NO_HEADERS".to_owned(),

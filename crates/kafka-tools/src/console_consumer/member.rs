@@ -1,4 +1,5 @@
-//! A member of a group by the protocol of Kafka 4.0 (`group.protocol=consumer`): the coordinator says what it reads.
+//! A group member that uses the KIP-848 protocol (`group.protocol=consumer`), in which the coordinator
+//! assigns partitions.
 //!
 //! ```text
 //! coordinator ◀──ConsumerGroupHeartbeat──▶ heartbeat.rs ──News──▶ Member ──▶ Reader
@@ -19,7 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use heartbeat::{Heartbeat, News};
 
-/// Before a commit is tried again whose epoch was old.
+/// Backoff before retrying a commit with a stale epoch, or a failed offset lookup.
 const PAUSE: Duration = Duration::from_millis(100);
 const COMMIT_TRIES: usize = 3;
 
@@ -29,10 +30,10 @@ pub(super) struct Member {
     cluster: Arc<Cluster>,
     options: GroupOptions,
     reader: Reader,
-    /// Those that are subscribed to.
+    /// Names of the subscribed topics, by ID.
     names: HashMap<Uuid, String>,
     owned: BTreeSet<Key>,
-    /// Behind the records that were given out.
+    /// Offsets after the records returned to the caller.
     given: BTreeMap<Key, i64>,
     committed: BTreeMap<Key, i64>,
     committed_at: Instant,
@@ -49,7 +50,7 @@ impl std::fmt::Debug for Member {
 }
 
 impl Member {
-    /// Joins with the first [`Self::next`].
+    /// Creates a member, which joins the group on the first call to [`Self::next`].
     pub(super) fn new(cluster: Arc<Cluster>, options: GroupOptions) -> Self {
         Self {
             reader: Reader::new(Arc::clone(&cluster), options.reader.clone()),
@@ -64,7 +65,7 @@ impl Member {
         }
     }
 
-    /// The next records, perhaps none.
+    /// Returns the next records, possibly none.
     pub(super) async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         if self.heartbeat.is_none() {
             self.names = self.topics().await?;
@@ -74,7 +75,7 @@ impl Member {
             self.take(news).await?;
         }
         if self.options.commit_interval.is_some_and(|interval| self.committed_at.elapsed() >= interval) {
-            // What is not committed now is next time.
+            // The next commit makes up for a failed one.
             drop(self.commit().await);
             self.committed_at = Instant::now();
         }
@@ -100,7 +101,7 @@ impl Member {
         }
     }
 
-    /// Commits, if that is done by itself, and leaves the group.
+    /// Commits if auto-commit is enabled, and leaves the group.
     pub(super) async fn close(mut self) -> Result<(), ClientError> {
         let committed = if self.options.commit_interval.is_some() { self.commit().await } else { Ok(()) };
         if let Some(heartbeat) = self.heartbeat {
@@ -134,7 +135,7 @@ impl Member {
                     partitions.iter().filter_map(|(id, index)| Some((self.names.get(id)?.clone(), *index)));
                 let wanted = named.collect();
                 if self.options.commit_interval.is_some() && !self.owned.is_subset(&wanted) {
-                    // Whoever gets them reads some records again if this fails.
+                    // If this fails, the partitions' next owner reads some records again.
                     drop(self.commit().await);
                 }
                 wanted
@@ -148,7 +149,7 @@ impl Member {
         let added: Vec<Key> = wanted.difference(&self.owned).cloned().collect();
         let starts = loop {
             match self.starts(&added).await {
-                // An assignment is told once.
+                // Retry here, because the coordinator sends each assignment only once.
                 Err(error) if error.is_of_network() => sleep(PAUSE).await,
                 starts => break starts?,
             }
@@ -167,7 +168,7 @@ impl Member {
         Ok(())
     }
 
-    /// Where partitions that are new go on.
+    /// Returns the offsets at which to start newly assigned partitions.
     async fn starts(&self, added: &[Key]) -> Result<Vec<(Key, i64)>, ClientError> {
         if added.is_empty() {
             return Ok(Vec::new());

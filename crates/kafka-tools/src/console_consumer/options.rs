@@ -1,4 +1,4 @@
-//! What `kafka-console-consumer.sh` takes. The texts are Apache Kafka's: so is the page of usage.
+//! Options of `kafka-console-consumer.sh`. The descriptions and usage page are Apache Kafka's.
 
 use crate::options::Opt;
 

@@ -1,4 +1,4 @@
-//! The properties of Java's consumer that matter here.
+//! The Java consumer properties that this tool supports.
 
 use std::time::Duration;
 
@@ -13,9 +13,9 @@ use crate::time::duration;
 pub(super) struct Settings {
     pub(super) group: String,
     pub(super) instance_id: Option<String>,
-    /// Whether the group goes by the protocol of Kafka 4.0.
+    /// Whether the group uses the KIP-848 protocol.
     pub(super) is_modern: bool,
-    /// Where to begin without a commit; `None` is an error then.
+    /// Start position in partitions without a committed offset. With `None`, such a partition is an error.
     pub(super) start: Option<OffsetSpec>,
     pub(super) commit_interval: Option<Duration>,
     pub(super) session_timeout: Duration,
@@ -68,7 +68,7 @@ impl Settings {
     }
 }
 
-/// What `auto.offset.reset` asks for.
+/// Parses `auto.offset.reset`.
 fn start(reset: &str) -> Result<Option<OffsetSpec>, Throwable> {
     match reset.to_lowercase().as_str() {
         "earliest" => Ok(Some(OffsetSpec::Earliest)),

@@ -1,4 +1,4 @@
-//! Where records come from: one partition, or a group.
+//! The source of records: a single partition or a consumer group.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::{EARLIEST, LATEST};
 use crate::text::whole;
 use crate::throwable::Throwable;
 
-/// Before is looked again for what does not exist yet.
+/// Interval between checks for a topic or partition that does not exist yet.
 const PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
@@ -24,14 +24,14 @@ pub(super) enum Place {
         offset: i64,
     },
     Topic(String),
-    /// All that match.
+    /// All topics that match this pattern.
     Topics(String),
 }
 
 #[derive(Debug)]
 pub(super) struct Source {
     cluster: Arc<Cluster>,
-    /// Waited for before anything is read.
+    /// A topic that must exist before reading starts.
     topic: Option<String>,
     creates_topics: bool,
     kind: Kind,
@@ -45,7 +45,7 @@ enum Kind {
 }
 
 impl Source {
-    /// Asks for nothing yet.
+    /// Does not connect yet.
     pub(super) fn new(cluster: Arc<Cluster>, place: &Place, settings: Settings) -> Result<Self, Throwable> {
         let creates_topics = settings.creates_topics;
         let (topic, kind) = match place {
@@ -76,7 +76,7 @@ impl Source {
         Ok(Self { cluster, topic, creates_topics, kind })
     }
 
-    /// The next records, perhaps none.
+    /// Returns the next records, possibly none.
     pub(super) async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         if let Some(topic) = &self.topic {
             await_topic(&self.cluster, topic, self.creates_topics).await?;
@@ -89,7 +89,7 @@ impl Source {
         }
     }
 
-    /// Records that nobody looked at.
+    /// Excludes unprocessed records from commits.
     pub(super) fn give_back(&mut self, records: &[Record]) {
         match &mut self.kind {
             Kind::Partition(_) => {}
@@ -124,7 +124,7 @@ fn group(cluster: &Arc<Cluster>, topics: Subscription, settings: Settings) -> Ki
     }
 }
 
-/// Waits until there is such a topic, and has it made if the cluster does that.
+/// Waits until the topic exists. With `creates_topics`, asks the cluster to auto-create it.
 async fn await_topic(cluster: &Cluster, name: &str, creates_topics: bool) -> Result<(), ClientError> {
     loop {
         let metadata = match creates_topics {
@@ -144,10 +144,10 @@ async fn await_topic(cluster: &Cluster, name: &str, creates_topics: bool) -> Res
 #[derive(Debug)]
 struct OnePartition {
     topic: String,
-    /// Number and offset.
+    /// Partition index and start offset.
     wanted: (i32, i64),
     reader: Reader,
-    /// Where to begin if the wanted offset does not exist.
+    /// Start position if the requested offset is out of range.
     start: Option<OffsetSpec>,
     is_open: bool,
 }

@@ -1,4 +1,5 @@
-//! The lines of standard input. A thread of its own waits for them: that cannot be stopped, and ends with the process.
+//! Reads lines from standard input. A blocking read cannot be cancelled, so it runs on its own thread, which
+//! ends with the process.
 
 use std::io::{self, Read};
 use std::thread;
@@ -8,16 +9,16 @@ use tokio::sync::mpsc;
 const CHUNK_BYTES: usize = 64 << 10;
 const CHUNKS_WAITING: usize = 4;
 
-/// Lines end with `\n`, `\r\n` or `\r`; the last one may end without.
+/// A line reader. Lines end with `\n`, `\r\n` or `\r`, and the last one needs no terminator.
 #[derive(Debug)]
 pub(super) struct Input {
     chunks: mpsc::Receiver<Vec<u8>>,
     buffer: Vec<u8>,
-    /// Where the next line begins.
+    /// Start of the next line in `buffer`.
     start: usize,
-    /// Up to here there is no end of a line.
+    /// Position up to which `buffer` has been searched for a terminator.
     searched: usize,
-    /// A line feed that comes next belongs to the line before.
+    /// Whether the last line ended with `\r`, so that a following `\n` belongs to it.
     is_after_return: bool,
 }
 
@@ -34,7 +35,7 @@ impl Input {
             loop {
                 match source.read(&mut chunk) {
                     Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                    // What cannot be read any more has ended.
+                    // Treat a read error as end of input.
                     Ok(0) | Err(_) => return,
                     Ok(read) if sender.blocking_send(chunk[..read].to_vec()).is_err() => return,
                     Ok(_) => {}
@@ -44,7 +45,7 @@ impl Input {
         Self { chunks, buffer: Vec::new(), start: 0, searched: 0, is_after_return: false }
     }
 
-    /// The next line; `None` when there is none. No line is lost when this is not awaited to its end.
+    /// Returns the next line, or `None` at end of input. Cancel-safe.
     pub(super) async fn line(&mut self) -> Option<Vec<u8>> {
         loop {
             if let Some(line) = self.complete_line() {
@@ -89,7 +90,7 @@ impl Input {
 mod tests {
     use super::*;
 
-    /// Gives one byte at a time.
+    /// A reader that returns one byte at a time.
     struct Slow(&'static [u8]);
 
     impl Read for Slow {

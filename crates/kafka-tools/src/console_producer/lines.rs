@@ -1,4 +1,5 @@
-//! What a line of standard input stands for: `HEADERS KEY VALUE`, as far as headers and keys are asked for. Bytes stay as they are.
+//! Parses an input line as `HEADERS KEY VALUE`. Headers and key are parsed only if enabled, and bytes are not
+//! converted.
 
 use regex::bytes::Regex;
 
@@ -6,7 +7,7 @@ use crate::throwable::Throwable;
 
 type Headers = Vec<(String, Option<Vec<u8>>)>;
 
-/// A record without its place.
+/// A record without a topic or partition.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Parsed {
     pub(super) headers: Headers,
@@ -32,7 +33,7 @@ fn kafka_exception(message: impl Into<String>) -> Throwable {
 }
 
 impl LineReader {
-    /// `get` gives the properties of the reader.
+    /// Creates a reader. `get` looks up its properties.
     pub(super) fn new<'a>(get: impl Fn(&str) -> Option<&'a str>) -> Result<Self, Throwable> {
         let is_true = |key| get(key).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
         let text = |key, default| get(key).unwrap_or(default);
@@ -81,7 +82,7 @@ impl LineReader {
         Ok(Parsed { headers, key: key.and_then(|key| self.not_null(key)), value: self.not_null(rest) })
     }
 
-    /// What stands before a separator, and what behind it.
+    /// If `is_asked`, splits off the part before `separator`. Returns that part and the rest.
     fn part<'a>(
         &self,
         is_asked: bool,
@@ -126,7 +127,7 @@ impl LineReader {
     }
 }
 
-/// Before and behind the first `separator`.
+/// Splits `bytes` at the first `separator`.
 fn split<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
     let place = match separator {
         [] => Some(0),

@@ -1,4 +1,4 @@
-//! What `kafka-console-producer.sh` takes. The texts are Apache Kafka's: so is the page of usage.
+//! Options of `kafka-console-producer.sh`. The descriptions and usage page are Apache Kafka's.
 
 use crate::options::Opt;
 

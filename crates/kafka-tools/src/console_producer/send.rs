@@ -1,7 +1,7 @@
-//! Sends lines as they come.
+//! The produce loop: sends lines as they arrive.
 //!
 //! ```text
-//! stdin ──▶ Input ──line──▶ LineReader ──record──▶ Producer ──Delivery──▶ deliveries ──what failed──▶ stderr
+//! stdin ──▶ Input ──line──▶ LineReader ──record──▶ Producer ──Delivery──▶ deliveries ──errors──▶ stderr
 //! ```
 
 use std::sync::Arc;
@@ -22,9 +22,9 @@ use crate::end::{Outcome, Stop};
 use crate::interrupt::Interrupts;
 use crate::throwable::Throwable;
 
-/// Before a cluster that is away is asked again.
+/// Backoff before retrying an unreachable cluster.
 const PAUSE: Duration = Duration::from_millis(100);
-/// Records whose outcome is not known yet.
+/// Maximum number of records whose result is pending.
 const IN_FLIGHT_MAX: usize = 64 << 10;
 
 pub(super) struct Wish<'a> {
@@ -93,7 +93,7 @@ fn producer_options(settings: &Properties) -> Result<ProducerOptions, Throwable>
     })
 }
 
-/// Bytes of a record, for messages.
+/// A record's key and value sizes in bytes, for error messages.
 #[derive(Clone, Copy, Debug)]
 struct Size {
     key: Option<usize>,
@@ -108,14 +108,14 @@ impl Size {
 
 type Failed = (Size, ClientError);
 
-/// A task that waits for what becomes of records, and tells which were not written.
+/// Spawns a task that awaits deliveries and reports the failed ones.
 fn watch_deliveries() -> (mpsc::Sender<(Size, Delivery)>, mpsc::UnboundedReceiver<Failed>, JoinHandle<()>) {
     let (deliveries, mut waiting) = mpsc::channel::<(Size, Delivery)>(IN_FLIGHT_MAX);
     let (tell, failed) = mpsc::unbounded_channel();
     let task = tokio::spawn(async move {
         while let Some((size, delivery)) = waiting.recv().await {
             if let Err(error) = delivery.wait().await {
-                // Nobody is left to be told.
+                // If the receiver is gone, there is nowhere to report the failure.
                 drop(tell.send((size, error)));
             }
         }
@@ -164,12 +164,12 @@ impl Sender {
         };
         tokio::select! {
             () = self.producer.flush() => {}
-            // The second time nothing is waited for.
+            // An interrupt during the flush exits immediately.
             code = interrupts.next() => return Err(Stop::Exit(code)),
         }
         let (topic, deliveries) = (Arc::clone(&self.topic), self.deliveries);
         drop(deliveries);
-        // It ends when all is known.
+        // The watcher ends once every delivery has completed.
         drop(watcher.await);
         while let Ok((size, error)) = failed.try_recv() {
             complain(&topic, size, &error, console);
@@ -178,7 +178,7 @@ impl Sender {
     }
 
     /// # Errors
-    /// Only when each record is waited for.
+    /// Fails only with `--sync`. Otherwise errors are printed.
     async fn send(&self, parsed: Parsed, console: &mut Console) -> Result<(), Throwable> {
         let size = Size::of(&parsed);
         let headers = parsed.headers.into_iter().map(|(name, value)| (name, value.map(Into::into)));
@@ -194,7 +194,7 @@ impl Sender {
                 delivery.wait().await.map(drop).map_err(|error| thrown(&error).in_execution())
             }
             Ok(delivery) => {
-                // The task lives as long as the channel.
+                // Cannot fail: the watcher runs as long as the channel is open.
                 drop(self.deliveries.send((size, delivery)).await);
                 Ok(())
             }
@@ -206,7 +206,7 @@ impl Sender {
         }
     }
 
-    /// Waits for the cluster, and for room in the producer, but not for ever.
+    /// Queues a record, waiting up to `max.block.ms` for the cluster and for buffer space.
     async fn take(&self, record: NewRecord, console: &mut Console) -> Result<Delivery, ClientError> {
         let taken = timeout(self.max_block, async {
             let mut is_told = false;
@@ -245,7 +245,7 @@ fn complain(topic: &str, size: Size, error: &ClientError, console: &mut Console)
     ));
 }
 
-/// Where a person is expected to write.
+/// Prints a prompt in an interactive session.
 fn prompt(console: &mut Console) {
     if console.is_dialogue() {
         console.print(">");

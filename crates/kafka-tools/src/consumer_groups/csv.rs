@@ -1,4 +1,4 @@
-//! Plans of a reset as CSV: `[GROUP,]TOPIC,PARTITION,OFFSET`.
+//! Offset reset plans as CSV: `[GROUP,]TOPIC,PARTITION,OFFSET`.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use crate::throwable::Throwable;
 /// The offsets of each group.
 pub(super) type Plans = BTreeMap<String, BTreeMap<Partition, i64>>;
 
-/// With one group, its name is left out.
+/// Formats plans as CSV. With `is_single`, the group column is omitted.
 pub(super) fn write(plans: &Plans, is_single: bool) -> String {
     let mut text = String::new();
     for (group, plan) in plans {
@@ -27,7 +27,7 @@ fn field(text: &str) -> String {
     if is_plain { text.to_owned() } else { format!("\"{}\"", text.replace('"', "\"\"")) }
 }
 
-/// Lines without a group are for `group`.
+/// Parses CSV. Lines without a group column apply to `group`.
 pub(super) fn read(text: &str, group: Option<&str>) -> Result<Plans, Throwable> {
     let mut plans = Plans::new();
     for line in text.split('\n').filter(|line| !line.trim().is_empty()) {

@@ -1,4 +1,4 @@
-//! Deletes groups, or what they have committed.
+//! Deletes groups or their committed offsets.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +43,7 @@ pub(super) async fn offsets(
     for topic in with_partitions {
         partitions.extend(reset::partitions_of(topic)?);
     }
-    // What is said of each partition; of a topic that is not known, with a dash.
+    // The result for each topic and partition. An unknown topic has a dash as its partition.
     let mut errors: BTreeMap<(String, String), Option<Throwable>> = BTreeMap::new();
     let whole: Vec<String> = whole.into_iter().map(ToOwned::to_owned).collect();
     for (topic, described) in admin.describe_topics(&whole, PARTITIONS_IN_RESPONSE_MAX).await? {

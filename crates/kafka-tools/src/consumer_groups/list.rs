@@ -1,4 +1,4 @@
-//! The names of groups, with type and state if they are asked for.
+//! `--list`: prints group names, optionally with type and state.
 
 use super::opt;
 use crate::admin::{Admin, GroupListing};
@@ -7,7 +7,7 @@ use crate::end::Outcome;
 use crate::options::Options;
 use crate::throwable::Throwable;
 
-/// The states that a group of consumers can be in.
+/// The possible states of a consumer group.
 const STATES: [&str; 7] =
     ["PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty", "Assigning", "Reconciling"];
 const TYPES: [&str; 2] = ["Consumer", "Classic"];
@@ -40,7 +40,7 @@ pub(super) async fn list(options: &Options, admin: &Admin, console: &mut Console
     Ok(())
 }
 
-/// The values of a list with commas, each of which has to be one of `known`.
+/// Parses a comma-separated list whose values must all be in `known`.
 fn chosen(text: &str, known: &[&'static str], what: &str) -> Result<Vec<&'static str>, Throwable> {
     let find = |value: &str| known.iter().find(|one| one.eq_ignore_ascii_case(value.trim())).copied();
     let values = text.split(',').filter(|_| !text.is_empty()).map(find).collect::<Option<_>>();

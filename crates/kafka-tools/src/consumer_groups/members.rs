@@ -1,4 +1,4 @@
-//! Who is in a group, and which partitions he has.
+//! `--describe --members`: prints a group's members and their assignments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,14 +9,14 @@ use crate::text::{join, or_dash};
 use crate::throwable::Throwable;
 
 pub(super) fn say(group: &Group, is_verbose: bool, console: &mut Console) -> Result<(), Throwable> {
-    // The heads of the columns are shown without members too.
+    // Print the column headers even if there are no members.
     say_state(group, console)?;
     let members = &group.members;
     let has = |is_upgraded| members.iter().any(|member| member.is_upgraded == Some(is_upgraded));
     let shape = Shape {
         with_instance: members.iter().any(|member| member.instance_id.is_some()),
         is_verbose,
-        // Only while some speak the old protocol and some the new.
+        // Shown only while the group has members of both protocols.
         with_upgraded: has(true) && has(false),
     };
     let rows: Vec<_> = members.iter().map(|member| row(group, member)).collect();
@@ -50,7 +50,7 @@ const HEADS: [&str; COLUMNS] = [
 ];
 const WIDTHS: [usize; COLUMNS] = [15, 15, 17, 15, 15, 15, 15, 20, 15, 20, 0];
 
-/// Which columns are shown.
+/// The optional columns to print.
 struct Shape {
     with_instance: bool,
     is_verbose: bool,
@@ -71,7 +71,7 @@ impl Shape {
                 line.push_str(&format!("{value:width$} "));
             }
         }
-        // The last column has no space behind it, but for the number of partitions.
+        // The last column has no trailing space, unless it is #PARTITIONS.
         if self.is_verbose {
             line.pop();
         }
@@ -95,7 +95,7 @@ fn row(group: &Group, member: &Member) -> [String; COLUMNS] {
     ]
 }
 
-/// `orders:0,1;payments:2`
+/// Formats an assignment as `orders:0,1;payments:2`.
 fn assignment(partitions: &BTreeSet<Partition>) -> String {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     for partition in partitions {

@@ -1,4 +1,4 @@
-//! How far a group has read each partition, and who reads it.
+//! `--describe --offsets`: prints each partition's committed offset, lag and consumer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,13 +8,13 @@ use crate::console::Console;
 use crate::text::or_dash;
 use crate::throwable::Throwable;
 
-/// One partition. Without a partition: a member that has none.
+/// One partition of the table.
 #[derive(Debug)]
 pub(super) struct Row {
     partition: Partition,
     committed: Option<Committed>,
     end: Option<i64>,
-    /// Id, host and client id of who reads it.
+    /// Member ID, host and client ID of the partition's consumer.
     reader: [String; 3],
 }
 
@@ -40,7 +40,7 @@ pub(super) async fn rows(group: &Group, admin: &Admin) -> Result<Vec<Row>, Throw
     Ok(rows)
 }
 
-/// Where the partitions end that have a leader.
+/// Returns the end offsets of the partitions that have a leader.
 async fn ends(
     partitions: &BTreeSet<&Partition>,
     admin: &Admin,

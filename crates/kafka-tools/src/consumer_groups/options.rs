@@ -1,4 +1,4 @@
-//! What `kafka-consumer-groups.sh` takes. The texts are Apache Kafka's: so is the page of usage.
+//! Options of `kafka-consumer-groups.sh`. The descriptions and usage page are Apache Kafka's.
 
 use crate::options::Opt;
 

@@ -1,4 +1,4 @@
-//! Sets what a group has committed, or says what it would be.
+//! `--reset-offsets`: sets a group's committed offsets, or previews the result.
 
 mod plan;
 
@@ -75,7 +75,7 @@ async fn reset_group(
     Ok(plan)
 }
 
-/// Which partitions are reset.
+/// Returns the partitions to reset.
 async fn scope(group: &str, options: &Options, admin: &Admin) -> Outcome<Vec<Partition>> {
     if options.has(&opt::ALL_TOPICS) {
         let committed = admin.committed(group).await.map_err(|error| error.in_execution().in_runtime())?;
@@ -97,7 +97,7 @@ async fn scope(group: &str, options: &Options, admin: &Admin) -> Outcome<Vec<Par
     Ok(partitions)
 }
 
-/// The partitions of `orders:0,1`.
+/// Parses a topic with partitions, such as `orders:0,1`.
 pub(super) fn partitions_of(text: &str) -> Result<Vec<Partition>, Throwable> {
     let parts: Vec<&str> = text.split(':').collect();
     let [topic, indexes] = parts[..] else {
@@ -114,7 +114,7 @@ pub(super) fn partitions_of(text: &str) -> Result<Vec<Partition>, Throwable> {
     indexes.split(',').map(partition).collect()
 }
 
-/// Each of them has to exist and to have a leader.
+/// Checks that every partition exists and has a leader.
 async fn check_partitions(partitions: &[Partition], admin: &Admin) -> Outcome {
     let topics: BTreeSet<&String> = partitions.iter().map(|partition| &partition.topic).collect();
     let topics: Vec<String> = topics.into_iter().cloned().collect();

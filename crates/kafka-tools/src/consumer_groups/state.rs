@@ -1,4 +1,4 @@
-//! The state of a group, and its coordinator.
+//! `--describe --state`: prints a group's state and coordinator.
 
 use super::say_state;
 use crate::admin::Group;

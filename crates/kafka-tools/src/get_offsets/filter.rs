@@ -1,4 +1,4 @@
-//! Which partitions are meant.
+//! Selects partitions by topic pattern and index.
 
 use regex::Regex;
 
@@ -7,7 +7,7 @@ use crate::admin::Partition;
 use crate::text::topic_pattern;
 use crate::throwable::Throwable;
 
-/// Rules of which one has to match.
+/// A list of rules, of which at least one must match.
 #[derive(Debug)]
 pub(super) struct Filter {
     rules: Vec<(Regex, Indexes)>,
@@ -15,14 +15,14 @@ pub(super) struct Filter {
 
 #[derive(Debug)]
 enum Indexes {
-    /// Any without one.
+    /// These partitions, or all if the list is empty.
     These(Vec<i32>),
-    /// From the first to before the second.
+    /// A range with an exclusive end.
     Range(i32, i32),
 }
 
 impl Filter {
-    /// All topics without a pattern, all partitions without a list of them.
+    /// Builds a filter from `--topic` and `--partitions`. A missing value matches everything.
     pub(super) fn new(topic: Option<&str>, partitions: &str) -> Result<Self, Throwable> {
         let indexes = partitions.split(',').filter(|_| !partitions.is_empty()).map(str::parse);
         let indexes = indexes.collect::<Result<_, _>>().map_err(|_| {
@@ -33,7 +33,7 @@ impl Filter {
         Ok(Self { rules: vec![(topic_pattern(topic.unwrap_or(".*"))?, Indexes::These(indexes))] })
     }
 
-    /// `PATTERN[:PARTITION]`, with commas between them; a partition is `1`, `1-3`, `1-` or `-3`.
+    /// Parses comma-separated `PATTERN[:PARTITION]` rules, where a partition is `1`, `1-3`, `1-` or `-3`.
     pub(super) fn of_rules(text: &str) -> Result<Self, Throwable> {
         Ok(Self { rules: text.split(',').map(rule).collect::<Result<_, _>>()? })
     }

@@ -1,4 +1,4 @@
-//! What `kafka-log-dirs.sh` takes. The texts are Apache Kafka's: so is the page of usage.
+//! Options of `kafka-log-dirs.sh`. The descriptions and usage page are Apache Kafka's.
 
 use crate::options::Opt;
 

@@ -1,13 +1,13 @@
-//! What options may and must stand together; who does it wrong sees the page of usage.
+//! Checks for required and conflicting options. A violation prints the usage page.
 
 use super::{HELP, Opt, Options, VERSION};
 use crate::end::{Outcome, Stop, usage};
 
 impl Options {
-    /// For `--help` and a call without arguments the page, for `--version` the version.
+    /// Handles `--help` and an empty command line, which print the usage page, and `--version`.
     ///
     /// # Errors
-    /// There is nothing left to do.
+    /// One of these applies, so the tool must exit.
     pub(crate) fn check_help(&self, about: &str) -> Outcome {
         if self.is_empty() || self.has(&HELP) {
             return usage(about);
@@ -16,7 +16,7 @@ impl Options {
     }
 
     /// # Errors
-    /// One of them is missing.
+    /// A required option is missing.
     pub(crate) fn require(&self, required: &[Opt]) -> Outcome {
         match required.iter().find(|option| !self.has(option)) {
             Some(missing) => usage(format!("Missing required argument \"{missing}\"")),
@@ -25,7 +25,7 @@ impl Options {
     }
 
     /// # Errors
-    /// `used` stands beside one of the others.
+    /// `used` is combined with one of `others`.
     pub(crate) fn refuse_beside(&self, used: &Opt, others: &[Opt]) -> Outcome {
         match others.iter().find(|option| self.has(option)) {
             Some(other) if self.has(used) => {
@@ -40,7 +40,7 @@ impl Options {
     }
 }
 
-/// As Java writes a list of options.
+/// Formats a list of options as Java's tools do.
 pub(crate) fn listed(options: &[Opt]) -> String {
     options.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }

@@ -1,4 +1,4 @@
-//! Where a line may be broken, as `java.text.BreakIterator` says for English text.
+//! Finds line break opportunities as `java.text.BreakIterator` does for English text.
 //!
 //! ```text
 //! word = opening* core (dashes | closing*) spaces
@@ -7,12 +7,12 @@
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// Nothing yet, or only what opens: `(`, `"`, `$`.
+    /// Nothing yet, or only opening characters: `(`, `"`, `$`.
     Opening,
-    /// Dashes before anything else: a digit makes them a sign.
+    /// Leading dashes, which are a sign if a digit follows.
     Sign,
     Core,
-    /// A core of digits alone, which a point or comma may go on.
+    /// A core of only digits, which may continue with a point or comma.
     Number,
     /// A number with a point or comma in it.
     Fraction,
@@ -23,7 +23,7 @@ enum State {
     Tab,
 }
 
-/// The parts of a line between which it may be broken, with the spaces behind them.
+/// Splits a line at its break opportunities. Each part includes its trailing spaces.
 pub(super) fn words(line: &str) -> Vec<&str> {
     let mut words = Vec::new();
     let (mut start, mut state) = (0, State::Opening);
@@ -44,7 +44,7 @@ pub(super) fn words(line: &str) -> Vec<&str> {
     words
 }
 
-/// The state after `character`, or `None` where the line may be broken before it.
+/// Returns the state after `character`, or `None` if the line may break before it.
 fn next(state: State, character: char, follows: &str) -> Option<State> {
     use State as S;
     if state == S::Tab {
@@ -60,7 +60,7 @@ fn next(state: State, character: char, follows: &str) -> Option<State> {
         '\'' | '$' => {
             Some(if matches!(state, S::Core | S::Number | S::Fraction) { S::Core } else { S::Opening })
         }
-        // A sign may have its number in brackets.
+        // The number after a sign may be in brackets.
         '(' | '[' | '{' if state == S::Sign => {
             follows.trim_start_matches(['(', '[', '{']).starts_with(is_digit).then_some(S::Sign)
         }
@@ -78,7 +78,7 @@ fn next(state: State, character: char, follows: &str) -> Option<State> {
             (!matches!(state, S::Dashes | S::Sign)).then_some(S::Closing)
         }
         _ if ends => None,
-        // What follows a number with a sign is no part of it.
+        // Text after a signed number starts a new word.
         '0'..='9' if state == S::Sign => Some(S::Fraction),
         '0'..='9' if state == S::Opening => Some(S::Number),
         '0'..='9' => Some(state),

@@ -1,4 +1,4 @@
-//! The page of usage, as joptsimple lays it out: two columns in 80 characters.
+//! The usage page in joptsimple's layout: two columns within 80 characters.
 
 use super::{Argument, HELP, Kind, Opt, VERSION, line};
 
@@ -6,7 +6,7 @@ const WIDTH: usize = 80;
 const GAP: usize = 2;
 const INDENT: &str = "  ";
 
-/// Each line ends with a line feed.
+/// Formats the usage page. Every line ends with a newline.
 pub(crate) fn page(declared: &[Opt]) -> String {
     let mut options: Vec<&Opt> = declared.iter().chain(&[HELP, VERSION]).collect();
     options.sort_by_key(|option| option.name);
@@ -57,7 +57,7 @@ fn widths(rows: &[(String, String)]) -> (usize, usize) {
     (left, widest(|row| &row.1).unwrap_or(0).min(WIDTH - GAP - left))
 }
 
-/// `text` in lines of at most so many characters; what goes on in another line is indented.
+/// Wraps `text` at `width` characters and indents continuation lines.
 fn pieces(text: &str, width: usize) -> Vec<String> {
     let mut pieces = Vec::new();
     for line in text.trim_matches(|character| character <= ' ').split('\n') {

@@ -1,9 +1,9 @@
-//! The options of one call.
+//! Parsed command-line options.
 
 use super::{Argument, HELP, Kind, Opt, VERSION};
 use crate::throwable::Throwable;
 
-/// What was given, in order.
+/// The options given, in command-line order.
 #[derive(Debug)]
 pub(crate) struct Options {
     given: Vec<Given>,
@@ -18,14 +18,14 @@ struct Given {
 
 impl Options {
     /// # Errors
-    /// An option is not known, or lacks its argument or another option.
+    /// An option is unknown, lacks its argument, or requires another option.
     pub(crate) fn parse(declared: &[Opt], arguments: &[String]) -> Result<Self, Throwable> {
         let mut options = Self { given: Vec::new(), is_empty: arguments.is_empty() };
         let mut rest = arguments.iter().map(String::as_str).peekable();
         while let Some(word) = rest.next() {
             let Some(written) = word.strip_prefix("--").or_else(|| word.strip_prefix('-')) else { continue };
             match written {
-                // What follows is no option, and no tool here takes anything else.
+                // Only positional arguments follow, and no tool here takes any.
                 "" if word == "--" => break,
                 "" => continue,
                 _ => {}
@@ -35,7 +35,7 @@ impl Options {
                 None => (written, None),
             };
             let option = find(declared, name).ok_or_else(|| {
-                // After a single dash each letter is an option.
+                // After a single dash, each letter counts as an option.
                 let letter = name.chars().next().filter(|_| !word.starts_with("--"));
                 unrecognized(&letter.map_or_else(|| name.to_owned(), String::from))
             })?;
@@ -84,7 +84,7 @@ impl Options {
         Err(Throwable::new("joptsimple.UnavailableOptionException", message))
     }
 
-    /// Whether there was no argument at all.
+    /// Returns whether the command line had no arguments.
     pub(crate) fn is_empty(&self) -> bool {
         self.is_empty
     }
@@ -93,15 +93,15 @@ impl Options {
         self.names().any(|given| given.name == option.name)
     }
 
-    /// Each option as often as it was given.
+    /// Yields each option once per occurrence.
     pub(crate) fn names(&self) -> impl Iterator<Item = &Opt> {
         self.given.iter().map(|given| &given.option)
     }
 
-    /// All values, or the default.
+    /// Returns all values of `option`, or its default.
     ///
     /// # Errors
-    /// One of them is not what the option takes.
+    /// A value is invalid for the option.
     pub(crate) fn all(&self, option: &Opt) -> Result<Vec<&str>, Throwable> {
         let of_option = self.given.iter().filter(|given| given.option.name == option.name);
         let values: Vec<&str> = of_option.filter_map(|given| given.value.as_deref()).collect();
@@ -111,10 +111,10 @@ impl Options {
         Ok(if values.is_empty() { option.default.into_iter().collect() } else { values })
     }
 
-    /// The value or the default; `None` where there is neither.
+    /// Returns the option's value or its default, or `None` if it has neither.
     ///
     /// # Errors
-    /// There are several, or it is not what the option takes.
+    /// The option has several values or an invalid one.
     pub(crate) fn text(&self, option: &Opt) -> Result<Option<&str>, Throwable> {
         match self.all(option)?[..] {
             [] => Ok(None),
@@ -129,22 +129,22 @@ impl Options {
         }
     }
 
-    /// As [`Self::text`], and nothing where there is no value.
+    /// Like [`Self::text`], but returns an empty string if there is no value.
     ///
     /// # Errors
-    /// As [`Self::text`].
+    /// See [`Self::text`].
     pub(crate) fn text_or_empty(&self, option: &Opt) -> Result<&str, Throwable> {
         Ok(self.text(option)?.unwrap_or_default())
     }
 
     /// # Errors
-    /// As [`Self::text`].
+    /// See [`Self::text`].
     pub(crate) fn integer(&self, option: &Opt) -> Result<Option<i32>, Throwable> {
         Ok(self.text(option)?.and_then(|value| value.parse().ok()))
     }
 
     /// # Errors
-    /// As [`Self::text`].
+    /// See [`Self::text`].
     pub(crate) fn long(&self, option: &Opt) -> Result<Option<i64>, Throwable> {
         Ok(self.text(option)?.and_then(|value| value.parse().ok()))
     }
@@ -163,7 +163,7 @@ fn lacks_argument(option: &Opt) -> Throwable {
     Throwable::new("joptsimple.OptionMissingRequiredArgumentException", message)
 }
 
-/// Whether `value` is what the option takes.
+/// Checks that `value` is valid for the option's type.
 fn check(option: &Opt, value: &str) -> Result<(), Throwable> {
     let cause = match option.kind {
         Kind::Text => return Ok(()),

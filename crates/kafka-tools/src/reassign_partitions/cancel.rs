@@ -1,4 +1,4 @@
-//! Has partitions stay where they were.
+//! `--cancel`: cancels ongoing reassignments.
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ pub(super) async fn cancel(
     });
     let back: std::collections::BTreeMap<_, _> = back.collect();
     if back.is_empty() {
-        // What follows stands on the same line: so it is with Java's tool.
+        // No trailing newline, as in Java's tool.
         console.print("None of the specified partition moves are active.");
     } else {
         moves::begin(back, patience, admin, console).await?;

@@ -1,4 +1,4 @@
-//! Begins to move partitions.
+//! `--execute`: starts a reassignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,15 +13,15 @@ const IS_MOVING_ALREADY: &str = "Cannot execute because there is an existing par
      new partition assignment in addition to the existing one. The --additional flag can also be used to change the \
      throttle by resubmitting the current reassignment.";
 
-/// How partitions shall be moved.
+/// Options for a reassignment.
 #[derive(Debug)]
 pub(super) struct Wish {
     pub(super) is_additional: bool,
     pub(super) allows_other_factor: bool,
-    /// Bytes in a second, between brokers and between directories.
+    /// Inter-broker throttle in bytes per second. `dir_throttle` applies between log directories.
     pub(super) throttle: Option<i64>,
     pub(super) dir_throttle: Option<i64>,
-    /// How long it is tried to begin moves between directories.
+    /// Time limit for starting the moves between log directories.
     pub(super) patience: Duration,
 }
 
@@ -81,7 +81,7 @@ async fn check_brokers(wanted: &BTreeMap<Partition, Vec<i32>>, admin: &Admin) ->
     }
 }
 
-/// The replicas that these partitions have now.
+/// Returns the current replicas of the `wanted` partitions.
 async fn current(
     wanted: &BTreeMap<Partition, Vec<i32>>,
     admin: &Admin,

@@ -1,4 +1,4 @@
-//! Proposes where the partitions of some topics could be.
+//! `--generate`: proposes an assignment for the partitions of some topics.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +35,7 @@ pub(super) async fn generate(
     Ok(())
 }
 
-/// `{"version":1,"topics":[{"topic":"orders"}]}`
+/// Parses `{"version":1,"topics":[{"topic":"orders"}]}`.
 fn read_topics(text: &str) -> Result<Vec<String>, Throwable> {
     let file = json::parse_or_refuse(text)?;
     json::check_version(&file)?;
@@ -43,7 +43,7 @@ fn read_topics(text: &str) -> Result<Vec<String>, Throwable> {
     topics.iter().map(|topic| json::text(json::field(topic, "topic")?)).collect()
 }
 
-/// Those of the brokers that live.
+/// Returns the live brokers among `ids`.
 async fn usable(ids: &[i32], with_racks: bool, admin: &Admin) -> Result<Vec<Node>, Throwable> {
     let mut nodes = admin.nodes().await.map_err(Throwable::in_execution)?;
     nodes.retain(|node| ids.contains(&node.id));

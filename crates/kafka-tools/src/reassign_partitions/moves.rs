@@ -1,4 +1,4 @@
-//! Replicas on their way to other log directories of their broker.
+//! Moves replicas between the log directories of a broker.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::throwable::{Throwable, check};
 
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Has replicas move. One that is not on its broker yet is tried again, as long as there is patience.
+/// Starts the moves. A replica that is not yet on its broker is retried for up to `patience`.
 pub(super) async fn begin(
     mut dirs: BTreeMap<Replica, String>,
     patience: Duration,
@@ -50,17 +50,17 @@ pub(super) async fn begin(
     Ok(())
 }
 
-/// How a replica stands to the directory that it shall be in.
+/// The state of a replica's move to its target directory.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Move {
-    /// Nobody knows the replica, or its directory is offline.
+    /// The replica was not found, or its directory is offline.
     Missing,
     Completed,
-    /// It is in another directory and stays there.
+    /// The replica is in another directory and is not moving.
     Idle {
         current: String,
     },
-    /// On its way to a directory, which may be another one.
+    /// The replica is moving, possibly to a directory other than the target.
     Active {
         current: String,
         future: String,
@@ -85,7 +85,7 @@ pub(super) async fn states(
     Ok(wanted.keys().map(|replica| (replica.clone(), state(replica))).collect())
 }
 
-/// A line about a replica that shall be in `wanted`.
+/// Formats the status line of a replica whose target directory is `wanted`.
 pub(super) fn line(replica: &Replica, wanted: &str, state: &Move) -> String {
     let Replica { broker, partition } = replica;
     match state {

@@ -1,4 +1,4 @@
-//! Files that say where partitions shall be.
+//! Reassignment plan files.
 //!
 //! ```text
 //! {"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2],"log_dirs":["any","/data"]}]}
@@ -16,7 +16,7 @@ use crate::throwable::Throwable;
 
 const ANY_DIR: &str = "any";
 
-/// The replicas of partitions, in the order of the file, and the directories that are named.
+/// The target replicas of each partition, in file order, and the explicitly named log directories.
 #[derive(Debug, Default)]
 pub(super) struct Plan {
     pub(super) partitions: Vec<(Partition, Vec<i32>)>,
@@ -53,7 +53,7 @@ fn list<T>(value: &Value, item: fn(&Value) -> Result<T, Throwable>) -> Result<Ve
     json::items(value)?.iter().map(item).collect()
 }
 
-/// As [`read`]; the plan has to be one that can be carried out.
+/// Like [`read`], but also checks that the plan can be executed.
 pub(super) fn read_to_execute(text: &str) -> Result<Plan, Throwable> {
     let plan = read(text)?;
     if plan.partitions.is_empty() {
@@ -100,7 +100,7 @@ pub(super) fn write(partitions: &BTreeMap<Partition, Vec<i32>>, dirs: &BTreeMap<
     format!("{{\"version\":1,\"partitions\":[{}]}}", join(partitions.iter().map(entry), ","))
 }
 
-/// The directories in which replicas are now; nobody knows it of brokers that are gone.
+/// Returns the replicas' current log directories. Those on brokers that are down are unknown and omitted.
 pub(super) async fn current_dirs(
     partitions: &BTreeMap<Partition, Vec<i32>>,
     admin: &Admin,
@@ -114,7 +114,7 @@ pub(super) async fn current_dirs(
     Ok(found.into_iter().filter_map(|(replica, dirs)| Some((replica, dirs.current?))).collect())
 }
 
-/// The replicas of all partitions of these topics.
+/// Returns the replicas of all partitions of `topics`.
 pub(super) async fn replicas_of(
     topics: &[String],
     admin: &Admin,

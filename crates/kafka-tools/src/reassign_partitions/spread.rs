@@ -1,18 +1,19 @@
-//! Proposes brokers for partitions: each broker leads as many as the others, and the replicas of a partition are in as many racks as
-//! there are.
+//! Replica placement: spreads leaders evenly over the brokers, and each partition's replicas over as many
+//! racks as possible.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::admin::Node;
 
-/// The replicas of each of `count` partitions. `start` says with which broker it begins.
+/// Returns the replicas for each of `count` partitions. `start` selects the first partition's leader.
 pub(super) fn spread(brokers: &[Node], count: usize, factor: usize, start: usize) -> Vec<Vec<i32>> {
     let order = alternating(brokers);
     let brokers = order.len();
     let others = brokers.saturating_sub(1).max(1);
     let partition = |index: usize| {
         let first = start + index;
-        // Followers are other ones with every round, so that the partitions of a broker that fails go to all.
+        // Shift the followers in every round, so that a failed broker's partitions are spread over all other
+        // brokers.
         let shift = index / brokers.max(1);
         let followers = (0..others).map(|place| order.get((first + 1 + (place + shift) % others) % brokers));
         let candidates: Vec<&Node> =
@@ -22,7 +23,7 @@ pub(super) fn spread(brokers: &[Node], count: usize, factor: usize, start: usize
     if brokers == 0 { Vec::new() } else { (0..count).map(partition).collect() }
 }
 
-/// One broker of each rack in turn.
+/// Orders brokers so that the racks alternate.
 fn alternating(brokers: &[Node]) -> Vec<&Node> {
     let mut racks: BTreeMap<Option<&str>, Vec<&Node>> = BTreeMap::new();
     for broker in brokers {
@@ -32,7 +33,7 @@ fn alternating(brokers: &[Node]) -> Vec<&Node> {
     (0..longest).flat_map(|place| racks.values().filter_map(move |rack| rack.get(place).copied())).collect()
 }
 
-/// The first ones, but those of racks that have one already come last.
+/// Picks the first `factor` candidates, preferring racks that have no replica yet.
 fn chosen(candidates: &[&Node], factor: usize) -> Vec<i32> {
     let mut chosen: Vec<i32> = Vec::new();
     let mut racks = BTreeSet::new();

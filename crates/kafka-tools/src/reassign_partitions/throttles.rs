@@ -1,4 +1,4 @@
-//! How fast replicas move.
+//! Replication throttles for reassignments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,12 +15,12 @@ const DIR_RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 const LEADER_REPLICAS: &str = "leader.replication.throttled.replicas";
 const FOLLOWER_REPLICAS: &str = "follower.replication.throttled.replicas";
 
-/// From which brokers to which others partitions move.
+/// The source and destination brokers of each moving partition.
 #[derive(Debug)]
 pub(super) struct Moves(BTreeMap<Partition, [BTreeSet<i32>; 2]>);
 
 impl Moves {
-    /// Those under way, and those that are wanted.
+    /// Combines the ongoing reassignments with the requested ones.
     pub(super) fn new(
         moving: &BTreeMap<Partition, Reassignment>,
         wanted: &BTreeMap<Partition, Vec<i32>>,
@@ -43,7 +43,7 @@ impl Moves {
         Self(moves)
     }
 
-    /// The topics, each with what is throttled of its leaders and its followers: `0:1,0:2`.
+    /// Returns each topic's throttled leader and follower replicas, such as `0:1,0:2`.
     fn topics(&self) -> BTreeMap<&str, [BTreeSet<String>; 2]> {
         let mut topics: BTreeMap<&str, [BTreeSet<String>; 2]> = BTreeMap::new();
         for (partition, brokers) in &self.0 {

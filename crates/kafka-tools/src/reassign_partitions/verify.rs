@@ -1,4 +1,4 @@
-//! How far reassignments are.
+//! `--verify` and `--list`: report the progress of reassignments.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub(super) async fn verify(
     Ok(())
 }
 
-/// A line for each partition; whether any partition of the cluster moves.
+/// Prints a line for each partition. Returns whether any reassignment in the cluster is ongoing.
 async fn say_partitions(
     wanted: &[(Partition, Vec<i32>)],
     admin: &Admin,
@@ -69,7 +69,7 @@ async fn say_partitions(
     Ok(!moving.is_empty())
 }
 
-/// All that moves.
+/// Prints all ongoing reassignments.
 pub(super) async fn list(admin: &Admin, console: &mut Console) -> Result<(), Throwable> {
     let moving = admin.reassignments(None).await.map_err(Throwable::in_execution)?;
     if moving.is_empty() {

@@ -1,4 +1,5 @@
-//! Which exception Java's clients make of an error code, and what it says where the broker says nothing.
+//! Maps error codes to the exceptions of Java's clients, and to the default messages used when a broker sends
+//! none.
 
 use model::ErrorCode;
 
@@ -6,7 +7,7 @@ use super::{KAFKA_ERRORS, Throwable};
 
 macro_rules! exceptions {
     ($($code:ident => $class:ident, $message:literal;)*) => {
-        /// Class and message.
+        /// Returns the class name and default message.
         const fn exception(code: ErrorCode) -> (&'static str, &'static str) {
             match code {
                 ErrorCode::None => ("UnknownServerException", "NONE"),
@@ -17,22 +18,22 @@ macro_rules! exceptions {
 }
 
 impl Throwable {
-    /// Of an answer with this code, and the message that came with it.
+    /// Returns the exception for an error code and the response's message.
     pub(crate) fn of_error_code(code: ErrorCode, message: Option<&str>) -> Self {
         let (class, default) = exception(code);
-        // The only one that lives elsewhere.
+        // InvalidRecordException is the only one in another package.
         let package =
             if code == ErrorCode::InvalidRecord { "org.apache.kafka.common." } else { KAFKA_ERRORS };
         Self::new(format!("{package}{class}"), message.unwrap_or(default))
     }
 }
 
-/// What an error code says.
+/// Returns the default message of an error code.
 pub(crate) const fn message(code: ErrorCode) -> &'static str {
     exception(code).1
 }
 
-/// The code of what a broker refused.
+/// Converts an error code from a response into a `Result`.
 pub(crate) fn check(code: i16, message: Option<&str>) -> Result<(), Throwable> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),

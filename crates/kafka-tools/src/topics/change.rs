@@ -47,7 +47,7 @@ fn assignment(partition_index: i32, broker_ids: Vec<i32>) -> CreatableReplicaAss
     CreatableReplicaAssignment { partition_index, broker_ids, ..Default::default() }
 }
 
-/// `KEY=VALUE`, each of them with something in it.
+/// Parses the `--config KEY=VALUE` options. Values must not be empty.
 fn configs(options: &Options) -> Result<Vec<CreatableTopicConfig>, Throwable> {
     let config = |pair: &str| {
         let (name, value) =
@@ -62,7 +62,7 @@ fn configs(options: &Options) -> Result<Vec<CreatableTopicConfig>, Throwable> {
     })
 }
 
-/// The replicas of each partition: `1:2,2:3`.
+/// Parses `--replica-assignment`, such as `1:2,2:3`, into the replicas of each partition.
 fn assignments(options: &Options) -> Result<Vec<Vec<i32>>, Throwable> {
     let mut assignments: Vec<Vec<i32>> = Vec::new();
     let list = options.text_or_empty(&opt::REPLICA_ASSIGNMENT)?;
@@ -95,7 +95,7 @@ pub(super) async fn alter(options: &Options, admin: &Admin) -> Result<(), Throwa
     if assignments.is_empty() {
         topics.extend(names.into_iter().map(|name| (name, count, None)));
     } else {
-        // Those of partitions that are there already say nothing new.
+        // Skip the assignments of existing partitions.
         for topic in admin.topics_named(&names).await? {
             let new = assignments.iter().skip(topic.partitions.len()).cloned().collect();
             topics.push((topic.name, count, Some(new)));

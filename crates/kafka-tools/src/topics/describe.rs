@@ -1,4 +1,4 @@
-//! What there is to know of topics: a line for each, and one for each partition.
+//! `--describe`: prints a line for each topic and one for each partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +37,7 @@ pub(super) async fn describe(
     Ok(())
 }
 
-/// The topics that `--topic-id` or `--topic` stands for.
+/// Describes the topics selected by `--topic-id` or `--topic`.
 async fn found(options: &Options, admin: &Admin) -> Result<Vec<TopicInfo>, Throwable> {
     let id = match options.text(&opt::TOPIC_ID)? {
         Some(text) => text.parse().map_err(|_| {
@@ -73,7 +73,7 @@ async fn reassignments(
     };
     let partitions: Vec<Partition> = topics.iter().flat_map(of_topic).collect();
     match admin.reassignments(Some(&partitions)).await {
-        // Who may not see them sees the rest.
+        // If reassignments cannot be listed, still describe the topics.
         Err(error)
             if ["UnsupportedVersionException", "ClusterAuthorizationException"]
                 .iter()
@@ -85,7 +85,7 @@ async fn reassignments(
     }
 }
 
-/// One topic, and what decides which of its lines are shown.
+/// One topic, with the context that decides which of its lines are printed.
 struct Seen<'a> {
     options: &'a Options,
     topic: &'a TopicInfo,
@@ -145,7 +145,7 @@ impl Seen<'_> {
         self.reassignments.get(&Partition::new(&self.topic.name, partition.index))
     }
 
-    /// While a partition moves, the replicas that are new do not count.
+    /// Returns the replication factor, excluding replicas that a reassignment is adding.
     fn replication_factor(&self, partition: &PartitionInfo) -> usize {
         let moves = |moving: &&Reassignment| {
             let mut changing = moving.adding.iter().chain(&moving.removing);
@@ -157,7 +157,7 @@ impl Seen<'_> {
         })
     }
 
-    /// Whether one of the reports that are asked for has the partition.
+    /// Returns whether the partition matches one of the requested reports.
     fn is_reported(&self, partition: &PartitionInfo) -> bool {
         let min_isr = self.configs.iter().find(|entry| entry.name == "min.insync.replicas");
         let min_isr: usize =

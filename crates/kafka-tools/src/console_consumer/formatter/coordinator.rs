@@ -1,4 +1,4 @@
-//! Records of `__consumer_offsets` as JSON, in the order and with the names of Kafka's schemas.
+//! Formats `__consumer_offsets` records as JSON, with the field names and order of Kafka's schemas.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::Shown;
 use crate::text::join;
 
-/// Which records are shown; the others are left out.
+/// The record type to print. Other records are skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console_consumer) enum Kind {
     Offsets,
@@ -26,7 +26,7 @@ impl Kind {
         }
     }
 
-    /// Without a line feed, as Java's formatters write it.
+    /// Writes the record without a trailing newline, like Java's formatters.
     pub(super) fn write(self, record: &Shown<'_>, out: &mut Vec<u8>) {
         let Some((kind, key)) = record.key.and_then(versioned) else { return };
         let value = record.value.and_then(versioned);
@@ -45,7 +45,7 @@ impl Kind {
     }
 }
 
-/// A number, and the message behind it.
+/// Splits off the leading version or type number.
 fn versioned(bytes: &[u8]) -> Option<(i16, &[u8])> {
     let (number, rest) = bytes.split_first_chunk::<2>()?;
     Some((i16::from_be_bytes(*number), rest))
@@ -63,7 +63,7 @@ fn text_or_null(value: Option<&str>) -> String {
     value.map_or_else(|| "null".to_owned(), text)
 }
 
-/// Key and value; `None` for what cannot be read.
+/// The key and value as JSON, or `None` if the record cannot be decoded.
 type Fields = Option<(String, Option<String>)>;
 
 fn offset(key: &[u8], value: Option<(i16, &[u8])>) -> Fields {

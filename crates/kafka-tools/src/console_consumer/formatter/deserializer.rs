@@ -1,8 +1,8 @@
-//! Keys and values that are numbers.
+//! Decodes numeric and boolean keys and values.
 
 use crate::text::double;
 
-/// Those of Java's deserializers whose bytes are no text.
+/// The Java deserializers for binary types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Deserializer {
     Boolean,
@@ -16,7 +16,7 @@ pub(super) enum Deserializer {
 const PACKAGE: &str = "org.apache.kafka.common.serialization.";
 
 impl Deserializer {
-    /// `None` for text, and for classes that are not known here.
+    /// Returns `None` for text deserializers and unknown classes.
     pub(super) fn from_class(class: &str) -> Option<Self> {
         Some(match class.strip_prefix(PACKAGE)?.strip_suffix("Deserializer")? {
             "Boolean" => Self::Boolean,
@@ -29,7 +29,7 @@ impl Deserializer {
         })
     }
 
-    /// `None` if there are too many bytes or too few.
+    /// Formats `bytes` as text. Returns `None` if the length is wrong for the type.
     pub(super) fn text(self, bytes: &[u8]) -> Option<String> {
         Some(match self {
             Self::Boolean => (*<&[u8; 1]>::try_from(bytes).ok()? != [0]).to_string(),

@@ -1,4 +1,4 @@
-//! The task that tells the coordinator what a member owns, and hears what it shall read.
+//! The heartbeat task, which reports the member's owned partitions and receives its assignment.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
@@ -13,21 +13,21 @@ use protocol::messages::consumer_group_heartbeat::{
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
-/// Until the coordinator says how often it wants to hear.
+/// Heartbeat interval until the coordinator supplies one.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The epoch of one that joins.
+/// The epoch of a joining member.
 const JOINING: i32 = 0;
 const LEAVING: i32 = -1;
-/// Of one with an instance id, which is expected back.
+/// The epoch of a static member that is leaving and is expected to return.
 const LEAVING_FOR_A_WHILE: i32 = -2;
 
 #[derive(Debug)]
 pub(super) enum News {
-    /// All that the member shall read.
+    /// The member's complete assignment.
     Assigned(Vec<(Uuid, i32)>),
-    /// Others have its partitions; it joins anew.
+    /// The member has lost its partitions and rejoins.
     Lost,
-    /// The coordinator does not want it.
+    /// The coordinator rejected the member.
     Failed(ClientError),
 }
 
@@ -89,7 +89,7 @@ impl Heartbeat {
         }
     }
 
-    /// The partitions that are read from now on.
+    /// Sets the owned partitions that heartbeats report.
     pub(super) fn own(&self, partitions: Owned) {
         self.owned.send_replace(partitions);
     }
@@ -117,7 +117,7 @@ fn request(options: &GroupOptions, member_id: &Str, member_epoch: i32) -> Consum
 
 struct Beat {
     cluster: Arc<Cluster>,
-    /// All that there is to say but for the epoch and what is owned.
+    /// A full heartbeat request, apart from the epoch and the owned partitions.
     all: ConsumerGroupHeartbeatRequest,
     epoch: Arc<AtomicI32>,
     owned: watch::Receiver<Owned>,
@@ -127,7 +127,7 @@ struct Beat {
 impl Beat {
     async fn run(mut self) {
         let mut interval = INTERVAL;
-        // After a lost answer nobody knows what the coordinator knows.
+        // Send all fields at first and after a lost response, when the coordinator's state is unknown.
         let mut says_all = true;
         loop {
             let request = self.next_request(says_all);
@@ -178,7 +178,7 @@ impl Beat {
         }
     }
 
-    /// Whether the next heartbeat has to say all; `None`: there is none.
+    /// Handles a response. Returns whether the next heartbeat must send all fields, or `None` to stop.
     fn take(&self, answer: ConsumerGroupHeartbeatResponse, interval: &mut Duration) -> Option<bool> {
         match ErrorCode::from_code(answer.error_code) {
             ErrorCode::None => {

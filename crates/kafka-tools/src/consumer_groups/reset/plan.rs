@@ -1,4 +1,4 @@
-//! Where the partitions of a group are set to.
+//! Computes the target offsets of a reset.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,7 @@ async fn offsets(partitions: &[Partition], at: OffsetAt, admin: &Admin) -> Resul
     admin.offsets(partitions, at).await.map_err(|error| error.in_execution().in_runtime())
 }
 
-/// What lies outside of a log goes to its begin or end.
+/// Clamps each offset to its log's start and end.
 async fn within_logs(wanted: Plan, admin: &Admin, console: &mut Console) -> Result<Plan, Throwable> {
     let partitions: Vec<Partition> = wanted.keys().cloned().collect();
     let starts = offsets(&partitions, OffsetAt::EARLIEST, admin).await?;
@@ -108,7 +108,7 @@ async fn shifted(
     partitions.iter().map(shift).collect()
 }
 
-/// The first record from a time on; the end where there is none.
+/// Returns the first offset at or after `time_ms`, or the end offset if there is none.
 async fn at_time(
     partitions: &[Partition],
     time_ms: i64,
@@ -127,7 +127,7 @@ async fn at_time(
     Ok(plan)
 }
 
-/// What is committed; the end of partitions without that.
+/// Returns the committed offsets, or the end offset for partitions without one.
 async fn current(group: &str, partitions: &[Partition], admin: &Admin) -> Result<Plan, Throwable> {
     let committed = admin.committed(group).await.map_err(|error| error.in_execution().in_runtime())?;
     let (known, new): (Vec<Partition>, Vec<Partition>) =
