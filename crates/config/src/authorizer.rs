@@ -1,20 +1,20 @@
-//! Who decides what principals may do: `authorizer.class.name`, and what Kafka's authorizer reads beside the table of keys.
+//! Authorizer settings: `authorizer.class.name`, and the undeclared keys that Kafka's authorizer reads.
 
 use security::acl::Authorizer;
 
 use super::error::Problem;
 use super::{Config, keys};
 
-/// The one class that there is.
+/// The only supported authorizer class.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 pub(super) const SUPER_USERS: &str = "super.users";
 pub(super) const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 
 impl Config {
-    /// `None`: everyone may do everything.
+    /// Returns the configured authorizer, or `None` if authorization is disabled and everything is allowed.
     ///
     /// # Errors
-    /// The class is another one than Kafka's own, or `super.users` is no list of principals.
+    /// The class is not Kafka's standard authorizer, or `super.users` is not a list of principals.
     pub fn authorizer(&self) -> Result<Option<Authorizer>, Problem> {
         let class = self.get_str(keys::AUTHORIZER_CLASS_NAME);
         if class.is_empty() {

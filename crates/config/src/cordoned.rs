@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use super::value::parse_list;
 use super::{Config, DynamicBrokerConfigs, broker_value, keys};
 
-/// Stands for all of them.
+/// Matches all log directories.
 const ALL: &str = "*";
 
-/// What the key is set to.
+/// The effective value of `cordoned.log.dirs`.
 #[derive(Debug)]
 pub struct CordonedLogDirs(Vec<String>);
 
@@ -25,7 +25,7 @@ impl CordonedLogDirs {
     }
 
     /// # Errors
-    /// What Kafka says of a value that does not fit the log directories.
+    /// The value does not match the log directories. The message is Kafka's.
     pub(super) fn check(&self, config: &Config) -> Result<(), String> {
         if self.0.iter().any(|entry| entry == ALL) {
             if self.0.len() > 1 {

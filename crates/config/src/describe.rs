@@ -1,8 +1,8 @@
-//! What DescribeConfigs answers: every key of a resource with its value, where that comes from, and what would count
-//! without it.
+//! Builds DescribeConfigs results: every key of a resource with its value, its source, and the values that it
+//! overrides.
 //!
-//! Kafka's rules, oddities included: an unset key whose value comes from a synonym (`log.retention.hours` for
-//! `log.retention.ms`) shows no synonyms and counts as a default.
+//! Follows Kafka's rules, including the quirks: an unset key whose value comes from a synonym
+//! (`log.retention.hours` for `log.retention.ms`) shows no synonyms and is reported as a default.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use super::key::{ConfigKey, Update};
 use super::topic_config::TopicConfig;
 use super::{Config, Value, keys};
 
-/// Kafka's number on the wire.
+/// The source of a value, with its protocol code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i8)]
 pub enum ConfigSource {
@@ -27,18 +27,18 @@ pub enum ConfigSource {
     Group = 8,
 }
 
-/// One row of the answer.
+/// One entry of a DescribeConfigs result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DescribedConfig {
     pub name: String,
-    /// `None` for secrets and for what is not set.
+    /// `None` for secrets and unset keys.
     pub value: Option<String>,
     pub source: ConfigSource,
     pub is_read_only: bool,
     pub is_sensitive: bool,
     /// In the order of precedence.
     pub synonyms: Vec<Synonym>,
-    /// Kafka's number of the type; 0 for names outside the table.
+    /// Protocol code of the type, or 0 for undeclared keys.
     pub kind: i8,
     pub doc: Option<&'static str>,
 }
@@ -50,7 +50,7 @@ pub struct Synonym {
     pub source: ConfigSource,
 }
 
-/// Every key of a topic with these overrides; an internal one only where it is set.
+/// Describes every key of a topic with these overrides. Internal keys appear only if they are set.
 #[must_use]
 pub fn describe_topic(
     config: &Config,
@@ -66,7 +66,8 @@ pub fn describe_topic(
         .collect()
 }
 
-/// Every key of a group with these overrides; an internal one, or one of our own, only where it is set.
+/// Describes every key of a group with these overrides. Internal and `ottla.*` keys appear only if they are
+/// set.
 #[must_use]
 pub fn describe_group(
     config: &Config,
@@ -88,7 +89,7 @@ pub fn describe_group(
         .collect()
 }
 
-/// Every key of a subscription with these values.
+/// Describes every key of a client metrics subscription with these overrides.
 #[must_use]
 pub fn describe_client_metrics(config: &Config, overrides: &ConfigImage) -> Vec<DescribedConfig> {
     let dynamic = DynamicBrokerConfigs::default();
@@ -103,14 +104,14 @@ pub fn describe_client_metrics(config: &Config, overrides: &ConfigImage) -> Vec<
         .collect()
 }
 
-/// Keys that Kafka has not begin with this.
+/// Prefix of the keys that Kafka does not have.
 const OWN_PREFIX: &str = "ottla.";
 
-/// Every key of this broker that Kafka has, and whatever else was set: a key of our own, or one outside the table. Who
-/// compares brokers with what Kafka documents finds nothing that nobody asked for.
+/// Describes every broker key that Kafka has, plus any `ottla.*` or undeclared key that is set. A comparison
+/// with Kafka's documentation therefore shows no unexpected keys.
 #[must_use]
 pub fn describe_broker(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<DescribedConfig> {
-    // Internal ones, such as throttles, are shown only while they are set at run time.
+    // Internal keys, such as throttles, appear only while they are set dynamically.
     let is_set = |key: &ConfigKey| {
         [&dynamic.broker, &dynamic.cluster_default].iter().any(|layer| layer.get(key.name).is_some())
     };
@@ -149,8 +150,8 @@ pub fn describe_broker(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<D
     declared.chain(undeclared).collect()
 }
 
-/// A name outside the table: a key of one listener, which is shown as the key that it stands for, or of a plugin, which
-/// may be a secret.
+/// Describes an undeclared key. A per-listener key is described like its base key. Any other may belong to a
+/// plugin and is treated as a secret.
 fn undeclared_entry(name: &str, layers: &[(ConfigSource, Option<&str>)]) -> DescribedConfig {
     let key = key_of_listener(name);
     let is_sensitive = key.is_none_or(ConfigKey::is_sensitive);
@@ -171,13 +172,13 @@ fn undeclared_entry(name: &str, layers: &[(ConfigSource, Option<&str>)]) -> Desc
     }
 }
 
-/// The key that `listener.name.<listener>.[<mechanism>.]<key>` sets for one listener.
+/// Returns the base key of `listener.name.<listener>.[<mechanism>.]<key>`.
 fn key_of_listener(name: &str) -> Option<&'static ConfigKey> {
     let (_listener, rest) = name.strip_prefix("listener.name.")?.split_once('.')?;
     keys::broker_key(rest).or_else(|| keys::broker_key(rest.split_once('.')?.1))
 }
 
-/// What was set at run time for all brokers.
+/// Describes the dynamic cluster-wide defaults.
 #[must_use]
 pub fn describe_default_broker(dynamic: &DynamicBrokerConfigs) -> Vec<DescribedConfig> {
     let set = dynamic.cluster_default.iter();
@@ -193,7 +194,7 @@ pub fn describe_default_broker(dynamic: &DynamicBrokerConfigs) -> Vec<DescribedC
     .collect()
 }
 
-/// Kafka's order, which people see in its tools.
+/// Sorts keys by name, the order that users see in Kafka's tools.
 fn by_name(keys: impl Iterator<Item = &'static ConfigKey>) -> impl Iterator<Item = &'static ConfigKey> {
     let mut keys: Vec<_> = keys.collect();
     keys.sort_unstable_by_key(|key| key.name);
@@ -213,7 +214,7 @@ fn broker_entry(key: &ConfigKey, value: Option<String>, synonyms: Vec<Synonym>) 
     }
 }
 
-/// A key of a topic, group or subscription: its own value first, then the broker's layers.
+/// Describes a key of a topic, group or subscription. Its own value precedes the broker's layers.
 fn entity_entry(
     config: &Config,
     dynamic: &DynamicBrokerConfigs,
@@ -224,7 +225,7 @@ fn entity_entry(
     let own = own.map(|(_, source)| Synonym { name: key.name.to_owned(), value: value.clone(), source });
     let inherited = match key.broker_key {
         Some(name) => synonyms_of(config, dynamic, name),
-        // A group's key that the broker has no part in stands for itself.
+        // A group key without a broker-level counterpart lists its own default as its synonym.
         None if keys::group_key(key.name).is_some() => vec![Synonym {
             name: key.name.to_owned(),
             value: key.default.map(str::to_owned),
@@ -236,8 +237,8 @@ fn entity_entry(
     DescribedConfig { is_read_only: false, ..broker_entry(key, value, synonyms) }
 }
 
-/// All that is set for the broker's key `name` or what says the same, in the order of precedence; from the first that
-/// is called `name` on.
+/// Returns all values of the broker key `name` and its synonyms in order of precedence, starting with the
+/// first one that is named `name`.
 fn synonyms_of(config: &Config, dynamic: &DynamicBrokerConfigs, name: &str) -> Vec<Synonym> {
     let family: Vec<&ConfigKey> = broker_synonyms(name).into_iter().filter_map(keys::broker_key).collect();
     let layer = |source: ConfigSource, value: &dyn Fn(&ConfigKey) -> Option<String>| -> Vec<Synonym> {

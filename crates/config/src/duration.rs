@@ -1,6 +1,6 @@
-//! Durations as Java's `Duration.parse` reads them: ISO 8601, `PnDTnHnMn.nS`.
+//! Parses ISO 8601 durations (`PnDTnHnMn.nS`) like Java's `Duration.parse`.
 
-/// Milliseconds. None: it is none, or negative.
+/// Returns the duration in milliseconds, or `None` if it is invalid or negative.
 #[must_use]
 pub fn parse_duration_ms(text: &str) -> Option<i64> {
     const SECOND_MS: i64 = 1_000;
@@ -29,7 +29,7 @@ pub fn parse_duration_ms(text: &str) -> Option<i64> {
     (days.is_empty() && time.is_empty() && sum_ms >= 0).then_some(sum_ms)
 }
 
-/// The number before `unit` at the front; 0 if the unit is not there.
+/// Consumes a leading number with the suffix `unit`. Returns 0 if the unit is absent.
 fn take(text: &mut &str, unit: char) -> Option<i64> {
     let Some((number, rest)) = text.split_once(unit) else { return Some(0) };
     *text = rest;

@@ -1,4 +1,4 @@
-//! Broker configuration in layers: set for this broker at run time, for all brokers at run time, at start, default.
+//! Layers of broker configuration, by precedence: dynamic per-broker, dynamic cluster-wide, static, default.
 
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 use model::BrokerId;
@@ -8,7 +8,7 @@ use super::{Config, Origin, Value, keys};
 
 const LISTENER_PREFIX: &str = "listener.name.";
 
-/// What was set at run time for this broker and for all brokers.
+/// The dynamic configuration of this broker, and the cluster-wide dynamic defaults.
 #[derive(Clone, Debug, Default)]
 pub struct DynamicBrokerConfigs {
     pub broker: ConfigImage,
@@ -27,7 +27,7 @@ impl DynamicBrokerConfigs {
 }
 
 impl Config {
-    /// The same, with what is set for the listeners of this broker at run time.
+    /// Returns a copy that includes this broker's dynamic per-listener settings.
     #[must_use]
     pub fn with_listeners_of(&self, dynamic: &DynamicBrokerConfigs) -> Self {
         let mut config = self.clone();
@@ -39,8 +39,8 @@ impl Config {
     }
 }
 
-/// The value in force of a broker's key. A value in the metadata that its key does not take counts as not set: it may
-/// come from a release with other bounds.
+/// Returns the effective value of a broker key. An invalid dynamic value is ignored, because it may come from
+/// a release with different bounds.
 #[must_use]
 pub fn broker_value(config: &Config, dynamic: &DynamicBrokerConfigs, key: &ConfigKey) -> Value {
     let is_possible = |value: &Value| match value {
@@ -50,7 +50,7 @@ pub fn broker_value(config: &Config, dynamic: &DynamicBrokerConfigs, key: &Confi
     layers(dynamic, key).find(is_possible).unwrap_or_else(|| config.value(key.name))
 }
 
-/// The value that was set, be it one that cannot be in force.
+/// Returns the configured value, even if it is a time that cannot take effect.
 pub(super) fn value_as_set(config: &Config, dynamic: &DynamicBrokerConfigs, key: &ConfigKey) -> Value {
     layers(dynamic, key).next().unwrap_or_else(|| config.value(key.name))
 }
@@ -62,7 +62,7 @@ fn layers<'a>(dynamic: &'a DynamicBrokerConfigs, key: &'a ConfigKey) -> impl Ite
         .filter_map(|text| Value::parse(key, text).ok())
 }
 
-/// The names that say the same thing as `name`, the most specific first. Itself, if there is no other.
+/// Returns the synonyms of `name`, most specific first, or just `name` if it has none.
 #[must_use]
 pub fn broker_synonyms(name: &str) -> Vec<&str> {
     const FAMILIES: &[&[&str]] = &[
@@ -79,7 +79,8 @@ pub fn broker_synonyms(name: &str) -> Vec<&str> {
     }
 }
 
-/// The value in force of the first of `name`'s synonyms that has one, in milliseconds if the name says so.
+/// Returns the effective value of the first of `name`'s synonyms that has one. Minutes and hours are
+/// converted to milliseconds.
 pub(super) fn broker_value_of_synonyms(config: &Config, dynamic: &DynamicBrokerConfigs, name: &str) -> Value {
     broker_synonyms(name)
         .into_iter()
@@ -104,7 +105,7 @@ fn in_ms(name: &str, value: Value) -> Value {
     }
 }
 
-/// Whether a time is one that the log can live with. Retention of 0 would delete every record at once.
+/// Returns whether `time` is usable for this log setting. A retention of 0 would delete every record at once.
 pub(super) fn is_possible_time(name: &str, time: i64) -> bool {
     match name {
         keys::LOG_RETENTION_MS | keys::LOG_RETENTION_MINUTES | keys::LOG_RETENTION_HOURS => time != 0,
@@ -118,7 +119,7 @@ pub(super) fn is_possible_time(name: &str, time: i64) -> bool {
 mod tests {
     use super::*;
 
-    /// Earlier releases let it be set, and deleted every record.
+    /// Earlier releases accepted this value and deleted every record.
     #[test]
     fn a_retention_of_nothing_in_the_metadata_does_not_count() {
         let config = Config::from_pairs(&[("log.retention.ms", "5")]).unwrap();

@@ -1,14 +1,15 @@
-//! Settings from `KAFKA_…` environment variables, by the rule of the `apache/kafka` container image.
+//! Settings from `KAFKA_…` environment variables, named as in the `apache/kafka` container image.
 //!
-//! Strip `KAFKA_`, lower-case, `___` is a dash, `__` an underscore, `_` a dot. Some images have the first two the other
-//! way round; that reading counts when it names a key and the first does not.
+//! The name is stripped of `KAFKA_` and lower-cased. Then `___` becomes a dash, `__` an underscore, and `_` a
+//! dot. Some images swap the first two rules; that reading applies if it yields a known key and the standard
+//! one does not.
 
 use super::keys;
 use super::origin::{Origin, Setting};
 
 const PREFIX: &str = "KAFKA_";
 
-/// What the images use for other things.
+/// Variables that container images use for other purposes.
 const NOT_SETTINGS: &[&str] = &[
     "KAFKA_VERSION",
     "KAFKA_HEAP_OPTS",
@@ -26,18 +27,18 @@ const NOT_SETTINGS: &[&str] = &[
     "KAFKA_HOME",
     "KAFKA_CLUSTER_ID",
     "KAFKA_KRAFT_CLUSTER_ID",
-    // Of ottla's own commands.
+    // Read by ottla's own commands.
     "KAFKA_BROKERS",
     "KAFKA_ENABLE_KRAFT",
 ];
 
-/// What variables say.
+/// The settings and diagnostics found in the environment.
 #[derive(Debug, Default)]
 pub(super) struct Read {
     pub(super) settings: Vec<Setting>,
-    /// What may be a mistake.
+    /// Probable mistakes.
     pub(super) warnings: Vec<String>,
-    /// What is right for Kafka, and means nothing here.
+    /// Variables that are valid for Kafka but have no effect here.
     pub(super) advice: Vec<String>,
 }
 
@@ -55,7 +56,7 @@ pub(super) fn read(variables: &[(String, String)]) -> Read {
             continue;
         }
         let origin = Origin::Environment(variable.clone());
-        // The images of Bitnami put this in front.
+        // Bitnami images use this prefix.
         let name = name.strip_prefix("CFG_").unwrap_or(name);
         settings.push(Setting { name: key_of(name), value: value.clone(), origin });
     }
@@ -64,7 +65,7 @@ pub(super) fn read(variables: &[(String, String)]) -> Read {
     Read { settings, warnings, advice }
 }
 
-/// The name of a setting in small letters: Kafka's image does not see it either.
+/// Returns a warning if `variable` names a setting in lower case. Kafka's image ignores those too.
 fn in_small_letters(variable: &str) -> Option<String> {
     let name = variable.get(..PREFIX.len()).filter(|start| start.eq_ignore_ascii_case(PREFIX))?;
     let key = key_of(&variable[name.len()..]);
@@ -86,7 +87,7 @@ fn apache_rule(name: &str) -> String {
     name.to_lowercase().replace('_', ".").replace("...", "-").replace("..", "_")
 }
 
-/// As the image does: without listeners, listen on all addresses at the advertised ports.
+/// Like Kafka's image, defaults `listeners` to the advertised ports on all addresses.
 fn add_derived_listeners(settings: &mut Vec<Setting>) {
     if settings.iter().any(|setting| setting.name == keys::LISTENERS) {
         return;

@@ -1,4 +1,4 @@
-//! What is wrong with a configuration, said so that it can be put right.
+//! Configuration errors, with their remedies.
 
 use std::fmt;
 
@@ -7,15 +7,15 @@ use super::origin::Setting;
 use super::text::what_is_odd;
 use super::value::InvalidValue;
 
-/// Everything that is wrong.
+/// All problems of a configuration.
 #[derive(Clone, Debug)]
 pub struct ConfigErrors {
     pub problems: Vec<Problem>,
-    /// What would have been said at start besides.
+    /// Warnings that a successful start would have logged.
     pub warnings: Vec<String>,
 }
 
-/// One thing that is wrong: what, and what would do.
+/// One problem, with an optional remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     what: String,
@@ -31,7 +31,7 @@ impl Problem {
         Self { what, remedy: Some(remedy.into()) }
     }
 
-    /// A value that its key would take, and that nobody can have meant.
+    /// Returns a problem if the value is valid for its key but clearly unintended.
     pub(super) fn odd_value(key: &ConfigKey, setting: &Setting) -> Option<Self> {
         if key.is_sensitive() {
             return None;
@@ -43,7 +43,7 @@ impl Problem {
         ))
     }
 
-    /// A value that its key does not take.
+    /// Returns the problem for a value that is invalid for its key.
     pub(super) fn invalid(key: &ConfigKey, setting: &Setting, invalid: &InvalidValue) -> Self {
         let value = if key.is_sensitive() { "[hidden]" } else { &setting.value };
         let what = format!("{}: {} = {value}: {}", setting.origin, key.name, invalid.reason);
@@ -51,7 +51,7 @@ impl Problem {
     }
 }
 
-/// The values that a key takes, in words: `an int of at least 1`.
+/// Describes the valid values of a key, such as `a 32-bit number of at least 1`.
 #[must_use]
 pub fn what_would_do(key: &ConfigKey) -> String {
     let kind = match key.kind {

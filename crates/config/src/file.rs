@@ -1,4 +1,4 @@
-//! A configuration file: our own TOML, or Kafka's `server.properties`.
+//! Reads a configuration file: Ottla's TOML or Kafka's `server.properties`.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use super::origin::{Origin, Setting};
 use super::properties;
 use super::text::{self, Otherwise};
 
-/// Reads the settings of a file in the order of their lines.
+/// Reads a file's settings in line order.
 pub(super) fn read(path: &Path) -> Result<Vec<Setting>, Vec<Problem>> {
     let bytes = std::fs::read(path).map_err(|error| {
         vec![Problem::with_remedy(
@@ -30,7 +30,8 @@ pub(super) fn read(path: &Path) -> Result<Vec<Setting>, Vec<Problem>> {
     }
 }
 
-/// By extension; a file with another one is TOML if it has a table header or a quoted value.
+/// Detects the format by extension. With any other extension, a file is TOML if it has a table header or a
+/// quoted value.
 fn is_toml(path: &Path, text: &str) -> bool {
     let extension = path.extension().map(|extension| extension.to_string_lossy().to_ascii_lowercase());
     match extension.as_deref() {
@@ -84,7 +85,7 @@ fn read_toml(path: &Path, text: &str) -> Result<Vec<Setting>, Vec<Problem>> {
     }
 }
 
-/// Nested tables become dotted names: `[log] segment.bytes = 1` is `log.segment.bytes`.
+/// Flattens nested tables into dotted names: `[log] segment.bytes = 1` becomes `log.segment.bytes`.
 struct Flat<'a> {
     path: &'a Path,
     text: &'a str,
@@ -122,7 +123,7 @@ impl Flat<'_> {
     }
 }
 
-/// A value as Kafka would have it in a properties file; lists are joined by commas.
+/// Converts a TOML value to its form in a properties file. Lists are joined with commas.
 fn text_of(value: &DeValue<'_>) -> Result<String, &'static str> {
     match value {
         DeValue::String(text) => Ok(text.to_string()),

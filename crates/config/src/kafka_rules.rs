@@ -1,7 +1,8 @@
-//! `kafka_rules.tsv`: settings, and whether Apache Kafka takes them. `tests/config_rules.rs` asks Kafka itself.
+//! Tests against `kafka_rules.tsv`, which records whether Apache Kafka accepts given settings.
+//! `tests/config_rules.rs` checks that file against Kafka itself.
 //!
-//! A line is a kind (`start`, `broker` and `default` for changes at run time, `topic`), settings, `=>`, and `ok`, or `no` and what
-//! Kafka says.
+//! Each line has a kind (`start`, `topic`, or `broker` and `default` for dynamic changes), the settings,
+//! `=>`, and either `ok`, or `no` and Kafka's message.
 
 use metadata::ConfigResource;
 use model::BrokerId;
@@ -10,7 +11,7 @@ use super::{Config, DynamicBrokerConfigs, validate, validate_broker_configs, val
 
 const RULES: &str = include_str!("kafka_rules.tsv");
 
-/// What a node must say to Kafka, which has no defaults for it.
+/// Settings that Kafka requires because it has no defaults for them.
 const NODE: [(&str, &str); 5] = [
     ("process.roles", "broker,controller"),
     ("node.id", "1"),
@@ -19,7 +20,7 @@ const NODE: [(&str, &str); 5] = [
     ("controller.quorum.voters", "1@localhost:9093"),
 ];
 
-/// What is answered differently on purpose, and why.
+/// Intentional differences from Kafka, grouped by reason.
 const DIFFERENT: &[(&str, &[&str])] = &[
     (
         "No name of a class is no class.",
@@ -98,7 +99,7 @@ fn settings_are_taken_and_refused_as_by_kafka() {
     assert!(wrong.is_empty(), "{} of {}:\n{}", wrong.len(), RULES.lines().count(), wrong.join("\n"));
 }
 
-/// What is said against the settings.
+/// Returns the error message if the settings are rejected.
 fn refusal(kind: &str, settings: &[(&str, &str)]) -> Option<String> {
     let (node, dynamic) = (Config::from_pairs(&NODE).unwrap(), DynamicBrokerConfigs::default());
     let resource = match kind {

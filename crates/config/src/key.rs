@@ -1,6 +1,6 @@
-//! How a key is declared: name, type, default, bounds, when it may change, and what it means.
+//! Key declarations: name, type, default, bounds, update mode and description.
 
-/// Kafka's type of a key. The number is the one that DescribeConfigs sends.
+/// The type of a key, with the code that DescribeConfigs sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(i8)]
 pub enum Kind {
@@ -15,16 +15,16 @@ pub enum Kind {
     Password = 9,
 }
 
-/// When a key may change.
+/// The update mode of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Update {
-    /// At start only.
+    /// Only at startup.
     ReadOnly,
-    /// At run time, for one broker.
+    /// Dynamically, for one broker.
     PerBroker,
-    /// At run time, for one broker or for all.
+    /// Dynamically, for one broker or cluster-wide.
     ClusterWide,
-    /// At run time, for the topic, group or subscription that it belongs to.
+    /// Dynamically, for one topic, group or subscription.
     PerEntity,
 }
 
@@ -35,17 +35,18 @@ pub enum Importance {
     Low,
 }
 
-/// Whether this broker does what the key says.
+/// Whether this broker implements the key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
     Full,
-    /// Accepted, checked and reported because tools and old files have it; there is nothing here that it could steer.
+    /// Accepted, validated and reported for compatibility with tools and existing files, but has nothing to
+    /// control here.
     None,
-    /// Belongs to a part that does not exist yet.
+    /// Belongs to a feature that is not implemented yet.
     NotYet,
 }
 
-/// What values a key takes, beyond its type.
+/// Constraints on a key's value beyond its type.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Valid {
     Any,
@@ -75,16 +76,16 @@ pub struct ConfigKey {
     pub update: Update,
     pub importance: Importance,
     pub effect: Effect,
-    /// Kafka knows it, but shows it to nobody.
+    /// Whether Kafka accepts the key but hides it.
     pub internal: bool,
-    /// Of a topic's key: the broker's key that gives the default.
+    /// For a topic key, the broker key that provides its default.
     pub broker_key: Option<&'static str>,
-    /// Of a group's key: the broker's keys that say how small and how large it may be.
+    /// For a group key, the broker keys that hold its bounds.
     pub bound_keys: BoundKeys,
     pub doc: &'static str,
 }
 
-/// Names of the broker's keys with the least and the largest value of another key.
+/// Names of the broker keys that hold another key's minimum and maximum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BoundKeys {
     pub min: Option<&'static str>,
@@ -215,7 +216,7 @@ impl ConfigKey {
         Self { internal: true, ..self }
     }
 
-    /// Passwords: their values are never shown.
+    /// Returns whether the key is a password, whose value is never shown.
     #[must_use]
     pub fn is_sensitive(&self) -> bool {
         self.kind == Kind::Password
@@ -223,7 +224,7 @@ impl ConfigKey {
 }
 
 impl Kind {
-    /// Kafka's word, as in `Not a number of type LONG`.
+    /// Returns Kafka's name for the type, as in `Not a number of type LONG`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

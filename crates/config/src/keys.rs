@@ -1,11 +1,13 @@
-//! The one table of all keys. Parsing, checking, `ottla config explain`, DescribeConfigs and `config/ottla.toml`
-//! come from it.
+//! The table of all keys. Parsing, validation, `ottla config explain`, DescribeConfigs and
+//! `config/ottla.toml` are all derived from it.
 //!
-//! A declaration's comment is its documentation. Each key is also a constant, so that code cannot misspell it.
+//! A declaration's doc comment is the key's description. Each key is also a constant, so that code cannot
+//! misspell it.
 
 use super::key::ConfigKey;
 
-/// Declares keys: `/// doc`, `CONSTANT = "kafka.name", builder;`. Makes a constant for each and the table.
+/// Declares keys, each as `/// doc` followed by `CONSTANT = "kafka.name", builder;`. Generates their
+/// constants and the table.
 macro_rules! config_keys {
     ($table:ident $($(#[doc = $doc:literal])+ $constant:ident = $name:literal, $key:expr;)*) => {
         $($(#[doc = $doc])+ pub const $constant: &str = $name;)*

@@ -1,6 +1,7 @@
-//! The configuration of a node: every key from one table, every value with its origin.
+//! A node's configuration. All keys come from one table, and every value records its origin.
 //!
-//! Sources, each over the one before: defaults, file, environment, command line. All that is wrong is reported at once.
+//! Sources in increasing precedence: defaults, file, environment, command line. All errors are reported
+//! together.
 
 mod authorizer;
 mod cordoned;
@@ -67,26 +68,27 @@ pub use voters::Voter;
 pub const BROKER: &str = "broker";
 pub const CONTROLLER: &str = "controller";
 
-/// Where to look for settings, beside the defaults.
+/// The sources of settings other than the built-in defaults.
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
-    /// Under all others but the table's own defaults: what the place that the program runs in needs.
+    /// Defaults that the runtime environment, such as a container, needs. They override only the built-in
+    /// defaults.
     pub defaults: Vec<(String, String)>,
     pub file: Option<PathBuf>,
-    /// Environment variables, as `std::env::vars` gives them.
+    /// Environment variables, as returned by `std::env::vars`.
     pub environment: Vec<(String, String)>,
-    /// `key=value`, the last one wins.
+    /// `key=value` overrides. The last one wins.
     pub overrides: Vec<String>,
     /// Replaces `log.dirs`.
     pub data_dir: Option<PathBuf>,
 }
 
-/// A checked configuration.
+/// A validated configuration.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// What was set for keys of the table.
+    /// Values set for declared keys.
     values: BTreeMap<&'static str, SetValue>,
-    /// What was set for names outside the table: per-listener keys and keys of plugins.
+    /// Values set for undeclared keys: per-listener and plugin settings.
     extra: BTreeMap<String, (String, Origin)>,
     warnings: Vec<String>,
     advice: Vec<String>,
@@ -99,13 +101,13 @@ struct SetValue {
 }
 
 impl Config {
-    /// Reads and checks all sources.
+    /// Reads and validates all sources.
     ///
     /// # Errors
-    /// Everything that is wrong, each with key, place, value and what would do.
+    /// Returns all problems, each with its key, origin, value and remedy.
     pub fn load(sources: &Sources) -> Result<Self, ConfigErrors> {
         let mut config = Self::load_values(sources)?;
-        // Combinations are judged only when each value is right by itself.
+        // Cross-key rules are checked only once every individual value is valid.
         let problems = rules::check(&config);
         if !problems.is_empty() {
             return Err(ConfigErrors { problems, warnings: config.warnings });
@@ -114,11 +116,11 @@ impl Config {
         Ok(config)
     }
 
-    /// Reads all sources and checks each value, not what they are to each other: for a look at a node that runs already, perhaps
-    /// with defaults that the caller does not know.
+    /// Reads all sources and validates each value, but not the cross-key rules. Use this to inspect a running
+    /// node, which may have defaults that the caller does not know.
     ///
     /// # Errors
-    /// As [`Config::load`].
+    /// See [`Config::load`].
     pub fn load_values(sources: &Sources) -> Result<Self, ConfigErrors> {
         let mut problems = Vec::new();
         let of_place = |(name, value): &(String, String)| {
@@ -158,10 +160,10 @@ impl Config {
         }
     }
 
-    /// The defaults and `pairs` over them, for tests and embedding.
+    /// Builds a configuration from the defaults and `pairs`, for tests and embedding.
     ///
     /// # Errors
-    /// As [`Config::load`].
+    /// See [`Config::load`].
     pub fn from_pairs(pairs: &[(&str, &str)]) -> Result<Self, ConfigErrors> {
         let overrides = pairs.iter().map(|(name, value)| format!("{name}={value}")).collect();
         Self::load(&Sources { overrides, ..Sources::default() })
@@ -207,50 +209,50 @@ impl Config {
         }
     }
 
-    /// What should be said at start: unknown and ignored settings.
+    /// Returns the warnings to log at startup: unknown and ignored settings.
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
 
-    /// What works, and may surprise whoever wrote it.
+    /// Returns notes on settings that are valid but may be surprising.
     #[must_use]
     pub fn advice(&self) -> &[String] {
         &self.advice
     }
 
-    /// Where the value of `key` comes from.
+    /// Returns the origin of the value of `key`.
     #[must_use]
     pub fn origin(&self, key: &'static str) -> &Origin {
         self.values.get(key).map_or(&Origin::Default, |set| &set.origin)
     }
 
-    /// The keys of the table that are set, in name order.
+    /// Returns the declared keys that are set, in name order.
     pub fn set_keys(&self) -> impl Iterator<Item = &'static str> {
         self.values.keys().copied()
     }
 
-    /// The value that was set, without the default.
+    /// Returns the explicitly set value, ignoring the default.
     #[must_use]
     pub fn static_value(&self, key: &str) -> Option<&Value> {
         self.values.get(key).map(|set| &set.value)
     }
 
-    /// A setting outside the table, such as `listener.name.internal.ssl.client.auth`.
+    /// Returns an undeclared setting, such as `listener.name.internal.ssl.client.auth`.
     #[must_use]
     pub fn extra(&self, name: &str) -> Option<&str> {
         self.extra.get(name).map(|(value, _)| value.as_str())
     }
 
-    /// The names of all settings outside the table.
+    /// Returns the names of all undeclared settings.
     pub fn extra_settings(&self) -> impl Iterator<Item = &str> {
         self.extra.keys().map(String::as_str)
     }
 
-    /// The value in force; its default if it is not set.
+    /// Returns the value of `key`, or its default if it is not set.
     ///
     /// # Panics
-    /// For a name that is not in the table: use the constants of [`keys`].
+    /// If `key` is not declared. Use the constants in [`keys`].
     #[must_use]
     pub fn value(&self, key: &str) -> Value {
         match self.static_value(key) {
@@ -260,7 +262,7 @@ impl Config {
     }
 }
 
-/// Typed access. Each panics if the key's type is another one, or if the key has no value and no default.
+/// Typed getters. Each panics if the key has another type, or has neither a value nor a default.
 impl Config {
     #[must_use]
     pub fn get_int(&self, key: &'static str) -> i32 {
@@ -317,7 +319,7 @@ impl Config {
     pub fn get_list(&self, key: &'static str) -> Vec<String> {
         match self.value(key) {
             Value::List(values) => values,
-            // Some lists are text to Kafka, such as max.connections.per.ip.overrides.
+            // Kafka declares some lists as strings, such as max.connections.per.ip.overrides.
             Value::Text(text) => value::parse_list(&text),
             Value::Null => Vec::new(),
             _ => wrong_type(key, "list"),
@@ -325,16 +327,16 @@ impl Config {
     }
 }
 
-/// What several keys say together.
+/// Values derived from several keys.
 impl Config {
-    /// `log.dirs`, or else `log.dir`.
+    /// Returns `log.dirs`, falling back to `log.dir`.
     #[must_use]
     pub fn log_dirs(&self) -> Vec<PathBuf> {
         let key = if self.static_value(keys::LOG_DIRS).is_some() { keys::LOG_DIRS } else { keys::LOG_DIR };
         self.get_list(key).into_iter().map(PathBuf::from).collect()
     }
 
-    /// `metadata.log.dir`, or else the first log directory.
+    /// Returns `metadata.log.dir`, falling back to the first log directory.
     #[must_use]
     pub fn metadata_log_dir(&self) -> PathBuf {
         match self.get_optional_str(keys::METADATA_LOG_DIR) {
@@ -343,7 +345,7 @@ impl Config {
         }
     }
 
-    /// `node.id`, which old files call `broker.id`.
+    /// Returns `node.id`, falling back to its old name `broker.id`.
     #[must_use]
     pub fn node_id(&self) -> i32 {
         let broker_id = self.get_int(keys::BROKER_ID);
@@ -354,13 +356,13 @@ impl Config {
         }
     }
 
-    /// Whether `process.roles` has `role`: `broker` or `controller`.
+    /// Returns whether `process.roles` contains `role`, which is `broker` or `controller`.
     #[must_use]
     pub fn has_role(&self, role: &str) -> bool {
         self.get_list(keys::PROCESS_ROLES).iter().any(|r| r == role)
     }
 
-    /// `unstable.feature.versions.enable`
+    /// Returns the feature levels that `unstable.feature.versions.enable` allows.
     #[must_use]
     pub fn feature_levels(&self) -> FeatureLevels {
         match self.get_bool(keys::UNSTABLE_FEATURE_VERSIONS_ENABLE) {
@@ -369,27 +371,27 @@ impl Config {
         }
     }
 
-    /// Whether consumers are sent to a replica of their rack.
+    /// Returns whether consumers are directed to a replica in their own rack.
     #[must_use]
     pub fn is_rack_aware(&self) -> bool {
         self.get_optional_str(keys::REPLICA_SELECTOR_CLASS).as_deref() == Some(rules::RACK_AWARE_SELECTOR)
     }
 
-    /// All listeners, those of the controller too.
+    /// Returns all listeners, including the controller's.
     #[must_use]
     pub fn listeners(&self) -> Vec<Listener> {
         listeners::listeners(self).unwrap_or_default()
     }
 
-    /// The listeners of the broker: those that are not named in `controller.listener.names`.
+    /// Returns the broker's listeners: those not named in `controller.listener.names`.
     #[must_use]
     pub fn broker_listeners(&self) -> Vec<Listener> {
         let controllers = self.get_list(keys::CONTROLLER_LISTENER_NAMES);
         self.listeners().into_iter().filter(|l| !controllers.contains(&l.name)).collect()
     }
 
-    /// The listener that brokers use among themselves: `inter.broker.listener.name`, or else the one with the protocol that
-    /// `security.inter.broker.protocol` names.
+    /// Returns the inter-broker listener: `inter.broker.listener.name`, falling back to the listener with the
+    /// protocol in `security.inter.broker.protocol`.
     #[must_use]
     pub fn inter_broker_listener_name(&self) -> String {
         if let Some(name) = self.get_optional_str(keys::INTER_BROKER_LISTENER_NAME) {
@@ -403,20 +405,21 @@ impl Config {
         fitting.or(listeners.first()).map(|listener| listener.name.clone()).unwrap_or_default()
     }
 
-    /// `ottla.metrics.listener` as host and port; `None` where it is off.
+    /// Returns the host and port of `ottla.metrics.listener`, or `None` if it is disabled.
     #[must_use]
     pub fn metrics_listener(&self) -> Option<(String, u16)> {
         listeners::split_address(&self.get_str(keys::OTTLA_METRICS_LISTENER))
     }
 
-    /// `ottla.console.listener` as host and port; `None` where it is off.
+    /// Returns the host and port of `ottla.console.listener`, or `None` if it is disabled.
     #[must_use]
     pub fn console_listener(&self) -> Option<(String, u16)> {
         listeners::split_address(&self.get_str(keys::OTTLA_CONSOLE_LISTENER))
     }
 
-    /// The listener of brokers that the console is a client of. Where clients log in on one of them, the console's users do so too; that of the
-    /// brokers among themselves often knows no other users.
+    /// Returns the broker listener that the console connects to. Prefers a SASL listener, so that console
+    /// users must authenticate if clients do. Among those, avoids the inter-broker listener, which often
+    /// knows no other users.
     #[must_use]
     pub fn console_way_in(&self) -> Option<Listener> {
         let own = self.inter_broker_listener_name();
@@ -428,14 +431,14 @@ impl Config {
         listeners.into_iter().next()
     }
 
-    /// The listeners of the controller.
+    /// Returns the controller's listeners.
     #[must_use]
     pub fn controller_listeners(&self) -> Vec<Listener> {
         let controllers = self.get_list(keys::CONTROLLER_LISTENER_NAMES);
         self.listeners().into_iter().filter(|l| controllers.contains(&l.name)).collect()
     }
 
-    /// Whether the listener is one of the controller's.
+    /// Returns whether `name` is a controller listener.
     #[must_use]
     pub fn is_controller_listener(&self, name: &str) -> bool {
         self.get_list(keys::CONTROLLER_LISTENER_NAMES)
@@ -443,13 +446,14 @@ impl Config {
             .any(|listener| listener.eq_ignore_ascii_case(name))
     }
 
-    /// What the listener with this name speaks, here and on other nodes.
+    /// Returns the security protocol of the named listener, on this and on other nodes.
     #[must_use]
     pub fn protocol_of(&self, listener: &str) -> SecurityProtocol {
         listeners::protocol_of(self, listener)
     }
 
-    /// What clients are told to connect to: `advertised.listeners`, or else the broker's listeners.
+    /// Returns the addresses advertised to clients: `advertised.listeners`, falling back to the broker's
+    /// listeners.
     #[must_use]
     pub fn advertised_listeners(&self) -> Vec<Listener> {
         match listeners::advertised(self) {

@@ -1,4 +1,4 @@
-//! The settings of one listener: what has its prefix counts before what all listeners have.
+//! Per-listener settings. Keys with the listener's prefix take precedence over global ones, in this order:
 //!
 //! ```text
 //! listener.name.<listener>.<mechanism>.<key>   listener.name.<listener>.<key>   <key>
@@ -7,18 +7,18 @@
 use super::error::Problem;
 use super::{Config, Value, keys};
 
-/// What is set for one listener.
+/// A view of the configuration for one listener.
 #[derive(Clone, Copy, Debug)]
 pub struct ListenerConfig<'a> {
     config: &'a Config,
     listener: &'a str,
 }
 
-/// A value with the name and place that it was set with.
+/// A value, with the key name and origin from which it came.
 #[derive(Clone, Debug)]
 pub(super) struct Found {
     pub(super) value: Value,
-    /// `key (place)`: for problems. Never has a value.
+    /// `key (origin)`, for error messages. Never contains the value.
     pub(super) whence: String,
 }
 
@@ -32,14 +32,14 @@ impl<'a> ListenerConfig<'a> {
         self.config
     }
 
-    /// `listener.name.<listener>.<key>`
+    /// Returns `listener.name.<listener>.<key>`.
     #[must_use]
     pub fn name_of(&self, key: &str) -> String {
         format!("listener.name.{}.{key}", self.listener.to_lowercase())
     }
 
     /// # Errors
-    /// The value with the listener's prefix is none that the key takes.
+    /// The value with the listener's prefix is invalid for the key.
     pub(super) fn find(&self, key: &'static str) -> Result<Found, Problem> {
         if let Some(found) = self.with_prefix(&self.name_of(key), key)? {
             return Ok(found);
@@ -47,10 +47,10 @@ impl<'a> ListenerConfig<'a> {
         Ok(Found { value: self.config.value(key), whence: format!("{key} ({})", self.config.origin(key)) })
     }
 
-    /// Of one SASL mechanism, or else as [`Self::find`].
+    /// Looks up `key` for one SASL mechanism, falling back to [`Self::find`].
     ///
     /// # Errors
-    /// As [`Self::find`].
+    /// See [`Self::find`].
     pub(super) fn find_of(&self, mechanism: &str, key: &'static str) -> Result<Found, Problem> {
         match self.only_of(mechanism, key)? {
             Some(found) => Ok(found),
@@ -58,10 +58,10 @@ impl<'a> ListenerConfig<'a> {
         }
     }
 
-    /// Of one SASL mechanism of this listener alone.
+    /// Looks up `key` for one SASL mechanism of this listener, without a fallback.
     ///
     /// # Errors
-    /// As [`Self::find`].
+    /// See [`Self::find`].
     pub(super) fn only_of(&self, mechanism: &str, key: &'static str) -> Result<Option<Found>, Problem> {
         let name = self.name_of(&format!("{}.{key}", mechanism.to_lowercase()));
         self.with_prefix(&name, key)
@@ -99,7 +99,7 @@ impl Found {
         self.value == Value::Boolean(true)
     }
 
-    /// 0 for what is no number.
+    /// Returns 0 if the value is not a number.
     pub(super) fn number(&self) -> i64 {
         match self.value {
             Value::Number(number) => number,

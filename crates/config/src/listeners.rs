@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::{Config, Value, keys};
 
-/// One place to listen at, or to tell clients of.
+/// An address to listen on, or to advertise to clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listener {
     /// Upper case.
@@ -51,13 +51,13 @@ impl SecurityProtocol {
         matches!(self, Self::Ssl | Self::SaslSsl)
     }
 
-    /// Whether clients log in.
+    /// Returns whether clients authenticate with SASL.
     #[must_use]
     pub fn has_sasl(self) -> bool {
         matches!(self, Self::SaslPlaintext | Self::SaslSsl)
     }
 
-    /// Kafka's number on the wire.
+    /// Returns the protocol code.
     #[must_use]
     pub fn id(self) -> i16 {
         self as i16
@@ -65,7 +65,8 @@ impl SecurityProtocol {
 }
 
 impl Listener {
-    /// `host:port` with brackets around an IPv6 address; an empty host is written as it is bound.
+    /// Returns `host:port`, with brackets around an IPv6 address. An empty host becomes `[::]`, the address
+    /// that is bound.
     #[must_use]
     pub fn address(&self) -> String {
         if self.host.is_empty() {
@@ -82,25 +83,25 @@ impl fmt::Display for Listener {
     }
 }
 
-/// `host:port`, with brackets around an IPv6 address.
+/// Formats `host:port`, with brackets around an IPv6 address.
 #[must_use]
 pub fn host_and_port(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
-/// The parts of `host:port`, the brackets of an IPv6 address removed.
+/// Splits `host:port`, and removes the brackets from an IPv6 address.
 pub fn split_address(text: &str) -> Option<(String, u16)> {
     let (host, port) = text.trim().rsplit_once(':')?;
     let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
     Some((bare.to_owned(), port.parse().ok()?))
 }
 
-/// All of `listeners`. The error is what is wrong with it.
+/// Parses `listeners`. The error is a message for the user.
 pub(super) fn listeners(config: &Config) -> Result<Vec<Listener>, String> {
     parse(&config.get_list(keys::LISTENERS), &protocol_map(config)?)
 }
 
-/// All of `advertised.listeners`, if it is set.
+/// Parses `advertised.listeners`, if it is set.
 pub(super) fn advertised(config: &Config) -> Result<Option<Vec<Listener>>, String> {
     if config.value(keys::ADVERTISED_LISTENERS) == Value::Null {
         return Ok(None);
@@ -110,7 +111,7 @@ pub(super) fn advertised(config: &Config) -> Result<Option<Vec<Listener>>, Strin
 
 type ProtocolMap = Vec<(String, SecurityProtocol)>;
 
-/// `listener.security.protocol.map`; where nobody set it, the controllers' names are plain text.
+/// Parses `listener.security.protocol.map`. If it is not set, controller listeners default to PLAINTEXT.
 fn protocol_map(config: &Config) -> Result<ProtocolMap, String> {
     let mut map = parse_protocol_map(&config.get_str(keys::LISTENER_SECURITY_PROTOCOL_MAP))?;
     if config.static_value(keys::LISTENER_SECURITY_PROTOCOL_MAP).is_none() {
@@ -123,14 +124,14 @@ fn protocol_map(config: &Config) -> Result<ProtocolMap, String> {
     Ok(map)
 }
 
-/// Of a listener that may be another node's; one that nobody has named is plain.
+/// Returns the protocol of a listener, which may be on another node. An unmapped name is PLAINTEXT.
 pub(super) fn protocol_of(config: &Config, listener: &str) -> SecurityProtocol {
     let map = protocol_map(config).unwrap_or_default();
     let known = map.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(listener));
     known.map_or(SecurityProtocol::Plaintext, |(_, protocol)| protocol)
 }
 
-/// `NAME:PROTOCOL`, separated by commas.
+/// Parses a comma-separated list of `NAME:PROTOCOL`.
 pub fn parse_protocol_map(text: &str) -> Result<Vec<(String, SecurityProtocol)>, String> {
     let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
     entries

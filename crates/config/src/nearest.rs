@@ -1,19 +1,19 @@
-//! Names that are not in the table: which of them are fine, and what was probably meant.
+//! Undeclared keys: decides which to accept, and suggests corrections for typos.
 
 use super::authorizer::{ALLOW_EVERYONE, SUPER_USERS};
 use super::error::Problem;
 use super::keys;
 use super::origin::{Origin, Setting};
 
-/// What to do about an unknown name.
+/// The handling of an undeclared key.
 pub(super) enum Unknown {
     Accepted,
-    /// Said once at start.
+    /// Logged once at startup.
     Warning(String),
     Error(Problem),
 }
 
-/// Keys that earlier releases of Kafka had: old files have them still.
+/// Keys removed from Kafka that old files may still contain.
 const GONE: &[&str] = &[
     "inter.broker.protocol.version",
     "log.message.format.version",
@@ -26,12 +26,12 @@ const GONE: &[&str] = &[
     "delegation.token.master.key",
 ];
 
-/// Read by plugins, or by Kafka without a declaration.
+/// Prefixes of keys that plugins read, or that Kafka reads without declaring them.
 const PREFIXES: &[&str] = &["rsm.config.", "rlmm.config.", "config.providers.", "metrics.context."];
 const UNDECLARED: &[&str] = &[SUPER_USERS, ALLOW_EVERYONE];
 
-/// A typing error in a file of ours or on the command line stops the start. In what was written for Kafka, an unknown
-/// name may belong to a plugin, so that it is only named.
+/// Classifies an undeclared key. In Ottla's TOML or on the command line, it is a typo and fails startup. In a
+/// source written for Kafka it may belong to a plugin, so it only causes a warning.
 pub(super) fn judge_unknown(setting: &Setting) -> Unknown {
     let name = setting.name.as_str();
     if is_gone(name) {
@@ -42,7 +42,8 @@ pub(super) fn judge_unknown(setting: &Setting) -> Unknown {
         return Unknown::Accepted;
     }
     if let Some(key) = keys::broker_keys().find(|key| key.name.eq_ignore_ascii_case(name)) {
-        // No plugin's: a node that does not see its node.id would run as another one.
+        // This is not a plugin's key. It must be an error, because a node that missed its node.id would run
+        // under another ID.
         return Unknown::Error(Problem::with_remedy(
             format!("{}: {name} is no key: letter case counts", setting.origin),
             format!("write {}", key.name),
@@ -61,7 +62,7 @@ fn is_gone(name: &str) -> bool {
     GONE.contains(&name) || name.starts_with("zookeeper.") || name.starts_with("password.encoder.")
 }
 
-/// `listener.name.<listener>.[<mechanism>.]<key>`.
+/// Returns whether `name` has the form `listener.name.<listener>.[<mechanism>.]<key>`.
 fn is_of_a_listener(name: &str) -> bool {
     let Some(rest) = name.strip_prefix("listener.name.") else { return false };
     let mut parts = rest.splitn(3, '.');
@@ -78,7 +79,7 @@ fn hint(name: &str) -> String {
         .map_or_else(String::new, |near| format!("; did you mean {near}?"))
 }
 
-/// The name that is fewest edits away, if it is near enough to have been meant.
+/// Returns the known name with the smallest edit distance, if it is close enough to be a typo.
 pub fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let limit = name.len() / 3 + 1;
     known
@@ -88,7 +89,7 @@ pub fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&
         .map(|(_, c)| c)
 }
 
-/// Levenshtein's distance.
+/// Computes the Levenshtein distance.
 fn distance(a: &str, b: &str) -> usize {
     let mut row: Vec<usize> = (0..=b.len()).collect();
     for (i, byte_a) in a.bytes().enumerate() {

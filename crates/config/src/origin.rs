@@ -1,15 +1,15 @@
-//! Where a setting comes from.
+//! Origins of settings.
 
 use std::fmt;
 use std::path::PathBuf;
 
-/// The place of a value.
+/// The origin of a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
     Default,
-    /// The default of the place that the program runs in: a container.
+    /// A default of the runtime environment, which is the container image.
     Place,
-    /// A key of our own configuration file.
+    /// A key in Ottla's TOML file.
     Toml {
         path: PathBuf,
         line: usize,
@@ -24,11 +24,11 @@ pub enum Origin {
     Override,
     /// `--data-dir`.
     DataDir,
-    /// The cluster's metadata: `kafka-configs.sh`.
+    /// Dynamic configuration from the cluster metadata, as set by `kafka-configs.sh`.
     RunTime,
 }
 
-/// One setting as a source has it.
+/// One unparsed setting from a source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
     pub name: String,

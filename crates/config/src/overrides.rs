@@ -1,9 +1,9 @@
-//! What the command line sets.
+//! Command-line overrides.
 
 use super::error::Problem;
 use super::origin::{Origin, Setting};
 
-/// `key=value`.
+/// Parses `key=value`.
 pub(super) fn parse_override(text: &str) -> Result<Setting, Problem> {
     match text.split_once('=') {
         Some((name, value)) if !name.trim().is_empty() => {

@@ -1,7 +1,8 @@
 //! Java's properties syntax, in which Kafka's `server.properties` is written.
 //!
-//! `key=value`, `key:value` or `key value`; `#` and `!` begin a comment line; a line that ends in an odd number of
-//! backslashes goes on in the next one; `\t \n \r \f \uXXXX` are escapes, and any other `\x` is `x`.
+//! Entries are `key=value`, `key:value` or `key value`. `#` and `!` start a comment line. A line that ends in
+//! an odd number of backslashes continues on the next. `\t \n \r \f \uXXXX` are escapes, and any other `\x`
+//! is `x`.
 
 /// One entry and the line on which it begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,10 +37,10 @@ pub(super) fn parse(text: &str) -> Vec<Result<Entry, SyntaxError>> {
     entries
 }
 
-/// Names and values of a text in this syntax, in its order.
+/// Parses properties into names and values, in their original order.
 ///
 /// # Errors
-/// The first line that is not in it, and what is wrong there.
+/// Reports the first line with a syntax error, and its cause.
 pub fn read_properties(text: &str) -> Result<Vec<(String, String)>, String> {
     let entries = parse(text).into_iter().map(|entry| match entry {
         Ok(entry) => Ok((entry.name, entry.value)),
@@ -61,7 +62,7 @@ fn entry(logical: &str, line: usize) -> Result<Entry, &'static str> {
     Ok(Entry { name: unescape(&logical[..end])?, value: unescape(rest)?, line })
 }
 
-/// The first separator that is not escaped.
+/// Returns the position of the first unescaped separator.
 fn end_of_name(logical: &str) -> usize {
     let mut escaped = false;
     for (position, c) in logical.char_indices() {
@@ -89,7 +90,7 @@ fn unescape(text: &str) -> Result<String, &'static str> {
             ('\\', Some('f')) => '\u{c}',
             ('\\', Some('u')) => {
                 let digits: String = chars.by_ref().take(4).collect();
-                // Two of them may make one character, so they are joined as UTF-16.
+                // Two escapes may form a surrogate pair, so the text is collected as UTF-16.
                 let unit = u16::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 4);
                 units.push(unit.ok_or("\\u needs four hexadecimal digits")?);
                 continue;

@@ -1,8 +1,9 @@
 //! `config.providers` (KIP-297, KIP-421, KIP-887): `${env:NAME}`, `${file:PATH:KEY}` and `${directory:PATH:FILE}` in the
 //! configuration file.
 //!
-//! There alone: who sets a broker's configuration over the network must not read its files or its environment that way. In
-//! variables and on the command line a placeholder is refused, since it would become a value, or a directory, of that name.
+//! Placeholders are resolved only in that file, so that setting a broker's configuration over the network
+//! cannot read its files or environment. In environment variables and on the command line a placeholder is
+//! rejected, because it would otherwise become a literal value or directory name.
 
 use std::path::{Path, PathBuf};
 
@@ -17,10 +18,10 @@ use super::{keys, properties};
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 /// Kafka's own pattern: provider, path, key.
 const PLACEHOLDER: &str = r"\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}";
-/// By these names people call the providers that Kafka brings along.
+/// The conventional names of Kafka's built-in providers.
 const USUAL_NAMES: [&str; 3] = ["env", "file", "directory"];
 
-/// Puts in what the placeholders in the values of the configuration file stand for.
+/// Resolves the placeholders in the values from the configuration file.
 pub(super) fn resolve(
     settings: &mut [Setting],
     environment: &[(String, String)],
@@ -39,7 +40,7 @@ pub(super) fn resolve(
             let part = |index| found.get(index).map_or("", |part| part.as_str());
             let provider = providers.iter().find(|provider| provider.name == part(1));
             if provider.is_none() && !USUAL_NAMES.contains(&part(1)) {
-                // Text of a plugin, or of a provider that nobody configured: Kafka leaves it as it is.
+                // A plugin's syntax, or an unconfigured provider. Kafka leaves it unchanged too.
                 continue;
             }
             match value_of(provider, part(1), part(2), part(3), &setting.origin, environment) {
@@ -62,8 +63,8 @@ pub(super) fn resolve(
     }
 }
 
-/// Data in a directory that has a placeholder for its name, as releases that did not resolve it made one: a start elsewhere would
-/// show an empty cluster.
+/// Detects data in a directory literally named after a placeholder, as created by releases that did not
+/// resolve them. Starting in the resolved directory would show an empty cluster.
 fn left_behind(setting: &Setting, resolved: &str) -> Option<Problem> {
     if ![keys::LOG_DIRS, keys::LOG_DIR, keys::METADATA_LOG_DIR].contains(&&*setting.name) {
         return None;
@@ -76,7 +77,7 @@ fn left_behind(setting: &Setting, resolved: &str) -> Option<Problem> {
     Some(Problem::with_remedy(what, format!("move what is in {old} to {new}, or remove {old} to begin anew")))
 }
 
-/// What is wrong, and what would do.
+/// A problem and its remedy.
 type Refusal = (String, String);
 
 fn value_of(
@@ -135,15 +136,15 @@ impl Kind {
     }
 }
 
-/// One of `config.providers`.
+/// One entry of `config.providers`.
 #[derive(Debug)]
 struct Provider {
     name: String,
-    /// None: a class that is not loaded.
+    /// `None` for an unsupported class.
     kind: Option<Kind>,
     /// `allowlist.pattern`: the variables that may be read.
     allowed_names: Option<Regex>,
-    /// `allowed.paths`: where files may be read; empty for anywhere.
+    /// `allowed.paths`: the directories from which files may be read. Empty allows all.
     allowed_paths: Vec<PathBuf>,
 }
 
@@ -156,7 +157,7 @@ impl Provider {
             let parameter = |parameter: &str| get(&format!("config.providers.{name}.{parameter}"));
             let class = parameter("class").map_or("", |setting| setting.value.trim());
             if class.is_empty() {
-                // Kafka passes over it too; a placeholder that needs it says what is missing.
+                // Kafka skips it too. A placeholder that uses it reports the missing class.
                 continue;
             }
             let kind = class
@@ -217,7 +218,7 @@ impl Provider {
 
     fn read(&self, path: &Path) -> Result<Vec<u8>, String> {
         let failed = |error: std::io::Error| format!("cannot be read: {}: {error}", path.display());
-        // Where it really is: neither `..` nor a link leads out of what is allowed.
+        // Canonicalize, so that neither `..` nor a symlink can escape the allowed paths.
         let place = path.canonicalize().map_err(failed)?;
         let is_allowed =
             |allowed: &PathBuf| allowed.canonicalize().is_ok_and(|allowed| place.starts_with(allowed));
@@ -237,7 +238,7 @@ mod tests {
         config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
         config.providers.directory.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n";
 
-    /// The values of `x` in a file with these lines, or what is wrong.
+    /// Returns the resolved value of the last setting in `lines`, or the first problem.
     fn resolved(lines: &str) -> Result<String, String> {
         let origin = || Origin::Properties { path: "f".into(), line: 1 };
         let mut settings: Vec<Setting> = properties::parse(lines)

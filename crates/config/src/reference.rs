@@ -1,11 +1,11 @@
-//! `config/ottla.toml`: every key with its default, made from the table.
+//! Generates `config/ottla.toml`, which lists every key with its default.
 
 use std::fmt::Write;
 
 use super::key::{ConfigKey, Effect, Kind};
 use super::keys;
 
-/// The whole file. Everything in it is commented out: starting with it changes nothing.
+/// Returns the whole file. Every entry is commented out, so starting with it changes nothing.
 #[must_use]
 pub fn toml() -> String {
     let mut text = String::from(
@@ -40,7 +40,8 @@ fn entry(key: &ConfigKey) -> String {
     }
 }
 
-/// A key whose name goes on in another key must be quoted: to TOML it would be value and table at once.
+/// Quotes a key that is a prefix of another key, which TOML would otherwise treat as both a value and a
+/// table.
 fn name(name: &str) -> String {
     let goes_on = |other: &ConfigKey| other.name.strip_prefix(name).is_some_and(|rest| rest.starts_with('.'));
     if keys::broker_keys().any(goes_on) { format!("\"{name}\"") } else { name.to_owned() }

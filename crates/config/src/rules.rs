@@ -1,4 +1,4 @@
-//! What values must be to each other. Each rule is a function that names the keys, their places and what would do.
+//! Cross-key rules. Each rule is a function that reports the keys involved, their origins and a remedy.
 
 use std::net::IpAddr;
 
@@ -9,11 +9,11 @@ use super::{
     Value, Voter, keys, listeners, sasl,
 };
 
-/// What `replica.selector.class` may name.
+/// The supported values of `replica.selector.class`.
 pub(super) const RACK_AWARE_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 const LEADER_SELECTOR: &str = "org.apache.kafka.common.replica.LeaderSelector";
 
-/// All rules that `config` breaks.
+/// Returns a problem for each rule that `config` violates.
 pub(super) fn check(config: &Config) -> Vec<Problem> {
     let mut problems = Vec::new();
     node_id_matches_broker_id(config, &mut problems);
@@ -39,7 +39,7 @@ pub(super) fn check(config: &Config) -> Vec<Problem> {
     problems
 }
 
-/// What works, and may surprise whoever wrote it.
+/// Returns notes on settings that are valid but may be surprising.
 pub(super) fn advice(config: &Config) -> Vec<String> {
     let mut advice = Vec::new();
     let (heartbeat, session) = (keys::BROKER_HEARTBEAT_INTERVAL_MS, keys::BROKER_SESSION_TIMEOUT_MS);
@@ -60,7 +60,8 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
             advice.push(format!("{} has no effect here", named(config, key)));
         }
     }
-    // These may have found each other once, and not do so again after they have all stopped.
+    // These controllers may have formed a quorum once, yet fail to do so again after all of them have
+    // stopped.
     if config.has_role(CONTROLLER) && config.get_list(keys::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).len() > 1 {
         let problem = sasl::between_controllers(config).err();
         advice.extend(problem.map(|problem| problem.to_string().replace("\n    ", "; ")));
@@ -75,7 +76,8 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
     advice
 }
 
-/// Who sets one of these relies on it: for a limit, or to be told something.
+/// Keys that have no effect here, although an operator who sets one relies on it for a limit or for
+/// monitoring.
 const GUARDS_WITHOUT_EFFECT: [&str; 4] = [
     keys::CLIENT_QUOTA_CALLBACK_CLASS,
     keys::METRIC_REPORTERS,
@@ -88,12 +90,12 @@ fn of_broken(config: &Config, broken: &Broken) -> Problem {
     Problem::with_remedy(format!("{}: {}", keys.join(", "), plain(&broken.said)), &*broken.remedy)
 }
 
-/// Kafka's sentence without the words of the library that it was thrown with.
+/// Strips the library prefix from one of Kafka's messages.
 fn plain(said: &str) -> &str {
     said.strip_prefix("requirement failed: ").unwrap_or(said)
 }
 
-/// `key = value (place)`, as problems name what they are about.
+/// Formats `key = value (origin)` for a problem message.
 fn named(config: &Config, key: &'static str) -> String {
     format!("{key} = {} ({})", config.value(key), config.origin(key))
 }
@@ -117,7 +119,7 @@ fn roles_are_known(config: &Config, problems: &mut Vec<Problem>) {
     }
 }
 
-/// A controller must be among the voters, an ordinary broker must not.
+/// A controller must be among the voters, and a broker-only node must not.
 fn node_is_a_voter(config: &Config, problems: &mut Vec<Problem>) {
     let voters = config.get_list(keys::CONTROLLER_QUORUM_VOTERS);
     let mut ids = Vec::new();
@@ -180,7 +182,7 @@ fn metrics_listener_is_an_address(config: &Config, problems: &mut Vec<Problem>) 
     }
 }
 
-/// Whoever reaches the console acts with the rights of those who need no login.
+/// Without SASL, anyone who reaches the console has the permissions of an unauthenticated client.
 fn console_is_not_open_to_strangers(config: &Config, problems: &mut Vec<Problem>) {
     let key = keys::OTTLA_CONSOLE_LISTENER;
     let text = config.get_str(key);
@@ -265,7 +267,8 @@ fn listeners_are_distinct(config: &Config, all: &[Listener], problems: &mut Vec<
     }
 }
 
-/// Kafka allows a port twice for an IPv4 and an IPv6 address; here any two addresses that are different will do.
+/// Returns whether two listeners' addresses may overlap. Kafka allows a shared port only for an IPv4 and an
+/// IPv6 address; here any two distinct addresses may share one.
 fn may_be_one_address(one: &Listener, other: &Listener) -> bool {
     let address = |listener: &Listener| listener.host.parse::<IpAddr>().ok();
     match (address(one), address(other)) {
@@ -315,7 +318,7 @@ fn advertised_fit(config: &Config, all: &[Listener], advertised: &[Listener], pr
     }
 }
 
-/// Without `advertised.listeners` clients are told what is listened on.
+/// Without `advertised.listeners`, the listen addresses are advertised, so they must not be wildcards.
 fn clients_can_be_told(config: &Config, brokers: &[&Listener], problems: &mut Vec<Problem>) {
     let everywhere = |listener: &&&Listener| listener.host == "0.0.0.0" || listener.host == "::";
     let Some(listener) = brokers.iter().find(everywhere).filter(|_| config.has_role(BROKER)) else { return };
@@ -398,7 +401,8 @@ fn waits_fit_timeouts(config: &Config, problems: &mut Vec<Problem>) {
     }
 }
 
-/// What would change who may do what, or where data is kept, must not be accepted without effect.
+/// Settings that affect authentication, authorization or data placement must not be accepted without taking
+/// effect.
 fn nothing_is_promised_in_vain(config: &Config, problems: &mut Vec<Problem>) {
     for listener in config.listeners() {
         if listener.protocol.has_tls() {
@@ -441,7 +445,7 @@ fn nothing_is_promised_in_vain(config: &Config, problems: &mut Vec<Problem>) {
     }
 }
 
-/// There are no plug-ins for it: one key says where segments go.
+/// There are no remote storage plugins: a single key names the location.
 fn remote_storage_has_a_place(config: &Config, problems: &mut Vec<Problem>) {
     let (system, place) = (keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE, keys::OTTLA_REMOTE_STORAGE);
     if !config.get_bool(system) {
@@ -461,7 +465,7 @@ fn remote_storage_has_a_place(config: &Config, problems: &mut Vec<Problem>) {
     }
 }
 
-/// What Kafka brings along and what is built in here has the same names.
+/// Names of Kafka's bundled assignors, which are built in here under the same names.
 const ASSIGNORS: [&str; 8] = [
     "uniform",
     "range",
@@ -473,7 +477,8 @@ const ASSIGNORS: [&str; 8] = [
     "org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor",
 ];
 
-/// A class that judges, names or places something is missed by whoever relies on it.
+/// Rejects custom policy, principal builder and assignor classes, because operators who configure one rely on
+/// it.
 fn no_class_is_passed_over(config: &Config, problems: &mut Vec<Problem>) {
     let is_default = |key: &str| {
         keys::broker_key(key).is_some_and(|declared| config.value(key) == Value::default_of(declared))

@@ -1,4 +1,4 @@
-//! How clients log in on a listener that speaks SASL.
+//! SASL settings of a listener.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,40 +12,40 @@ use super::error::Problem;
 use super::listener_config::{Found, ListenerConfig};
 use super::{Config, Secret, keys};
 
-/// Frames of a login are this long at most, unless `sasl.server.max.receive.size` is set. Kafka's own default lets everybody who
-/// reaches the port have half a megabyte.
+/// Size limit of SASL frames unless `sasl.server.max.receive.size` is set. Kafka's default lets any
+/// unauthenticated client use half a megabyte.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
 
 const TOKEN_HANDLER: &str =
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
 
-/// The logins of one listener.
+/// The SASL configuration of one listener.
 #[derive(Clone, Debug)]
 pub struct SaslConfig {
     pub mechanisms: Vec<SaslMechanism>,
-    /// Of PLAIN.
+    /// Users for PLAIN.
     pub users: PlainUsers,
-    /// Of OAUTHBEARER, if it is enabled.
+    /// OAUTHBEARER settings, if that mechanism is enabled.
     pub tokens: Option<TokenConfig>,
-    /// How long the answer to a login that fails is held back.
+    /// Delay before the response to a failed authentication.
     pub failure_delay: Duration,
-    /// The longest frame before the login, in bytes.
+    /// Maximum frame size before authentication, in bytes.
     pub message_bytes_max: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SaslMechanism {
     pub mechanism: Mechanism,
-    /// After which the client must log in again; `None` for never.
+    /// Time after which the client must re-authenticate. `None` means never.
     pub session_max: Option<Duration>,
 }
 
-/// What tokens must be like.
+/// Validation settings for OAUTHBEARER tokens.
 #[derive(Clone, Debug)]
 pub struct TokenConfig {
-    /// The keys that they are signed with.
+    /// Location of the signing keys.
     pub jwks: JwksPlace,
-    /// How often keys are fetched again that a server has.
+    /// Refresh interval for keys that are fetched from a server.
     pub refresh: Duration,
     pub rules: TokenRules,
 }
@@ -75,10 +75,10 @@ impl fmt::Debug for PlainUsers {
 }
 
 impl SaslConfig {
-    /// Of the listener with this name.
+    /// Reads the SASL settings of the named listener.
     ///
     /// # Errors
-    /// What is set cannot be done.
+    /// The settings are invalid or unsupported.
     pub fn new(config: &Config, listener: &str) -> Result<Self, Problem> {
         let own = ListenerConfig::new(config, listener);
         let enabled = own.find(keys::SASL_ENABLED_MECHANISMS)?;
@@ -182,12 +182,12 @@ fn not_there(listener: &str, enabled: &Found, name: &str) -> Problem {
     )
 }
 
-/// A class of one's own might refuse whom the passwords of the configuration let in.
+/// Rejects a custom callback handler. Ignoring it could admit users that it would have refused.
 fn no_callback_handler(own: ListenerConfig<'_>, mechanism: Mechanism) -> Result<(), Problem> {
     let handler = own.find_of(mechanism.name(), keys::SASL_SERVER_CALLBACK_HANDLER_CLASS)?;
     match handler.text() {
         None | Some("") => Ok(()),
-        // What Kafka brings along is built in here.
+        // Kafka's bundled handler is built in here.
         Some(TOKEN_HANDLER) if mechanism == Mechanism::OAuthBearer => Ok(()),
         Some(_) => Err(Problem::with_remedy(
             format!("{}: classes of your own are not loaded", handler.whence),
@@ -196,17 +196,17 @@ fn no_callback_handler(own: ListenerConfig<'_>, mechanism: Mechanism) -> Result<
     }
 }
 
-/// What `sasl.jaas.config` says of this listener and mechanism.
+/// Parses `sasl.jaas.config` for this listener and mechanism.
 ///
 /// # Errors
-/// It cannot be read, is that of another mechanism, or is missing for PLAIN.
+/// The value is malformed, names another mechanism's module, or is missing for PLAIN.
 pub(super) fn login_module(
     own: ListenerConfig<'_>,
     mechanism: Mechanism,
 ) -> Result<Option<LoginModule>, Problem> {
     let key = format!("{}.{}", mechanism.name().to_lowercase(), keys::SASL_JAAS_CONFIG);
     let Some(found) = own.only_of(mechanism.name(), keys::SASL_JAAS_CONFIG)? else {
-        // The passwords of SCRAM are in the metadata.
+        // SCRAM credentials are stored in the cluster metadata.
         return if mechanism == Mechanism::Plain { Err(no_users(own, &key)) } else { Ok(None) };
     };
     let module = LoginModule::parse(found.text().unwrap_or_default())
@@ -240,7 +240,7 @@ fn no_users(own: ListenerConfig<'_>, key: &str) -> Problem {
     )
 }
 
-/// This node as a user of other nodes: the mechanism, the name and the password.
+/// The mechanism and credentials with which this node authenticates to other nodes.
 #[derive(Clone, Debug)]
 pub struct OwnLogin {
     pub mechanism: Mechanism,
@@ -249,11 +249,11 @@ pub struct OwnLogin {
 }
 
 impl OwnLogin {
-    /// For the listener with this name on other nodes. `mechanism_key` is `sasl.mechanism.inter.broker.protocol`, or that of
-    /// controllers.
+    /// Reads the credentials for the named listener of other nodes. `mechanism_key` is
+    /// `sasl.mechanism.inter.broker.protocol` or its controller counterpart.
     ///
     /// # Errors
-    /// There is no such mechanism, or no name and password for it.
+    /// The mechanism is unknown, or has no username and password.
     pub fn new(config: &Config, listener: &str, mechanism_key: &'static str) -> Result<Self, Problem> {
         let own = ListenerConfig::new(config, listener);
         let chosen = own.find(mechanism_key)?;
@@ -278,7 +278,8 @@ impl OwnLogin {
     }
 }
 
-/// Why controllers could not log in at each other. Only PLAIN has what it takes in the configuration.
+/// Checks that controllers can authenticate to each other. Only PLAIN has all the credentials it needs in the
+/// static configuration.
 pub(super) fn between_controllers(config: &Config) -> Result<(), Problem> {
     const MECHANISM: &str = keys::SASL_MECHANISM_CONTROLLER_PROTOCOL;
     let names = config.get_list(keys::CONTROLLER_LISTENER_NAMES);

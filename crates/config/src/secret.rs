@@ -1,8 +1,8 @@
-//! Text that nobody is shown.
+//! Secret strings.
 
 use std::fmt;
 
-/// Text that is never shown.
+/// A string that is hidden from debug output.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(pub String);
 

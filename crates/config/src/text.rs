@@ -1,10 +1,10 @@
-//! The text of a configuration file, however an editor saved it.
+//! Decodes a configuration file, whichever encoding and line endings an editor used.
 //!
 //! ```text
-//! byte order mark     left out; one of UTF-16 says how to read the file
-//! not UTF-8           in properties ISO-8859-1, as Java reads them, line by line; in TOML a mark in its place
-//! CR LF, CR alone     line ends, as LF
-//! NUL bytes           UTF-16 without a mark, or no text: refused
+//! byte order mark     removed; a UTF-16 mark selects that encoding
+//! not UTF-8           per line: ISO-8859-1 in properties, as in Java; U+FFFD in TOML
+//! CR LF, CR alone     converted to LF
+//! NUL bytes           rejected: UTF-16 without a mark, or not text
 //! ```
 
 use std::io;
@@ -12,11 +12,11 @@ use std::path::Path;
 
 const UTF_8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
 
-/// How a line is read that is not UTF-8.
+/// The fallback for a line that is not valid UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Otherwise {
     Latin1,
-    /// U+FFFD stands for what cannot be read: harmless in a comment, and refused in a value.
+    /// Replaces invalid bytes with U+FFFD, which is harmless in a comment and rejected in a value.
     Marked,
 }
 
@@ -29,10 +29,10 @@ pub fn read_text(path: &Path) -> io::Result<String> {
     text.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, format!("the file {reason}")))
 }
 
-/// What `bytes` say.
+/// Decodes `bytes` and normalizes line endings.
 ///
 /// # Errors
-/// Why they are no text.
+/// The bytes are not text.
 pub(super) fn decode(bytes: &[u8], otherwise: Otherwise) -> Result<String, &'static str> {
     let text = match bytes {
         [0xff, 0xfe, rest @ ..] => utf_16(rest, u16::from_le_bytes)?,
@@ -54,7 +54,7 @@ fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, &'static str
     String::from_utf16(&units).map_err(|_| "begins as UTF-16 does and is not")
 }
 
-/// A comment in another encoding does not change how the other lines are read.
+/// Decodes each line separately, so that a comment in another encoding does not affect the other lines.
 fn by_line(bytes: &[u8], otherwise: Otherwise) -> String {
     let mut text = String::with_capacity(bytes.len());
     for line in bytes.split_inclusive(|byte| matches!(byte, b'\n' | b'\r')) {
@@ -69,12 +69,12 @@ fn by_line(bytes: &[u8], otherwise: Otherwise) -> String {
     text
 }
 
-/// What people copy with a name and do not see: blanks that are none to Java, marks, joiners.
+/// Returns whether `c` is easily pasted unseen: a space that Java does not treat as one, a mark, or a joiner.
 fn is_invisible(c: char) -> bool {
     (c.is_whitespace() && !c.is_ascii()) || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
 }
 
-/// The first such character.
+/// Returns the first invisible character.
 pub(super) fn invisible(text: &str) -> Option<char> {
     text.chars().find(|c| is_invisible(*c))
 }
@@ -83,7 +83,7 @@ pub(super) fn trim_invisible(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || is_invisible(c))
 }
 
-/// Why nobody can have meant a value to be this.
+/// Returns a problem and its remedy if `value` is clearly unintended.
 pub(super) fn what_is_odd(value: &str) -> Option<(&'static str, &'static str)> {
     let value = value.trim();
     if value.contains(|c| matches!(c, '\u{80}'..='\u{9f}' | '\u{fffd}')) {
@@ -103,7 +103,7 @@ pub(super) fn what_is_odd(value: &str) -> Option<(&'static str, &'static str)> {
 mod tests {
     use super::*;
 
-    /// As editors save `node.id=7`, a comment and a name with an umlaut.
+    /// Covers the ways in which editors save `node.id=7`, a comment, and a value with an umlaut.
     #[test]
     fn the_same_text_comes_out_however_it_was_saved() {
         let text = "node.id=7\n# ü\nbroker.rack=Süd\n";

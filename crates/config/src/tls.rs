@@ -1,4 +1,4 @@
-//! What is set for TLS: on a listener, and where this node is a client itself. Files are named here, not read.
+//! TLS settings for listeners and for this node's outgoing connections. Files are only named here, not read.
 
 use std::path::PathBuf;
 
@@ -8,38 +8,38 @@ use super::error::Problem;
 use super::listener_config::{Found, ListenerConfig};
 use super::{Config, Secret, keys};
 
-/// TLS of one listener.
+/// The TLS settings of one listener.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsConfig {
     pub listener: String,
     /// This node's key and certificates.
     pub keystore: Option<Store>,
-    /// Of an encrypted key.
+    /// Password of an encrypted private key.
     pub key_password: Option<Secret>,
-    /// The authorities that are trusted.
+    /// Trusted CA certificates.
     pub truststore: Option<Store>,
-    /// The file with the lists of revoked certificates.
+    /// Path of the certificate revocation lists (CRLs).
     pub revocations: Option<PathBuf>,
     pub client_auth: ClientAuth,
     pub versions: Vec<TlsVersion>,
-    /// By Java's names; empty for all.
+    /// Cipher suites by their Java names. Empty enables all.
     pub cipher_suites: Vec<String>,
     pub principals: PrincipalMapping,
-    /// Whether new certificates may have another name than the old ones.
+    /// Whether a renewed certificate may have a different distinguished name.
     pub allow_dn_changes: bool,
     pub allow_san_changes: bool,
-    /// Whether the name of a server must be in its certificate.
+    /// Whether the server's host name must match its certificate.
     pub checks_host_names: bool,
 }
 
-/// Where keys or certificates are.
+/// The location of keys or certificates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Store {
     File {
         path: PathBuf,
         password: Option<Secret>,
     },
-    /// PEM in the configuration itself.
+    /// PEM text in the configuration itself.
     Inline(Secret),
 }
 
@@ -57,10 +57,10 @@ pub enum TlsVersion {
 }
 
 impl TlsConfig {
-    /// Of the listener with this name, as a server.
+    /// Reads the server-side settings of the named listener.
     ///
     /// # Errors
-    /// What is set cannot be done.
+    /// The settings are invalid or unsupported.
     pub fn of_server(config: &Config, listener: &str) -> Result<Self, Problem> {
         let tls = Self::of_client(config, listener)?;
         if tls.keystore.is_none() {
@@ -83,10 +83,10 @@ impl TlsConfig {
         Ok(tls)
     }
 
-    /// Of a node that connects to this listener of another one.
+    /// Reads the settings for connecting to the named listener of another node.
     ///
     /// # Errors
-    /// What is set cannot be done.
+    /// The settings are invalid or unsupported.
     pub fn of_client(config: &Config, listener: &str) -> Result<Self, Problem> {
         let own = ListenerConfig::new(config, listener);
         no_engine_class(own)?;
@@ -94,7 +94,7 @@ impl TlsConfig {
         let principals = PrincipalMapping::parse(rules.text().unwrap_or_default())
             .map_err(|error| Problem::general(format!("{}: {error}", rules.whence)))?;
         let client_auth = own.find(keys::SSL_CLIENT_AUTH)?;
-        // As in Kafka, what is set for all listeners is not for those whose clients log in.
+        // As in Kafka, the global ssl.client.auth does not apply to SASL listeners.
         let counts = !config.protocol_of(listener).has_sasl() || client_auth.whence.starts_with("listener.");
         let client_auth = match client_auth.text().filter(|_| counts) {
             Some("required") => ClientAuth::Required,
@@ -119,7 +119,7 @@ impl TlsConfig {
     }
 }
 
-/// One that decides who is trusted must not be passed over.
+/// Rejects a custom SSL engine factory. It could decide which peers are trusted, so it must not be ignored.
 fn no_engine_class(own: ListenerConfig<'_>) -> Result<(), Problem> {
     let class = own.find(keys::SSL_ENGINE_FACTORY_CLASS)?;
     match class.text() {

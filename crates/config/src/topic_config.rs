@@ -1,4 +1,4 @@
-//! What the configuration of a topic comes to: its overrides, then the broker's layers, then the default.
+//! A topic's effective configuration: its overrides, then the broker's layers, then the defaults.
 
 use metadata::ConfigImage;
 use model::batch::TimestampType;
@@ -18,7 +18,7 @@ pub struct TopicConfig<'a> {
     overrides: &'a ConfigImage,
 }
 
-/// What storage needs of a topic's configuration.
+/// Returns the part of a topic's configuration that the storage layer needs.
 #[must_use]
 pub fn topic_log_config(
     config: &Config,
@@ -65,15 +65,16 @@ impl<'a> TopicConfig<'a> {
         Self { config, dynamic, overrides }
     }
 
-    /// The value in force.
+    /// Returns the effective value.
     ///
     /// # Panics
-    /// For a name that is no key of topics: use the constants of [`keys::topic`].
+    /// If `name` is not a topic key. Use the constants in [`keys::topic`].
     #[must_use]
     #[allow(clippy::panic)]
     pub fn value(&self, name: &str) -> Value {
         let key = keys::topic_key(name).unwrap_or_else(|| panic!("topic config {name} is not declared"));
-        // An override outside today's bounds may come from another release: the broker's value counts then.
+        // An override outside the current bounds may come from another release. The broker's value applies
+        // instead.
         if let Some(value) = self.overrides.get(name).and_then(|text| Value::parse(key, text).ok()) {
             return value;
         }
@@ -91,7 +92,7 @@ impl<'a> TopicConfig<'a> {
         }
     }
 
-    /// Of a key that only the broker has.
+    /// Returns the effective value of a broker-only key.
     fn broker_value(&self, name: &str) -> Value {
         broker_value_of_synonyms(self.config, self.dynamic, name)
     }
@@ -132,8 +133,8 @@ impl<'a> TopicConfig<'a> {
         self.value(name).to_string()
     }
 
-    /// Whether the broker has remote storage is not asked: where it has none, a topic that has records there keeps what it knows of
-    /// them.
+    /// Does not check whether the broker has remote storage. Even without it, a topic with remote records
+    /// must keep its knowledge of them.
     fn tiered(&self) -> Option<TieredConfig> {
         if self.value(topic::REMOTE_STORAGE_ENABLE) != Value::Boolean(true) {
             return None;

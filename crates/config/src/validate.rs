@@ -1,4 +1,4 @@
-//! Whether a configuration may be set at run time, answered as Kafka answers.
+//! Validates dynamic configuration changes, with the same errors as Kafka.
 
 mod broker;
 mod client_metrics;
@@ -18,10 +18,10 @@ pub use group::validate_group_configs;
 use tiered::validate_tiered;
 pub use tiered::validate_tiered_before;
 
-/// Judges one setting of a resource; `None` removes it.
+/// Validates one setting of a resource. A value of `None` removes the setting.
 ///
 /// # Errors
-/// The error that AlterConfigs and IncrementalAlterConfigs answer.
+/// Returns the error for the AlterConfigs or IncrementalAlterConfigs response.
 pub fn validate(resource: &ConfigResource, name: &str, value: Option<&str>) -> Result<(), ApiError> {
     match resource.kind {
         ConfigResourceKind::Topic => validate_topic_config(name, value),
@@ -41,7 +41,8 @@ pub fn validate_topic_config(name: &str, value: Option<&str>) -> Result<(), ApiE
     parse_optional(key, value, ErrorCode::InvalidConfig).map(drop)
 }
 
-/// Rules between the settings of one topic, after a change. What it does not override is what the broker says.
+/// Validates a topic's settings together, as they will be after a change. Keys without an override take the
+/// broker's value.
 ///
 /// # Errors
 /// INVALID_CONFIG, with Kafka's message.
@@ -70,7 +71,7 @@ pub fn validate_topic_configs(
     validate_tiered(config, &together)
 }
 
-/// Log levels of Kafka's own names, in the order of its messages.
+/// Kafka's log level names, in the order in which its error messages list them.
 pub const LOG_LEVELS: &[&str] = &["DEBUG", "ERROR", "FATAL", "INFO", "TRACE", "WARN"];
 
 /// # Errors
@@ -94,13 +95,14 @@ fn parse_optional(key: &ConfigKey, value: Option<&str>, code: ErrorCode) -> Resu
     Value::parse(key, value).map_err(|invalid| ApiError::new(code, invalid.message(key)))
 }
 
-/// Whether APPEND and SUBTRACT may be used.
+/// Returns whether the key is a list, so that APPEND and SUBTRACT apply.
 #[must_use]
 pub fn is_list(kind: ConfigResourceKind, name: &str) -> bool {
     key_of(kind, name).is_some_and(|key| key.kind == Kind::List)
 }
 
-/// What APPEND and SUBTRACT begin with where nothing is set: the key's own default, whatever this broker was started with.
+/// Returns the starting value for APPEND and SUBTRACT on an unset key: its built-in default, regardless of
+/// this broker's static configuration.
 #[must_use]
 pub fn default_value(kind: ConfigResourceKind, name: &str) -> Option<&'static str> {
     key_of(kind, name)?.default
@@ -111,7 +113,7 @@ fn key_of(kind: ConfigResourceKind, name: &str) -> Option<&'static ConfigKey> {
         ConfigResourceKind::Topic => keys::topic_key(name),
         ConfigResourceKind::Broker => keys::broker_key(name),
         ConfigResourceKind::Group => keys::group_key(name),
-        // To Kafka's controller these are text.
+        // Kafka's controller treats these as strings.
         ConfigResourceKind::ClientMetrics | ConfigResourceKind::BrokerLogger => None,
     }
 }
@@ -125,7 +127,7 @@ mod tests {
         (error.code, error.message.unwrap())
     }
 
-    /// What Apache Kafka 4.3.1 answers to the same.
+    /// The expected messages are those of Apache Kafka 4.3.1.
     #[test]
     fn refusals_are_kafka_s_word_for_word() {
         for (name, value, said) in [

@@ -1,4 +1,4 @@
-//! A value as its key's type, and what is wrong with one that is not.
+//! Typed values, with their parsing and validation.
 
 use std::fmt;
 
@@ -9,24 +9,25 @@ use super::key::{ConfigKey, Kind, Valid};
 pub enum Value {
     Null,
     Boolean(bool),
-    /// Short, int and long; within the bounds of the key's type.
+    /// A short, int or long, within the range of the key's type.
     Number(i64),
     Double(f64),
     Text(String),
     List(Vec<String>),
 }
 
-/// What is wrong with a value, in Kafka's words.
+/// An invalid value, described in Kafka's wording.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InvalidValue {
-    /// The value as Kafka's message shows it, which is after parsing where that succeeded. `None` where it shows none.
+    /// The value as Kafka's message shows it, in parsed form if parsing succeeded. `None` if the message
+    /// omits it.
     pub shown: Option<String>,
-    /// Without the key's name.
+    /// The reason, without the key's name.
     pub reason: String,
 }
 
 impl InvalidValue {
-    /// Kafka's whole sentence.
+    /// Returns Kafka's complete error message.
     #[must_use]
     pub fn message(&self, key: &ConfigKey) -> String {
         match &self.shown {
@@ -40,10 +41,10 @@ impl InvalidValue {
 }
 
 impl Value {
-    /// Reads `text` as a value of `key`.
+    /// Parses `text` as a value of `key`.
     ///
     /// # Errors
-    /// The text is not of the key's type, or the value out of its bounds.
+    /// The text is not of the key's type, or the value is out of bounds.
     pub fn parse(key: &ConfigKey, text: &str) -> Result<Self, InvalidValue> {
         let value = Self::parse_kind(key.kind, text)
             .map_err(|reason| InvalidValue { shown: Some(text.to_owned()), reason })?;
@@ -61,26 +62,26 @@ impl Value {
             Kind::Double => Self::Double(trimmed.parse().map_err(|_| not_a_number(kind))?),
             Kind::List => Self::List(parse_list(trimmed)),
             Kind::String | Kind::Class => Self::Text(trimmed.to_owned()),
-            // Blanks may be part of a secret.
+            // Whitespace may be part of a secret.
             Kind::Password => Self::Text(text.to_owned()),
         })
     }
 
-    /// The default of a key. The table's own defaults are checked by a test.
+    /// Returns a key's default. A test checks that all declared defaults are valid.
     #[must_use]
     pub fn default_of(key: &ConfigKey) -> Self {
         key.default.map_or(Self::Null, |text| Self::parse(key, text).unwrap_or(Self::Null))
     }
 }
 
-/// As Kafka sends it in DescribeConfigs; null is the empty string.
+/// Formats the value as Kafka does in DescribeConfigs. Null is the empty string.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Null => Ok(()),
             Self::Boolean(value) => write!(f, "{value}"),
             Self::Number(value) => write!(f, "{value}"),
-            // Java writes the exponent with a capital.
+            // Java writes the exponent with a capital E.
             Self::Double(value) => f.write_str(&format!("{value:?}").replace('e', "E")),
             Self::Text(value) => f.write_str(value),
             Self::List(values) => f.write_str(&values.join(",")),

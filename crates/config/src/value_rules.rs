@@ -1,21 +1,21 @@
-//! What values must be to each other, where several keys decide together (Kafka's `validateValues`). The same at start and at run
-//! time: what a start refuses cannot be set later either.
+//! Cross-key rules that match Kafka's `validateValues`. They apply both at startup and to dynamic changes, so
+//! a combination that fails startup cannot be set later either.
 
 use super::dynamic::{DynamicBrokerConfigs, broker_synonyms, is_possible_time, value_as_set};
 use super::value::parse_list;
 use super::{Config, Value, keys};
 
-/// A rule that does not hold.
+/// A violated rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Broken {
-    /// What decides, for a message that names values and places.
+    /// The keys involved, so that the message can name their values and origins.
     pub(super) keys: Vec<&'static str>,
-    /// What a broker of Kafka answers to a change that leads here.
+    /// The message with which Kafka rejects such a change.
     pub(super) said: String,
     pub(super) remedy: String,
 }
 
-/// All rules that do not hold with what is set at run time over what was set at start.
+/// Returns all rules that are violated when the dynamic settings are applied over the static ones.
 pub(super) fn broken(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<Broken> {
     let mut check = Check { config, dynamic, broken: Vec::new() };
     check.times_are_possible();
@@ -26,7 +26,7 @@ pub(super) fn broken(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<Bro
     check.broken
 }
 
-/// Kafka puts this before the sentences of its broker, and not before those of its coordinators.
+/// Kafka adds this prefix to its broker's messages, but not to its coordinators'.
 const REQUIREMENT: &str = "requirement failed: ";
 const CLEANER_BUFFER_BYTES_MIN: i64 = 1024 * 1024;
 
@@ -70,7 +70,7 @@ impl Check<'_> {
                 "0 would delete every record at once: use -1 to keep them all, or remove it for a week",
             ),
         ] {
-            // The first that is set decides.
+            // The first synonym that is set applies.
             let deciding = broker_synonyms(family).into_iter().find_map(|name| match self.value(name) {
                 Value::Number(time) => Some((name, time)),
                 _ => None,
@@ -115,7 +115,7 @@ impl Check<'_> {
         for item in overrides {
             let unreadable = |why: String| format!("Error parsing configuration property '{key}': {why}");
             let said = match item.rsplit_once(':') {
-                // What Java says.
+                // The message of the exception that Java throws here.
                 None => unreadable(format!("begin 0, end -1, length {}", item.len())),
                 Some((_, count)) if count.trim().parse::<i32>().is_err() => {
                     unreadable(format!("For input string: \"{count}\""))
@@ -185,12 +185,12 @@ impl Check<'_> {
     }
 }
 
-/// As Kafka's `Utils.validHostPattern`.
+/// Equivalent to Kafka's `Utils.validHostPattern`.
 fn is_host(text: &str) -> bool {
     text.chars().all(|c| c.is_ascii_alphanumeric() || "-%._:".contains(c))
 }
 
-/// A setting of all groups, and the keys that say how small and how large it may be.
+/// A broker-wide group setting, and the keys that hold its minimum and maximum.
 type Bounded = (&'static str, Option<&'static str>, &'static str);
 
 const BOUNDED: &[Bounded] = &[

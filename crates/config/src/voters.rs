@@ -5,7 +5,7 @@ use model::BrokerId;
 use super::listeners::split_address;
 use super::{CONTROLLER, Config, keys};
 
-/// One controller and where it listens.
+/// A controller and its address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Voter {
     pub id: BrokerId,
@@ -23,7 +23,7 @@ impl Voter {
 }
 
 impl Config {
-    /// `controller.quorum.voters`, by id.
+    /// Returns `controller.quorum.voters`, sorted by ID.
     #[must_use]
     pub fn quorum_voters(&self) -> Vec<Voter> {
         let mut voters: Vec<Voter> = self
@@ -35,7 +35,7 @@ impl Config {
         voters
     }
 
-    /// Whether this node is a controller, and one of several.
+    /// Returns whether this node is one of several controllers in `controller.quorum.voters`.
     #[must_use]
     pub fn is_voter_of_several(&self) -> bool {
         self.has_role(CONTROLLER) && self.quorum_voters().len() > 1

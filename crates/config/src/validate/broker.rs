@@ -1,4 +1,4 @@
-//! What a broker may change while it runs.
+//! Validates dynamic broker configuration.
 
 use metadata::{ConfigImage, ConfigResource};
 use model::{ApiError, ErrorCode};
@@ -8,7 +8,7 @@ use crate::key::Update;
 use crate::value_rules::broken;
 use crate::{Config, CordonedLogDirs, DynamicBrokerConfigs, Value, broker_value, keys, value::parse_list};
 
-/// `broker` is the broker's id, or empty for the default of all brokers.
+/// Validates one broker setting. `broker` is the broker's ID, or empty for the cluster-wide default.
 ///
 /// # Errors
 /// INVALID_REQUEST, with Kafka's message.
@@ -16,7 +16,7 @@ pub fn validate_broker_config(name: &str, value: Option<&str>, broker: &str) -> 
     let refused = |reason: &str| Err(ApiError::new(ErrorCode::InvalidRequest, format!("{reason}: [{name}]")));
     let base =
         name.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.')).map(|(_, base)| base);
-    // A name that is not in the table may be a plugin's.
+    // An undeclared key may belong to a plugin.
     let Some(key) = keys::broker_key(base.unwrap_or(name)) else { return Ok(()) };
     if key.update == Update::ReadOnly {
         return refused("Cannot update these configs dynamically");
@@ -35,11 +35,11 @@ pub fn validate_broker_config(name: &str, value: Option<&str>, broker: &str) -> 
     Ok(())
 }
 
-/// The settings of a listener that all brokers may have in common.
+/// Per-listener keys that may also be set cluster-wide.
 const OF_ANY_LISTENER: [&str; 3] =
     [keys::MAX_CONNECTIONS, keys::MAX_CONNECTION_CREATION_RATE, keys::NUM_NETWORK_THREADS];
 
-/// Key and trust stores: a listener has its own, and no other key needs its prefix.
+/// Keystore and truststore keys: the only ones that require a listener prefix when set dynamically.
 const OF_A_LISTENER_ALONE: [&str; 11] = [
     keys::SSL_KEYSTORE_TYPE,
     keys::SSL_KEYSTORE_LOCATION,
@@ -54,8 +54,8 @@ const OF_A_LISTENER_ALONE: [&str; 11] = [
     keys::OTTLA_SSL_CRL_LOCATION,
 ];
 
-/// Sizes of Kafka's thread pools, which may grow and shrink by half at a time. They steer nothing here, but the rule
-/// tells of typing errors.
+/// Sizes of Kafka's thread pools, which one change may at most halve or double. They have no effect here, but
+/// the rule catches typos.
 const THREADS: [&str; 6] = [
     keys::NUM_IO_THREADS,
     keys::NUM_NETWORK_THREADS,
@@ -64,13 +64,13 @@ const THREADS: [&str; 6] = [
     keys::BACKGROUND_THREADS,
     keys::LOG_CLEANER_THREADS,
 ];
-/// What Kafka can change at run time, to some extent, and this broker cannot.
+/// Keys that Kafka can change dynamically to some extent, and this broker cannot.
 const FIXED: [&str; 3] =
     [keys::LISTENERS, keys::LISTENER_SECURITY_PROTOCOL_MAP, keys::PRINCIPAL_BUILDER_CLASS];
-/// The one metrics reporter that Kafka brings along.
+/// The only metrics reporter bundled with Kafka.
 const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 
-/// The settings of a broker, or of all, compared with what is in force.
+/// Validates the new settings of one broker, or the cluster-wide defaults, against the current ones.
 ///
 /// # Errors
 /// INVALID_REQUEST, with Kafka's message.
@@ -105,7 +105,7 @@ pub fn validate_broker_configs(
              kafka.server.DynamicMetricsReporters",
         ));
     }
-    // What was wrong before is not this change's fault, and must not stand in its way.
+    // A violation that already existed must not block this change.
     let broken_before = broken(config, before);
     if let Some(broken) = broken(config, &after).into_iter().find(|broken| !broken_before.contains(broken)) {
         return Err(ApiError::new(ErrorCode::InvalidRequest, broken.said));
@@ -167,7 +167,7 @@ mod tests {
         assert!(
             why.contains("num.io.threads=17, value should not be greater than double the current value 8")
         );
-        // Taking a setting back is a change too.
+        // Removing a setting is a change too.
         let why = refusal(&[("num.io.threads", "18")], &[]).unwrap();
         assert!(
             why.contains("num.io.threads=8, value should be at least half the current value 18"),

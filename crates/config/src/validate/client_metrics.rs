@@ -1,4 +1,4 @@
-//! What a client-metrics subscription may say (KIP-714).
+//! Validates client metrics subscriptions (KIP-714).
 
 use model::{ApiError, ErrorCode};
 use regex::Regex;
@@ -7,7 +7,7 @@ use super::parse_optional;
 use crate::keys::{self, client_metrics};
 use crate::{Value, value::parse_list};
 
-/// What `match` can look at.
+/// The client attributes that `match` can test.
 const MATCH_KEYS: [&str; 6] = [
     "client_instance_id",
     "client_id",
@@ -16,7 +16,7 @@ const MATCH_KEYS: [&str; 6] = [
     "client_source_address",
     "client_source_port",
 ];
-/// Bound of a compiled condition, so that nobody can fill the memory with one.
+/// Size limit of a compiled regular expression, so that one cannot exhaust memory.
 const REGEX_BYTES_MAX: usize = 1 << 20;
 
 pub(super) fn validate_client_metrics_config(name: &str, value: Option<&str>) -> Result<(), ApiError> {
@@ -45,7 +45,7 @@ pub(super) fn validate_client_metrics_config(name: &str, value: Option<&str>) ->
     }
 }
 
-/// `key=regular expression`, or nothing.
+/// Returns whether `text` is empty or has the form `key=regular expression`.
 fn is_condition(text: &str) -> bool {
     if text.is_empty() {
         return true;

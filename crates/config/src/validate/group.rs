@@ -1,4 +1,4 @@
-//! What a group may set.
+//! Validates group configuration.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ pub(super) fn validate_group_config(name: &str, value: Option<&str>) -> Result<(
     parse_optional(key, value, ErrorCode::InvalidConfig).map(drop)
 }
 
-/// The bounds that the broker sets to its groups, and rules between the settings of one group.
+/// Checks a group's settings against the broker's bounds and against each other.
 ///
 /// # Errors
 /// INVALID_CONFIG, with Kafka's message.

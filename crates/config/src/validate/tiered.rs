@@ -1,4 +1,4 @@
-//! What Kafka wants of a topic whose segments go to remote storage.
+//! Kafka's rules for topics with tiered storage.
 
 use model::{ApiError, ErrorCode};
 
@@ -32,8 +32,8 @@ pub(super) fn validate_tiered(config: &Config, topic: &TopicConfig<'_>) -> Resul
     Ok(())
 }
 
-/// Whether a topic that has its records in remote storage may lose it: not without saying that they go. `before` and `after` are what
-/// is set for the topic.
+/// Checks that remote storage is disabled only together with consent to delete the remote data. `before` and
+/// `after` look up the topic's overrides.
 ///
 /// # Errors
 /// INVALID_CONFIG, with Kafka's message.
@@ -54,7 +54,7 @@ pub fn validate_tiered_before<'a>(
     )
 }
 
-/// Of `local.retention.*`: what `retention.*` says counts.
+/// The value of `local.retention.*` that means the same as `retention.*`.
 const AS_ALL: i64 = -2;
 
 fn local_fits_into_all(topic: &TopicConfig<'_>, local: &str, all: &str) -> Result<(), ApiError> {
