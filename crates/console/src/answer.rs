@@ -1,4 +1,4 @@
-//! What the console answers: a page's JSON, or a sentence that says what went wrong.
+//! Console responses: a page's JSON, or an error message.
 
 use std::fmt;
 
@@ -13,12 +13,12 @@ use crate::ask::Missing;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
-/// The JSON twin of a page.
+/// The JSON data of a page.
 #[derive(Debug)]
 pub(crate) struct Page {
-    /// An object.
+    /// Must be a JSON object.
     pub(crate) body: Value,
-    /// The same for a terminal; empty where no tool does it.
+    /// The equivalent shell command, or empty if no tool offers one.
     pub(crate) command: String,
     pub(crate) missing: Missing,
 }
@@ -36,7 +36,7 @@ impl Page {
     }
 }
 
-/// Why there is no answer.
+/// An error response.
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     pub(crate) status: StatusCode,
@@ -48,7 +48,7 @@ impl Failure {
         Self { status, said: said.into() }
     }
 
-    /// What was asked for makes no sense.
+    /// Returns a 400 Bad Request.
     pub(crate) fn bad(said: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, said)
     }
@@ -75,7 +75,7 @@ impl From<ClientError> for Failure {
     }
 }
 
-/// The error of a broker within a response, if it is one. `what` is what was asked about.
+/// Converts an error code from a broker's response into a `Result`. `what` names the subject of the request.
 pub(crate) fn refused(code: i16, said: Option<&str>, what: &str) -> Result<(), Failure> {
     let code = ErrorCode::from_code(code);
     if code.is_error() { Err(failed(code, said, what)) } else { Ok(()) }
@@ -86,7 +86,7 @@ fn failed(code: ErrorCode, said: Option<&str>, what: &str) -> Failure {
     Failure::new(status(code), format!("{what}: {said}"))
 }
 
-/// For a person; the name of the code where there is nothing better to say.
+/// Explains an error code to the user, falling back to the code's name.
 pub(crate) fn meaning(code: ErrorCode) -> String {
     let said = match code {
         ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId => "there is no such topic",

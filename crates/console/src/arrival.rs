@@ -1,29 +1,31 @@
-//! How a request has come, as whoever serves the console says with each connection.
+//! The transport security of a request, which the hosting server attaches to each connection.
 
 use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
 
 use crate::answer::Failure;
 use crate::forwarded;
 
-/// An extension of requests.
+/// A request extension that tells whether the request used TLS.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Arrival {
-    /// Within TLS, as far as the browser knows.
+    /// The browser's connection uses TLS.
     Encrypted,
-    /// From this machine, or where there is no TLS to be had.
+    /// Plaintext from this machine, or to a console without TLS.
     #[default]
     Plain,
-    /// From another machine, without the TLS that there is: whoever listens on the way could read passwords.
+    /// Plaintext from another machine although TLS is available. An eavesdropper could read passwords.
     Unprotected,
 }
 
 impl Arrival {
-    /// A proxy says that the browser's part of the way is within TLS. Whoever says so himself knows what he does.
+    /// Returns `Encrypted` if a proxy reports that the browser used TLS. A client that sets the header itself
+    /// does so deliberately.
     pub(crate) fn behind_proxy(self, headers: &HeaderMap) -> Self {
         if forwarded::is_encrypted(headers) { Self::Encrypted } else { self }
     }
 
-    /// Where the request should go instead, if not here.
+    /// Returns the HTTPS URL to redirect to if the request is unprotected. Such a request fails unless it is
+    /// a GET.
     pub(crate) fn elsewhere(
         self,
         method: &Method,
@@ -39,7 +41,8 @@ impl Arrival {
         if *method == Method::GET {
             return Ok(Some(format!("https://{host}{path}")));
         }
-        // What it says was readable already: it is not to become a habit.
+        // The body has already been sent in plaintext. Fail instead of redirecting, so that the client stops
+        // doing this.
         let said = format!("this console speaks TLS: send this to https://{host}{path}");
         Err(Failure::new(StatusCode::FORBIDDEN, said))
     }

@@ -1,5 +1,5 @@
-//! Asking many brokers at once. One that is down is waited for only a moment, and what it would have said is named as missing:
-//! a page has what the others know.
+//! Concurrent requests to many brokers. A broker that is down causes only a short wait and is reported as
+//! missing, so a page still shows the other brokers' data.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use crate::user::User;
 
 /// How long a page waits for one broker.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(3);
-/// Gaps that are told one by one.
+/// Maximum number of gaps that are listed individually.
 const GAPS_MAX: usize = 20;
 
-/// What could not be had, and why.
+/// The data that a page could not get, with the reasons.
 #[derive(Debug, Default)]
 pub(crate) struct Missing {
     gaps: Vec<(String, String)>,
@@ -26,7 +26,7 @@ pub(crate) struct Missing {
 }
 
 impl Missing {
-    /// A thing that is missing in several ways is told of once.
+    /// Records a gap. Only the first reason for each `what` is kept.
     pub(crate) fn add(&mut self, what: impl Into<String>, why: impl Display) {
         let what = what.into();
         if self.has(&what) {
@@ -43,7 +43,7 @@ impl Missing {
         self.gaps.iter().any(|(known, _)| known == what)
     }
 
-    /// Those of `brokers` that did not answer.
+    /// Returns those of `brokers` that did not respond.
     pub(crate) fn silent(&self, brokers: &[BrokerId]) -> impl Iterator<Item = BrokerId> {
         brokers.iter().copied().filter(|broker| self.has(&name(*broker)))
     }
@@ -63,8 +63,8 @@ fn name(broker: BrokerId) -> String {
     format!("broker {}", broker.0)
 }
 
-/// The answers of those who gave one in time. Who is missing already is not waited for again: however much a page asks, a broker that
-/// is down costs it [`PATIENCE`] once.
+/// Sends each request to its broker and returns the responses that arrive in time. Skips brokers that are
+/// already missing, so a broker that is down costs a page [`PATIENCE`] only once.
 pub(crate) async fn each<Q: Request>(
     user: &User,
     requests: Vec<(BrokerId, Q)>,
@@ -87,13 +87,13 @@ pub(crate) async fn each<Q: Request>(
         }
     }
     if answers.len() < count {
-        // One that came back with another address is found there by the next look.
+        // Refresh metadata, so that the next request finds a broker that restarted at another address.
         drop(timeout(PATIENCE, user.cluster.metadata(Topics::None)).await);
     }
     answers
 }
 
-/// The same question to all.
+/// Sends the same request to all `brokers`.
 pub(crate) async fn all<Q: Request + Clone>(
     user: &User,
     brokers: &[BrokerId],

@@ -1,4 +1,4 @@
-//! The pages themselves: plain files within the program, served as they are.
+//! Static assets, embedded in the binary and served unchanged.
 
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
@@ -11,7 +11,7 @@ const SVG: &str = "image/svg+xml";
 
 macro_rules! assets {
     ($($path:literal: $kind:ident,)*) => {
-        /// Path below `/assets/`, type, content.
+        /// Path below `/assets/`, content type, and content.
         const ASSETS: &[(&str, &str, &str)] = &[$(($path, $kind, include_str!(concat!("web/", $path))),)*];
     };
 }
@@ -41,10 +41,10 @@ assets! {
     "pages/transactions.js": SCRIPT,
 }
 
-/// The one HTML file; its scripts draw the page that the address names.
+/// The only HTML file. Its scripts render the page that the URL names.
 pub(crate) const SHELL: &str = "index.html";
 
-/// `None`: there is no such file. A browser that has this very program's files is told so.
+/// Serves an asset, or returns `None` if it does not exist. Responds with 304 if the browser's ETag matches.
 pub(crate) fn asset(path: &str, version: &str, headers: &HeaderMap) -> Option<Response> {
     let (_, kind, content) = ASSETS.iter().find(|(known, ..)| *known == path)?;
     let tag = format!("\"{version}-{:x}\"", checksum(content));
@@ -55,7 +55,7 @@ pub(crate) fn asset(path: &str, version: &str, headers: &HeaderMap) -> Option<Re
     }
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
-    // Asked about each time, so that a newer broker brings its own pages.
+    // Revalidate on every use, so that an upgraded broker's pages take effect.
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     if let Ok(tag) = HeaderValue::from_str(&tag) {
         headers.insert(header::ETAG, tag);
@@ -63,7 +63,7 @@ pub(crate) fn asset(path: &str, version: &str, headers: &HeaderMap) -> Option<Re
     Some(response)
 }
 
-/// FNV-1a: tells versions of a file apart, and is no protection.
+/// Computes FNV-1a, which distinguishes versions of a file but is not cryptographic.
 fn checksum(content: &str) -> u64 {
     content
         .bytes()

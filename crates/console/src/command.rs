@@ -1,36 +1,38 @@
-//! The same for a terminal: a line of Kafka's tools that does what a page shows.
+//! Builds the shell command that is equivalent to a page.
 
-/// A command line that can be pasted into a shell, whatever users have called their things.
+/// A command line that is safe to paste into a shell, whatever names users have chosen.
 #[derive(Debug)]
 pub(crate) struct Command(String);
 
 impl Command {
-    /// `tool` of Kafka's `bin`, at this broker. `needs_login`: the tool is told where the user's login is.
+    /// Starts a call of Kafka's `tool` against this broker. With `needs_login`, it refers to a credentials
+    /// file.
     pub(crate) fn new(tool: &str, bootstrap: &str, needs_login: bool) -> Self {
         let login = if needs_login { " --command-config client.properties" } else { "" };
         Self(format!("{tool} --bootstrap-server {}{login}", quoted(bootstrap)))
     }
 
-    /// A verb of `ottla`, for what Kafka's tools cannot do as well.
+    /// Starts an `ottla` command, for tasks that Kafka's tools handle less well.
     pub(crate) fn of_ottla(verb: &str, bootstrap: &str, needs_login: bool) -> Self {
         let login = if needs_login { " --config client.properties" } else { "" };
         Self(format!("ottla {verb} --brokers {}{login}", quoted(bootstrap)))
     }
 
-    /// Words of ours.
+    /// Appends trusted text without quoting.
     pub(crate) fn with(mut self, words: &str) -> Self {
         self.0.push(' ');
         self.0.push_str(words);
         self
     }
 
-    /// A word of somebody else's that is no option, whatever it begins with.
+    /// Appends an untrusted positional argument, which is never parsed as an option even if it starts with a
+    /// dash.
     pub(crate) fn argument(self, value: &str) -> Self {
         let separator = if value.starts_with('-') { "-- " } else { "" };
         self.with(&format!("{separator}{}", quoted(value)))
     }
 
-    /// An option with a value of somebody else's.
+    /// Appends an option with an untrusted value.
     pub(crate) fn option(mut self, name: &str, value: &str) -> Self {
         self.0.push_str(&format!(" {name} {}", quoted(value)));
         self
@@ -43,7 +45,7 @@ impl From<Command> for String {
     }
 }
 
-/// One word for a shell. Control characters are written as escapes: pasted as they are, a line feed would run what was copied.
+/// Quotes one shell word. Control characters are escaped, because a pasted line feed would run the command.
 pub(crate) fn quoted(word: &str) -> String {
     let is_plain = |sign: char| sign.is_ascii_alphanumeric() || "._-:/,=@%+".contains(sign);
     if !word.is_empty() && word.chars().all(is_plain) {

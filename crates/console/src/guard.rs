@@ -1,11 +1,11 @@
-//! Who may call. The console changes data and is reached from a browser that also shows the pages of strangers: none of
-//! those may read here or write here, whatever name they have given this machine.
+//! Protection against cross-site requests. The console changes data, and the user's browser also shows
+//! untrusted pages. None of those may read or write here, whatever host name they use for this machine.
 //!
-//! - A page whose name was made to point here (DNS rebinding) sends its own name as `Host`: only names that are known, and
-//!   addresses, which no name server has a say in, are answered.
-//! - A page of another origin cannot send [`WRITE_HEADER`] without asking first, and nobody answers that question. Browsers say
-//!   where a request comes from, too, and that is looked at.
-//! - What a page of the console may load and run is told by [`CONTENT_POLICY`]: files of this server, no inline scripts.
+//! - DNS rebinding: the attacking page sends its own name as `Host`. Only known names and IP addresses, which
+//!   DNS cannot redirect, are accepted.
+//! - Cross-origin writes: another origin cannot send [`WRITE_HEADER`] without a CORS preflight, which is
+//!   never granted. The browser's `Origin` and `Sec-Fetch-Site` headers are checked too.
+//! - Script injection: [`CONTENT_POLICY`] allows only files from this server, and no inline scripts.
 
 use std::net::IpAddr;
 
@@ -14,7 +14,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header}
 use crate::answer::Failure;
 use crate::forwarded;
 
-/// On every request that changes something.
+/// Required on every request that changes something.
 pub(crate) const WRITE_HEADER: HeaderName = HeaderName::from_static("x-ottla-console");
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
@@ -22,7 +22,7 @@ const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
 const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
                               base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// Sent with every answer.
+/// Security headers of every response.
 const HEADERS: [(HeaderName, &str); 7] = [
     (header::CONTENT_SECURITY_POLICY, CONTENT_POLICY),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -39,12 +39,12 @@ pub(crate) struct Guard {
 }
 
 impl Guard {
-    /// `names`: of this machine, beside `localhost`.
+    /// `names` are this machine's host names other than `localhost`.
     pub(crate) fn new(names: &[String]) -> Self {
         Self { names: names.iter().map(|name| name.to_ascii_lowercase()).collect() }
     }
 
-    /// Whether the request is one that the console's own pages would send, or a person.
+    /// Checks that the request comes from the console's own pages, or directly from a user.
     pub(crate) fn check(&self, method: &Method, headers: &HeaderMap) -> Result<(), Failure> {
         let text = |name: &HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
         let host = text(&header::HOST).unwrap_or_default();
@@ -58,13 +58,13 @@ impl Guard {
         let site = text(&FETCH_SITE);
         let is_foreign = site.is_some_and(|site| site != "same-origin" && site != "none");
         if *method == Method::GET || *method == Method::HEAD {
-            // A link somewhere else may lead here, but no other page gets an answer.
+            // Other sites may link here, but may not read responses.
             let is_link = text(&FETCH_MODE) == Some("navigate");
             return if is_foreign && !is_link { Err(foreign()) } else { Ok(()) };
         }
         let origin =
             text(&header::ORIGIN).map(|origin| origin.split_once("://").map_or(origin, |(_, host)| host));
-        // Browsers say more than that only within TLS and on this machine.
+        // Browsers send Sec-Fetch-Site only over TLS and to localhost. Otherwise fall back to Origin.
         if is_foreign || site.is_none() && origin.is_some_and(|origin| !is_own(origin, host, headers)) {
             return Err(foreign());
         }
@@ -84,7 +84,7 @@ impl Guard {
     }
 }
 
-/// Whether an origin is what the browser calls the console.
+/// Returns whether `origin` matches the host name under which the browser reaches the console.
 fn is_own(origin: &str, host: &str, headers: &HeaderMap) -> bool {
     let forwarded = forwarded::host(headers);
     let is_called = |name: &str| forwarded.is_some_and(|host| host.eq_ignore_ascii_case(name));
@@ -95,7 +95,7 @@ fn foreign() -> Failure {
     Failure::new(StatusCode::FORBIDDEN, "this request comes from a page of another site")
 }
 
-/// Of `name:port`, where an IPv6 address is in brackets.
+/// Strips the port from `name:port`, and the brackets from an IPv6 address.
 fn host_name(host: &str) -> &str {
     if let Some(rest) = host.strip_prefix('[') {
         return rest.split_once(']').map_or("", |(address, _)| address);
@@ -103,7 +103,7 @@ fn host_name(host: &str) -> &str {
     host.split_once(':').map_or(host, |(name, _)| name)
 }
 
-/// Tells the browser what it may do with an answer. What an answer says itself stays.
+/// Adds the security headers, keeping any that the response already has.
 pub(crate) fn protect(headers: &mut HeaderMap) {
     for (name, value) in HEADERS {
         headers.entry(name).or_insert(HeaderValue::from_static(value));
@@ -133,7 +133,7 @@ mod tests {
         {
             let refused = Err(StatusCode::MISDIRECTED_REQUEST);
             assert_eq!(checked(&Method::GET, &[("host", host)]), refused, "{host}");
-            // Scripts of such a page can say what they like.
+            // Scripts of a rebinding page can set any header.
             let forwarded = ("x-forwarded-host", "localhost:9645");
             assert_eq!(checked(&Method::GET, &[("host", host), forwarded]), refused, "{host}");
         }
@@ -148,7 +148,7 @@ mod tests {
             (vec![host, own], Ok(())),
             (vec![host, own, ("origin", "http://localhost:9645")], Ok(())),
             (vec![host, own, ("sec-fetch-site", "same-origin")], Ok(())),
-            // A proxy in front has another name; the browser knows that it is the same site.
+            // A reverse proxy has another name, but the browser knows that the origin is the same.
             (
                 vec![host, own, ("sec-fetch-site", "same-origin"), ("origin", "https://console.example")],
                 Ok(()),

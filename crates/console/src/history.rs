@@ -1,4 +1,5 @@
-//! The lag of groups over the last day, a point a minute, kept in memory for one user. Pure; [`crate::watching`] fills it.
+//! One user's in-memory history of group lag: one point per minute over the last day. Pure;
+//! [`crate::watching`] fills it.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -8,15 +9,15 @@ use serde_json::{Value, json};
 const MINUTE_MS: i64 = 60_000;
 /// A day.
 const MINUTES_KEPT: i64 = 24 * 60;
-/// More groups have no curve: with all their points they take 4 MB.
+/// Maximum number of groups with a history. At full length, these take 4 MB.
 const GROUPS_MAX: usize = 256;
-/// Points of a curve in a list.
+/// Number of points per curve on list pages.
 const FEW: usize = 48;
 
 /// Topic, partition and offset of a record.
 pub(crate) type Spot = (String, i32, i64);
 
-/// How far behind a group is now.
+/// A group's current lag.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lag<'a> {
     pub(crate) group: &'a str,
@@ -30,25 +31,25 @@ pub(crate) struct History(Mutex<Kept>);
 
 #[derive(Debug, Default)]
 struct Kept {
-    /// When the first look was, in minutes since 1970.
+    /// Time of the first sample, in minutes since the epoch.
     since: Option<i64>,
     is_looking: bool,
     used: i64,
     curves: BTreeMap<String, Curve>,
-    /// When records were written that groups read next.
+    /// Cached timestamps of the records that groups will read next.
     dates: HashMap<Spot, i64>,
 }
 
-/// Points in the order of time. Where nothing changes there are only the two ends.
+/// Points in time order. A flat stretch is stored as just its two ends.
 #[derive(Debug, Default, PartialEq)]
 struct Curve(VecDeque<Point>);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Point {
-    /// Since 1970.
+    /// Minutes since the epoch.
     minute: u32,
     records: u32,
-    /// `u32::MAX`: unknown.
+    /// Lag in seconds. `u32::MAX` means unknown.
     seconds: u32,
 }
 
@@ -79,7 +80,7 @@ impl Curve {
         }
     }
 
-    /// At most `max` points, each the highest of its neighbours, so that no peak is lost.
+    /// Downsamples to at most `max` points, keeping the highest of each chunk so that no peak is lost.
     fn thinned(&self, max: usize) -> Vec<Point> {
         let each = self.0.len().div_ceil(max.max(1)).max(1);
         let points: Vec<Point> = self.0.iter().copied().collect();
@@ -88,14 +89,16 @@ impl Curve {
 }
 
 impl History {
-    /// Somebody looks at the curves. True if nobody fills them yet, and the caller must see to it.
+    /// Records that the history is in use. Returns `true` if no sampling task is running, in which case the
+    /// caller must start one.
     pub(crate) fn begins_use(&self, now: i64) -> bool {
         let mut kept = self.0.lock();
         kept.used = now;
         !std::mem::replace(&mut kept.is_looking, true)
     }
 
-    /// Whether nobody has looked for a day: then everything is forgotten, and whoever fills the curves stops.
+    /// Clears the history if it has been unused for a day. Returns `true` in that case, and the sampling task
+    /// must stop.
     pub(crate) fn ends_use(&self, now: i64) -> bool {
         let mut kept = self.0.lock();
         let is_over = now - kept.used > MINUTES_KEPT * MINUTE_MS;
@@ -118,17 +121,17 @@ impl History {
         kept.curves.retain(|_, curve| curve.0.back().is_some_and(|last| i64::from(last.minute) >= oldest));
     }
 
-    /// Since when there are curves, in milliseconds.
+    /// Returns the start of the history, in milliseconds since the epoch.
     pub(crate) fn since(&self) -> Option<i64> {
         self.0.lock().since.map(|minute| minute * MINUTE_MS)
     }
 
-    /// Triples of time, records and seconds.
+    /// Returns a group's curve as triples of time, lag in records and lag in seconds.
     pub(crate) fn curve(&self, group: &str) -> Value {
         self.points(group, usize::MAX)
     }
 
-    /// For a list: few points.
+    /// Returns a downsampled curve for list pages.
     pub(crate) fn small_curve(&self, group: &str) -> Value {
         self.points(group, FEW)
     }
@@ -139,12 +142,12 @@ impl History {
         points.into_iter().map(Point::to_json).collect()
     }
 
-    /// When the record was written, if that was looked at before.
+    /// Returns the record's cached timestamp, if any.
     pub(crate) fn date(&self, spot: &Spot) -> Option<i64> {
         self.0.lock().dates.get(spot).copied()
     }
 
-    /// Only what the last look was about is kept.
+    /// Replaces the timestamp cache, so that it holds only the records of the latest check.
     pub(crate) fn remember(&self, dates: HashMap<Spot, i64>) {
         self.0.lock().dates = dates;
     }

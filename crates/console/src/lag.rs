@@ -1,4 +1,4 @@
-//! Who reads what, and how far behind.
+//! Groups' committed offsets and lag.
 
 mod unread;
 
@@ -16,7 +16,7 @@ use crate::offsets::{LATEST, Place, find};
 use crate::topology::Topology;
 use crate::user::User;
 
-/// Members of a share group have no offsets of their own.
+/// The type of share groups, whose members do not commit offsets.
 pub(crate) const SHARE: &str = "share";
 
 /// A group that commits offsets.
@@ -30,16 +30,16 @@ pub(crate) struct Group {
     pub(crate) positions: Vec<Position>,
 }
 
-/// Where a group is in one partition.
+/// A group's position in one partition.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Position {
     pub(crate) topic: String,
     pub(crate) partition: i32,
-    /// The next record that the group reads.
+    /// Offset of the next record that the group will read.
     pub(crate) committed: i64,
-    /// Unknown where the leader does not answer, or the topic is gone.
+    /// End offset. `None` if the leader does not respond or the topic is gone.
     pub(crate) end: Option<i64>,
-    /// When the first record was written that the group has not read.
+    /// Timestamp of the group's first unread record.
     pub(crate) unread_since: Option<i64>,
 }
 
@@ -48,7 +48,7 @@ impl Position {
         self.end.map(|end| (end - self.committed).max(0))
     }
 
-    /// How long the oldest unread record has been waiting; 0 when there is none.
+    /// Returns the age of the oldest unread record, or 0 if there is none.
     pub(crate) fn behind_ms(&self, now: i64) -> Option<i64> {
         match self.lag()? {
             0 => Some(0),
@@ -62,20 +62,20 @@ impl Group {
         total_lag(self.positions.iter())
     }
 
-    /// Of the partition that is furthest behind.
+    /// Returns the time lag of the partition that is furthest behind.
     pub(crate) fn behind_ms(&self, now: i64) -> Option<i64> {
         self.positions.iter().filter_map(|position| position.behind_ms(now)).max()
     }
 }
 
-/// Records that are waiting, as far as is known. None are only where all is known.
+/// Returns the sum of the known lags. A sum of 0 is reported only if every partition's lag is known.
 pub(crate) fn total_lag<'a>(positions: impl Iterator<Item = &'a Position>) -> Option<i64> {
     let lags: Vec<Option<i64>> = positions.map(Position::lag).collect();
     let known: i64 = lags.iter().flatten().sum();
     (known > 0 || lags.iter().all(Option::is_some)).then_some(known)
 }
 
-/// A group as it is listed.
+/// An entry of a ListGroups response.
 #[derive(Clone, Debug)]
 pub(crate) struct Listed {
     pub(crate) id: String,
@@ -84,7 +84,7 @@ pub(crate) struct Listed {
     pub(crate) coordinator: BrokerId,
 }
 
-/// All groups of all coordinators.
+/// Lists the groups of all coordinators.
 pub(crate) async fn groups(user: &User, brokers: &[BrokerId], missing: &mut Missing) -> Vec<Listed> {
     let mut listed = BTreeMap::new();
     for (coordinator, response) in all(user, brokers, &ListGroupsRequest::default(), missing).await {
@@ -102,7 +102,7 @@ pub(crate) async fn groups(user: &User, brokers: &[BrokerId], missing: &mut Miss
     listed.into_values().collect()
 }
 
-/// Where these groups are, and when the records were written that they read next.
+/// Fetches the groups' committed offsets, the end offsets, and the timestamps of their first unread records.
 pub(crate) async fn positions(
     user: &User,
     topology: &Topology,
@@ -112,7 +112,7 @@ pub(crate) async fn positions(
     let readers: Vec<Listed> = listed.into_iter().filter(|group| group.kind != SHARE).collect();
     let mut asked: BTreeMap<BrokerId, Vec<OffsetFetchRequestGroup>> = BTreeMap::new();
     for group in &readers {
-        // No topics: all.
+        // `None` requests all topics.
         let wanted = OffsetFetchRequestGroup {
             group_id: (&*group.id).into(),
             topics: None,
@@ -167,7 +167,7 @@ fn group_positions(group: OffsetFetchResponseGroup, topology: &Topology) -> Vec<
     positions
 }
 
-/// A topic that the user may not see, or that is deleted.
+/// Returns a placeholder name for a topic that is deleted or hidden from the user.
 fn gone(id: Uuid) -> String {
     format!("(topic {id})")
 }
@@ -188,7 +188,7 @@ mod tests {
         ]);
         assert_eq!((both.lag(), both.behind_ms(4000)), (Some(4), Some(3000)));
         assert_eq!(group(vec![position(7, Some(7), None)]).behind_ms(4000), Some(0));
-        // A log that was cut ends before what was committed.
+        // A truncated log can end before the committed offset.
         assert_eq!(position(9, Some(7), None).lag(), Some(0));
         assert_eq!(group(vec![position(5, Some(9), None)]).behind_ms(4000), None);
         assert_eq!(group(Vec::new()).behind_ms(4000), None);

@@ -1,12 +1,13 @@
-//! The console: pages in a browser that show a cluster and change a little of it.
+//! The web console, which shows a cluster and supports a few changes to it.
 //!
-//! A client like any other: it speaks the protocol with the rights of its user, and knows nothing of the broker that serves
-//! it but an address. [`router`] is made with the first request; until then the console is a socket that listens.
+//! It is an ordinary client: it speaks the Kafka protocol with its user's permissions, and knows only the
+//! address of the broker that hosts it. [`router`] is built on the first request; until then the console is
+//! just a listening socket.
 //!
 //! ```text
-//! browser ──▶ guard ──▶ routes ──┬─▶ assets    the pages: HTML, CSS and JavaScript within the program
-//!                                ├─▶ sessions  who is asking
-//!                                └─▶ pages/*   each asks the brokers and answers with JSON
+//! browser ──▶ guard ──▶ routes ──┬─▶ assets    HTML, CSS and JavaScript embedded in the binary
+//!                                ├─▶ sessions  user authentication
+//!                                └─▶ pages/*   query the brokers and return JSON
 //! ```
 
 mod answer;

@@ -1,4 +1,4 @@
-//! Where partitions begin and end, and which offset belongs to a time.
+//! Looks up start offsets, end offsets and offsets by timestamp.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -13,14 +13,14 @@ use crate::user::User;
 /// A partition: topic and index.
 pub(crate) type Place = (String, i32);
 
-/// Instead of a time: the offset that the next record gets.
+/// The special timestamp for the end offset.
 pub(crate) const LATEST: i64 = -1;
-/// Instead of a time: the first offset that is still there.
+/// The special timestamp for the log start offset.
 pub(crate) const EARLIEST: i64 = -2;
-/// Of the user of a cluster, not of a replica.
+/// The replica ID of a consumer.
 const CONSUMER: i32 = -1;
 
-/// For each partition the first offset whose record is not older than `time`; −1 where there is none.
+/// Returns each partition's first offset at or after `time`, or −1 if there is none.
 pub(crate) async fn find(
     user: &User,
     topology: &Topology,

@@ -1,26 +1,27 @@
-//! What the console is told by whoever serves it.
+//! Options that the hosting server passes to the console.
 
 use model::Millis;
 use network::peer::PeerSecurity;
 use security::Mechanism;
 
-/// Where the cluster is, and how the console may be reached.
+/// The cluster's address, and the ways in which the console may be reached.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// Host and port of a broker.
     pub bootstrap: (String, u16),
-    /// TLS of the brokers, if they speak it.
+    /// TLS settings for connections to brokers, if they use TLS.
     pub security: PeerSecurity,
-    /// How users log in. Empty: nobody has to.
+    /// SASL mechanisms for authenticating users. Empty if no authentication is required.
     pub mechanisms: Vec<Mechanism>,
-    /// What this machine is called, beside `localhost` and its addresses.
+    /// This machine's host names, other than `localhost` and its IP addresses.
     pub names: Vec<String>,
-    /// The console's own port. Browsers send cookies to all ports of a host, so the session's is named after it.
+    /// The console's own port. The session cookie is named after it, because browsers send cookies to all
+    /// ports of a host.
     pub port: u16,
-    /// `host:port` for tools, as clients are told.
+    /// The advertised `host:port`, for use in shell commands.
     pub advertised: String,
     pub version: &'static str,
-    /// Milliseconds since 1970.
+    /// Returns the time in milliseconds since the epoch.
     pub now: fn() -> Millis,
 }
 

@@ -1,4 +1,4 @@
-//! The pages, one file each. A page asks the brokers, a pure function makes JSON of what they say.
+//! The pages, one per file. Each queries the brokers, and a pure function turns the responses into JSON.
 
 pub(crate) mod acls;
 pub(crate) mod brokers;

@@ -1,4 +1,4 @@
-//! A password on its way from a form to the brokers: never shown, in no log, answer or error.
+//! A password submitted in a form. It never appears in a log, response or error.
 
 use config::Secret;
 use serde::{Deserialize, Deserializer};
@@ -7,7 +7,7 @@ use serde_json::Value;
 #[derive(Debug)]
 pub(crate) struct Password(pub(crate) Secret);
 
-/// By hand, as what serde says of a wrong type has the value in it.
+/// Implemented by hand, because serde's error for a wrong type would include the value.
 impl<'de> Deserialize<'de> for Password {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match Value::deserialize(deserializer)? {

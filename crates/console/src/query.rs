@@ -1,10 +1,10 @@
-//! Paths and queries of addresses, decoded.
+//! Decodes URL paths and query strings.
 
 use std::str::FromStr;
 
 use crate::answer::Failure;
 
-/// What stands behind the `?`.
+/// A parsed query string.
 #[derive(Debug, Default)]
 pub(crate) struct Query(Vec<(String, String)>);
 
@@ -17,7 +17,7 @@ impl Query {
         pairs.collect::<Result<_, Failure>>().map(Self)
     }
 
-    /// `None` for what is absent or empty: forms send all their fields.
+    /// Returns a parameter. An empty one counts as absent, because forms send all their fields.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         let found = self.0.iter().find(|(known, value)| known == name && !value.is_empty());
         found.map(|(_, value)| &**value)
@@ -33,7 +33,7 @@ impl Query {
     }
 }
 
-/// The parts of a path between its slashes; a part may have a slash itself, as `%2F`.
+/// Splits a path into decoded segments. A segment may contain a slash, encoded as `%2F`.
 pub(crate) fn segments(path: &str) -> Result<Vec<String>, Failure> {
     path.split('/').filter(|part| !part.is_empty()).map(decoded).collect()
 }

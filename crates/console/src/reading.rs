@@ -1,4 +1,4 @@
-//! Records of a partition, read without a group.
+//! Reads a partition's records without a consumer group.
 
 mod filter;
 mod search;
@@ -18,13 +18,13 @@ pub(crate) use filter::Filter;
 pub(crate) use search::{Direction, Range, Search, Source};
 pub(crate) use shown::{full, row};
 
-/// What one batch may have when it is decompressed.
+/// Maximum decompressed size of one batch.
 const BLOCK_BYTES_MAX: usize = 64 << 20;
 const READ_COMMITTED: i8 = 1;
-/// Not a replica.
+/// The replica ID of a consumer.
 const CONSUMER: i32 = -1;
 
-/// Where to read.
+/// A partition and the offset to read from.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Wanted {
     pub(crate) topic: String,
@@ -32,7 +32,7 @@ pub(crate) struct Wanted {
     pub(crate) offset: i64,
 }
 
-/// A record with its place.
+/// A record with its offset and timestamp.
 #[derive(Debug)]
 pub(crate) struct Seen<'a> {
     pub(crate) offset: i64,
@@ -40,7 +40,7 @@ pub(crate) struct Seen<'a> {
     pub(crate) record: Record<'a>,
 }
 
-/// Committed records from one partition, without waiting for any.
+/// Fetches committed records from one partition, without waiting for new ones.
 pub(crate) async fn fetch(
     cluster: &Cluster,
     leader: BrokerId,
@@ -62,7 +62,8 @@ pub(crate) async fn fetch(
     Ok(data)
 }
 
-/// Committed records from partitions of one topic; waits for the first one, up to `max_wait_ms`.
+/// Fetches committed records from several partitions of one topic. Waits up to `max_wait_ms` for the first
+/// record.
 pub(crate) async fn fetch_many(
     cluster: &Cluster,
     leader: BrokerId,
@@ -89,7 +90,7 @@ pub(crate) async fn fetch_many(
         min_bytes: 1,
         max_bytes: bytes_max,
         isolation_level: READ_COMMITTED,
-        // No session.
+        // No fetch session.
         session_epoch: -1,
         topics: vec![topic],
         ..FetchRequest::default()
@@ -102,8 +103,8 @@ pub(crate) async fn fetch_many(
     Ok(response.responses.into_iter().flat_map(|topic| topic.partitions).collect())
 }
 
-/// Hands on the records from offset `from` on, without those of aborted transactions and the markers of transactions. The result is
-/// the offset to go on with: `from` itself when there was nothing, or nothing that can be read.
+/// Calls `see` for each record at or after `from`, skipping aborted records and transaction markers. Returns
+/// the next offset to fetch, which is `from` if there was nothing readable.
 pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&Seen<'_>)) -> i64 {
     let Records::Bytes(bytes) = &data.records else { return from };
     let mut aborted = Aborted::new(data);
@@ -135,9 +136,9 @@ pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&Seen<'
     next
 }
 
-/// The transactions of an answer that did not come to be.
+/// Tracks the aborted transactions of a fetch response.
 struct Aborted {
-    /// First offset and producer, in the order of offsets.
+    /// First offset and producer ID of each transaction not yet reached, in descending order of offset.
     ahead: Vec<(i64, i64)>,
     producers: BTreeSet<i64>,
 }
@@ -150,7 +151,7 @@ impl Aborted {
         Self { ahead, producers: BTreeSet::new() }
     }
 
-    /// Whether the batch has nothing for readers.
+    /// Returns whether to skip the batch, because it is aborted or a control batch.
     fn covers(&mut self, header: &BatchHeader, batch: &[u8]) -> bool {
         while let Some((_, producer)) = self.ahead.pop_if(|(first, _)| *first <= header.last_offset().0) {
             self.producers.insert(producer);

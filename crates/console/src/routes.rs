@@ -1,4 +1,5 @@
-//! Which address is which page. `/topics` is the page, `/api/topics` its JSON; so is `/topics` for who accepts JSON and no HTML.
+//! Routes URLs to pages. `/topics` serves the page and `/api/topics` its JSON. `/topics` also serves JSON to
+//! a client that accepts JSON but not HTML.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,9 +29,9 @@ use crate::query::{Query, segments};
 use crate::sessions::Sessions;
 use crate::user::User;
 
-/// The largest request: a record with its headers.
+/// Maximum size of a request body. The largest is a record with its headers.
 const BODY_BYTES_MAX: usize = 4 << 20;
-/// All of it must have come by then: connections are few.
+/// Time limit for receiving a request body, because connections are limited.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 const API: &str = "api";
 
@@ -42,7 +43,7 @@ struct Console {
     tails: tail::Tails,
 }
 
-/// Everything that the console serves.
+/// Returns the router for all console URLs.
 pub fn router(options: Options) -> Router {
     let options = Arc::new(options);
     let console = Arc::new(Console {
@@ -146,7 +147,7 @@ impl Console {
         }
     }
 
-    /// Who is asking, and what runs here.
+    /// Returns the current user and the broker's version and address.
     fn session(&self, user: &User) -> Page {
         let body = json!({
             "user": user.name,

@@ -1,5 +1,5 @@
-//! Who is asking. Where the brokers want to know their clients, a user logs in here as well, and the console uses that login for
-//! all that this user does. There are no other rights than those of the brokers.
+//! User sessions. If the brokers require authentication, users log in to the console, which then uses their
+//! credentials for all their requests. Only the brokers decide permissions.
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
@@ -17,16 +17,16 @@ use crate::arrival::Arrival;
 use crate::options::Options;
 use crate::user::User;
 
-/// A session ends when it was not used for so long.
+/// Idle time after which a session expires.
 const IDLE_MAX_MS: i64 = 8 * 3600 * 1000;
 const SESSIONS_MAX: usize = 200;
-/// Logins that are tried at once. The brokers hold back the answer to a wrong one.
+/// Maximum number of concurrent login attempts. Brokers delay their response to a failed one.
 const LOGINS_AT_ONCE: usize = 4;
 
 #[derive(Debug)]
 pub(crate) struct Sessions {
     options: Arc<Options>,
-    /// Where nobody has to log in.
+    /// The shared user when no authentication is required.
     anybody: OnceLock<Arc<User>>,
     open: Mutex<HashMap<String, Session>>,
     logins: Semaphore,
@@ -48,7 +48,7 @@ impl Sessions {
         }
     }
 
-    /// The user whose request this is.
+    /// Returns the user who sent the request.
     pub(crate) fn user(&self, headers: &HeaderMap) -> Result<Arc<User>, Failure> {
         if !self.options.has_logins() {
             let user = || Arc::new(User::new(&self.options, None, self.options.security.clone()));
@@ -66,7 +66,7 @@ impl Sessions {
         }
     }
 
-    /// Tries the login at a broker. The result is the cookie of a new session.
+    /// Verifies the credentials against a broker, and returns the cookie of a new session.
     pub(crate) async fn log_in(
         &self,
         name: &str,
@@ -83,7 +83,7 @@ impl Sessions {
             };
             let security = PeerSecurity { login: Some(Arc::new(login)), ..self.options.security.clone() };
             let user = User::new(&self.options, Some(name.to_owned()), security);
-            // No topics: the answer is small.
+            // Request no topics, to keep the response small.
             let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
             match user.cluster.send_any(&request).await {
                 Ok(_) => return Ok(self.begin(user, arrival)),
@@ -104,7 +104,7 @@ impl Sessions {
         let now = (self.options.now)().0;
         let mut open = self.open.lock();
         open.retain(|_, session| now - session.used < IDLE_MAX_MS);
-        // Programs log in with each run and never log out: whoever was away longest makes room.
+        // Scripts log in on every run and never log out, so evict the least recently used session.
         if open.len() >= SESSIONS_MAX {
             let oldest = open.iter().min_by_key(|(_, session)| session.used).map(|(token, _)| token.clone());
             if let Some(token) = oldest {
@@ -112,7 +112,7 @@ impl Sessions {
             }
         }
         let token = format!("{:032x}", rand::random::<u128>());
-        // A browser then keeps it from connections without TLS.
+        // `Secure` stops the browser from sending the cookie without TLS.
         let cookie = self.cookie(&token, if arrival == Arrival::Encrypted { "; Secure" } else { "" });
         open.insert(token, Session { user: Arc::new(user), used: now });
         cookie
@@ -122,7 +122,7 @@ impl Sessions {
         format!("ottla-{}", self.options.port)
     }
 
-    /// Out of reach for scripts, and sent with requests of the console's own pages alone.
+    /// Builds the session cookie, which scripts cannot read and which is sent only with same-site requests.
     fn cookie(&self, token: &str, more: &str) -> HeaderValue {
         let cookie = format!("{}={token}; Path=/; HttpOnly; SameSite=Strict{more}", self.cookie_name());
         HeaderValue::from_str(&cookie).unwrap_or_else(|_| HeaderValue::from_static(""))
@@ -136,7 +136,8 @@ impl Sessions {
     }
 }
 
-/// What a broker says is for another broker's log.
+/// Converts a failed login into a response. A rejection is reworded, because its message is meant for a
+/// broker's log.
 fn refused(mechanism: Mechanism, said: &str) -> Failure {
     if said.contains("refuses the login") {
         return Failure::new(StatusCode::UNAUTHORIZED, "the broker knows no such user with this password");

@@ -1,15 +1,17 @@
-//! Users' bytes on their way to a page: text where they are text, hexadecimal where not, cut where they are long.
+//! Formats user bytes for display: as text if they are UTF-8, otherwise as hex, and truncated if they are
+//! long.
 
 use serde_json::{Value, json};
 
-/// `{"text": …}` or `{"hex": …}`, with `"bytes"`, the whole length, where only the first `bytes_max` are there; null for null.
+/// Returns `{"text": …}` or `{"hex": …}`, or null for `None`. If the data is truncated to `bytes_max`,
+/// `"bytes"` holds its full length.
 pub(crate) fn shown(bytes: Option<&[u8]>, bytes_max: usize) -> Value {
     let Some(bytes) = bytes else { return Value::Null };
     let head = &bytes[..bytes.len().min(bytes_max)];
     let is_cut = head.len() < bytes.len();
     let text = match std::str::from_utf8(head) {
         Ok(text) => Some(text),
-        // The cut went through a character.
+        // The truncation split a character.
         Err(error) if is_cut && error.error_len().is_none() => {
             std::str::from_utf8(&head[..error.valid_up_to()]).ok()
         }

@@ -1,4 +1,4 @@
-//! One user's way into the cluster, with what is kept for that user.
+//! One user's cluster connections and cached state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,17 +10,18 @@ use crate::command::Command;
 use crate::history::History;
 use crate::options::Options;
 
-/// What brokers see as the client.
+/// The client ID that brokers see.
 const CLIENT_ID: &str = "ottla-console";
-/// For requests that may take long; a page gives up on a broker much sooner ([`crate::ask::PATIENCE`]).
+/// Timeout for slow requests. Pages stop waiting for a broker much sooner ([`crate::ask::PATIENCE`]).
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Debug)]
 pub(crate) struct User {
-    /// `None`: nobody has to log in.
+    /// `None` if no authentication is required.
     pub(crate) name: Option<String>,
     pub(crate) cluster: Cluster,
-    /// For what the active controller answers: while there is none, the answer waits, and with it all that is asked behind it.
+    /// Separate connections for requests to the active controller. While no controller is active these
+    /// requests block, and on a shared connection they would hold up all later ones.
     pub(crate) controllers: Cluster,
     pub(crate) history: History,
     options: Arc<Options>,
@@ -28,7 +29,7 @@ pub(crate) struct User {
 }
 
 impl User {
-    /// Opens no connection yet.
+    /// Does not connect yet.
     pub(crate) fn new(options: &Arc<Options>, name: Option<String>, security: PeerSecurity) -> Self {
         Self {
             name,
@@ -40,23 +41,23 @@ impl User {
         }
     }
 
-    /// With connections of its own. A broker answers the requests of a connection in order, so one that waits for records would
-    /// hold up the pages.
+    /// Returns a client with its own connections. A broker answers a connection's requests in order, so a
+    /// long poll on a shared one would delay the pages.
     pub(crate) fn apart(&self) -> Cluster {
         cluster(&self.options, &self.security)
     }
 
-    /// A call of one of Kafka's tools, at this cluster.
+    /// Starts a command line for one of Kafka's tools against this cluster.
     pub(crate) fn command(&self, tool: &str) -> Command {
         Command::new(tool, &self.options.advertised, self.name.is_some())
     }
 
-    /// A call of `ottla`, at this cluster.
+    /// Starts an `ottla` command line against this cluster.
     pub(crate) fn own_command(&self, verb: &str) -> Command {
         Command::of_ottla(verb, &self.options.advertised, self.name.is_some())
     }
 
-    /// Milliseconds since 1970.
+    /// Returns the time in milliseconds since the epoch.
     pub(crate) fn now(&self) -> i64 {
         (self.options.now)().0
     }

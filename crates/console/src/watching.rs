@@ -1,7 +1,7 @@
-//! Fills the curves of groups.
+//! Samples group lag for the history curves.
 //!
-//! Who never opens a page of groups pays nothing. The first one who does begins the curves: from then on the groups are looked at once a
-//! minute, with that user's rights, until nobody has opened such a page for a day or the user has logged out.
+//! Sampling costs nothing until a user opens a groups page. From then on it runs once a minute with that
+//! user's permissions, until no such page has been opened for a day or the user logs out.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::user::User;
 
 const PAUSE: Duration = Duration::from_secs(60);
 
-/// Notes where the groups are, and has them looked at from now on.
+/// Records the groups' current lag, and starts periodic sampling if it is not running.
 pub(crate) fn watch(user: &Arc<User>, groups: &[Group]) {
     note(user, groups);
     if user.history.begins_use(user.now()) {
@@ -39,7 +39,7 @@ async fn look_again(user: Weak<User>) {
         if user.history.ends_use(user.now()) {
             return;
         }
-        // Brokers that do not answer leave a gap in the curves.
+        // Brokers that do not respond leave a gap in the curves.
         let mut missing = Missing::default();
         if let Ok(topology) = Topology::of_all(&user).await {
             let listed = groups(&user, &topology.brokers, &mut missing).await;

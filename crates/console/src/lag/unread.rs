@@ -1,4 +1,4 @@
-//! Lag as time: the age of the first record that a group has not read. That record is looked at, not guessed.
+//! Time lag: the age of a group's first unread record. The record is fetched rather than estimated.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -14,12 +14,13 @@ use crate::reading::{Wanted, fetch, visit};
 use crate::topology::Topology;
 use crate::user::User;
 
-/// Records that are looked at, at a time.
+/// Maximum number of records fetched per call.
 const LOOKS_MAX: usize = 200;
-/// A broker sends at least a batch, however large.
+/// Fetch size. A broker returns at least one batch, however large.
 const BYTES_MAX: i32 = 64 << 10;
 
-/// Fills in `unread_since` where a group is behind. A group that stands still costs nothing: what was looked at once is known.
+/// Fills in `unread_since` for partitions with lag. Timestamps are cached, so a stalled group causes no
+/// further fetches.
 pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group]) {
     let behind = groups
         .iter()
@@ -42,12 +43,13 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
     }
     let looks = asked.into_iter().map(|(leader, wanted)| async move {
         let mut seen = Vec::new();
-        // One at a time: a broker sends a batch that is larger than asked for only in the first partition of an answer.
+        // Fetch one partition at a time, because a broker returns an oversized batch only for the first
+        // partition of a response.
         for wanted in wanted {
             let topic_id = topology.id(&wanted.topic);
             let data = match fetch(&user.cluster, leader, topic_id, &wanted, BYTES_MAX).await {
                 Ok(data) => data,
-                // This partition alone: retention may have taken what the group would read next.
+                // Only this partition failed: retention may have deleted the group's next record.
                 Err(ClientError::Refused { .. }) => continue,
                 Err(_) => break,
             };

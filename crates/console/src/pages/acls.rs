@@ -1,4 +1,4 @@
-//! Who may do what.
+//! The ACLs page.
 
 mod change;
 mod words;
@@ -15,7 +15,7 @@ use crate::answer::{Failure, Page, refused};
 use crate::ask::Missing;
 use crate::user::User;
 
-/// One ACL, as the page shows it and takes it.
+/// One ACL, in the form that the page displays and submits.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Rule {
@@ -23,14 +23,14 @@ pub(crate) struct Rule {
     principal: String,
     #[serde(default = "anywhere")]
     host: String,
-    /// Otherwise it may not.
+    /// `true` allows the operation, and `false` denies it.
     may: bool,
     operation: String,
     kind: String,
-    /// The cluster needs none.
+    /// Resource name. Not needed for the cluster resource.
     #[serde(default)]
     name: String,
-    /// Whether the name stands for all that begin so.
+    /// Whether `name` is a prefix.
     #[serde(default)]
     is_prefix: bool,
 }
@@ -73,7 +73,7 @@ fn rules(response: &DescribeAclsResponse) -> Vec<Rule> {
     rows.into_iter().map(rule).collect()
 }
 
-/// What can be done with each kind of resource.
+/// Returns the operations that each resource type supports.
 fn operations() -> Value {
     let all = words::of_operation(security::acl::Operation::All.code());
     let of_kind = |kind: &ResourceType| {

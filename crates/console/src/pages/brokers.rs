@@ -1,4 +1,4 @@
-//! Brokers: which are up, what each carries, and how one is set.
+//! The broker pages: status, load and configuration.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::ask::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 
-/// Of brokers, not of controllers.
+/// The DescribeCluster endpoint type for brokers, as opposed to controllers.
 const BROKERS: i8 = 1;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
@@ -27,7 +27,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     Ok(Page::new(body, user.command("kafka-broker-api-versions.sh"), missing))
 }
 
-/// One broker with its settings, which it tells itself.
+/// Shows one broker's configuration, as reported by that broker.
 pub(crate) async fn broker(user: &User, id: i32) -> Result<Page, Failure> {
     let configs = configs(user, Resource::Broker(BrokerId(id))).await?;
     let command = user
@@ -37,7 +37,7 @@ pub(crate) async fn broker(user: &User, id: i32) -> Result<Page, Failure> {
     Ok(Page::new(json!({ "broker": id, "configs": configs }), command, Missing::default()))
 }
 
-/// All brokers that are registered, those that are down too.
+/// Describes all registered brokers, including fenced ones.
 pub(crate) async fn described(user: &User) -> Result<DescribeClusterResponse, Failure> {
     let request = DescribeClusterRequest {
         endpoint_type: BROKERS,

@@ -1,4 +1,4 @@
-//! Settings with where each value comes from.
+//! Configuration values and their sources.
 
 use model::BrokerId;
 use protocol::messages::describe_configs::{
@@ -9,14 +9,14 @@ use serde_json::{Value, json};
 use crate::answer::{Failure, refused};
 use crate::user::User;
 
-/// Whose settings.
+/// The resource whose configuration is shown.
 #[derive(Clone, Debug)]
 pub(crate) enum Resource {
     Topic(String),
     Broker(BrokerId),
 }
 
-/// As a list, those that somebody has set first.
+/// Returns the resource's configuration as a list, with non-default values first.
 pub(crate) async fn configs(user: &User, resource: Resource) -> Result<Value, Failure> {
     let (resource_type, resource_name) = match &resource {
         Resource::Topic(name) => (2, name.clone()),
@@ -25,7 +25,7 @@ pub(crate) async fn configs(user: &User, resource: Resource) -> Result<Value, Fa
     let asked = DescribeConfigsResource {
         resource_type,
         resource_name: (&*resource_name).into(),
-        // All keys.
+        // `None` requests all keys.
         configuration_keys: None,
         ..DescribeConfigsResource::default()
     };
@@ -53,7 +53,7 @@ fn is_default(config: &DescribeConfigsResourceResult) -> bool {
 }
 
 fn to_json(config: &DescribeConfigsResourceResult) -> Value {
-    // What would count if the value in use were taken away.
+    // The values that would apply if the effective one were removed.
     let others = config.synonyms.iter().filter(|other| other.source != config.config_source);
     let other = |other: &DescribeConfigsSynonym| json!({ "name": &*other.name, "value": other.value.as_deref(), "source": source(other.source) });
     json!({

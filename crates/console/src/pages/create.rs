@@ -1,4 +1,5 @@
-//! A new topic, with as many partitions and replicas as the cluster gives by itself unless somebody says more.
+//! Creates a topic, with the cluster's default replication factor and, unless one is given, its default
+//! partition count.
 
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use serde::Deserialize;
@@ -9,7 +10,7 @@ use crate::ask::Missing;
 use crate::user::User;
 
 const TIMEOUT_MS: i32 = 10_000;
-/// As the cluster is set.
+/// Selects the cluster's default.
 const DEFAULT: i32 = -1;
 
 #[derive(Debug, Deserialize)]

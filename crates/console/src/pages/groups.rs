@@ -1,4 +1,5 @@
-//! Groups: how far behind each is, as records, as time and as a curve; a group with its members and its partitions.
+//! The group pages: each group's lag in records, in time and as a curve, and one group's members and
+//! partitions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -53,7 +54,7 @@ pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     ))
 }
 
-/// A group with its offsets. It is looked for on all brokers: its coordinator may be down.
+/// Finds a group and its offsets. Queries all brokers, because its coordinator may be down.
 pub(crate) async fn find(user: &User, id: &str, missing: &mut Missing) -> Result<(Group, Topology), Failure> {
     let topology = Topology::of_all(user).await?;
     let mut listed = groups(user, &topology.brokers, missing).await;
@@ -161,7 +162,7 @@ fn consumer_member(known: &consumer::Member) -> Value {
     )
 }
 
-/// Of a streams group: a part of its topology takes the place of a topic.
+/// Formats a streams group member. Subtopologies take the place of topics.
 fn streams_member(known: &streams::Member) -> Value {
     let tasks = known.assignment.active_tasks.iter();
     let assigned = tasks.map(|task| json!({ "topic": format!("subtopology {}", task.subtopology_id), "partitions": task.partitions }));
@@ -174,7 +175,7 @@ fn streams_member(known: &streams::Member) -> Value {
     )
 }
 
-/// Of a classic consumer. Other clients that use groups write what they like there: `None`.
+/// Decodes a classic consumer's assignment. Returns `None` for the formats that other group protocols use.
 fn assignment(bytes: &Bytes) -> Option<Value> {
     let (version, _) = bytes.split_first_chunk::<2>()?;
     let version = i16::from_be_bytes(*version).min(ConsumerProtocolAssignment::VERSION_MAX);

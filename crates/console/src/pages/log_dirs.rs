@@ -1,4 +1,4 @@
-//! Log directories: how full they are, and what fills them.
+//! The log directories page: disk usage and the largest logs.
 
 use std::collections::BTreeMap;
 
@@ -11,16 +11,16 @@ use crate::ask::{Missing, all};
 use crate::topology::Topology;
 use crate::user::User;
 
-/// Logs that are listed for a directory: the largest.
+/// Number of largest logs listed per directory.
 const LOGS_MAX: usize = 20;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LogDir {
     pub(crate) broker: BrokerId,
     pub(crate) path: String,
-    /// Why it is of no use.
+    /// The reason why the directory is unusable.
     pub(crate) error: Option<String>,
-    /// Of the disk.
+    /// Size of the disk in bytes.
     pub(crate) total: Option<i64>,
     pub(crate) usable: Option<i64>,
     pub(crate) logs: Vec<Log>,
@@ -31,7 +31,7 @@ pub(crate) struct Log {
     pub(crate) topic: String,
     pub(crate) partition: i32,
     pub(crate) bytes: i64,
-    /// On its way into this directory.
+    /// Whether the replica is being moved into this directory.
     pub(crate) is_future: bool,
 }
 
@@ -51,7 +51,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
 }
 
 pub(crate) async fn log_dirs(user: &User, brokers: &[BrokerId], missing: &mut Missing) -> Vec<LogDir> {
-    // No topics: all.
+    // `None` requests all topics.
     let request = DescribeLogDirsRequest { topics: None, ..DescribeLogDirsRequest::default() };
     let mut dirs = Vec::new();
     for (broker, response) in all(user, brokers, &request, missing).await {
@@ -64,7 +64,7 @@ pub(crate) async fn log_dirs(user: &User, brokers: &[BrokerId], missing: &mut Mi
     dirs
 }
 
-/// Bytes by partition, for each broker that has a replica.
+/// Returns each partition's size in bytes on every broker that has a replica.
 pub(crate) fn sizes(dirs: &[LogDir]) -> BTreeMap<(&str, i32), BTreeMap<BrokerId, i64>> {
     let mut sizes: BTreeMap<(&str, i32), BTreeMap<BrokerId, i64>> = BTreeMap::new();
     for dir in dirs {

@@ -1,4 +1,4 @@
-//! The records of a topic: the newest, or from an offset or a time on, and only those that fit a filter.
+//! Browses a topic's records: the newest, or from an offset or timestamp, with an optional filter.
 
 use std::collections::BTreeMap;
 
@@ -16,12 +16,13 @@ use crate::user::User;
 
 const LIMIT: usize = 50;
 const LIMIT_MAX: usize = 500;
-/// Rows of all partitions together: each may have as many as are asked for until it is known which are the newest of all.
+/// Limit on rows buffered across all partitions. Each may hold a full page until the merge finds the newest
+/// overall.
 const ROWS_MAX: usize = 20_000;
-/// A broker sends at least a batch, however large.
+/// Fetch size. A broker returns at least one batch, however large.
 const RECORD_BYTES: i32 = 64 << 10;
 
-/// Where the reading begins.
+/// The position at which reading starts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum From {
     Newest,
@@ -30,8 +31,8 @@ enum From {
     Time(i64),
 }
 
-/// `from` is `newest`, `oldest`, `offset` or `time`, the latter two with `offset` or `time` beside it. `at` goes on where an answer
-/// ended: what it has as `more`.
+/// Returns a page of records. `from` is `newest`, `oldest`, `offset` or `time`; the last two need a parameter
+/// of the same name. To continue, pass the previous response's `more` as `at`.
 pub(crate) async fn page(user: &User, topic: &str, query: &Query) -> Result<Page, Failure> {
     let (from, filter) = (from(query)?, Filter::of(query)?);
     let limit = query.number("limit")?.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
@@ -78,12 +79,12 @@ pub(crate) async fn page(user: &User, topic: &str, query: &Query) -> Result<Page
         "more": written(&found.rest),
         "messages": found.rows,
     });
-    // The tool waits until it has as many as it was told to read.
+    // The console consumer waits for --max-messages records, so do not ask for more than exist.
     let there = usize::try_from(records).unwrap_or(0).clamp(1, limit);
     Ok(Page::new(body, command(user, topic, partition, from, there), missing))
 }
 
-/// One record as a whole.
+/// Returns one record in full.
 pub(crate) async fn message(user: &User, topic: &str, partition: i32, offset: i64) -> Result<Page, Failure> {
     let absent = || {
         Failure::new(StatusCode::NOT_FOUND, format!("{topic}-{partition} has no record at offset {offset}"))
@@ -121,7 +122,7 @@ fn from(query: &Query) -> Result<From, Failure> {
 struct Log {
     start: i64,
     end: i64,
-    /// The first record from the time on that was asked for; −1 if there is none.
+    /// The first offset at or after the requested time, or −1 if there is none.
     timed: Option<i64>,
 }
 
@@ -138,7 +139,7 @@ fn range(partition: i32, leader: BrokerId, from: From, log: &Log, at: Option<i64
     }
 }
 
-/// `partition:offset`, separated by commas.
+/// Parses a comma-separated list of `partition:offset`.
 fn positions(text: &str) -> Result<BTreeMap<i32, i64>, Failure> {
     let pair = |pair: &str| {
         let (partition, offset) = pair.split_once(':')?;
@@ -148,7 +149,7 @@ fn positions(text: &str) -> Result<BTreeMap<i32, i64>, Failure> {
     read.ok_or_else(|| Failure::bad(format!("at={text}: write partition:offset, separated by commas")))
 }
 
-/// What [`positions`] reads; null when the search is through.
+/// Formats the input of [`positions`]. Returns null when the search is complete.
 fn written(positions: &BTreeMap<i32, i64>) -> Value {
     let pairs: Vec<String> =
         positions.iter().map(|(partition, offset)| format!("{partition}:{offset}")).collect();

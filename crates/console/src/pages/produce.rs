@@ -1,4 +1,4 @@
-//! One record into a topic, by hand.
+//! Produces a single record from a form.
 
 use axum::http::StatusCode;
 use client::producer::partition_of;
@@ -15,17 +15,17 @@ use crate::topology::Topology;
 use crate::user::User;
 
 const TIMEOUT_MS: i32 = 10_000;
-/// All replicas in sync have the record when it is said to be written.
+/// `acks=all`: success means that all in-sync replicas have the record.
 const ALL: i16 = -1;
 
-/// A record as a form has it.
+/// A record as submitted by the form.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Draft {
-    /// Without one, the key decides as with Kafka's clients.
+    /// If absent, the key selects the partition as in Kafka's clients.
     partition: Option<i32>,
     key: Option<String>,
-    /// `None`: a tombstone.
+    /// `None` is a tombstone.
     value: Option<String>,
     #[serde(default)]
     headers: Vec<(String, Option<String>)>,
@@ -82,7 +82,7 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
     Ok(Page::new(body, command(user, topic, draft), Missing::default()))
 }
 
-/// As Kafka's clients place it: equal keys come together.
+/// Picks a partition as Kafka's clients do, so that equal keys share one.
 fn partition(key: Option<&str>, count: usize, random: u32) -> i32 {
     let count = i32::try_from(count).unwrap_or(i32::MAX).max(1);
     match key {

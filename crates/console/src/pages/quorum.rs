@@ -1,4 +1,4 @@
-//! The controllers: who is active, who votes, how far behind each one is.
+//! The quorum page: the active controller, the voters and observers, and their lag.
 
 use axum::http::StatusCode;
 use model::ErrorCode;
@@ -36,12 +36,13 @@ pub(crate) async fn quorum(user: &User) -> Result<(ResponsePartitionData, Vec<No
     Ok((partition, response.nodes))
 }
 
-/// Voters and how long ago each had all that the leader has.
+/// Returns each voter's ID and the milliseconds since it was last caught up with the leader.
 pub(crate) fn voters(quorum: &ResponsePartitionData, now: i64) -> Vec<(i32, i64)> {
     quorum.current_voters.iter().map(|voter| (voter.replica_id, behind_ms(quorum, voter, now))).collect()
 }
 
-/// The leader has everything. One that was never heard of since the leader leads has no time: it is late.
+/// Returns a replica's lag in milliseconds, which is 0 for the leader. A replica that the current leader has
+/// never heard from has no timestamp, and counts as far behind.
 fn behind_ms(quorum: &ResponsePartitionData, replica: &ReplicaState, now: i64) -> i64 {
     if replica.replica_id == quorum.leader_id
         || replica.log_end_offset >= quorum.high_watermark && quorum.high_watermark >= 0

@@ -1,4 +1,4 @@
-//! Who may use how much: of bytes, of time, of changes and of connections.
+//! Quotas on byte rates, request time, controller mutations and connections.
 
 use client::admin::quotas as client_quotas;
 use protocol::messages::describe_client_quotas::{DescribeClientQuotasRequest, EntryData};
@@ -9,13 +9,14 @@ use crate::answer::{Failure, Page, refused};
 use crate::ask::Missing;
 use crate::user::User;
 
-/// The limits of one user, client, both, or address, as the page shows them and takes them.
+/// The quotas of a user, client ID, user and client ID, or IP address, in the form that the page displays and
+/// submits.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Quota {
     #[serde(rename = "for")]
     of: Vec<Part>,
-    /// In a change, null takes one away. Those that are not named stay.
+    /// In an update, null removes a limit and omitted limits are unchanged.
     limits: Map<String, Value>,
 }
 
@@ -25,12 +26,12 @@ struct Part {
     /// `user`, `client-id` or `ip`
     #[serde(rename = "type")]
     kind: String,
-    /// `None` stands for all that have no quota of their own.
+    /// `None` is the default for all entities without a quota of their own.
     name: Option<String>,
 }
 
 pub(crate) async fn quotas(user: &User) -> Result<Value, Failure> {
-    // No components: all.
+    // A filter without components matches all quotas.
     let response = user.cluster.send_any(&DescribeClientQuotasRequest::default()).await?;
     refused(response.error_code, response.error_message.as_deref(), "quotas")?;
     let quotas = response.entries.iter().flatten().map(|entry| json!(Quota::of(entry)));
@@ -39,7 +40,7 @@ pub(crate) async fn quotas(user: &User) -> Result<Value, Failure> {
     Ok(quotas.into())
 }
 
-/// Sets limits, and takes others away.
+/// Sets and removes limits.
 pub(crate) async fn alter(user: &User, quota: &Quota) -> Result<Page, Failure> {
     let limits = quota.checked()?;
     let entity = quota.of.iter().map(|part| (part.kind.clone(), part.name.clone())).collect();
@@ -47,7 +48,7 @@ pub(crate) async fn alter(user: &User, quota: &Quota) -> Result<Page, Failure> {
     Ok(Page::new(json!({ "done": true }), command(user, quota, &limits), Missing::default()))
 }
 
-/// The command alone.
+/// Returns the equivalent command without changing anything.
 pub(crate) fn preview(user: &User, quota: &Quota) -> Result<Page, Failure> {
     let limits = quota.checked()?;
     Ok(Page::new(json!({}), command(user, quota, &limits), Missing::default()))
@@ -65,7 +66,7 @@ impl Quota {
         }
     }
 
-    /// What is to change, in the order of names. Which limits there are, the controller knows.
+    /// Validates the update and returns its limits, sorted by name. The controller validates the names.
     fn checked(&self) -> Result<Vec<(String, Option<f64>)>, Failure> {
         if let Some(part) = self.of.iter().find(|part| entity_type(&part.kind).is_none()) {
             return Err(Failure::bad(format!("type: {:?} is none, write user, client-id or ip", part.kind)));
@@ -84,7 +85,7 @@ impl Quota {
     }
 }
 
-/// As `kafka-configs.sh` has it.
+/// Returns the entity type name that `kafka-configs.sh` uses.
 fn entity_type(kind: &str) -> Option<&'static str> {
     match kind {
         "user" => Some("users"),

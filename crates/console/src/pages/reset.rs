@@ -1,5 +1,5 @@
-//! Other offsets for a group. First it is shown what would change; what is carried out then is that very list, and only if the group
-//! still is where it was.
+//! Resets a group's offsets. A preview lists the changes. Exactly that list is then applied, and only if the
+//! group's offsets have not moved meanwhile.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -19,11 +19,11 @@ use crate::offsets::{EARLIEST, LATEST, Place, find};
 use crate::topology::Topology;
 use crate::user::User;
 
-/// What somebody asks for.
+/// The parameters of a reset.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Wish {
-    /// Without one: all topics that the group has read.
+    /// If absent, all topics for which the group has offsets.
     topic: Option<String>,
     partition: Option<i32>,
     #[serde(flatten)]
@@ -36,26 +36,26 @@ enum To {
     Earliest,
     Latest,
     Offset(i64),
-    /// The first record from this time on, in milliseconds since 1970.
+    /// The first record at or after this time, in milliseconds since the epoch.
     Time(i64),
-    /// So many records forwards, or backwards if it is negative.
+    /// Moves forward by this many records, or backward if negative.
     Shift(i64),
 }
 
-/// What changes in one partition.
+/// The change to one partition.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub(crate) struct Step {
     topic: String,
     partition: i32,
-    /// `None`: the group has no offset there yet.
+    /// The current offset, or `None` if the group has not committed one.
     from: Option<i64>,
     to: i64,
-    /// Records that the group has before it then.
+    /// The group's lag after the change.
     #[serde(default)]
     lag: i64,
 }
 
-/// What it would do.
+/// Computes the changes without applying them.
 pub(crate) async fn preview(user: &User, id: &str, wish: &Wish) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let (group, topology) = find_group(user, id, &mut missing).await?;
@@ -73,7 +73,7 @@ pub(crate) async fn preview(user: &User, id: &str, wish: &Wish) -> Result<Page, 
     Ok(Page::new(body, command(user, id, wish), missing))
 }
 
-/// Does what was shown.
+/// Applies the previewed changes.
 pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let (group, topology) = find_group(user, id, &mut missing).await?;
@@ -100,12 +100,12 @@ pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Pag
     });
     let request = OffsetCommitRequest {
         group_id: id.into(),
-        // Of nobody who is a member.
+        // Commit as a non-member.
         generation_id_or_member_epoch: -1,
         topics: topics.collect(),
         ..OffsetCommitRequest::default()
     };
-    // From here on it is about this commit alone, not about what else of the cluster does not answer.
+    // From here on, report only failures of this commit, and not of unrelated brokers.
     missing = Missing::default();
     let answered = each(user, vec![(group.coordinator, request)], &mut missing).await.pop();
     let Some((_, response)) = answered else {
@@ -124,7 +124,7 @@ pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Pag
     Ok(Page::new(json!({ "group": id, "done": missing.is_empty(), "steps": steps }), "", missing))
 }
 
-/// Offsets of a group whose members are reading are theirs.
+/// Returns the reason why a reset is impossible: active members would overwrite the offsets.
 fn obstacle(group: &Group) -> Option<String> {
     let is_free = matches!(&*group.state.to_lowercase(), "empty" | "dead");
     (!is_free).then(|| {
@@ -161,7 +161,8 @@ fn places(group: &Group, topology: &Topology, wish: &Wish) -> Result<BTreeSet<Pl
     Ok(places)
 }
 
-/// `None` where the partition does not answer. An offset that the log does not have becomes the nearest that it has.
+/// Computes one partition's change, clamped to the log's range. Returns `None` if the partition's offsets are
+/// unavailable.
 fn step(
     group: &Group,
     place: &Place,
@@ -175,7 +176,7 @@ fn step(
         To::Latest => end,
         To::Offset(offset) => offset,
         To::Shift(by) => from.unwrap_or(start).saturating_add(by),
-        // No record is that young.
+        // Use the end offset if no record is that recent.
         To::Time(_) => timed.get(place).copied().filter(|offset| *offset >= 0).unwrap_or(end),
     };
     let to = wanted.clamp(start, end.max(start));

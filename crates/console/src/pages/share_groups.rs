@@ -1,4 +1,4 @@
-//! Share groups: members that take records from a common queue.
+//! The share groups page. Members of a share group take records from a common queue.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let offsets = |(broker, groups): (&BrokerId, &Vec<&Listed>)| {
         let group = |group: &&Listed| DescribeShareGroupOffsetsRequestGroup {
             group_id: (&*group.id).into(),
-            // All.
+            // `None` requests all topics.
             topics: None,
             ..DescribeShareGroupOffsetsRequestGroup::default()
         };

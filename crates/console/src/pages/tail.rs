@@ -1,9 +1,9 @@
-//! Records as they come, as server-sent events.
+//! Live tail: streams new records as server-sent events.
 //!
 //! ```text
 //! data: {"messages": […], "passed": 0, "missing": […]}
 //! ```
-//! Each tail has connections of its own, and ends when its browser or its user is gone.
+//! Each tail has its own connections, and ends when its browser disconnects or its user's session ends.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
@@ -28,20 +28,20 @@ use crate::reading::{Filter, Wanted, fetch_many, row, visit};
 use crate::topology::Topology;
 use crate::user::User;
 
-/// Tails at once.
+/// Maximum number of concurrent tails.
 const TAILS_MAX: usize = 16;
-/// How long a broker waits for the first record. As long a record may take to be seen while another broker has none.
+/// Maximum wait of a fetch. A record may be delayed this long while another broker has none.
 const WAIT_MS: i32 = 250;
 const FETCH_BYTES: i32 = 256 << 10;
-/// More than a person reads: of what comes faster, the rest is counted.
+/// Maximum records per event, which is more than a person can read. Further ones are only counted.
 const SHOWN_AT_ONCE: usize = 50;
-/// Something is sent at least this often, so that both sides notice when the other is gone.
+/// Keep-alive interval, so that each side notices when the other is gone.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
-/// Partitions and leaders are looked up again.
+/// Interval between refreshes of partitions and leaders.
 const LOOK_AGAIN: Duration = Duration::from_secs(30);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
 
-/// For nginx, which otherwise keeps events until there are many.
+/// Stops nginx from buffering events.
 const UNBUFFERED: (HeaderName, HeaderValue) =
     (HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"));
 
@@ -69,7 +69,7 @@ struct Tail {
 }
 
 impl Tails {
-    /// From now on.
+    /// Starts a tail at the current end of the topic.
     pub(crate) async fn follow(
         &self,
         user: &Arc<User>,
@@ -113,7 +113,8 @@ impl Tails {
 }
 
 impl Tail {
-    /// Finds the partitions, those that are new too, and begins at the end of each. A new one is read from its beginning.
+    /// Refreshes the topic's partitions. Existing ones are followed from their end, and newly created ones
+    /// from their start.
     async fn look(&mut self, user: &User) -> Result<Missing, Failure> {
         let mut missing = Missing::default();
         let found = Topology::of(user, &self.topic).await?;
@@ -126,7 +127,8 @@ impl Tail {
             .flatten()
             .filter(|index| self.partition.is_none_or(|asked| asked == *index));
         let new: Vec<i32> = asked.filter(|index| !self.next.contains_key(index)).collect();
-        // One that was there before and has no place did not answer then, or its log was cut: it is followed from its end on.
+        // An existing partition without a position was unavailable or truncated earlier, so follow it from
+        // its end.
         let is_born = |index: &i32| known.is_some_and(|topic| !topic.partitions.contains_key(index));
         let (born, others): (Vec<i32>, Vec<i32>) = new.into_iter().partition(is_born);
         self.next.extend(born.into_iter().map(|index| (index, 0)));
@@ -136,7 +138,7 @@ impl Tail {
         Ok(missing)
     }
 
-    /// Waits for something to say; `None` when nobody may hear it any more.
+    /// Waits for the next event. Returns `None` once the user's session has ended.
     async fn event(&mut self) -> Option<String> {
         loop {
             let user = self.user.upgrade()?;
@@ -149,7 +151,7 @@ impl Tail {
             }
             drop(user);
             let (messages, passed) = self.read(&mut missing).await;
-            // With nothing to ask for, nothing would be waited for either.
+            // Without partitions there is no fetch to wait for, so pause to avoid spinning.
             if !missing.is_empty() || self.next.is_empty() {
                 // Leaders may have moved.
                 sleep(PAUSE_AFTER_FAILURE).await;
@@ -168,7 +170,7 @@ impl Tail {
         }
     }
 
-    /// What has come, and how much of it was too much.
+    /// Fetches new records. Returns those to show and the number of further matches that were skipped.
     async fn read(&mut self, missing: &mut Missing) -> (Vec<Value>, u64) {
         let mut asked: BTreeMap<BrokerId, Vec<Wanted>> = BTreeMap::new();
         for (partition, offset) in &self.next {
@@ -203,7 +205,7 @@ impl Tail {
                 let Some(next) = self.next.get_mut(&index) else { continue };
                 match ErrorCode::from_code(data.error_code) {
                     ErrorCode::None => {}
-                    // The log was cut, by retention or by an election.
+                    // The log was truncated, by retention or by a leader election.
                     ErrorCode::OffsetOutOfRange => {
                         self.next.remove(&index);
                         missing.add(format!("{}-{index}", self.topic), "its log was cut");
@@ -226,6 +228,6 @@ impl Tail {
 }
 
 fn event(said: &Value) -> String {
-    // JSON on one line has no line feed, which would end the event.
+    // Compact JSON contains no line feed, which would end the event.
     format!("data: {said}\n\n")
 }

@@ -1,4 +1,5 @@
-//! Topics with who reads them and how far behind; a topic with its partitions, its readers and its settings.
+//! The topic pages: all topics with their consumer groups and lag, and one topic's partitions, groups and
+//! configuration.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -33,7 +34,7 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     Ok(Page::new(body, user.command("kafka-topics.sh").with("--describe"), missing))
 }
 
-/// Partitions with their offsets and replicas.
+/// Shows a topic's partitions with their offsets and replicas.
 pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let topology = Topology::of(user, name).await?;
@@ -64,13 +65,13 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
     Ok(Page::new(body, user.command("kafka-topics.sh").with("--describe").option("--topic", name), missing))
 }
 
-/// What there is to choose from for a new message.
+/// Returns the topic data for the form that produces a record.
 pub(crate) async fn produce(user: &User, name: &str) -> Result<Page, Failure> {
     let shown = topic(user, name).await?;
     Ok(Page { command: user.command("kafka-console-producer.sh").option("--topic", name).into(), ..shown })
 }
 
-/// Who reads the topic.
+/// Shows the groups that consume the topic.
 pub(crate) async fn topic_groups(user: &User, name: &str) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let topology = Topology::of(user, name).await?;
@@ -118,7 +119,7 @@ fn bytes_by_topic(dirs: &[LogDir]) -> BTreeMap<&str, i64> {
     bytes
 }
 
-/// Groups that have read `topic`, the one that is most behind first.
+/// Returns the groups that have offsets for `topic`, largest lag first.
 fn readers(groups: &[Group], topic: &str, now: i64) -> Value {
     let mut readers: Vec<(Option<i64>, Option<i64>, &str)> = Vec::new();
     for group in groups {

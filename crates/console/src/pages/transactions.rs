@@ -1,4 +1,5 @@
-//! Transactions in flight. One that stays open holds back all who read committed records of its partitions.
+//! The page of open transactions. One that stays open blocks all `read_committed` consumers of its
+//! partitions.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +40,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     }
     let mut found = BTreeMap::new();
     for (coordinator, response) in each(user, asked, &mut missing).await {
-        // One that has ended since is no longer in flight.
+        // Skip transactions that have completed since they were listed.
         let open = response
             .transaction_states
             .into_iter()

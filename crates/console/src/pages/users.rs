@@ -1,4 +1,4 @@
-//! Users with a password in the cluster, and who may use how much.
+//! The page of SCRAM users and quotas.
 
 mod change;
 
@@ -25,7 +25,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
 }
 
 async fn users(user: &User) -> Result<Value, Failure> {
-    // All of them.
+    // `None` requests all users.
     let request =
         DescribeUserScramCredentialsRequest { users: None, ..DescribeUserScramCredentialsRequest::default() };
     let response = user.cluster.send_any(&request).await?;

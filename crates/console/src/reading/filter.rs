@@ -1,4 +1,4 @@
-//! Which records somebody looks for.
+//! Record filters.
 
 use regex::bytes::{Regex, RegexBuilder};
 
@@ -6,23 +6,23 @@ use super::Seen;
 use crate::answer::Failure;
 use crate::query::Query;
 
-/// Memory that one expression may take.
+/// Memory limit of one regular expression.
 const EXPRESSION_BYTES_MAX: usize = 1 << 20;
 
-/// Everything that is asked for must be true of a record.
+/// A record matches if it meets all conditions that are set.
 #[derive(Debug, Default)]
 pub(crate) struct Filter {
     key: Option<Regex>,
     value: Option<Regex>,
-    /// Name, and what the value has.
+    /// A header name, and optionally a pattern for its value.
     header: Option<(String, Option<Regex>)>,
     since: Option<i64>,
     until: Option<i64>,
 }
 
 impl Filter {
-    /// `key`, `value`: text that must be in it, in either case, or an expression between slashes. `header`: its name, or
-    /// `name=text`. `since` and `until`: milliseconds since 1970.
+    /// Parses the query. `key` and `value` are case-insensitive substrings, or regular expressions between
+    /// slashes. `header` is a name or `name=text`. `since` and `until` are milliseconds since the epoch.
     pub(crate) fn of(query: &Query) -> Result<Self, Failure> {
         let header = query.get("header").map(|text| match text.split_once('=') {
             Some((name, value)) => Ok((name.trim().to_owned(), Some(pattern(value.trim())?))),

@@ -1,5 +1,5 @@
-//! Looking for records in several partitions, from their ends backwards or from somewhere forwards, within a budget: a filter that
-//! matches nothing ends after so many bytes, and the page says how far it has come.
+//! Searches several partitions, backward from their ends or forward from a position, within a budget of bytes
+//! and time. A search that exhausts its budget reports how far it got.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -13,24 +13,25 @@ use tokio::time::Instant;
 
 use super::{Filter, Wanted, fetch, row, visit};
 
-/// What one search may read.
+/// Maximum bytes that one search may read.
 const BYTES_MAX: i64 = 64 << 20;
 const TIME_MAX: Duration = Duration::from_secs(4);
 const FETCH_BYTES: i32 = 1 << 20;
-/// Records that a look backwards takes at a time, at most. It begins with few, and takes more as long as it finds nothing.
+/// Maximum records per window of a backward search. Windows start small and grow until enough matches are
+/// found.
 const WINDOW_MAX: i64 = 50_000;
-/// Partitions that are read at once.
+/// Maximum number of partitions that are read concurrently.
 const PARTITIONS_AT_ONCE: usize = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Direction {
-    /// The newest first.
+    /// Newest first.
     Backward,
-    /// The oldest first.
+    /// Oldest first.
     Forward,
 }
 
-/// Offsets of a partition that are searched: `low` is in, `high` is not.
+/// The offsets `low..high` to search in one partition.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Range {
     pub(crate) partition: i32,
@@ -39,7 +40,7 @@ pub(crate) struct Range {
     pub(crate) high: i64,
 }
 
-/// Whose records are read.
+/// The topic to search.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Source<'a> {
     pub(crate) cluster: &'a Cluster,
@@ -58,20 +59,20 @@ pub(crate) struct Search<'a> {
     looked_at: AtomicU64,
 }
 
-/// What was found.
+/// The result of a search.
 #[derive(Debug, Default)]
 pub(crate) struct Found {
-    /// In the direction of the search.
+    /// Matches, in the direction of the search.
     pub(crate) rows: Vec<Value>,
-    /// Where the search goes on, by partition; those that are through are left out.
+    /// The offset at which to resume each unfinished partition.
     pub(crate) rest: BTreeMap<i32, i64>,
     pub(crate) looked_at: u64,
-    /// It ended because it had read enough, not because it had found enough.
+    /// Whether the search ran out of its byte or time budget.
     pub(crate) is_tired: bool,
     pub(crate) failed: Vec<(i32, ClientError)>,
 }
 
-/// Matches of one partition, in the direction of the search, and where it goes on.
+/// One partition's matches in the direction of the search, and the offset at which to resume.
 #[derive(Debug)]
 struct Part {
     range: Range,
@@ -101,7 +102,8 @@ impl<'a> Search<'a> {
 
     pub(crate) async fn run(&self, ranges: Vec<Range>) -> Found {
         let mut found = Found::default();
-        // So few that all partitions get through their first windows, even if each record is as large as a fetch.
+        // Size the first window so that every partition can finish it, even if each record is as large as a
+        // fetch.
         let partitions = i64::try_from(ranges.len()).unwrap_or(i64::MAX).max(1);
         let few = (BYTES_MAX / i64::from(FETCH_BYTES) / 2 / partitions).max(1);
         let searches =
@@ -131,7 +133,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The result says as well whether matches were dropped.
+    /// Scans `range` forward. Also returns whether matches were dropped.
     async fn forward(&self, range: Range, keep: Keep) -> Result<(Part, bool), ClientError> {
         let Source { cluster, topic, topic_id } = self.source;
         let mut part = Part { range, rows: VecDeque::new(), at: range.low };
@@ -147,7 +149,8 @@ impl<'a> Search<'a> {
                 if seen.offset >= range.high || keep.is_done(part.rows.len()) || stopped.is_some() {
                     return;
                 }
-                // An expression may take long for each record, and this thread serves others too.
+                // Check the deadline per record: a regular expression can be slow, and this thread also
+                // serves other requests.
                 if Instant::now() >= self.until {
                     stopped = Some(seen.offset);
                     return;
@@ -167,15 +170,15 @@ impl<'a> Search<'a> {
                 part.at = offset;
                 break;
             }
-            // Behind the last one that was looked at, unless all were.
+            // If the scan stopped early, resume after the last record examined.
             let next = if keep.is_done(part.rows.len()) { last.map_or(next, |last| last + 1) } else { next };
-            // Otherwise there is nothing more that is committed, or nothing that can be read.
+            // No progress means that nothing further is committed or readable.
             part.at = if next > part.at { next } else { range.high };
         }
         Ok((part, has_dropped))
     }
 
-    /// In windows that are read forwards, each one before the last.
+    /// Scans backward in windows, reading each window forward.
     async fn backward(&self, range: Range, few: i64) -> Result<Part, ClientError> {
         let mut part = Part { range, rows: VecDeque::new(), at: range.high };
         let mut window = i64::try_from(self.limit).unwrap_or(WINDOW_MAX).clamp(1, few);
@@ -185,7 +188,7 @@ impl<'a> Search<'a> {
             let (read, has_dropped) =
                 self.forward(Range { low, high: part.at, ..range }, Keep::Last(wanted)).await?;
             if read.at < part.at {
-                // It tired on the way, and the newest of the window were not seen.
+                // The budget ran out before the window's newest records were seen.
                 break;
             }
             part.rows.extend(read.rows.into_iter().rev());
@@ -199,7 +202,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Which matches of a range count.
+/// The matches of a range to keep.
 #[derive(Clone, Copy, Debug)]
 enum Keep {
     First(usize),
@@ -216,7 +219,8 @@ impl Keep {
     }
 }
 
-/// Takes the first `limit` of all parts by time, each part in its own order, and notes where each goes on.
+/// Merges the first `limit` rows of all parts by timestamp, preserving each part's own order, and records
+/// where each part resumes.
 fn merge(mut parts: Vec<Part>, direction: Direction, limit: usize, found: &mut Found) {
     let is_sooner = |a: i64, b: i64| if direction == Direction::Forward { a < b } else { a > b };
     while found.rows.len() < limit {

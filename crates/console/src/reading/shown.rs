@@ -1,23 +1,23 @@
-//! A record as JSON.
+//! Formats records as JSON.
 
 use serde_json::{Value, json};
 
 use super::Seen;
 use crate::text::shown;
 
-/// In a list, so much of a key, a value and a header is shown.
+/// Limits on the keys, values and headers shown in a list.
 const KEY_BYTES_MAX: usize = 1 << 10;
 const VALUE_BYTES_MAX: usize = 4 << 10;
 const HEADERS_MAX: usize = 32;
-/// Of a record that is looked at alone.
+/// Size limit when a single record is shown.
 const WHOLE_BYTES_MAX: usize = 4 << 20;
 
-/// For a list.
+/// Formats a record for a list.
 pub(crate) fn row(partition: i32, seen: &Seen<'_>) -> Value {
     of(partition, seen, (KEY_BYTES_MAX, VALUE_BYTES_MAX))
 }
 
-/// For a page of its own.
+/// Formats a record for its own page.
 pub(crate) fn full(partition: i32, seen: &Seen<'_>) -> Value {
     of(partition, seen, (WHOLE_BYTES_MAX, WHOLE_BYTES_MAX))
 }

@@ -1,4 +1,4 @@
-//! New ACLs, and the end of others. What is deleted is exactly what was shown.
+//! Creates and deletes ACLs. A deletion removes exactly the ACLs that were shown.
 
 use client::admin::acls;
 use protocol::messages::create_acls::AclCreation;
@@ -13,7 +13,7 @@ use crate::ask::Missing;
 use crate::command::Command;
 use crate::user::User;
 
-/// At once.
+/// Maximum number of ACLs per request.
 const RULES_MAX: usize = 1000;
 
 pub(crate) async fn create(user: &User, rules: Vec<Rule>) -> Result<Page, Failure> {
@@ -23,7 +23,7 @@ pub(crate) async fn create(user: &User, rules: Vec<Rule>) -> Result<Page, Failur
     for (rule, created) in rules.iter().zip(acls::create(&user.controllers, creations).await?) {
         match created {
             Ok(()) => {}
-            // Nothing was done, and one sentence says why.
+            // Nothing was created, so fail the whole request.
             Err(error) if rules.len() == 1 => return Err(error.into()),
             Err(error) => missing.add(rule.text(), Failure::from(error)),
         }
@@ -39,12 +39,12 @@ pub(crate) async fn delete(user: &User, rules: Vec<Rule>) -> Result<Page, Failur
     Ok(Page::new(body, command(user, Verb::Remove, &rules), Missing::default()))
 }
 
-/// The command alone.
+/// Returns the equivalent command without changing anything.
 pub(crate) fn preview_creation(user: &User, rules: &[Rule]) -> Result<Page, Failure> {
     preview(user, Verb::Add, rules)
 }
 
-/// The command alone.
+/// Returns the equivalent command without changing anything.
 pub(crate) fn preview_deletion(user: &User, rules: &[Rule]) -> Result<Page, Failure> {
     preview(user, Verb::Remove, rules)
 }
@@ -61,7 +61,7 @@ enum Verb {
     Remove,
 }
 
-/// A rule that can be.
+/// A validated rule.
 #[derive(Debug)]
 struct CheckedRule<'a> {
     rule: &'a Rule,
@@ -116,7 +116,7 @@ impl<'a> CheckedRule<'a> {
         }
     }
 
-    /// Lets this very ACL through and no other.
+    /// Returns a filter that matches exactly this ACL.
     fn filter(&self) -> DeleteAclsFilter {
         let acl = self.creation();
         DeleteAclsFilter {
@@ -148,7 +148,7 @@ impl<'a> CheckedRule<'a> {
         format!("{principal} {verb} {operation}: {of}{from}")
     }
 
-    /// The options of `kafka-acls.sh`, without the operation.
+    /// Returns the `kafka-acls.sh` command without its `--operation` options.
     fn options(&self, user: &User, verb: Verb) -> Command {
         let (who, host) = match self.rule.may {
             true => ("--allow-principal", "--allow-host"),
@@ -172,7 +172,7 @@ impl<'a> CheckedRule<'a> {
     }
 }
 
-/// A call for each group of rules that differ in nothing but the operation.
+/// Builds one command for each set of rules that differ only in their operation.
 fn command(user: &User, verb: Verb, rules: &[CheckedRule<'_>]) -> String {
     let mut calls: Vec<(String, String)> = Vec::new();
     for rule in rules {

@@ -1,8 +1,8 @@
-//! Kafka's numbers of resources and operations in plain words, and back.
+//! Converts the protocol codes of resource types and operations to display names, and back.
 
 use security::acl::{Operation, ResourceType};
 
-/// By number, from 2 on.
+/// Display names in the order of their protocol codes, which start at 2.
 const RESOURCES: [&str; 6] = ["topic", "group", "cluster", "transactional id", "delegation token", "user"];
 const OPERATIONS: [&str; 14] = [
     "everything",
@@ -29,7 +29,7 @@ pub(super) fn of_operation(number: i8) -> &'static str {
     named(&OPERATIONS, number)
 }
 
-/// From the word above, or Kafka's own.
+/// Parses a display name or Kafka's own name.
 pub(super) fn resource(word: &str) -> Option<ResourceType> {
     numbered(&RESOURCES, word).and_then(ResourceType::from_code).or_else(|| ResourceType::from_name(word))
 }

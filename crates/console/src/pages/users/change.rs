@@ -1,4 +1,4 @@
-//! A user's password, new or another, and the end of a user.
+//! Sets a user's SCRAM password, or deletes the user.
 
 use axum::http::StatusCode;
 use client::admin::users::{self, ScramCredential};
@@ -18,7 +18,7 @@ const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
 pub(crate) struct Wish {
     name: String,
     password: Password,
-    /// Without one, the stronger one.
+    /// Defaults to the stronger mechanism, SCRAM-SHA-512.
     mechanism: Option<String>,
 }
 
@@ -48,7 +48,7 @@ fn chosen(mechanism: Option<&str>) -> Result<ScramMechanism, Failure> {
     })
 }
 
-/// It reads the password by itself, so that no shell keeps it.
+/// Returns the `ottla` command, which reads the password itself so that it stays out of the shell history.
 fn own_command(user: &User, name: &str, mechanism: ScramMechanism) -> String {
     user.own_command("user create").option("--mechanism", mechanism.name()).argument(name).into()
 }
@@ -62,7 +62,7 @@ pub(crate) async fn delete(user: &User, name: &str) -> Result<Page, Failure> {
     Ok(Page::new(json!({ "name": name, "done": true }), command(user, name, &mechanisms), Missing::default()))
 }
 
-/// Who would get a password.
+/// The user and mechanism of a password preview.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Named {
@@ -70,7 +70,7 @@ pub(crate) struct Named {
     mechanism: Option<String>,
 }
 
-/// The command alone, which asks for the password.
+/// Returns the equivalent command, which prompts for the password, without changing anything.
 pub(crate) fn preview_password(user: &User, named: &Named) -> Result<Page, Failure> {
     let mechanism = chosen(named.mechanism.as_deref())?;
     Ok(Page::new(
@@ -80,14 +80,14 @@ pub(crate) fn preview_password(user: &User, named: &Named) -> Result<Page, Failu
     ))
 }
 
-/// What would be lost, and the command.
+/// Returns the equivalent command, and whether the caller would delete their own user.
 pub(crate) async fn preview_deletion(user: &User, name: &str) -> Result<Page, Failure> {
     let mechanisms = mechanisms(user, name).await?;
     let body = json!({ "name": name, "is_you": user.name.as_deref() == Some(name) });
     Ok(Page::new(body, command(user, name, &mechanisms), Missing::default()))
 }
 
-/// For which the user has a password.
+/// Returns the mechanisms for which the user has a credential.
 async fn mechanisms(user: &User, name: &str) -> Result<Vec<ScramMechanism>, Failure> {
     let known = users::describe(&user.controllers).await?;
     let found = known.iter().find(|known| *known.user == *name).ok_or_else(|| {
