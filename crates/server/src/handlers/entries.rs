@@ -10,6 +10,9 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::Hash;
 
+/// Limit on the nonexistent partitions in a fetch session or share session. Some are normal, because a client's metadata may be
+/// stale, but a session outlives its requests and could otherwise grow forever.
+pub(super) const UNKNOWN_PARTITIONS_MAX: usize = 1_000;
 /// More than twice the longest valid topic name (249 bytes), so that a truncated name is still invalid.
 const TRUNCATED_NAME_BYTES: usize = 512;
 /// Kafka answers every repetition of an entry. Answering two keeps that for a client's accidental duplicate, and at most

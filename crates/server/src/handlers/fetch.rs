@@ -41,7 +41,7 @@ use storage::log::LogSlice;
 use tokio::time::Instant;
 
 use super::endpoints;
-use super::entries::truncate_topic_name;
+use super::entries::{UNKNOWN_PARTITIONS_MAX, truncate_topic_name};
 use crate::broker::replica_fetchers::DURABLE_END_TAG;
 use crate::clock;
 use crate::config::keys;
@@ -61,8 +61,6 @@ const TOPIC_IDS_SINCE: i16 = 13;
 const FOLLOWERS_SINCE: i16 = 11;
 /// A small request that makes its session check more partitions than this continues in the compute pool.
 const INLINE_PARTITIONS_MAX: usize = 1000;
-/// Partitions that a session may have beyond those of the cluster: a client's metadata may be stale.
-const UNKNOWN_PARTITIONS_MAX: usize = 1000;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: FetchRequest = context.decode(input)?;

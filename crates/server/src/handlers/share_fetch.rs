@@ -25,7 +25,7 @@ use protocol::Decoder;
 use protocol::messages::share_fetch::{FetchTopic, ShareFetchRequest, ShareFetchResponse};
 use tokio::time::Instant;
 
-use super::entries::is_group_id_affordable;
+use super::entries::{UNKNOWN_PARTITIONS_MAX, is_group_id_affordable};
 use super::share_members::{self, Acknowledgements, Told};
 use crate::broker::share_partitions::{Membership, PartitionKey, ShareSession, Stage};
 use crate::context::RequestContext;
@@ -36,8 +36,6 @@ use respond::respond;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
 const RECORD_LIMIT_MODE: i8 = 1;
-/// Partitions in a session that do not exist. A session outlives its requests, so without a limit it could grow forever.
-const UNKNOWN_PARTITIONS_MAX: usize = 1_000;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: ShareFetchRequest = context.decode(input)?;
