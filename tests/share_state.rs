@@ -4,6 +4,7 @@
 
 mod client;
 mod dead_letters;
+mod unsent;
 
 use model::{ErrorCode, Uuid};
 use tests::cluster::{Cluster, topic};

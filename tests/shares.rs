@@ -1,10 +1,13 @@
 //! Share groups, request by request: who gets which records, and what is refused.
 
+mod dead_letters;
 mod member;
+mod retries;
 mod tiered;
 
 use model::ErrorCode;
-use tests::broker_process::BrokerProcess;
+use tests::broker_process::{BrokerProcess, binary};
+use tests::tool::Tool;
 
 use member::{ACCEPT, Member, REJECT, RELEASE, RENEW, produce, topic};
 
@@ -17,6 +20,18 @@ fn broker(overrides: &[&str], configs: &[(&str, &str)], keys: &str) -> (BrokerPr
     let id = topic(&broker, TOPIC, GROUP, configs);
     produce(&broker, TOPIC, keys);
     (broker, id)
+}
+
+/// Runs an `ottla` command against the broker, and returns its output.
+fn ottla(broker: &BrokerProcess, args: &[&str]) -> String {
+    let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
+    tool.env("OTTLA_BROKERS", &broker.address().to_string()).stdout()
+}
+
+/// Returns a metric of the test's group. `None` if the broker does not report it.
+fn group_metric(broker: &BrokerProcess, name: &str) -> Option<f64> {
+    let scraped = crate::metrics::http::get(broker.metrics_address().unwrap(), "/metrics");
+    crate::metrics::samples::Samples::parse(&scraped.body).get(name, &[("group", GROUP)])
 }
 
 #[test]
@@ -123,8 +138,10 @@ fn records_with_one_key_are_with_one_member_at_a_time() {
     let mut b = Member::stranger(&broker, GROUP, "b", id);
     (a.request.share_acquire_mode, a.request.max_records) = (1, 1);
     assert_eq!(a.fetch(&[]), [(0, 0, 1)]);
-    assert_eq!(b.fetch(&[]), [(1, 1, 1), (3, 4, 1)]);
-    assert_eq!(b.fetch_at_once(&[(1, 1, ACCEPT), (3, 4, ACCEPT)]), [], "x is with a");
+    assert_eq!(b.fetch(&[]), [(1, 1, 1), (3, 3, 1)]);
+    assert_eq!(b.acknowledge(&[(1, 1, ACCEPT), (3, 3, ACCEPT)]), Ok(()));
+    assert_eq!(b.fetch(&[]), [(4, 4, 1)]);
+    assert_eq!(b.fetch_at_once(&[(4, 4, ACCEPT)]), [], "x is with a");
     assert_eq!(a.acknowledge(&[(0, 0, RELEASE)]), Ok(()));
     // It waits for its delay, and comes before the other with its key.
     assert_eq!(a.fetch_at_once(&[]), []);

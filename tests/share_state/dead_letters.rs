@@ -22,7 +22,7 @@ use tests::wait::until;
 use super::client::Client;
 
 const REJECT: i8 = 3;
-const SOURCE: &str = "orders";
+pub(super) const SOURCE: &str = "orders";
 
 #[test]
 fn what_a_share_group_rejects_goes_to_its_dead_letter_topic() {
@@ -62,6 +62,7 @@ fn what_a_share_group_rejects_goes_to_its_dead_letter_topic() {
     }
     Member::fetch(&cluster, "bare", 1).reject((2, 2));
     until("the topic is created", || cluster.knows(1, "dlq.auto"));
+    assert_eq!(cluster.partitions(1, "dlq.auto")[0].replica_nodes.len(), 3);
     let queue = cluster.address(cluster.partitions(1, "dlq.auto")[0].leader_id);
     until("the letter", || !letters(queue, "dlq.auto", 0).is_empty());
     let headers = format!("{SOURCE} 1 2 bare 1 Offset rejected by client.");
@@ -78,7 +79,7 @@ fn what_a_share_group_rejects_goes_to_its_dead_letter_topic() {
     assert_eq!(letters(queue, "dlq.orders", 1)[2].1.as_deref(), Some("c"));
 }
 
-fn connect(address: SocketAddr) -> RawClient {
+pub(super) fn connect(address: SocketAddr) -> RawClient {
     RawClient::connect(address, "dead-letters", Duration::from_secs(90)).unwrap()
 }
 
@@ -101,7 +102,7 @@ fn set(address: SocketAddr, group: &str, configs: &[(&str, &str)]) {
     assert_eq!(answer.responses[0].error_code, 0, "{answer:?}");
 }
 
-fn produce(leader: SocketAddr, partition: i32, values: &[&str]) {
+pub(super) fn produce(leader: SocketAddr, partition: i32, values: &[&str]) {
     let data = PartitionProduceData {
         index: partition,
         records: Records::Bytes(RawBatch::of(values, 1_000).encode()),

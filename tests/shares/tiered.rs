@@ -2,19 +2,13 @@
 
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use testkit::RawClient;
-use tests::broker_process::{BrokerProcess, binary};
-use tests::tool::Tool;
+use tests::broker_process::BrokerProcess;
 use tests::wait::until;
 
 use super::member::{ACCEPT, Member, REJECT, produce, topic};
-use super::{GROUP, TOPIC};
+use super::{GROUP, TOPIC, ottla};
 
 const EARLIEST_LOCAL: i64 = -4;
-
-fn says(broker: &BrokerProcess, args: &[&str]) -> String {
-    let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
-    tool.env("OTTLA_BROKERS", &broker.address().to_string()).stdout()
-}
 
 fn earliest_on_disk(broker: &BrokerProcess) -> i64 {
     let partition = ListOffsetsPartition {
@@ -54,7 +48,7 @@ fn records_in_remote_storage_alone_are_shared_and_go_to_the_dead_letter_topic_wh
         "local.retention.bytes=1",
         "remote.storage.enable=true",
     ] {
-        says(&broker, &["config", "set", &format!("topic:{TOPIC}"), config]);
+        ottla(&broker, &["config", "set", &format!("topic:{TOPIC}"), config]);
     }
     "abcdefghijklmnopqrst".chars().for_each(|key| produce(&broker, TOPIC, &key.to_string()));
     until("old records are in remote storage alone", || earliest_on_disk(&broker) > 10);
@@ -76,13 +70,13 @@ fn records_in_remote_storage_alone_are_shared_and_go_to_the_dead_letter_topic_wh
         next = last + 1;
     }
     let letters = || {
-        let letters = says(&broker, &["consume", "dlq.shares", "-o", "json"]);
+        let letters = ottla(&broker, &["consume", "dlq.shares", "-o", "json"]);
         letters.lines().map(|line| line.contains("\"value\":\"")).collect::<Vec<_>>()
     };
     until("the letters", || letters().len() == usize::try_from(rejected).unwrap());
     assert!(
         letters().iter().all(|has_value| *has_value),
         "{}",
-        says(&broker, &["consume", "dlq.shares", "-o", "json"])
+        ottla(&broker, &["consume", "dlq.shares", "-o", "json"])
     );
 }

@@ -17,8 +17,8 @@
 //! Whoever runs it asks where to read ([`next_fetch_offset`](SharePartition::next_fetch_offset)), reads the log there, and gives
 //! the member what [`acquire`](SharePartition::acquire) names of that.
 //!
-//! Beyond Kafka, and off by default: [order by key](SharePartitionConfig::is_ordered_by_key) and a [delay before records
-//! come again](SharePartitionConfig::retry_delay).
+//! Two extensions to Kafka are off by default: [key ordering](SharePartitionConfig::is_ordered_by_key) and a
+//! [retry delay](SharePartitionConfig::retry_delay). All deadlines are monotonic ([`Instant`]).
 
 mod acknowledge;
 mod acquire;
@@ -26,13 +26,15 @@ mod config;
 mod effect;
 mod expire;
 mod key_order;
+mod retry_delay;
 mod run;
 #[cfg(test)]
 mod tests;
 mod window;
 mod written;
 
-use model::{Millis, Offset};
+use model::Offset;
+use tokio::time::Instant;
 
 use crate::share::{DeliveryState, StateBatch, combine};
 
@@ -40,6 +42,7 @@ pub use acknowledge::{AcknowledgeBatch, AcknowledgeType};
 pub use acquire::{AcquireMode, AcquiredRecords, Fetched, FetchedBatch, Wish};
 pub use config::{RetryDelay, SharePartitionConfig};
 pub use effect::{DeadLetter, DeadLetterCause, Effect, StateWrite};
+pub use retry_delay::DelayedRecords;
 use run::{Run, State};
 use window::Window;
 
@@ -49,8 +52,8 @@ pub struct SharePartition {
     config: SharePartitionConfig,
     window: Window,
     next_write: u64,
-    /// Nothing is due before this. None: nothing at all.
-    deadline: Option<Millis>,
+    /// Lower bound on every lock deadline and retry time. `None` if there are none.
+    deadline: Option<Instant>,
 }
 
 impl SharePartition {
@@ -88,9 +91,13 @@ impl SharePartition {
         (Self { config, window, next_write: 0, deadline: None }, effects)
     }
 
-    /// The settings of the group changed. Locks that are held stay as they are.
-    pub fn configure(&mut self, config: SharePartitionConfig) {
+    /// Applies changed group settings. Held locks keep their deadlines; pending retries are capped at the new delay.
+    pub fn configure(&mut self, now: Instant, config: SharePartitionConfig) {
+        let has_new_delay = config.retry_delay != self.config.retry_delay;
         self.config = config;
+        if has_new_delay {
+            self.cap_delays(now);
+        }
     }
 
     /// Everything before it is done with.
@@ -127,11 +134,11 @@ impl SharePartition {
 
     /// When [`Self::expire`] is to be called next. May be early, never late.
     #[must_use]
-    pub fn next_deadline(&self) -> Option<Millis> {
+    pub fn next_deadline(&self) -> Option<Instant> {
         self.deadline
     }
 
-    fn due_at(&mut self, at: Millis) {
+    fn due_at(&mut self, at: Instant) {
         self.deadline = Some(self.deadline.map_or(at, |deadline| deadline.min(at)));
     }
 
@@ -159,7 +166,7 @@ impl SharePartition {
         for (first, run) in self.window.runs() {
             let due = match &run.state {
                 State::Acquired(lock) => Some(lock.deadline),
-                State::Available { due } if *due > Millis(0) => Some(*due),
+                State::Available { due } => *due,
                 _ => None,
             };
             assert!(

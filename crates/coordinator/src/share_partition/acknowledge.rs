@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use model::{ApiError, ErrorCode, Millis, Offset};
+use model::{ApiError, ErrorCode, Offset};
+use tokio::time::Instant;
 
 use super::run::{Run, Settled, State};
 use super::{DeadLetterCause, Effect, SharePartition};
@@ -48,7 +49,7 @@ impl SharePartition {
     /// records that this member does not have, or no longer.
     pub fn acknowledge(
         &mut self,
-        now: Millis,
+        now: Instant,
         member_id: &str,
         batches: &[AcknowledgeBatch],
     ) -> Result<Vec<Effect>, ApiError> {
@@ -75,14 +76,15 @@ impl SharePartition {
         Ok(self.persist(settled).into_iter().collect())
     }
 
-    /// The member is gone, or closes its session: what it has is for others. A delivery is a delivery.
-    pub fn release(&mut self, member_id: &str) -> Vec<Effect> {
+    /// Releases the records of a member that closed its session or lost its connection. The delivery counts and the retry delay
+    /// applies, because the record may be what crashed the member.
+    pub fn release(&mut self, now: Instant, member_id: &str) -> Vec<Effect> {
         let held = self.window.runs().filter(|(_, run)| run.is_acquired_by(member_id));
         let held: Vec<i64> = held.map(|(first, _)| first).collect();
         let mut settled = Vec::new();
         for first in held {
             let Some(range) = self.window.run_at(first) else { continue };
-            self.settle(range, &mut settled, |this, run| this.again(run, Millis(0)));
+            self.settle(range, &mut settled, |this, run| this.after_failure(now, run));
         }
         self.persist(settled).into_iter().collect()
     }
@@ -126,8 +128,8 @@ impl SharePartition {
         Ok(())
     }
 
-    fn renew(&mut self, now: Millis, range: Range<i64>) {
-        let until = Millis(now.0.saturating_add(self.config.record_lock_duration_ms));
+    fn renew(&mut self, now: Instant, range: Range<i64>) {
+        let until = self.config.lock_deadline(now);
         self.window.change(range, |_, run| {
             if let State::Acquired(lock) = &mut run.state {
                 lock.deadline = until;
@@ -154,23 +156,21 @@ impl SharePartition {
         }
     }
 
-    fn outcome(&self, now: Millis, kind: AcknowledgeType, run: &Run) -> Settled {
+    fn outcome(&self, now: Instant, kind: AcknowledgeType, run: &Run) -> Settled {
         match kind {
             AcknowledgeType::Accept => Settled::Acknowledged,
             AcknowledgeType::Reject if self.config.is_dead_lettering => {
                 Settled::Archiving(DeadLetterCause::Rejected)
             }
             AcknowledgeType::Gap | AcknowledgeType::Reject => Settled::Archived,
-            AcknowledgeType::Release | AcknowledgeType::Renew => {
-                self.again(run, self.config.due(now, run.delivery_count))
-            }
+            AcknowledgeType::Release | AcknowledgeType::Renew => self.after_failure(now, run),
         }
     }
 
-    /// What becomes of a record that is to be delivered again.
-    pub(super) fn again(&self, run: &Run, due: Millis) -> Settled {
+    /// Returns the next state of a record whose delivery failed at `now`.
+    pub(super) fn after_failure(&self, now: Instant, run: &Run) -> Settled {
         if run.delivery_count < self.config.delivery_count_limit {
-            Settled::Available { due }
+            Settled::Available { due: self.config.retry_at(now, run.delivery_count) }
         } else if self.config.is_dead_lettering {
             Settled::Archiving(DeadLetterCause::DeliveryCountExceeded)
         } else {

@@ -3,11 +3,12 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use model::{Millis, Offset};
+use model::Offset;
+use tokio::time::Instant;
 
 use super::key_order::Busy;
-use super::run::{Key, Lock, Run, State};
-use super::{SharePartition, SharePartitionConfig};
+use super::run::{Lock, Run, State};
+use super::{Effect, SharePartition, SharePartitionConfig};
 
 /// What was read from the log for a member.
 #[derive(Clone, Copy, Debug)]
@@ -59,31 +60,26 @@ pub struct AcquiredRecords {
 impl SharePartition {
     /// Where to read for the next member: where something is available, or at the end.
     #[must_use]
-    pub fn next_fetch_offset(&self, now: Millis) -> Offset {
-        let mut busy = Busy::new(&self.config, &self.window);
-        for (first, run) in self.window.runs() {
-            if run.is_available(now) && (run.key == Key::Unknown || !busy.has(run.key)) {
-                return Offset(first);
-            }
-            busy.add(run);
-        }
-        self.end_offset()
+    pub fn next_fetch_offset(&self, now: Instant) -> Offset {
+        self.next_read(now, 1).map_or(self.end_offset(), |range| range.start)
     }
 
     /// Where to read for the next member, and up to where: enough for `records_max` records, as far as is known. None: nothing
     /// can be acquired now, whatever the log has.
     #[must_use]
-    pub fn next_read(&self, now: Millis, records_max: i32) -> Option<Range<Offset>> {
+    pub fn next_read(&self, now: Instant, records_max: i32) -> Option<Range<Offset>> {
         let mut busy = Busy::new(&self.config, &self.window);
         let (mut first, mut wanted) = (None, i64::from(records_max));
         let end = self.window.end();
         for (range, run) in self.window.within(self.window.start()..end) {
-            if !run.is_available(now) || run.key != Key::Unknown && busy.has(run.key) {
+            // A delayed record with an unknown key blocks every key, so its key is read although it is not due.
+            let needs_key = self.config.is_ordered_by_key && run.needs_key();
+            if !needs_key && (!run.is_available(now) || busy.has(run.key)) {
                 busy.add(run);
                 continue;
             }
             let from = *first.get_or_insert(range.start);
-            let count = range.end - range.start;
+            let count = if !needs_key && busy.claim(run.key) { 1 } else { range.end - range.start };
             if count >= wanted {
                 return Some(Offset(from)..Offset(range.start + wanted));
             }
@@ -99,7 +95,7 @@ impl SharePartition {
     /// The member has the records that come back, until it says what became of them or the lock times out.
     pub fn acquire(
         &mut self,
-        now: Millis,
+        now: Instant,
         member_id: &Arc<str>,
         wish: &Wish,
         fetched: &Fetched<'_>,
@@ -111,7 +107,7 @@ impl SharePartition {
         }
         self.take_in(wish.mode, fetched);
         let (picks, looked_at) = self.pick(now, wish, fetched.batches);
-        let deadline = Millis(now.0.saturating_add(self.config.record_lock_duration_ms));
+        let deadline = self.config.lock_deadline(now);
         for pick in &picks {
             self.window.change(pick.range.clone(), |_, run| {
                 run.state = State::Acquired(Lock { member_id: Arc::clone(member_id), deadline });
@@ -124,6 +120,21 @@ impl SharePartition {
         self.window.forget_new(looked_at);
         self.window.advance();
         told(&picks, fetched.batches, wish)
+    }
+
+    /// Undoes [`Self::acquire`] for records that were never sent to the member, so that the delivery does not count.
+    pub fn cancel_acquisition(&mut self, member_id: &str, acquired: &[AcquiredRecords]) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        for records in acquired {
+            self.window.change(records.first_offset.0..records.last_offset.0 + 1, |_, run| {
+                if run.is_acquired_by(member_id) && run.delivery_count == records.delivery_count {
+                    run.state = State::AVAILABLE;
+                    run.delivery_count -= 1;
+                    effects = vec![Effect::Wake];
+                }
+            });
+        }
+        effects
     }
 
     /// The window learns of what was fetched.
@@ -162,7 +173,7 @@ impl SharePartition {
     }
 
     /// What the member gets, and up to where that was decided.
-    fn pick(&self, now: Millis, wish: &Wish, batches: &[FetchedBatch]) -> (Vec<Pick>, i64) {
+    fn pick(&self, now: Instant, wish: &Wish, batches: &[FetchedBatch]) -> (Vec<Pick>, i64) {
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return (Vec::new(), 0) };
         let fetched = first.first_offset.0..(last.last_offset.0 + 1).min(self.window.end());
         let mut busy = Busy::new(&self.config, &self.window);
@@ -182,7 +193,9 @@ impl SharePartition {
             }
             let limit = alone_max.unwrap_or(records_max - count);
             let mut end = range.end;
-            if range.end - range.start > limit {
+            if busy.claim(run.key) {
+                end = range.start + 1;
+            } else if range.end - range.start > limit {
                 end = range.start + limit;
                 if wish.mode == AcquireMode::BatchOptimized && alone_max.is_none() {
                     end = batch_end(batches, end - 1).min(range.end);

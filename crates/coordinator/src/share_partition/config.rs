@@ -1,6 +1,8 @@
 //! The settings of a group (Kafka's `group.share.*` and `share.*` keys), and two that Kafka does not have.
 
-use model::Millis;
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharePartitionConfig {
@@ -15,8 +17,8 @@ pub struct SharePartitionConfig {
     pub is_dead_lettering: bool,
     /// `share.renew.acknowledge.enable`
     pub is_renewing: bool,
-    /// Records with one key are never in flight at two members at once, and come in order. A member may get several of a key at
-    /// once; nobody gets more of it before all of them are settled. A record that comes again comes before later ones of its key.
+    /// Whether at most one record per key is acquired at a time, in offset order. A member that held two could accept the second
+    /// after releasing the first.
     pub is_ordered_by_key: bool,
     /// None: released records are available at once.
     pub retry_delay: Option<RetryDelay>,
@@ -36,8 +38,8 @@ impl Default for SharePartitionConfig {
     }
 }
 
-/// How long a record that was released, or whose lock timed out, waits: twice as long after each delivery. A new leader of the
-/// partition does not know of it.
+/// Backoff before a redelivery, doubled after each delivery. It follows every failed delivery: a release, an expired lock, or the
+/// end of the member's session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetryDelay {
     /// After the first delivery.
@@ -46,10 +48,21 @@ pub struct RetryDelay {
 }
 
 impl SharePartitionConfig {
-    /// When a record that was delivered `delivery_count` times may come again.
-    pub(super) fn due(&self, now: Millis, delivery_count: i16) -> Millis {
-        let Some(delay) = self.retry_delay else { return Millis(0) };
+    /// Returns the earliest redelivery time of a record whose delivery failed at `failed_at`. `None` if there is no delay.
+    pub(super) fn retry_at(&self, failed_at: Instant, delivery_count: i16) -> Option<Instant> {
+        let delay = self.retry_delay?;
         let doublings = u32::try_from(delivery_count - 1).unwrap_or(0).min(32);
-        Millis(now.0.saturating_add(delay.first_ms.saturating_mul(1 << doublings).min(delay.max_ms)))
+        Some(after(failed_at, delay.first_ms.saturating_mul(1 << doublings).min(delay.max_ms)))
     }
+
+    /// Returns the deadline of a lock that is taken or renewed at `now`.
+    pub(super) fn lock_deadline(&self, now: Instant) -> Instant {
+        after(now, self.record_lock_duration_ms)
+    }
+}
+
+fn after(start: Instant, ms: i64) -> Instant {
+    /// About 35 years. Keeps the addition from overflowing.
+    const MS_MAX: i64 = 1 << 40;
+    start + Duration::from_millis(ms.clamp(0, MS_MAX).unsigned_abs())
 }

@@ -1,47 +1,49 @@
-//! What time does: locks end, and delayed records are due.
+//! Expiry of acquisition locks and retry delays.
 
-use model::Millis;
+use tokio::time::Instant;
 
 use super::acknowledge::add_batch;
 use super::run::{Settled, State};
 use super::{Effect, SharePartition};
 
 impl SharePartition {
-    /// Takes records back whose lock has ended by `now`. That holds at once; what is written of it is for the next leader.
-    pub fn expire(&mut self, now: Millis) -> Vec<Effect> {
+    /// Expires the locks and retry delays that end by `now`. This takes effect at once; the write only informs the next leader.
+    pub fn expire(&mut self, now: Instant) -> Vec<Effect> {
         if self.deadline.is_none_or(|deadline| now < deadline) {
             return Vec::new();
         }
         let (mut ended, mut due_again) = (Vec::new(), Vec::new());
-        let mut next_deadline: Option<Millis> = None;
-        for (first, run) in self.window.runs() {
+        let mut next_deadline: Option<Instant> = None;
+        for (range, run) in self.window.within(self.window.start()..self.window.end()) {
             let due = match &run.state {
                 State::Acquired(lock) if lock.deadline <= now => {
-                    let next = self.again(run, self.config.due(now, run.delivery_count));
-                    ended.push((first, next));
-                    let Settled::Available { due } = next else { continue };
+                    let next = self.after_failure(now, run);
+                    ended.push((range.clone(), next));
+                    let Settled::Available { due: Some(due) } = next else { continue };
                     due
                 }
                 State::Acquired(lock) => lock.deadline,
-                State::Available { due } => *due,
-                State::Settling { .. } | State::Archiving(_) | State::Done => continue,
+                State::Available { due: Some(due) } => *due,
+                State::Available { due: None }
+                | State::Settling { .. }
+                | State::Archiving(_)
+                | State::Done => continue,
             };
             if due > now {
                 next_deadline = Some(next_deadline.map_or(due, |next| next.min(due)));
-            } else if due > Millis(0) {
-                due_again.push(first);
+            } else {
+                due_again.push(range);
             }
         }
         self.deadline = next_deadline;
         let mut is_more_available = !due_again.is_empty();
-        for range in due_again.into_iter().filter_map(|first| self.window.run_at(first)).collect::<Vec<_>>() {
+        for range in due_again {
             self.window.change(range, |_, run| run.state = State::AVAILABLE);
         }
         is_more_available |= self.config.is_ordered_by_key && !ended.is_empty();
         let mut batches = Vec::new();
-        for (first, next) in ended {
-            let Some(range) = self.window.run_at(first) else { continue };
-            is_more_available |= next == Settled::Available { due: Millis(0) };
+        for (range, next) in ended {
+            is_more_available |= next == Settled::Available { due: None };
             self.window.change(range, |range, run| {
                 add_batch(&mut batches, &range, next, run.delivery_count);
                 run.become_state(next.into());

@@ -1,4 +1,4 @@
-//! Order by key: which records wait for others, and how the window learns of keys.
+//! Key ordering: which keys are blocked, and how the window learns the keys of its records.
 
 use std::collections::HashSet;
 use std::ops::Range;
@@ -9,12 +9,12 @@ use super::run::{Key, Run, State};
 use super::window::Window;
 use super::{SharePartition, SharePartitionConfig};
 
-/// The keys that members have records of, anywhere in the window, and those of records that wait, as far as one has come in the
-/// window. Other records of these keys wait too.
+/// Keys whose records cannot be acquired: those of acquired records anywhere in the window, and those of the unfinished records
+/// that a scan has passed.
 pub(super) struct Busy {
     is_ordered: bool,
     keys: HashSet<u64>,
-    /// There is a record of an unknown key: it may be any.
+    /// Whether a blocking record has an unknown key, which may equal any key.
     is_any: bool,
 }
 
@@ -28,16 +28,22 @@ impl Busy {
         busy
     }
 
-    /// A record that is not picked.
+    /// Blocks the key of records that the scan skips, unless they are finished.
     pub(super) fn add(&mut self, run: &Run) {
-        if !self.is_ordered || matches!(run.state, State::Done | State::Archiving(_)) {
-            return;
+        if !matches!(run.state, State::Done | State::Archiving(_)) {
+            self.claim(run.key);
         }
-        match run.key {
+    }
+
+    /// Blocks later records with `key`. Returns whether ordering applies to it: then only one record may be acquired.
+    pub(super) fn claim(&mut self, key: Key) -> bool {
+        match key {
+            _ if !self.is_ordered => return false,
+            Key::None => return false,
             Key::Hash(hash) => drop(self.keys.insert(hash)),
             Key::Unknown => self.is_any = true,
-            Key::None => {}
         }
+        true
     }
 
     pub(super) fn has(&self, key: Key) -> bool {
@@ -50,13 +56,17 @@ impl Busy {
 }
 
 impl SharePartition {
-    /// The records of a batch get their keys. Offsets of the batch without a record are done with.
+    /// Returns the first offset whose key is still needed. Batches that end before it need not be decoded.
+    #[must_use]
+    pub fn first_unknown_key(&self) -> Offset {
+        let unknown = self.window.runs().find(|(_, run)| run.needs_key());
+        unknown.map_or(self.end_offset(), |(first, _)| Offset(first))
+    }
+
+    /// Stores the keys of a batch's records. Offsets without a record become done.
     pub(super) fn learn_keys(&mut self, batch: Range<i64>, keys: &[(Offset, Option<u64>)]) {
         let in_window = batch.start.max(self.window.start())..batch.end.min(self.window.end());
-        let unknown = self
-            .window
-            .within(in_window)
-            .filter(|(_, run)| run.key == Key::Unknown && matches!(run.state, State::Available { .. }));
+        let unknown = self.window.within(in_window).filter(|(_, run)| run.needs_key());
         let unknown: Vec<Range<i64>> = unknown.map(|(range, _)| range).collect();
         for range in unknown {
             let from = keys.partition_point(|(offset, _)| offset.0 < range.start);

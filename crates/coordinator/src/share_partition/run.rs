@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use model::Millis;
+use tokio::time::Instant;
 
 use super::DeadLetterCause;
 use crate::share::DeliveryState;
@@ -17,8 +17,8 @@ pub(super) struct Run {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum State {
     Available {
-        /// Not before this; 0: at once.
-        due: Millis,
+        /// End of the retry delay, if there is one.
+        due: Option<Instant>,
     },
     Acquired(Lock),
     /// The member has said what became of it, and that is being written.
@@ -37,13 +37,13 @@ pub(super) enum State {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Lock {
     pub(super) member_id: Arc<str>,
-    pub(super) deadline: Millis,
+    pub(super) deadline: Instant,
 }
 
 /// What an acquired record becomes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Settled {
-    Available { due: Millis },
+    Available { due: Option<Instant> },
     Acknowledged,
     Archiving(DeadLetterCause),
     Archived,
@@ -73,8 +73,13 @@ impl Run {
         }
     }
 
-    pub(super) fn is_available(&self, now: Millis) -> bool {
-        matches!(self.state, State::Available { due } if due <= now)
+    pub(super) fn is_available(&self, now: Instant) -> bool {
+        matches!(self.state, State::Available { due } if due.is_none_or(|due| due <= now))
+    }
+
+    /// Returns whether key ordering must read the key from the log before it can schedule the records.
+    pub(super) fn needs_key(&self) -> bool {
+        self.key == Key::Unknown && matches!(self.state, State::Available { .. })
     }
 
     pub(super) fn is_acquired_by(&self, member_id: &str) -> bool {
@@ -91,7 +96,7 @@ impl Run {
 }
 
 impl State {
-    pub(super) const AVAILABLE: Self = Self::Available { due: Millis(0) };
+    pub(super) const AVAILABLE: Self = Self::Available { due: None };
 }
 
 impl From<Settled> for State {

@@ -4,12 +4,15 @@ mod acknowledging;
 mod acquiring;
 mod beyond_kafka;
 mod histories;
+mod retry_delay;
 mod taking_over;
 mod timing_out;
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use model::{ErrorCode, Millis, Offset};
+use model::{ErrorCode, Offset};
+use tokio::time::Instant;
 
 use super::{
     AcknowledgeBatch, AcknowledgeType, AcquireMode, AcquiredRecords, Effect, Fetched, FetchedBatch,
@@ -17,16 +20,16 @@ use super::{
 };
 use crate::share::{DeliveryState, StateBatch};
 
-const LOCK_MS: i64 = 30_000;
+const LOCK_MS: u64 = 30_000;
 
 /// A share partition, and a clock.
 struct Reader {
     partition: SharePartition,
-    now: Millis,
+    now: Instant,
 }
 
 fn reader(config: SharePartitionConfig) -> Reader {
-    Reader { partition: SharePartition::load(config, Offset(0), &[]).0, now: Millis(1_000) }
+    Reader { partition: SharePartition::load(config, Offset(0), &[]).0, now: Instant::now() }
 }
 
 /// Batches of the log by their first and last offsets.
@@ -91,8 +94,8 @@ impl Reader {
         (batches, others)
     }
 
-    fn pass(&mut self, ms: i64) -> Vec<Effect> {
-        self.now.0 += ms;
+    fn pass(&mut self, ms: u64) -> Vec<Effect> {
+        self.now += Duration::from_millis(ms);
         let effects = self.partition.expire(self.now);
         self.partition.check();
         effects

@@ -124,11 +124,10 @@ impl Window {
         self.drop_before(start);
     }
 
-    /// Forgets runs at the end, down to `from`, of which nothing is known. They are read anew.
+    /// Drops trailing runs down to `from` that were never delivered and whose keys are unknown. They are read again later.
     pub(super) fn forget_new(&mut self, from: i64) {
         while let Some((first, run)) = self.runs.last_key_value()
-            && run.state == State::AVAILABLE
-            && run.delivery_count == 0
+            && *run == Run::NEW
             && self.end > from
         {
             let first = *first;

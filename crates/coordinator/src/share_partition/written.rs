@@ -1,6 +1,6 @@
 //! What came of writes and of copies to the dead-letter queue.
 
-use model::Millis;
+use tokio::time::Instant;
 
 use super::run::{Settled, State};
 use super::{DeadLetter, Effect, SharePartition, StateWrite};
@@ -18,15 +18,15 @@ impl SharePartition {
                     return;
                 }
                 let due = match next {
-                    _ if !is_written => lock.deadline,
+                    _ if !is_written => Some(lock.deadline),
                     Settled::Available { due } => {
                         is_more_available = true;
                         *due
                     }
-                    _ => Millis(0),
+                    _ => None,
                 };
-                if due > Millis(0) {
-                    deadline = Some(deadline.map_or(due, |deadline: Millis| deadline.min(due)));
+                if let Some(due) = due {
+                    deadline = Some(deadline.map_or(due, |deadline: Instant| deadline.min(due)));
                 }
                 let state = if is_written { (*next).into() } else { State::Acquired(lock.clone()) };
                 run.become_state(state);

@@ -1,23 +1,21 @@
-//! Dead-letter queues of share groups (KIP-1191): where records go that a group rejects or was given too often.
+//! Dead-letter queues of share groups (KIP-1191): a topic for records that a group rejects or that reach its delivery limit.
 //!
-//! ```ignore
-//! broker.dead_letters.is_enabled(group_id: &str) -> bool   // otherwise such records are archived at once
-//! broker.dead_letters.send(group_id: &str, source: &TopicPartition, dead_letter: &DeadLetter).await -> Result<(), ApiError>
-//! ```
-//! One record goes to the queue for each offset, also where retention or compaction has removed the record: its headers say what
-//! it was (`letter.rs`). A group that wants it gets the key and the value too, read from the log (`source.rs`).
+//! Each offset gets one letter, even if retention or compaction has removed its record; the headers identify it (`letter.rs`). If the
+//! group asks for it, the key and value are copied from the log (`source.rs`). A letter that cannot be written is dropped, as in
+//! Kafka: at once if the topic is misconfigured (`queue.rs`), after retries if it is unavailable (`destination.rs`).
 
+mod destination;
+mod group;
 mod letter;
 mod queue;
 mod source;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
-use bytes::Bytes;
 use controller::NewTopic;
 use coordinator::share_partition::DeadLetter;
-use metadata::{MetadataImage, SHARE_VERSION, TopicImage};
+use metadata::{ConfigResourceKind, MetadataImage, TopicImage};
 use model::{ApiError, Offset, TopicPartition};
 use parking_lot::Mutex;
 use replication::{ReplicaManager, TopicConfigs as _};
@@ -27,17 +25,16 @@ use super::controller_channel::ControllerChannel;
 use super::live_configs::LiveConfigs;
 use super::topic_writer::TopicWriter;
 use crate::clock;
-use crate::config::keys::topic;
+use crate::config::keys::{self, topic};
+pub use group::DeadLetterStatus;
+use group::GroupState;
 use letter::Letters;
+pub use queue::Misconfiguration;
 use queue::QueueRules;
 use source::Contents;
 
-/// The level of `share.version` from which on there are dead-letter queues.
-const SHARE_VERSION_WITH_DEAD_LETTERS: i16 = 2;
-/// So many are under way at a time; each has a batch and what it read of the log in memory.
-const SENDING_MAX: usize = 32;
-/// So many of one group: a queue that takes nothing does not hold up the others.
-const SENDING_OF_GROUP_MAX: usize = 4;
+/// Number of attempts that run at a time. Each holds a batch and the records that it read in memory.
+const ATTEMPTS_MAX: usize = 32;
 
 /// Writes dead letters to the topics of their groups.
 #[derive(Debug)]
@@ -45,9 +42,9 @@ pub struct DeadLetters {
     live: Arc<LiveConfigs>,
     replicas: Arc<ReplicaManager>,
     writer: TopicWriter,
-    sending: Semaphore,
-    /// By group; those that nobody waits for are forgotten.
-    of_groups: Mutex<HashMap<Box<str>, Weak<Semaphore>>>,
+    attempts: Semaphore,
+    /// Groups without a dead-letter topic are removed whenever the map would have to grow.
+    groups: Mutex<HashMap<Box<str>, Arc<GroupState>>>,
 }
 
 impl DeadLetters {
@@ -58,79 +55,125 @@ impl DeadLetters {
         controller: Arc<ControllerChannel>,
     ) -> Self {
         let writer = TopicWriter::new("dead-letters", Arc::clone(&live), Arc::clone(&replicas), controller);
-        Self { live, replicas, writer, sending: Semaphore::new(SENDING_MAX), of_groups: Mutex::default() }
+        Self { live, replicas, writer, attempts: Semaphore::new(ATTEMPTS_MAX), groups: Mutex::default() }
     }
 
-    /// Whether the group has a dead-letter topic, and the cluster supports it.
+    /// Returns whether the group has a dead-letter topic and the cluster supports it. Otherwise records are archived directly.
     #[must_use]
     pub fn is_enabled(&self, group_id: &str) -> bool {
         let image = self.live.image();
-        image.feature_level(SHARE_VERSION) >= SHARE_VERSION_WITH_DEAD_LETTERS
-            && queue::topic_of(&image, group_id).is_some()
+        queue::is_supported(&image) && queue::topic_of(&image, group_id).is_some()
     }
 
-    /// Writes what is known of records of `source`, which this broker leads, to the dead-letter topic of the group, and their
-    /// contents if the group wants it. Returns when they are committed there.
-    ///
-    /// # Errors
-    /// The topic cannot be used, as the message says, or its leader does not take the records in time. Some may have been
-    /// written, also twice. The records are to be archived all the same, as Kafka does.
-    pub async fn send(
-        &self,
-        group_id: &str,
-        source: &TopicPartition,
-        dead_letter: &DeadLetter,
-    ) -> Result<(), ApiError> {
-        let of_group = self.places_of(group_id);
-        let _place_of_group = of_group.acquire().await;
-        let _place = self.sending.acquire().await;
+    /// Logs a warning, once per problem, if the group names a dead-letter topic that cannot be used.
+    pub fn warn_if_misconfigured(&self, group_id: &str) {
+        let image = self.live.image();
+        if queue::topic_of(&image, group_id).is_some() {
+            let problem = QueueRules::new(&self.live, &image).queue_of(group_id).err();
+            self.group(group_id).set_problem(problem.as_ref());
+        }
+    }
+
+    /// Returns the status of every group that names a dead-letter topic, whether or not it has members.
+    #[must_use]
+    pub fn status(&self) -> Vec<DeadLetterStatus> {
+        let image = self.live.image();
+        let rules = QueueRules::new(&self.live, &image);
+        let resources = image.config_resources().map(|(resource, _)| resource);
+        let groups = resources.filter(|resource| {
+            resource.kind == ConfigResourceKind::Group && queue::topic_of(&image, &resource.name).is_some()
+        });
+        let statuses = groups.map(|group| DeadLetterStatus {
+            group_id: Arc::clone(&group.name),
+            problem: rules.queue_of(&group.name).err(),
+            ..self.groups.lock().get(&*group.name).map(|state| state.status()).unwrap_or_default()
+        });
+        statuses.collect()
+    }
+
+    /// Writes letters about records of `source`, which this broker leads. Returns when they are committed or dropped; a drop is
+    /// counted and logged. A letter may be written twice.
+    pub async fn send(&self, group_id: &str, source: &TopicPartition, dead_letter: &DeadLetter) {
+        let group = self.group(group_id);
+        let destination = {
+            let image = self.live.image();
+            let topic = queue::topic_of(&image, group_id).and_then(|name| image.topic(name));
+            group.destination(topic.map_or(0, |topic| partition_for(source, topic)))
+        };
+        let letters = Letters { group_id, source, dead_letter };
         let mut next = dead_letter.first_offset;
         while next <= dead_letter.last_offset {
-            let image = self.live.image();
-            let queue = QueueRules::new(&self.live, &image).queue_of(group_id)?;
-            let bytes_max = usize::try_from(self.live.log_config(queue.topic).max_message_bytes).unwrap_or(0);
-            let contents = if queue.copies_records {
-                self.read(source, (next, dead_letter.last_offset), bytes_max).await
-            } else {
-                Contents::none(dead_letter.last_offset)
-            };
-            let letters = Letters { group_id, source, dead_letter };
-            let (batch, end) = letters.batch((next, &contents), bytes_max, clock::now());
-            self.deliver(group_id, source.partition, &batch).await?;
-            next = end;
+            match destination.write(|| self.attempt(&group, letters, next)).await {
+                Ok(end) => next = end,
+                Err(error) => return group.record_drop(source, &(next..=dead_letter.last_offset), &error),
+            }
         }
-        Ok(())
     }
 
-    /// Returns when the batch is committed in the queue's partition for `source_partition`.
-    async fn deliver(&self, group_id: &str, source_partition: i32, batch: &Bytes) -> Result<(), ApiError> {
+    /// Builds one batch of letters from `next` on and tries once to commit it. Returns the offset after its last record.
+    async fn attempt(
+        &self,
+        group: &GroupState,
+        letters: Letters<'_>,
+        next: Offset,
+    ) -> Result<Offset, ApiError> {
+        let _group_permit = group.attempts.acquire().await;
+        let _permit = self.attempts.acquire().await;
+        let image = self.live.image();
+        let queue = QueueRules::new(&self.live, &image).queue_of(letters.group_id)?;
+        let bytes_max = usize::try_from(self.live.log_config(queue.topic).max_message_bytes).unwrap_or(0);
+        let last = letters.dead_letter.last_offset;
+        let contents = if queue.copies_records {
+            self.read(letters.source, (next, last), bytes_max).await
+        } else {
+            Contents::none(last)
+        };
+        let (batch, end) = letters.batch((next, &contents), bytes_max, clock::now());
+        // Reading may have taken long enough for the settings to change.
+        let topic_of = |image: &MetadataImage| {
+            let queue = QueueRules::new(&self.live, image).queue_of(letters.group_id)?;
+            Ok(self.new_topic(image, queue.topic))
+        };
+        let index_of = |topic: &TopicImage| partition_for(letters.source, topic);
+        group.produce_requests.add(1);
+        let written = self.writer.attempt(&topic_of, &index_of, &batch).await;
+        written.inspect_err(|_| group.failed_produce_requests.add(1))?;
+        group.written.add(end.0.abs_diff(next.0));
+        Ok(end)
+    }
+
+    /// Describes an auto-created dead-letter topic. It is replicated at least as well as the share state, because an outage of its
+    /// only replica would stall every queue that uses it.
+    fn new_topic(&self, image: &MetadataImage, name: &str) -> NewTopic {
         let set = |name: &str, value: &str| (name.to_owned(), Some(value.to_owned()));
-        let queue_in = |image: &MetadataImage| {
-            let name = QueueRules::new(&self.live, image).queue_of(group_id)?.topic;
-            let configs = vec![
-                set(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE, "true"),
-                set(topic::MESSAGE_TIMESTAMP_TYPE, "CreateTime"),
-            ];
-            Ok(NewTopic { configs, ..NewTopic::with_defaults(name.into()) })
-        };
-        let index_in = |queue: &TopicImage| {
-            source_partition % i32::try_from(queue.partitions.len()).unwrap_or(i32::MAX).max(1)
-        };
-        self.writer.write(queue_in, index_in, batch).await
+        let configs = vec![
+            set(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE, "true"),
+            set(topic::MESSAGE_TIMESTAMP_TYPE, "CreateTime"),
+        ];
+        let factor = |key| i16::try_from(self.live.config.get_int(key)).unwrap_or(1);
+        let wanted = factor(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR)
+            .max(factor(keys::DEFAULT_REPLICATION_FACTOR));
+        // Fenced brokers count: a restart at the wrong moment must not leave the topic with fewer replicas for good.
+        let brokers = image.brokers().filter(|broker| !broker.is_fully_cordoned()).count();
+        let replication_factor = wanted.min(i16::try_from(brokers.max(1)).unwrap_or(i16::MAX));
+        NewTopic { replication_factor, configs, ..NewTopic::with_defaults(name.into()) }
     }
 
-    fn places_of(&self, group_id: &str) -> Arc<Semaphore> {
-        let mut of_groups = self.of_groups.lock();
-        if let Some(places) = of_groups.get(group_id).and_then(Weak::upgrade) {
-            return places;
+    fn group(&self, group_id: &str) -> Arc<GroupState> {
+        let mut groups = self.groups.lock();
+        if let Some(group) = groups.get(group_id) {
+            return Arc::clone(group);
         }
-        of_groups.retain(|_, places| places.strong_count() > 0);
-        let places = Arc::new(Semaphore::new(SENDING_OF_GROUP_MAX));
-        of_groups.insert(Box::from(group_id), Arc::downgrade(&places));
-        places
+        if groups.len() == groups.capacity() {
+            let image = self.live.image();
+            groups.retain(|id, _| queue::topic_of(&image, id).is_some());
+        }
+        let group = Arc::new(GroupState::new(group_id));
+        groups.insert(group_id.into(), Arc::clone(&group));
+        group
     }
 
-    /// The contents of the records, or of the first of them. Where they cannot be read, the letters have headers alone.
+    /// Reads the keys and values of the records, or of the first of them. Unreadable records get letters with headers only.
     async fn read(
         &self,
         source: &TopicPartition,
@@ -142,4 +185,9 @@ impl DeadLetters {
         let Some(partition) = partition else { return Contents::none(last) };
         source::read(partition, (from, last), bytes_max).await
     }
+}
+
+/// Returns the partition of the dead-letter topic that receives the letters of `source`.
+fn partition_for(source: &TopicPartition, queue: &TopicImage) -> i32 {
+    source.partition % i32::try_from(queue.partitions.len()).unwrap_or(i32::MAX).max(1)
 }

@@ -2,35 +2,38 @@
 //!
 //! A share partition is opened when a member first fetches it, and closed when the last session of its group ends, when the
 //! leadership goes, or when the share coordinator says that the group's state is another one by now. Lock order: a session, the
-//! groups, a share partition.
+//! groups, a share partition, the saved retry delays.
 
 mod alarm;
 mod group;
 mod group_partition;
 mod queue;
+mod retry_delays;
 mod sessions;
 mod settings;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use metadata::{ConfigResourceKind, MetadataDelta};
-use model::{BrokerId, ErrorCode, Millis, Uuid};
+use model::{BrokerId, ErrorCode, Uuid};
 use network::task;
 use parking_lot::Mutex;
 use replication::ReplicaManager;
 use tokio::runtime::Handle;
+use tokio::time::Instant;
 
 use super::dead_letters::DeadLetters;
 use super::live_configs::LiveConfigs;
 use super::share_states::ShareStates;
 use super::tiering::Tiering;
-use crate::clock;
 use crate::config::{Config, keys};
 use alarm::Alarm;
 pub use group::{AcknowledgementCounters, ShareGroup};
 use group_partition::Host;
 pub use group_partition::{Acknowledged, Acquired, Asked, GroupPartition, Records, Seen};
+use retry_delays::RetryDelays;
 use sessions::{GroupSessions, OfMember};
 pub use sessions::{PartitionKey, ShareSession, Stage};
 use settings::ShareSettings;
@@ -42,6 +45,7 @@ pub struct SharePartitions {
     /// `group.share.max.share.sessions`
     sessions_max: usize,
     alarm: Arc<Alarm<Due>>,
+    retry_delays: Arc<RetryDelays>,
     groups: Mutex<Groups>,
     pub acknowledgements: AcknowledgementCounters,
 }
@@ -54,8 +58,8 @@ enum Due {
     Group(Arc<str>),
 }
 
-/// How often such a group is looked at.
-const CLOSE_MS: i64 = 20;
+/// Interval between attempts to close a group that has no sessions.
+const CLOSE_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Debug, Default)]
 struct Groups {
@@ -92,6 +96,7 @@ impl SharePartitions {
             replicas: Arc::clone(replicas),
             sessions_max,
             alarm: Arc::default(),
+            retry_delays: Arc::default(),
             groups: Mutex::default(),
             acknowledgements: AcknowledgementCounters::default(),
         }
@@ -168,7 +173,7 @@ impl SharePartitions {
         let Some(ended) = ended else { return };
         let mut ended = ended.lock();
         ended.is_over = true;
-        ended.open_partitions().for_each(|partition| partition.release(member_id));
+        ended.open_partitions().for_each(|partition| partition.release(Instant::now(), member_id));
         drop(ended);
         self.close_if_empty(group_id);
     }
@@ -176,7 +181,7 @@ impl SharePartitions {
     fn close_if_empty(&self, group_id: &str) {
         let left = self.groups.lock().close_if_empty(group_id);
         if let Some(group_id) = left {
-            self.alarm.set(Millis(clock::since_boot().0 + CLOSE_MS), Due::Group(group_id));
+            self.alarm.set(Instant::now() + CLOSE_INTERVAL, Due::Group(group_id));
         }
     }
 
@@ -204,6 +209,7 @@ impl SharePartitions {
             dead_letters: Arc::clone(dead_letters),
             tiering: tiering.cloned(),
             alarm: Arc::clone(&self.alarm),
+            retry_delays: Arc::clone(&self.retry_delays),
             runtime: Handle::current(),
         };
         let new = GroupPartition::new(Arc::clone(group), (partition, leader_epoch), host);
@@ -229,6 +235,12 @@ impl SharePartitions {
 
     /// Follows a change of the metadata. The partitions have followed it before.
     pub fn apply(&self, delta: &MetadataDelta) {
+        self.apply_to_groups(delta);
+        // Last, because closing a share partition saves its delays.
+        self.retry_delays.apply(delta, self.node_id());
+    }
+
+    fn apply_to_groups(&self, delta: &MetadataDelta) {
         let mut groups = self.groups.lock();
         if groups.by_id.is_empty() {
             return;
@@ -262,9 +274,9 @@ impl SharePartitions {
     /// Takes records back whose time is over, for ever.
     pub async fn run_timers(self: Arc<Self>) {
         loop {
-            match self.alarm.next(clock::since_boot).await {
+            match self.alarm.next().await {
                 Due::Partition(partition) => {
-                    partition.upgrade().into_iter().for_each(|it| it.expire(clock::since_boot()));
+                    partition.upgrade().into_iter().for_each(|it| it.expire(Instant::now()));
                 }
                 Due::Group(group_id) => self.close_if_empty(&group_id),
             }

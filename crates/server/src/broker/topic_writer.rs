@@ -77,7 +77,8 @@ impl TopicWriter {
         }
     }
 
-    async fn attempt(
+    /// Makes a single attempt of [`Self::write`].
+    pub(super) async fn attempt(
         &self,
         topic_of: &impl Fn(&MetadataImage) -> Result<NewTopic, ApiError>,
         index_of: &impl Fn(&TopicImage) -> i32,
@@ -156,7 +157,7 @@ impl TopicWriter {
 }
 
 /// Whether another attempt may go better. What timed out may well have been written.
-fn is_transient(error: ErrorCode) -> bool {
+pub(super) fn is_transient(error: ErrorCode) -> bool {
     matches!(
         error,
         ErrorCode::NotLeaderOrFollower

@@ -5,10 +5,10 @@ use metadata::PartitionImage;
 use model::{ApiError, ErrorCode, Offset};
 use protocol::Str;
 use security::acl::ResourceType;
+use tokio::time::Instant;
 
 use super::groups;
 use crate::broker::share_partitions::{Acknowledged, Membership, PartitionKey};
-use crate::clock;
 use crate::context::RequestContext;
 
 const MEMBER_ID_LEN_MAX: usize = 36;
@@ -88,7 +88,7 @@ fn acknowledge(
         let message = "This server does not host this topic-partition.";
         return Acknowledged::Done(Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message)));
     };
-    let acknowledged = partition.acknowledge(clock::since_boot(), &member.member_id, &batches);
+    let acknowledged = partition.acknowledge(Instant::now(), &member.member_id, &batches);
     if !matches!(acknowledged, Acknowledged::Done(Err(_))) {
         shares.acknowledgements.add(&batches);
     }

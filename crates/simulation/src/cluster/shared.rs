@@ -1,14 +1,18 @@
 //! Partitions as the share group reads them, at their leaders: what the server does around `coordinator::share_partition`. For each
 //! the share coordinator is asked one thing at a time, and again while nobody answers.
 
+use std::sync::LazyLock;
+use std::time::Duration;
+
 use coordinator::share::{ShareRequest, ShareResponse, WriteState, combine};
 use coordinator::share_partition::{
     AcquireMode, AcquiredRecords, DeadLetter, Effect, Fetched, FetchedBatch, SharePartition,
     SharePartitionConfig, StateWrite, Wish,
 };
 use metadata::TopicImage;
-use model::{ApiError, BrokerId, ErrorCode, Millis, Offset, Uuid};
+use model::{ApiError, BrokerId, ErrorCode, Offset, Uuid};
 use replication::{FetchIsolation, Partition, ReadRequest};
+use tokio::time::Instant;
 
 use super::chance::clock;
 use super::coordinators::SHARE_GROUP_STATE;
@@ -58,6 +62,12 @@ struct Asked {
     /// Of the last attempt, and when that is over.
     number: u64,
     until: i64,
+}
+
+/// Converts simulated milliseconds. Only differences between instants matter, so the origin does not affect a run.
+fn instant(ms: i64) -> Instant {
+    static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+    *ORIGIN + Duration::from_millis(u64::try_from(ms).unwrap())
 }
 
 fn config() -> SharePartitionConfig {
@@ -125,7 +135,7 @@ impl Open {
 
     fn acquire(
         &mut self,
-        now: Millis,
+        now: Instant,
         member_id: &str,
         records_max: i32,
         log: &Partition,
@@ -182,13 +192,13 @@ impl World {
         self.trace.note(now, format_args!("{member_id} to {opening:?} at {place:?}: {asks:?}"));
         let told = match asks {
             SharerAsks::Records { records_max } => {
-                let records = open.acquire(Millis(now), &member_id, records_max, &log);
+                let records = open.acquire(instant(now), &member_id, records_max, &log);
                 self.deliveries.delivered(opening, client, (now, now + LOCK_MS), &records);
                 Some(SharerTold::Records { from: place, partition, records })
             }
             SharerAsks::Acknowledges(batches) => {
                 let start = open.core.start_offset();
-                let is_done = match open.core.acknowledge(Millis(now), &member_id, &batches) {
+                let is_done = match open.core.acknowledge(instant(now), &member_id, &batches) {
                     Ok(effects) => {
                         self.deliveries.acknowledged(opening, client, start, &batches);
                         open.carry_out(effects, Some((client, number)))
@@ -198,7 +208,7 @@ impl World {
                 is_done.then_some(SharerTold::Done)
             }
             SharerAsks::Leaves => {
-                let effects = open.core.release(&member_id);
+                let effects = open.core.release(instant(now), &member_id);
                 open.carry_out(effects, None);
                 Some(SharerTold::Done)
             }
@@ -215,7 +225,7 @@ impl World {
         let (mut requests, mut is_given_up) = (Vec::new(), Vec::new());
         for (index, shared) in &mut process.shared {
             if let Some(open) = &mut shared.open {
-                let effects = open.core.expire(Millis(now));
+                let effects = open.core.expire(instant(now));
                 if !effects.is_empty() {
                     open.carry_out(effects, None);
                 }

@@ -109,3 +109,14 @@ fn records_that_came_often_come_in_smaller_numbers_and_alone_for_the_last_time()
     assert_eq!(came, expected);
     assert_eq!(reader.offsets(), (1, 8), "the first one was delivered five times");
 }
+
+#[test]
+fn records_that_were_never_sent_do_not_count_as_delivered() {
+    let mut reader = reader(SharePartitionConfig::default());
+    let acquired = [AcquiredRecords { first_offset: Offset(0), last_offset: Offset(9), delivery_count: 1 }];
+    assert_eq!(reader.acquire("a", 10, &[(0, 9)]), told(&acquired));
+    assert_eq!(reader.partition.cancel_acquisition("a", &acquired), [Effect::Wake]);
+    assert_eq!(reader.acquire("b", 10, &[(0, 9)]), [(0, 9, 1)]);
+    assert_eq!(reader.partition.cancel_acquisition("a", &acquired), [], "b holds them now");
+    assert_eq!(reader.partition.acquired(), 10);
+}

@@ -1,4 +1,4 @@
-//! Order by key, and a delay before records come again.
+//! Key ordering, alone and with a retry delay.
 
 use super::*;
 use crate::share_partition::RetryDelay;
@@ -31,7 +31,7 @@ fn a_key_that_a_member_has_is_not_given_to_another() {
     assert_eq!(reader.acquire_with("b", WISH, &log), [(3, 3, 1), (5, 5, 1)]);
     assert_eq!(reader.acquire_with("c", WISH, &log), []);
     reader.acknowledge("a", &[ack(0, 0, AcknowledgeType::Accept)]).unwrap();
-    assert_eq!(reader.acquire_with("c", WISH, &log), [(2, 2, 1), (4, 4, 1)]);
+    assert_eq!(reader.acquire_with("c", WISH, &log), [(2, 2, 1)]);
 }
 
 #[test]
@@ -46,14 +46,52 @@ fn a_record_that_comes_again_comes_before_later_ones_of_its_key() {
 }
 
 #[test]
-fn a_member_that_still_has_a_later_record_of_a_key_keeps_the_key() {
+fn a_fetch_has_one_record_per_key_and_every_record_without_a_key() {
     let mut reader = ordered();
-    let log = [keyed(0, "xxy")];
-    assert_eq!(reader.acquire_with("a", WISH, &log), [(0, 2, 1)]);
-    reader.acknowledge("a", &[ack(0, 0, AcknowledgeType::Release)]).unwrap();
-    assert_eq!(reader.acquire_with("b", WISH, &log), []);
-    reader.acknowledge("a", &[ack(1, 1, AcknowledgeType::Accept)]).unwrap();
-    assert_eq!(reader.acquire_with("b", WISH, &log), [(0, 0, 2)]);
+    let log = [keyed(0, "xxy--yx")];
+    assert_eq!(reader.acquire_with("a", WISH, &log), [(0, 0, 1), (2, 4, 1)]);
+    reader
+        .acknowledge("a", &[ack(0, 0, AcknowledgeType::Release), ack(2, 4, AcknowledgeType::Accept)])
+        .unwrap();
+    assert_eq!(reader.acquire_with("b", WISH, &log), [(0, 0, 2), (5, 5, 1)]);
+    reader.acknowledge("b", &[ack(0, 0, AcknowledgeType::Accept)]).unwrap();
+    assert_eq!(reader.acquire_with("b", WISH, &log), [(1, 1, 1)]);
+}
+
+#[test]
+fn a_failing_record_does_not_use_up_the_deliveries_of_later_records_with_its_key() {
+    let mut reader = ordered();
+    let log = [keyed(0, "xxx")];
+    for delivery_count in 1..=5 {
+        assert_eq!(reader.acquire_with("a", WISH, &log), [(0, 0, delivery_count)]);
+        let effects = reader.pass(LOCK_MS);
+        reader.write(effects);
+    }
+    assert_eq!(reader.acquire_with("a", WISH, &log), [(1, 1, 1)]);
+}
+
+#[test]
+fn a_read_extends_past_repeated_keys_and_known_keys_are_not_decoded_again() {
+    let mut reader = ordered();
+    let one = Wish { mode: AcquireMode::RecordLimit, records_max: 1, ..WISH };
+    assert_eq!(reader.acquire_with("a", one, &[keyed(0, "zxxxyx")]), [(0, 0, 1)]);
+    assert_eq!(reader.partition.next_read(reader.now, 2), Some(Offset(1)..Offset(5)));
+    assert_eq!(reader.partition.first_unknown_key(), Offset(6));
+    assert_eq!(reader.acquire_with("b", WISH, &batches(&[(0, 5)])), [(1, 1, 1), (4, 4, 1)]);
+}
+
+#[test]
+fn a_delayed_record_blocks_only_its_own_key_after_a_reload() {
+    let retry_delay = Some(RetryDelay { first_ms: 100, max_ms: 100 });
+    let config =
+        SharePartitionConfig { is_ordered_by_key: true, retry_delay, ..SharePartitionConfig::default() };
+    let (partition, _) = SharePartition::load(config, Offset(0), &[state(0, 0, DeliveryState::Available, 1)]);
+    let mut reader = Reader { partition, now: Instant::now() };
+    reader.partition.restore_delays(reader.now, reader.now, &[]);
+    let log = [keyed(0, "x"), keyed(1, "xy")];
+    assert_eq!(reader.acquire_with("a", WISH, &log), [(2, 2, 1)]);
+    reader.pass(100);
+    assert_eq!(reader.acquire_with("a", WISH, &log), [(0, 0, 2)]);
 }
 
 #[test]
@@ -81,7 +119,7 @@ fn a_released_record_waits_longer_each_time() {
     for delay in [100, 200, 350, 350] {
         assert_eq!(reader.acquire("a", 1, &log).len(), 1);
         reader.acknowledge("a", &[ack(0, 0, AcknowledgeType::Release)]).unwrap();
-        let due = Millis(reader.now.0 + delay);
+        let due = reader.now + Duration::from_millis(delay);
         assert_eq!(reader.partition.next_deadline(), Some(due));
         assert_eq!(reader.partition.next_fetch_offset(reader.now), Offset(1), "others do not wait");
         assert_eq!(reader.pass(delay), [Effect::Wake]);

@@ -4,7 +4,7 @@
 
 mod world;
 
-use model::{Millis, Offset};
+use model::Offset;
 
 use super::{AcknowledgeBatch, AcknowledgeType, AcquireMode, Effect, SharePartitionConfig, Wish};
 use crate::share_partition::RetryDelay;

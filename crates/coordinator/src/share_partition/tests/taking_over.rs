@@ -5,7 +5,7 @@ fn load(batches: &[StateBatch]) -> (Reader, Vec<Effect>) {
     let config = SharePartitionConfig { is_dead_lettering: true, ..SharePartitionConfig::default() };
     let (partition, effects) = SharePartition::load(config, Offset(10), batches);
     partition.check();
-    (Reader { partition, now: Millis(1_000) }, effects)
+    (Reader { partition, now: Instant::now() }, effects)
 }
 
 #[test]

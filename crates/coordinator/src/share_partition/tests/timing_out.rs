@@ -4,7 +4,7 @@ use super::*;
 fn a_record_comes_again_when_its_lock_ends() {
     let mut reader = reader(SharePartitionConfig::default());
     reader.acquire("a", 10, &[(0, 9)]);
-    assert_eq!(reader.partition.next_deadline(), Some(Millis(1_000 + LOCK_MS)));
+    assert_eq!(reader.partition.next_deadline(), Some(reader.now + Duration::from_millis(LOCK_MS)));
     assert_eq!(reader.pass(LOCK_MS - 1), []);
     assert_eq!(reader.acquire("b", 10, &[(0, 9)]), []);
     let effects = reader.pass(1);
@@ -47,8 +47,8 @@ fn what_a_member_has_is_for_others_when_it_leaves() {
     let mut reader = reader(SharePartitionConfig::default());
     reader.acquire("a", 10, &[(0, 9), (10, 19)]);
     reader.acquire("b", 10, &[(0, 9), (10, 19)]);
-    let effects = reader.partition.release("a");
+    let effects = reader.partition.release(reader.now, "a");
     assert_eq!(reader.write(effects).0, [state(0, 9, DeliveryState::Available, 1)]);
-    assert_eq!(reader.partition.release("a"), []);
+    assert_eq!(reader.partition.release(reader.now, "a"), []);
     assert_eq!(reader.acquire("c", 100, &[(0, 9), (10, 19)]), [(0, 9, 2)]);
 }

@@ -1,13 +1,16 @@
-//! Which topic is a group's dead-letter queue, and whether it may be.
+//! Resolves a group's dead-letter topic and checks that the cluster allows its use.
 
-use metadata::{ConfigResource, ConfigResourceKind, MetadataImage};
+use metadata::{ConfigResource, ConfigResourceKind, MetadataImage, SHARE_VERSION};
 use model::{ApiError, BrokerId, ErrorCode};
 
 use crate::broker::live_configs::LiveConfigs;
 use crate::config::keys::{group_entity, topic};
 use crate::config::{DynamicBrokerConfigs, Value, broker_value, keys};
 
-/// What the cluster allows.
+/// First level of `share.version` that has dead-letter queues.
+const SHARE_VERSION_WITH_DEAD_LETTERS: i16 = 2;
+
+/// The cluster's rules for dead-letter topics.
 #[derive(Debug)]
 pub(super) struct QueueRules<'a> {
     image: &'a MetadataImage,
@@ -20,11 +23,47 @@ pub(super) struct QueueRules<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Queue<'a> {
     pub(super) topic: &'a str,
-    /// Keys and values are copied.
+    /// Whether keys and values are copied.
     pub(super) copies_records: bool,
 }
 
-/// `errors.deadletterqueue.topic.name` of the group.
+/// Reason why a group's dead-letter topic cannot be used. Each message ends with the fix.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Misconfiguration {
+    #[error("the group has no dead-letter topic; set errors.deadletterqueue.topic.name for it")]
+    NoTopic,
+    #[error("dead letters need share.version 2; run `ottla cluster features --set share.version=2`")]
+    FeatureDisabled,
+    #[error(
+        "topic {0} has a reserved name; set errors.deadletterqueue.topic.name to one that does not start with __"
+    )]
+    ReservedName(String),
+    #[error(
+        "the name of topic {topic} lacks the required prefix; set errors.deadletterqueue.topic.name to one that starts with {prefix}"
+    )]
+    WrongPrefix { topic: String, prefix: String },
+    #[error(
+        "topic {0} does not exist; run `ottla topic create {0} --set errors.deadletterqueue.group.enable=true`"
+    )]
+    TopicMissing(String),
+    #[error(
+        "topic {0} does not accept dead letters; run `ottla config set topic:{0} errors.deadletterqueue.group.enable=true`"
+    )]
+    TopicNotEnabled(String),
+}
+
+impl From<Misconfiguration> for ApiError {
+    fn from(problem: Misconfiguration) -> Self {
+        Self::new(ErrorCode::InvalidConfig, problem.to_string())
+    }
+}
+
+/// Returns whether the cluster's `share.version` has dead-letter queues.
+pub(super) fn is_supported(image: &MetadataImage) -> bool {
+    image.feature_level(SHARE_VERSION) >= SHARE_VERSION_WITH_DEAD_LETTERS
+}
+
+/// Returns the group's `errors.deadletterqueue.topic.name`.
 pub(super) fn topic_of<'a>(image: &'a MetadataImage, group_id: &str) -> Option<&'a str> {
     let name = group_value(image, group_id, group_entity::ERRORS_DEADLETTERQUEUE_TOPIC_NAME);
     name.filter(|name| !name.is_empty())
@@ -42,38 +81,27 @@ impl<'a> QueueRules<'a> {
         Self { image, prefix, creates_topics: creates == Some(Value::Boolean(true)) }
     }
 
-    /// The topic need not be there: then it may be created.
-    ///
-    /// # Errors
-    /// Why the group has no such topic, in Kafka's words.
-    pub(super) fn queue_of(&self, group_id: &str) -> Result<Queue<'a>, ApiError> {
-        let refused = |message: String| Err(ApiError::new(ErrorCode::InvalidConfig, message));
-        let Some(topic) = topic_of(self.image, group_id) else {
-            return refused(format!("Configured DLQ topic name in share group: {group_id} is empty."));
-        };
+    /// Returns the group's dead-letter queue. Its topic may be missing if it can be created automatically.
+    pub(super) fn queue_of(&self, group_id: &str) -> Result<Queue<'a>, Misconfiguration> {
+        let topic = topic_of(self.image, group_id).ok_or(Misconfiguration::NoTopic)?;
+        if !is_supported(self.image) {
+            return Err(Misconfiguration::FeatureDisabled);
+        }
         if topic.starts_with("__") {
-            return refused(format!(
-                "Configured DLQ topic name in share group: {group_id} cannot start with __, topic: {topic}."
-            ));
+            return Err(Misconfiguration::ReservedName(topic.to_owned()));
+        }
+        if !topic.starts_with(&self.prefix) {
+            return Err(Misconfiguration::WrongPrefix {
+                topic: topic.to_owned(),
+                prefix: self.prefix.clone(),
+            });
         }
         let exists = self.image.topic(topic).is_some();
         if exists && !self.is_allowed(topic) {
-            return refused(format!(
-                "DLQ is not enabled on configured DLQ topic for share group: {group_id}, topic: {topic}."
-            ));
+            return Err(Misconfiguration::TopicNotEnabled(topic.to_owned()));
         }
         if !exists && !self.creates_topics {
-            return refused(format!(
-                "DLQ topic does not exist and auto create is disabled on cluster for share group: {group_id}, topic: \
-                 {topic}."
-            ));
-        }
-        if !topic.starts_with(&self.prefix) {
-            return refused(format!(
-                "Configured DLQ topic name does not comply with the DLQ topic prefix in share group: {group_id}, \
-                 topic: {topic}, prefix: {}.",
-                self.prefix
-            ));
+            return Err(Misconfiguration::TopicMissing(topic.to_owned()));
         }
         let copies =
             group_value(self.image, group_id, group_entity::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE);
@@ -99,6 +127,7 @@ mod tests {
     use metadata::MetadataRecord;
     use model::Offset;
     use protocol::records::metadata::config_record::ConfigRecord;
+    use protocol::records::metadata::feature_level_record::FeatureLevelRecord;
     use protocol::records::metadata::topic_record::TopicRecord;
 
     use super::*;
@@ -140,13 +169,22 @@ mod tests {
             group("none", ""),
         ];
         image.apply(&records, Offset(1)).unwrap();
+        let rules = QueueRules { image: &image, prefix: "dlq.".to_owned(), creates_topics: false };
+        assert_eq!(rules.queue_of("good"), Err(Misconfiguration::FeatureDisabled));
+        let level = FeatureLevelRecord {
+            name: SHARE_VERSION.into(),
+            feature_level: 2,
+            ..FeatureLevelRecord::default()
+        };
+        image.apply(&[level.into()], Offset(2)).unwrap();
         let mut rules = QueueRules { image: &image, prefix: "dlq.".to_owned(), creates_topics: false };
-        let message = |rules: &QueueRules<'_>, group| rules.queue_of(group).unwrap_err().message.unwrap();
         assert_eq!(rules.queue_of("good"), Ok(Queue { topic: "dlq.a", copies_records: true }));
-        assert!(message(&rules, "none").ends_with("is empty."));
-        assert!(message(&rules, "unwilling").starts_with("DLQ is not enabled"));
-        assert!(message(&rules, "missing").contains("auto create is disabled"));
-        assert!(message(&rules, "prefix").ends_with("topic: other, prefix: dlq.."));
+        assert_eq!(rules.queue_of("none"), Err(Misconfiguration::NoTopic));
+        assert_eq!(rules.queue_of("unwilling"), Err(Misconfiguration::TopicNotEnabled("dlq.b".to_owned())));
+        assert_eq!(rules.queue_of("missing"), Err(Misconfiguration::TopicMissing("dlq.c".to_owned())));
+        let wrong_prefix =
+            Misconfiguration::WrongPrefix { topic: "other".to_owned(), prefix: "dlq.".to_owned() };
+        assert_eq!(rules.queue_of("prefix"), Err(wrong_prefix));
         rules.creates_topics = true;
         assert_eq!(rules.queue_of("missing"), Ok(Queue { topic: "dlq.c", copies_records: false }));
     }

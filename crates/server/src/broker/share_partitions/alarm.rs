@@ -2,11 +2,11 @@
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
-use std::time::Duration;
+use std::collections::binary_heap::PeekMut;
 
-use model::Millis;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio::time::{Instant, sleep_until};
 
 /// Who is to be called, and when.
 #[derive(Debug)]
@@ -18,7 +18,7 @@ pub(super) struct Alarm<T> {
 
 #[derive(Debug)]
 struct Call<T> {
-    at: Millis,
+    at: Instant,
     whom: T,
 }
 
@@ -29,7 +29,7 @@ impl<T> Default for Alarm<T> {
 }
 
 impl<T> Alarm<T> {
-    pub(super) fn set(&self, at: Millis, whom: T) {
+    pub(super) fn set(&self, at: Instant, whom: T) {
         let mut calls = self.calls.lock();
         let is_first = calls.peek().is_none_or(|first| at < first.at);
         calls.push(Call { at, whom });
@@ -39,25 +39,16 @@ impl<T> Alarm<T> {
         }
     }
 
-    /// Waits until somebody is to be called by `clock`.
-    pub(super) async fn next(&self, clock: impl Fn() -> Millis) -> T {
+    /// Waits for the earliest call to be due, and returns its target.
+    pub(super) async fn next(&self) -> T {
         loop {
-            let now = clock();
-            let wait_ms = {
-                let mut calls = self.calls.lock();
-                match calls.peek().map(|first| first.at.0.saturating_sub(now.0)) {
-                    Some(..=0) => {
-                        if let Some(call) = calls.pop() {
-                            return call.whom;
-                        }
-                        continue;
-                    }
-                    wait_ms => wait_ms,
-                }
+            let earliest = match self.calls.lock().peek_mut() {
+                Some(first) if first.at <= Instant::now() => return PeekMut::pop(first).whom,
+                first => first.map(|first| first.at),
             };
-            match wait_ms.and_then(|wait_ms| u64::try_from(wait_ms).ok()) {
-                Some(wait_ms) => tokio::select! {
-                    () = tokio::time::sleep(Duration::from_millis(wait_ms)) => {}
+            match earliest {
+                Some(at) => tokio::select! {
+                    () = sleep_until(at) => {}
                     () = self.changed.notified() => {}
                 },
                 None => self.changed.notified().await,
@@ -89,20 +80,19 @@ impl<T> Eq for Call<T> {}
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicI64, Ordering};
+    use std::time::Duration;
 
     use super::*;
 
     #[tokio::test(start_paused = true)]
     async fn calls_come_in_their_order_and_not_before_their_time() {
         let alarm = Alarm::default();
-        let now = AtomicI64::new(0);
-        // Each look at the clock finds it later.
-        let clock = || Millis(now.fetch_add(10, Ordering::Relaxed));
-        alarm.set(Millis(50), "late");
-        alarm.set(Millis(20), "early");
-        assert_eq!(alarm.next(clock).await, "early");
-        assert_eq!(alarm.next(clock).await, "late");
-        assert!(now.load(Ordering::Relaxed) > 50);
+        let start = Instant::now();
+        alarm.set(start + Duration::from_millis(50), "late");
+        alarm.set(start + Duration::from_millis(20), "early");
+        assert_eq!(alarm.next().await, "early");
+        assert!((20..50).contains(&start.elapsed().as_millis()));
+        assert_eq!(alarm.next().await, "late");
+        assert!(start.elapsed().as_millis() >= 50);
     }
 }

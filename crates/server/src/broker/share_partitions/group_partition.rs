@@ -9,31 +9,40 @@
 //! What is in flight is decided by `coordinator`'s [`SharePartition`], under one short lock. The log is read without it. Lock order:
 //! this lock, then that of the queue.
 
+mod delivery;
 mod fetching;
 mod loading;
 mod log_read;
 mod writing;
 
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use coordinator::share::SharePartitionKey;
 use coordinator::share_partition::{AcknowledgeBatch, Effect, SharePartition, SharePartitionConfig};
-use model::{ApiError, ErrorCode, LeaderEpoch, Millis, Offset};
+use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
 use parking_lot::Mutex;
 use replication::{Partition, Watch, Watching};
 use storage::fs::serving;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
 
 use super::Due;
 use super::alarm::Alarm;
 use super::group::ShareGroup;
 use super::queue::Queue;
+use super::retry_delays::RetryDelays;
 use crate::broker::dead_letters::DeadLetters;
 use crate::broker::share_states::ShareStates;
 use crate::broker::tiering::Tiering;
+use crate::clock;
 pub use fetching::{Acquired, Asked, Records};
 use writing::Writes;
+
+/// Longest time for which an alarm is set. An alarm outlives its share partition, so those for long retry delays would pile up
+/// while workers reconnect.
+const ALARM_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub struct GroupPartition {
@@ -59,6 +68,7 @@ pub(super) struct Host {
     pub(super) dead_letters: Arc<DeadLetters>,
     pub(super) tiering: Option<Arc<Tiering>>,
     pub(super) alarm: Arc<Alarm<Due>>,
+    pub(super) retry_delays: Arc<RetryDelays>,
     pub(super) runtime: Handle,
 }
 
@@ -78,7 +88,7 @@ struct Open {
     /// Records on their way to the dead-letter queue, by run.
     letters: u32,
     /// Calls that are set are not before this one.
-    alarm: Option<Millis>,
+    alarm: Option<Instant>,
 }
 
 /// What a fetch knew when it looked.
@@ -142,7 +152,7 @@ impl GroupPartition {
     }
 
     /// A member says what became of records.
-    pub fn acknowledge(&self, now: Millis, member_id: &str, batches: &[AcknowledgeBatch]) -> Acknowledged {
+    pub fn acknowledge(&self, now: Instant, member_id: &str, batches: &[AcknowledgeBatch]) -> Acknowledged {
         let mut state = serving::lock(&self.state);
         let open = match &mut *state {
             State::Open(open) => open,
@@ -165,16 +175,16 @@ impl GroupPartition {
         Acknowledged::Later(outcome)
     }
 
-    /// The member is gone: what it has is for others.
-    pub(super) fn release(&self, member_id: &str) {
+    /// Releases the records of a member whose session has ended.
+    pub(super) fn release(&self, now: Instant, member_id: &str) {
         if let State::Open(open) = &mut *serving::lock(&self.state) {
-            let effects = open.core.release(member_id);
+            let effects = open.core.release(now, member_id);
             self.carry_out(open, effects, None);
         }
     }
 
     /// Does what is due by `now`.
-    pub(super) fn expire(&self, now: Millis) {
+    pub(super) fn expire(&self, now: Instant) {
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             if open.alarm.is_none_or(|alarm| alarm > now) {
                 // Another call was earlier, and has set the next one.
@@ -191,37 +201,45 @@ impl GroupPartition {
     pub(super) fn configure(&self) {
         let config = self.config();
         if let State::Open(open) = &mut *serving::lock(&self.state) {
-            open.core.configure(config);
+            open.core.configure(Instant::now(), config);
+            self.set_alarm(open);
         }
     }
 
     fn config(&self) -> SharePartitionConfig {
+        self.host.dead_letters.warn_if_misconfigured(&self.group.id);
         let is_dead_lettering = self.host.dead_letters.is_enabled(&self.group.id);
         SharePartitionConfig { is_dead_lettering, ..self.group.settings().partition.clone() }
     }
 
-    /// Nobody reads here any more through this.
+    /// Closes the share partition. Waiting members receive the error `told`.
     pub(super) fn close(&self, told: Option<ErrorCode>) {
-        let mut state = serving::lock(&self.state);
-        if !matches!(&*state, State::Closed(_)) {
-            *state = State::Closed(told);
-            drop(state);
-            self.queue.wake_all();
-        }
+        self.mark_closed(&mut serving::lock(&self.state), told);
+        self.queue.wake_all();
     }
 
-    /// Closes it, unless something is still to be written. Then the next who reads goes on here.
+    /// Closes the share partition, unless state writes or dead letters are pending. Returns whether it is closed.
     pub(super) fn close_if_idle(&self) -> bool {
         let mut state = serving::lock(&self.state);
         if matches!(&*state, State::Open(open) if open.writes.is_busy() || open.letters > 0) {
             return false;
         }
-        if !matches!(&*state, State::Closed(_)) {
-            *state = State::Closed(None);
-        }
+        self.mark_closed(&mut state, None);
         drop(state);
         self.queue.wake_all();
         true
+    }
+
+    fn mark_closed(&self, state: &mut State, told: Option<ErrorCode>) {
+        match state {
+            State::Closed(_) => return,
+            State::Loading => {}
+            State::Open(open) => {
+                let delayed = open.core.delayed();
+                self.host.retry_delays.save(Instant::now(), &self.key, delayed);
+            }
+        }
+        *state = State::Closed(told);
     }
 
     #[must_use]
@@ -240,15 +258,15 @@ impl GroupPartition {
 
     /// What there is now; to be asked before looking, for [`Self::wait`].
     #[must_use]
-    pub fn seen(&self, now: Millis) -> Seen {
+    pub fn seen(&self) -> Seen {
         let news = self.queue.news();
         let isolation = self.group.settings().isolation;
-        let offsets = self.partition.offsets(LeaderEpoch::NONE, now);
+        let offsets = self.partition.offsets(LeaderEpoch::NONE, clock::now());
         Seen { news, end: offsets.map_or(Offset(i64::MAX), |offsets| offsets.upper_bound(isolation)) }
     }
 
     /// A fetch that has looked in vain waits here until `signal`. False: there are news since; look again.
-    pub fn wait(&self, seen: &Seen, signal: &Arc<Notify>, now: Millis) -> bool {
+    pub fn wait(&self, seen: &Seen, signal: &Arc<Notify>, now: Instant) -> bool {
         if !self.queue.join(seen.news, signal) {
             return false;
         }
@@ -256,18 +274,18 @@ impl GroupPartition {
             // New records would not be given to anybody. Whatever changes that wakes the queue.
             return true;
         }
-        !(self.listen(seen.end, now) && self.queue.leave(signal))
+        !(self.listen(seen.end) && self.queue.leave(signal))
     }
 
     /// The queue hears of records from `end` on. True: there are some already, which may have come before it listened.
-    fn listen(&self, end: Offset, now: Millis) -> bool {
+    fn listen(&self, end: Offset) -> bool {
         let isolation = self.group.settings().isolation;
         self.watching.arm(end, isolation);
-        let offsets = self.partition.offsets(LeaderEpoch::NONE, now);
+        let offsets = self.partition.offsets(LeaderEpoch::NONE, clock::now());
         offsets.is_ok_and(|offsets| offsets.upper_bound(isolation) > end)
     }
 
-    fn is_full(&self, now: Millis) -> bool {
+    fn is_full(&self, now: Instant) -> bool {
         match &*serving::lock(&self.state) {
             State::Open(open) => open.core.next_read(now, 1).is_none(),
             _ => true,
@@ -275,7 +293,7 @@ impl GroupPartition {
     }
 
     /// A fetch does not wait any more. `has_looked` is false if it may have been woken in vain.
-    pub fn leave(&self, signal: &Arc<Notify>, has_looked: bool, now: Millis) {
+    pub fn leave(&self, signal: &Arc<Notify>, has_looked: bool) {
         if self.queue.leave(signal) {
             return;
         }
@@ -284,8 +302,8 @@ impl GroupPartition {
         }
         // Who was woken takes what there is now. Those behind hear of what comes next.
         if !self.queue.is_empty() {
-            let seen = self.seen(now);
-            if seen.end < Offset(i64::MAX) && self.listen(seen.end, now) {
+            let seen = self.seen();
+            if seen.end < Offset(i64::MAX) && self.listen(seen.end) {
                 replication::OnNews::has_news(&*self.queue);
             }
         }
@@ -322,8 +340,9 @@ impl GroupPartition {
         if let Some(deadline) = open.core.next_deadline()
             && open.alarm.is_none_or(|alarm| deadline < alarm)
         {
-            open.alarm = Some(deadline);
-            self.host.alarm.set(deadline, Due::Partition(self.this.clone()));
+            let at = deadline.min(Instant::now() + ALARM_MAX);
+            open.alarm = Some(at);
+            self.host.alarm.set(at, Due::Partition(self.this.clone()));
         }
     }
 }

@@ -7,12 +7,12 @@ use model::ErrorCode;
 use parking_lot::Mutex;
 use protocol::messages::share_fetch::ShareFetchRequest;
 use security::acl::ResourceType;
+use tokio::time::Instant;
 
 use super::wish;
 use crate::broker::share_partitions::{
     Acquired, Asked, GroupPartition, Membership, PartitionKey, Records, ShareSession,
 };
-use crate::clock;
 use crate::context::RequestContext;
 
 /// A fetch under way. By default one that is done.
@@ -116,7 +116,7 @@ impl Looking {
     /// Takes what there is.
     pub(super) fn look(&mut self) {
         let goes_on = std::mem::take(&mut self.is_cold);
-        let now = clock::since_boot();
+        let now = Instant::now();
         let takes_any = goes_on || self.is_last || !self.limits.may_wait || self.limits.bytes_min <= 1;
         if !takes_any && !self.has_bytes_min() {
             return;
@@ -168,7 +168,7 @@ impl Looking {
 
     /// Whether there are as many bytes as the member waits for. What a look would have to wait for a disk for counts as enough.
     fn has_bytes_min(&self) -> bool {
-        let now = clock::since_boot();
+        let now = Instant::now();
         let mut bytes = 0;
         for (_, partition) in &self.partitions {
             let asked = Asked {

@@ -80,7 +80,7 @@ fn tell(context: &RequestContext, key: PartitionKey, found: Found) -> (Partition
             (data, None)
         }
         Found::Records(records) => {
-            let acquired = records.acquired.iter().map(|records| AcquiredRecords {
+            let acquired = records.delivery.confirm().into_iter().map(|records| AcquiredRecords {
                 first_offset: records.first_offset.0,
                 last_offset: records.last_offset.0,
                 delivery_count: records.delivery_count,

@@ -8,7 +8,6 @@ use tokio::time::{Instant, timeout_at};
 
 use super::look::Looking;
 use crate::broker::share_partitions::{GroupPartition, Seen};
-use crate::clock;
 
 impl Looking {
     /// Looks again whenever a partition has news, until there is enough or the deadline has come.
@@ -16,8 +15,7 @@ impl Looking {
         self = self.finish_look().await;
         while !self.is_done() {
             self.has_waited = true;
-            let now = clock::since_boot();
-            let seen: Vec<Seen> = self.partitions.iter().map(|(_, partition)| partition.seen(now)).collect();
+            let seen: Vec<Seen> = self.partitions.iter().map(|(_, partition)| partition.seen()).collect();
             // What came since the first look would wake nobody.
             self.is_last = Instant::now() >= deadline;
             self.look();
@@ -63,7 +61,7 @@ impl Waiting {
             partitions: Vec::with_capacity(places),
             has_looked: false,
         };
-        let now = clock::since_boot();
+        let now = Instant::now();
         for ((_, partition), seen) in looking.partitions.iter().zip(seen) {
             if !partition.wait(seen, &waiting.signal, now) {
                 return None;
@@ -81,9 +79,8 @@ impl Waiting {
 
 impl Drop for Waiting {
     fn drop(&mut self) {
-        let now = clock::since_boot();
         for partition in &self.partitions {
-            partition.leave(&self.signal, self.has_looked, now);
+            partition.leave(&self.signal, self.has_looked);
         }
     }
 }

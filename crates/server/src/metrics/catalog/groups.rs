@@ -71,6 +71,18 @@ metrics! {
     /// Records of a share group, by what became of them: delivered (redelivered: of these, not for the first time), acknowledged,
     /// archived (rejected, delivered too often, or none at all). Since this broker began to serve the group.
     SHARE_RECORDS = Counter "ottla_share_group_records_total" ["group", "outcome"];
+    /// Dead letters of a share group that this broker has written.
+    DEAD_LETTERS = Counter "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total" ["group"];
+    /// Attempts to write a batch of dead letters, including retries.
+    DEAD_LETTER_REQUESTS = Counter "kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total" ["group"];
+    /// Failed attempts to write a batch of dead letters.
+    DEAD_LETTER_FAILURES = Counter "kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total" ["group"];
+    /// Records that were archived without a dead letter, because the dead-letter topic was misconfigured or unavailable.
+    DEAD_LETTERS_DROPPED = Counter "ottla_share_group_dead_letters_dropped_total" ["group"];
+    /// Time since this broker last dropped a dead letter of the group. Absent if it never has.
+    DEAD_LETTER_DROP_AGE = Gauge "ottla_share_group_dead_letter_last_drop_age_seconds" ["group"];
+    /// 1 if the group names a dead-letter topic that cannot be used, so that all its dead letters are dropped; otherwise 0.
+    DEAD_LETTERS_MISCONFIGURED = Gauge "ottla_share_group_dead_letter_topic_misconfigured" ["group"];
     /// Transactional ids that this broker coordinates.
     TRANSACTIONAL_IDS = Gauge "kafka_server_transaction_coordinator_metrics_transactional_id_count" [];
     /// Milliseconds since the oldest open transaction began; 0 without one.

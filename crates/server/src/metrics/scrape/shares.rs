@@ -5,6 +5,7 @@ use super::super::families::Families;
 use crate::broker::Broker;
 
 pub(super) fn collect(broker: &Broker, families: &mut Families) {
+    collect_dead_letters(broker, families);
     let shares = &broker.share_partitions;
     let (sessions, partitions) = shares.session_counts();
     families.set(catalog::SHARE_SESSIONS, &[], sessions);
@@ -33,6 +34,20 @@ pub(super) fn collect(broker: &Broker, families: &mut Families) {
             ("archived", &counters.archived),
         ] {
             families.set(catalog::SHARE_RECORDS, &[&group.id, outcome], counter.get());
+        }
+    }
+}
+
+fn collect_dead_letters(broker: &Broker, families: &mut Families) {
+    for status in broker.dead_letters.status() {
+        let labels = [&*status.group_id];
+        families.set(catalog::DEAD_LETTERS, &labels, status.written);
+        families.set(catalog::DEAD_LETTER_REQUESTS, &labels, status.produce_requests);
+        families.set(catalog::DEAD_LETTER_FAILURES, &labels, status.failed_produce_requests);
+        families.set(catalog::DEAD_LETTERS_DROPPED, &labels, status.dropped);
+        families.set(catalog::DEAD_LETTERS_MISCONFIGURED, &labels, status.problem.is_some());
+        if let Some(age) = status.since_last_drop {
+            families.set(catalog::DEAD_LETTER_DROP_AGE, &labels, age.as_secs_f64());
         }
     }
 }

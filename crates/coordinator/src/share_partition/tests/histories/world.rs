@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
-use super::{AcknowledgeBatch, AcknowledgeType, Effect, Millis, Offset, SharePartitionConfig, Wish};
+use tokio::time::Instant;
+
+use super::{AcknowledgeBatch, AcknowledgeType, Effect, Offset, SharePartitionConfig, Wish};
 use crate::share::{DeliveryState, StateBatch, combine};
 use crate::share_partition::{DeadLetter, Fetched, FetchedBatch, SharePartition, StateWrite};
 use crate::test_chance::Chance;
@@ -13,7 +16,7 @@ const RECORDS: i64 = 300;
 pub(super) struct World {
     seed: u64,
     chance: Chance,
-    now: Millis,
+    now: Instant,
     config: SharePartitionConfig,
     pub(super) partition: SharePartition,
     log: Vec<FetchedBatch>,
@@ -21,7 +24,7 @@ pub(super) struct World {
     /// Records that can be delivered, by offset.
     records: BTreeMap<i64, Record>,
     /// Who has an offset, and until when.
-    held: BTreeMap<i64, (&'static str, Millis)>,
+    held: BTreeMap<i64, (&'static str, Instant)>,
     /// What the share coordinator has.
     stored: (Offset, Vec<StateBatch>),
     writes: Vec<StateWrite>,
@@ -48,7 +51,7 @@ impl World {
         let mut world = Self {
             seed,
             chance: Chance(seed),
-            now: Millis(1_000),
+            now: Instant::now(),
             config,
             partition,
             log: Vec::new(),
@@ -100,6 +103,7 @@ impl World {
         let (partition, effects) = SharePartition::load(self.config.clone(), self.stored.0, &self.stored.1);
         partition.check();
         self.partition = partition;
+        self.partition.restore_delays(self.now, self.now, &[]);
         self.partition.log_start_moved(self.log_start);
         self.partition.check();
         self.held.clear();
@@ -137,7 +141,7 @@ impl World {
         let fetched = Fetched { fetch_offset, batches: &self.log[from..to] };
         let acquired = self.partition.acquire(self.now, &Arc::from(member), wish, &fetched);
         self.partition.check();
-        let until = Millis(self.now.0 + self.config.record_lock_duration_ms);
+        let until = self.config.lock_deadline(self.now);
         for of in acquired {
             for offset in of.first_offset.0..=of.last_offset.0 {
                 self.deliver(member, offset, until);
@@ -145,7 +149,7 @@ impl World {
         }
     }
 
-    fn deliver(&mut self, member: &'static str, offset: i64, until: Millis) {
+    fn deliver(&mut self, member: &'static str, offset: i64, until: Instant) {
         let (seed, now) = (self.seed, self.now);
         if let Some((other, _)) = self.held.get(&offset).filter(|(_, until)| *until > now) {
             panic!("seed {seed}: {offset} is at {other} and {member}");
@@ -156,9 +160,17 @@ impl World {
         record.deliveries += 1;
         let Some(key) = record.key else { return };
         let of_key = |other: &i64| self.records.get(other).is_some_and(|record| record.key == Some(key));
-        let at_another =
-            self.held.iter().find(|(other, (who, until))| *who != member && *until > now && of_key(other));
-        assert_eq!(at_another, None, "seed {seed}: {offset} at {member} has the same key");
+        let also_held =
+            self.held.iter().find(|(other, (_, until))| **other != offset && *until > now && of_key(other));
+        assert_eq!(also_held, None, "seed {seed}: {offset} at {member} has the same key");
+        let limit = u32::try_from(self.config.delivery_count_limit).unwrap();
+        let unfinished = self.records.range(..offset).find(|(_, earlier)| {
+            earlier.key == Some(key)
+                && !earlier.is_accepted
+                && !earlier.is_rejected
+                && earlier.deliveries < limit
+        });
+        assert!(unfinished.is_none(), "seed {seed}: {offset} overtakes an unfinished record of its key");
         let later = self
             .records
             .range(offset + 1..)
@@ -195,7 +207,7 @@ impl World {
         for (offset, kind) in offsets.zip(&batch.types) {
             if *kind == AcknowledgeType::Renew {
                 if let Some((_, until)) = self.held.get_mut(&offset) {
-                    *until = Millis(self.now.0 + self.config.record_lock_duration_ms);
+                    *until = self.config.lock_deadline(self.now);
                 }
                 continue;
             }
@@ -209,14 +221,14 @@ impl World {
     }
 
     pub(super) fn leave(&mut self, member: &str) {
-        let effects = self.partition.release(member);
+        let effects = self.partition.release(self.now, member);
         self.partition.check();
         self.held.retain(|_, (who, _)| *who != member);
         self.carry_out(effects);
     }
 
-    pub(super) fn pass(&mut self, ms: i64) {
-        self.now.0 += ms;
+    pub(super) fn pass(&mut self, ms: u64) {
+        self.now += Duration::from_millis(ms);
         if self.partition.next_deadline().is_some_and(|deadline| deadline <= self.now) {
             let effects = self.partition.expire(self.now);
             self.partition.check();

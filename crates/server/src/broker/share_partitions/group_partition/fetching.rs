@@ -4,12 +4,14 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use coordinator::share_partition::{AcquiredRecords, Fetched, Wish};
-use model::{ErrorCode, LeaderEpoch, Millis, Offset};
+use coordinator::share_partition::{Fetched, Wish};
+use model::{ErrorCode, LeaderEpoch, Offset};
 use replication::{PartitionError, PartitionRead, ReadRequest};
 use storage::fs::serving::{self, without_waiting};
 use storage::log::LogSlice;
+use tokio::time::Instant;
 
+use super::delivery::Delivery;
 use super::log_read::Found;
 use super::{GroupPartition, State};
 use crate::clock;
@@ -43,12 +45,12 @@ pub enum Acquired {
 #[derive(Debug)]
 pub struct Records {
     pub slice: LogSlice,
-    pub acquired: Vec<AcquiredRecords>,
+    pub delivery: Delivery,
     pub count: i64,
 }
 
 impl GroupPartition {
-    pub fn acquire(&self, now: Millis, asked: &Asked<'_>) -> Acquired {
+    pub fn acquire(&self, now: Instant, asked: &Asked<'_>) -> Acquired {
         let mut last = None;
         for _ in 0..READS_MAX {
             let range = match self.next_read(now, asked.wish.records_max) {
@@ -84,7 +86,7 @@ impl GroupPartition {
     /// Bytes that a fetch would read here, up to `asked.bytes_max`. None: they are to be taken, however many there are, or the disk
     /// would have to be waited for.
     #[must_use]
-    pub fn available_bytes(&self, now: Millis, asked: &Asked<'_>) -> Option<usize> {
+    pub fn available_bytes(&self, now: Instant, asked: &Asked<'_>) -> Option<usize> {
         let Ok(Some(range)) = self.next_read(now, asked.wish.records_max) else { return Some(0) };
         let read = without_waiting(|| self.read_log(self.request(range.start, asked)))?;
         match read {
@@ -94,7 +96,7 @@ impl GroupPartition {
         }
     }
 
-    fn next_read(&self, now: Millis, records_max: i32) -> Result<Option<Range<Offset>>, Acquired> {
+    fn next_read(&self, now: Instant, records_max: i32) -> Result<Option<Range<Offset>>, Acquired> {
         match &*serving::lock(&self.state) {
             State::Loading => Ok(None),
             State::Open(open) => Ok(open.core.next_read(now, records_max)),
@@ -132,11 +134,14 @@ impl GroupPartition {
     ) -> Result<io::Result<Option<Found>>, PartitionError> {
         let read = self.read_log(self.request(range.start, asked))?;
         let settings = self.group.settings();
-        let hasher = settings.partition.is_ordered_by_key.then_some(&self.hasher);
-        Ok(Found::look(read, range.end, settings.isolation, hasher))
+        let keys_from = settings.partition.is_ordered_by_key.then(|| match &*serving::lock(&self.state) {
+            State::Open(open) => open.core.first_unknown_key(),
+            _ => range.start,
+        });
+        Ok(Found::look(read, range.end, settings.isolation, keys_from, &self.hasher))
     }
 
-    fn take(&self, now: Millis, asked: &Asked<'_>, fetch_offset: Offset, found: &Found) -> Option<Records> {
+    fn take(&self, now: Instant, asked: &Asked<'_>, fetch_offset: Offset, found: &Found) -> Option<Records> {
         let mut state = serving::lock(&self.state);
         let State::Open(open) = &mut *state else { return None };
         let fetched = Fetched { fetch_offset, batches: &found.batches };
@@ -150,16 +155,10 @@ impl GroupPartition {
         if is_more_available {
             self.queue.wake_next();
         }
-        let (mut count, mut again) = (0, 0);
-        for records in &acquired {
-            let of_these = records.last_offset.0 - records.first_offset.0 + 1;
-            count += of_these;
-            again += if records.delivery_count > 1 { of_these } else { 0 };
-        }
-        let counters = &self.group.counters;
-        counters.acquired.add(u64::try_from(count).unwrap_or(0));
-        counters.redelivered.add(u64::try_from(again).unwrap_or(0));
-        Some(Records { slice: found.slice_of(&acquired), acquired, count })
+        let slice = found.slice_of(&acquired);
+        let count = acquired.iter().map(|records| records.last_offset.0 - records.first_offset.0 + 1).sum();
+        let delivery = Delivery::new(self.this.clone(), Arc::clone(asked.member_id), acquired);
+        Some(Records { slice, delivery, count })
     }
 
     /// Whether the front of the log is gone, and reading goes on behind it.

@@ -37,8 +37,11 @@ impl GroupPartition {
         if matches!(&*state, State::Loading) {
             let mut open =
                 Box::new(Open { core, state_epoch, writes: Writes::default(), letters: 0, alarm: None });
-            // It may have changed meanwhile.
-            open.core.configure(self.config());
+            let now = Instant::now();
+            // The settings may have changed while the state was read.
+            open.core.configure(now, self.config());
+            let (leader_since, saved) = self.host.retry_delays.load(now, &self.key);
+            open.core.restore_delays(now, leader_since, &saved);
             self.carry_out(&mut open, effects, None);
             *state = State::Open(open);
         }

@@ -24,13 +24,14 @@ pub(super) struct Found {
 }
 
 impl Found {
-    /// The batches at the front of what was read, up to the one that has the record before `until`. With `hasher`, keys are
-    /// looked at. None: nothing was read.
+    /// Scans the batches at the front of `read`, up to the one that holds the record before `until`. With `keys_from`, hashes the keys
+    /// of the batches that end at or after that offset. Returns `None` if nothing was read.
     pub(super) fn look(
         read: PartitionRead,
         until: Offset,
         isolation: FetchIsolation,
-        hasher: Option<&impl BuildHasher>,
+        keys_from: Option<Offset>,
+        hasher: &impl BuildHasher,
     ) -> io::Result<Option<Self>> {
         let Some(slice) = read.slice else { return Ok(None) };
         let is_committed = isolation == FetchIsolation::TxnCommitted;
@@ -46,21 +47,22 @@ impl Found {
                 keys: None,
             });
             positions.push(position + header.size());
-            if hasher.is_some() {
+            if keys_from.is_some_and(|from| header.last_offset() >= from) {
                 with_records.push(*header);
             }
             if header.next_offset() < until { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
         let mut found = Self { slice, batches, end, positions };
-        if let Some(hasher) = hasher {
-            found.read_keys(&with_records, hasher)?;
-        }
+        found.read_keys(&with_records, hasher)?;
         Ok(Some(found))
     }
 
+    /// Hashes the keys of the last batches, whose `headers` are given.
     fn read_keys(&mut self, headers: &[BatchHeader], hasher: &impl BuildHasher) -> io::Result<()> {
         let mut bytes = Vec::new();
-        for ((batch, header), bounds) in self.batches.iter_mut().zip(headers).zip(self.positions.windows(2)) {
+        let skipped = self.batches.len() - headers.len();
+        let batches = self.batches.iter_mut().zip(self.positions.windows(2)).skip(skipped);
+        for ((batch, bounds), header) in batches.zip(headers) {
             if header.attributes.is_control() {
                 // A marker has no key that a client would know.
                 batch.keys = Some(vec![(header.base_offset, None)]);

@@ -114,13 +114,9 @@ impl GroupPartition {
         }
     }
 
-    /// The records are done with, in the dead-letter queue or not.
+    /// Sends dead letters, then archives their records whether or not the letters were written.
     pub(super) async fn send_dead_letter(&self, dead_letter: DeadLetter) {
-        let (group, source) = (&self.group.id, self.partition.id());
-        if let Err(error) = self.host.dead_letters.send(group, source, &dead_letter).await {
-            let (first, last) = (dead_letter.first_offset, dead_letter.last_offset);
-            tracing::warn!(%group, partition = %source, %first, %last, %error, "records are not in the dead-letter queue");
-        }
+        self.host.dead_letters.send(&self.group.id, self.partition.id(), &dead_letter).await;
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             open.letters = open.letters.saturating_sub(1);
             let effects = open.core.dead_lettered(&dead_letter);
