@@ -1,6 +1,9 @@
 //! What becomes of groups when the broker stops, dies, or loses a topic, and what bounds them.
 
 mod batches;
+mod clock_steps;
+mod event_log;
+mod every_type;
 mod limits;
 mod member;
 mod settings;

@@ -16,6 +16,7 @@ for pair in kcat:kcat unzip:unzip javac:openjdk-17-jdk-headless java:openjdk-17-
   command -v "${pair%%:*}" > /dev/null || missing+=("${pair#*:}")
 done
 python3 -c 'import venv, ensurepip' 2> /dev/null || missing+=(python3-venv)
+compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' > /dev/null || missing+=(libfaketime)
 if [ ${#missing[@]} -gt 0 ]; then
   sudo=; [ "$(id -u)" = 0 ] || sudo=sudo
   $sudo apt-get update -qq

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use protocol::ApiKey;
+use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest;
 use protocol::messages::push_telemetry::PushTelemetryRequest;
 use testkit::RawClient;
@@ -48,10 +50,31 @@ fn javas_clients_push_what_they_are_asked_for() {
     end(producer);
 }
 
+fn is_offered_to(broker: &BrokerProcess, software: &str) -> bool {
+    let mut client = RawClient::connect(broker.address(), "asking", Duration::from_secs(60)).unwrap();
+    let request = ApiVersionsRequest {
+        client_software_name: software.into(),
+        client_software_version: "2.5.0".into(),
+        ..ApiVersionsRequest::default()
+    };
+    let apis = client.answer(&request, 3).api_keys;
+    apis.iter().any(|api| api.api_key == ApiKey::GetTelemetrySubscriptions.code())
+}
+
+#[test]
+fn librdkafka_prints_nothing_while_there_is_no_subscription() {
+    let broker = BrokerProcess::start(&[]);
+    assert!(!is_offered_to(&broker, "librdkafka") && !is_offered_to(&broker, "confluent-kafka-go"));
+    assert!(is_offered_to(&broker, "apache-kafka-java"), "so that a later subscription reaches it");
+    let finished = Tool::python("idle_producer.py").arg(broker.address().to_string()).run();
+    assert_eq!((finished.code, &*finished.stderr), (Some(0), ""));
+}
+
 #[test]
 fn clients_of_librdkafka_push_too() {
     let broker = BrokerProcess::start(&[]);
     subscribe(&broker, "*");
+    assert!(is_offered_to(&broker, "librdkafka"));
     let consumer = Tool::python("telemetry.py").arg(broker.address().to_string()).spawn();
     until("the producer has pushed", || {
         pushed(&broker).sum("ottla_telemetry_client_info", &[("client_id", "from-librdkafka")]) >= 1.0

@@ -160,6 +160,18 @@ impl Cluster {
         addresses.join(",")
     }
 
+    /// Like [`Self::start`], with variables added to every node's environment. `{id}` in a value stands for the node's id.
+    #[must_use]
+    pub fn start_with_environment(
+        count: usize,
+        overrides: &[&str],
+        environment: Vec<(String, String)>,
+    ) -> Self {
+        let mut cluster = Self::prepared(&vec![COMBINED; count], overrides);
+        cluster.environment = environment;
+        cluster.started()
+    }
+
     fn start_as(roles: &[&'static str], overrides: &[&str]) -> Self {
         Self::prepared(roles, overrides).started()
     }

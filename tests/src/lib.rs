@@ -9,6 +9,7 @@ pub mod certificates;
 pub mod chance;
 pub mod cluster;
 pub mod disk;
+pub mod fake_clock;
 mod java;
 pub mod kafka_says;
 pub mod oracle;

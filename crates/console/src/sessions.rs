@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use config::Secret;
@@ -11,6 +12,7 @@ use parking_lot::Mutex;
 use protocol::messages::metadata::MetadataRequest;
 use security::Mechanism;
 use tokio::sync::Semaphore;
+use tokio::time::Instant;
 
 use crate::answer::Failure;
 use crate::arrival::Arrival;
@@ -18,7 +20,7 @@ use crate::options::Options;
 use crate::user::User;
 
 /// Idle time after which a session expires.
-const IDLE_MAX_MS: i64 = 8 * 3600 * 1000;
+const IDLE_MAX: Duration = Duration::from_hours(8);
 const SESSIONS_MAX: usize = 200;
 /// Maximum number of concurrent login attempts. Brokers delay their response to a failed one.
 const LOGINS_AT_ONCE: usize = 4;
@@ -35,7 +37,7 @@ pub(crate) struct Sessions {
 #[derive(Debug)]
 struct Session {
     user: Arc<User>,
-    used: i64,
+    used: Instant,
 }
 
 impl Sessions {
@@ -54,10 +56,10 @@ impl Sessions {
             let user = || Arc::new(User::new(&self.options, None, self.options.security.clone()));
             return Ok(Arc::clone(self.anybody.get_or_init(user)));
         }
-        let now = (self.options.now)().0;
+        let now = Instant::now();
         let mut open = self.open.lock();
         let session = self.token(headers).and_then(|token| open.get_mut(token));
-        match session.filter(|session| now - session.used < IDLE_MAX_MS) {
+        match session.filter(|session| now - session.used < IDLE_MAX) {
             Some(session) => {
                 session.used = now;
                 Ok(Arc::clone(&session.user))
@@ -101,9 +103,9 @@ impl Sessions {
     }
 
     fn begin(&self, user: User, arrival: Arrival) -> HeaderValue {
-        let now = (self.options.now)().0;
+        let now = Instant::now();
         let mut open = self.open.lock();
-        open.retain(|_, session| now - session.used < IDLE_MAX_MS);
+        open.retain(|_, session| now - session.used < IDLE_MAX);
         // Scripts log in on every run and never log out, so evict the least recently used session.
         if open.len() >= SESSIONS_MAX {
             let oldest = open.iter().min_by_key(|(_, session)| session.used).map(|(token, _)| token.clone());

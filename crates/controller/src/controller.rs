@@ -11,6 +11,7 @@ use metadata::{
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Uuid};
 use parking_lot::Mutex;
 use storage::fs::Fs;
+use timebase::{ClockSteps, Monotonic, Now};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
@@ -32,6 +33,10 @@ use crate::published::Published;
 use crate::quorum::QuorumOptions;
 use crate::raft::{NodeOptions, RaftError, RaftNode, SnapshotOptions, voter_directory};
 
+/// A forward step of the wall clock shortens the time in which a deleted topic can be restored only after it has lasted this long,
+/// as for log retention.
+pub const UNDELETE_STEP_DELAY_MS: i64 = 60 * 60 * 1000;
+
 pub struct ControllerOptions {
     pub node_id: BrokerId,
     pub cluster_id: String,
@@ -39,7 +44,12 @@ pub struct ControllerOptions {
     pub quorum: QuorumOptions,
     pub metadata_log_dir: PathBuf,
     pub fs: Arc<dyn Fs>,
+    /// The wall clock, for timestamps.
     pub clock: fn() -> Millis,
+    /// The monotonic clock, for sessions.
+    pub monotonic_clock: fn() -> Monotonic,
+    /// Keeps a step of the wall clock from purging deleted topics and delegation tokens early.
+    pub clock_steps: Arc<ClockSteps>,
     pub random: fn() -> u128,
     pub num_partitions: i32,
     pub default_replication_factor: i16,
@@ -130,6 +140,12 @@ impl Controller {
             controller.go_live();
         }
         Ok(controller)
+    }
+
+    /// Returns the wall-clock time without the forward steps of the last `retention_ms`.
+    fn expiry_time(&self, retention_ms: i64) -> Millis {
+        let now = Now { monotonic: (self.options.monotonic_clock)(), wall: (self.options.clock)() };
+        self.options.clock_steps.expiry_time(now, retention_ms)
     }
 
     fn rules(&self) -> &dyn ConfigRules {
@@ -272,7 +288,7 @@ impl Controller {
     /// # Errors
     /// It was not deleted, or too long ago, or there is another topic of its name.
     pub async fn undelete_topic(&self, id: Uuid, validate_only: bool) -> Result<CreatedTopic, ApiError> {
-        let now = (self.options.clock)();
+        let now = self.expiry_time(UNDELETE_STEP_DELAY_MS);
         let decided = self.command(|image| {
             let mut decision = undelete_topic::decide(image, now, id);
             if validate_only {

@@ -13,7 +13,8 @@
 use std::collections::BTreeMap;
 
 use metadata::{BrokerImage, MetadataImage};
-use model::{BrokerEpoch, BrokerId, Millis, Offset, Uuid};
+use model::{BrokerEpoch, BrokerId, Offset, Uuid};
+use timebase::Monotonic;
 
 /// What a broker says.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,13 +48,13 @@ pub(crate) enum Transition {
 pub(crate) struct Sessions {
     session_timeout_ms: i64,
     brokers: BTreeMap<BrokerId, Session>,
-    looked_at: Millis,
+    looked_at: Monotonic,
 }
 
 #[derive(Debug)]
 struct Session {
     epoch: BrokerEpoch,
-    last_contact: Millis,
+    last_contact: Monotonic,
     metadata_offset: Offset,
     /// Of the metadata in which others lead what it led. All brokers must know of it before it stops.
     shutdown_offset: Option<Offset>,
@@ -61,7 +62,7 @@ struct Session {
 
 impl Sessions {
     /// The controller has just become active: who is registered has a session from now on.
-    pub(crate) fn new(session_timeout_ms: i64, now: Millis, image: &MetadataImage) -> Self {
+    pub(crate) fn new(session_timeout_ms: i64, now: Monotonic, image: &MetadataImage) -> Self {
         let mut sessions = Self { session_timeout_ms, brokers: BTreeMap::new(), looked_at: now };
         for broker in image.brokers().filter(|broker| !broker.fenced) {
             sessions.brokers.insert(broker.id, Session::new(broker.epoch, now));
@@ -69,7 +70,7 @@ impl Sessions {
         sessions
     }
 
-    pub(crate) fn contact(&mut self, now: Millis, heartbeat: &BrokerHeartbeat) {
+    pub(crate) fn contact(&mut self, now: Monotonic, heartbeat: &BrokerHeartbeat) {
         let session = self
             .brokers
             .entry(heartbeat.id)
@@ -131,14 +132,14 @@ impl Sessions {
         others.all(|other| self.brokers.get(&other.id).is_some_and(|other| other.metadata_offset >= offset))
     }
 
-    /// The brokers that were silent for too long, with the epochs that end. If nobody looked for a while, or the clock was
-    /// set, the time does not count: the controller was the one that was away.
-    pub(crate) fn expired(&mut self, now: Millis, image: &MetadataImage) -> Vec<(BrokerId, BrokerEpoch)> {
+    /// Returns the brokers whose sessions have expired, with their epochs. A long gap since the previous call does not count
+    /// against them: the controller itself was stalled.
+    pub(crate) fn expired(&mut self, now: Monotonic, image: &MetadataImage) -> Vec<(BrokerId, BrokerEpoch)> {
         let away = now.0.saturating_sub(self.looked_at.0);
         self.looked_at = now;
         if away > self.session_timeout_ms / 2 || away < 0 {
             for session in self.brokers.values_mut() {
-                // One that was heard since the clock was set has the new time already.
+                // A heartbeat that arrived after the stall is already up to date.
                 session.last_contact.0 = session.last_contact.0.saturating_add(away).min(now.0);
             }
         }
@@ -158,7 +159,7 @@ impl Sessions {
 }
 
 impl Session {
-    fn new(epoch: BrokerEpoch, now: Millis) -> Self {
+    fn new(epoch: BrokerEpoch, now: Monotonic) -> Self {
         Self { epoch, last_contact: now, metadata_offset: Offset::NONE, shutdown_offset: None }
     }
 }

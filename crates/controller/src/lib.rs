@@ -46,6 +46,7 @@ pub use config_rules::ConfigRules;
 pub use controller::{
     Controller, ControllerError, ControllerOptions, DutyOptions, FetchedMetadata, HeartbeatAnswer,
     NewestSnapshot, QuorumDescription, ReplicaProgress, SnapshotFetch, SnapshotPiece, SnapshotRefusal,
+    UNDELETE_STEP_DELAY_MS,
 };
 pub use export::{ExportError, MetadataExport};
 pub use fencing::BrokerHeartbeat;

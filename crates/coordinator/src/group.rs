@@ -9,6 +9,7 @@ mod cluster;
 mod committed_offset;
 mod config;
 mod consumer;
+mod event_log;
 mod group_shard;
 mod join;
 mod kind;

@@ -10,6 +10,7 @@
 //! - [`share_partition`]: what the leader of a partition knows of one share group's records in flight.
 //! - [`txn`]: the shard of `__transaction_state`.
 
+mod events;
 pub mod group;
 pub mod partition_writer;
 mod record_codec;

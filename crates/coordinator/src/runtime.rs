@@ -20,8 +20,9 @@ mod timers;
 use std::fmt;
 use std::sync::Arc;
 
-use model::{Compression, ErrorCode, LeaderEpoch, Millis, Offset, ProducerEpoch, ProducerId};
+use model::{Compression, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use parking_lot::RwLock;
+use timebase::Now;
 
 pub use answer::{Pending, Submitted};
 pub use load::Load;
@@ -55,7 +56,7 @@ impl<S: Shard> Runtime<S> {
     }
 
     /// Hands a request to the shard of `partition`.
-    pub fn submit(&self, partition: i32, now: Millis, request: S::Request) -> Submitted<S::Response> {
+    pub fn submit(&self, partition: i32, now: Now, request: S::Request) -> Submitted<S::Response> {
         match self.slot(partition) {
             Some(slot) => slot.submit(self.acting(now), request),
             None => Submitted::Done(Err(ErrorCode::NotCoordinator)),
@@ -70,7 +71,7 @@ impl<S: Shard> Runtime<S> {
     /// The shard is not here, or still loading; or that of `append`.
     pub fn end_transaction(
         &self,
-        (partition, now): (i32, Millis),
+        (partition, now): (i32, Now),
         producer: (ProducerId, ProducerEpoch),
         is_commit: bool,
         append: impl FnOnce() -> Result<Offset, ErrorCode>,
@@ -137,7 +138,7 @@ impl<S: Shard> Runtime<S> {
         self.slots.read().clone()
     }
 
-    fn acting(&self, now: Millis) -> Acting<'_> {
+    fn acting(&self, now: Now) -> Acting<'_> {
         Acting { topic: self.topic, compression: self.compression, alarm: &self.alarm, now }
     }
 }
@@ -148,7 +149,7 @@ struct Acting<'a> {
     topic: &'static str,
     compression: Compression,
     alarm: &'a Alarm,
-    now: Millis,
+    now: Now,
 }
 
 impl<S: Shard> fmt::Debug for Runtime<S> {

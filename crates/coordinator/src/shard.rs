@@ -11,13 +11,15 @@
 //! the shard is dropped with the leadership. After a restart the same `replay` sees the same records.
 
 use bytes::Bytes;
-use model::{Millis, Offset, ProducerEpoch, ProducerId};
+use model::{Offset, ProducerEpoch, ProducerId};
+use timebase::{Monotonic, Now};
 
 /// Who waits for an answer. Unique among those of one shard that are not answered yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Ticket(pub u64);
 
-/// One coordinator of one partition: a pure state machine. Time is passed in; it does no I/O.
+/// One coordinator of one partition: a pure state machine. It does no I/O. Time is passed in: deadlines use
+/// [`Now::monotonic`], timestamps in records [`Now::wall`].
 pub trait Shard: Send + 'static {
     type Request: Send;
     type Response: Send + 'static;
@@ -26,23 +28,23 @@ pub trait Shard: Send + 'static {
 
     /// Decides what a request leads to. May change soft state only (who waits, timers); hard state waits for
     /// [`Self::replay`]. Each ticket is answered exactly once, now or later.
-    fn handle(&mut self, now: Millis, ticket: Ticket, request: Self::Request) -> Effects<Self>;
+    fn handle(&mut self, now: Now, ticket: Ticket, request: Self::Request) -> Effects<Self>;
 
     /// The only function that changes hard state. Called for each record once it is in the local log, in its order,
     /// by the leader and after a restart alike. A record that it does not know is skipped.
-    fn replay(&mut self, now: Millis, record: Replay<'_>);
+    fn replay(&mut self, now: Now, record: Replay<'_>);
 
     /// Everything was replayed: timers start, with full timeouts.
-    fn loaded(&mut self, now: Millis) -> Effects<Self>;
+    fn loaded(&mut self, now: Now) -> Effects<Self>;
 
     /// Does what is due by `now`.
-    fn expire(&mut self, now: Millis) -> Effects<Self>;
+    fn expire(&mut self, now: Now) -> Effects<Self>;
 
     /// When [`Self::expire`] is to be called next. May be early, never late.
-    fn next_deadline(&self) -> Option<Millis>;
+    fn next_deadline(&self) -> Option<Monotonic>;
 
     /// A write did not get into the log; its tickets were answered with the error by the runtime.
-    fn write_failed(&mut self, now: Millis, tag: Self::Tag) -> Effects<Self>;
+    fn write_failed(&mut self, now: Now, tag: Self::Tag) -> Effects<Self>;
 }
 
 /// What a shard wants done, in order.

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use model::Millis;
 use parking_lot::Mutex;
 use security::quota::{Meters, Samples, Windows};
+use timebase::Monotonic;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
@@ -138,13 +138,13 @@ impl CreationRates {
         }
     }
 
-    fn now(&self) -> Millis {
-        Millis(i64::try_from(self.started.elapsed().as_millis()).unwrap_or(i64::MAX))
+    fn now(&self) -> Monotonic {
+        Monotonic(i64::try_from(self.started.elapsed().as_millis()).unwrap_or(i64::MAX))
     }
 }
 
 /// Records a connection and returns its throttle time, which is at most one window.
-fn count(samples: &mut Samples, windows: Windows, bound: Option<f64>, now: Millis) -> Duration {
+fn count(samples: &mut Samples, windows: Windows, bound: Option<f64>, now: Monotonic) -> Duration {
     samples.record(windows, 1.0, now);
     let wait_ms = bound.map_or(0, |bound| samples.throttle_ms(windows, bound, now).min(windows.len_ms));
     Duration::from_millis(wait_ms.unsigned_abs())

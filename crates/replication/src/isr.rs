@@ -11,7 +11,8 @@
 //!
 //! Pure: no clock, no lock, no I/O.
 
-use model::{BrokerEpoch, BrokerId, Millis, Offset};
+use model::{BrokerEpoch, BrokerId, Offset};
+use timebase::Monotonic;
 
 /// What the leader knows of another replica.
 #[derive(Clone, Copy, Debug)]
@@ -25,9 +26,9 @@ pub struct Follower {
     /// Of its registration, as it said with its last fetch; −1: it did not say.
     pub broker_epoch: BrokerEpoch,
     /// When it had everything that there was at that moment.
-    caught_up_at: Millis,
+    caught_up_at: Monotonic,
     /// The leader's end at a fetch, and when that was: once the follower has that much, it was caught up then.
-    mark: (Offset, Millis),
+    mark: (Offset, Monotonic),
     /// It is not in the ISR but about to be: the high watermark must not run away from it.
     is_joining: bool,
 }
@@ -42,7 +43,7 @@ pub struct FollowerFetch {
     pub broker_epoch: BrokerEpoch,
     /// Its broker is neither fenced nor about to stop, and its epoch is the registered one. Matters outside of the ISR.
     pub is_eligible: bool,
-    pub now: Millis,
+    pub now: Monotonic,
 }
 
 /// A change of the ISR that the controller has not answered yet.
@@ -75,7 +76,7 @@ pub(crate) struct LeaderView {
 }
 
 impl Follower {
-    fn new(id: BrokerId, is_in_sync: bool, log_end_offset: Offset, now: Millis) -> Self {
+    fn new(id: BrokerId, is_in_sync: bool, log_end_offset: Offset, now: Monotonic) -> Self {
         Self {
             id,
             log_end_offset: Offset::NONE,
@@ -83,7 +84,7 @@ impl Follower {
             log_start_offset: Offset::NONE,
             broker_epoch: BrokerEpoch(-1),
             // Who was in sync gets the time that it needs to say so again.
-            caught_up_at: if is_in_sync { now } else { Millis(i64::MIN / 2) },
+            caught_up_at: if is_in_sync { now } else { Monotonic(i64::MIN / 2) },
             mark: (log_end_offset, now),
             is_joining: false,
         }
@@ -95,7 +96,7 @@ impl Follower {
         if counts_durable { self.log_end_offset.min(self.durable_end) } else { self.log_end_offset }
     }
 
-    fn is_caught_up(&self, leader: LeaderView, now: Millis) -> bool {
+    fn is_caught_up(&self, leader: LeaderView, now: Monotonic) -> bool {
         self.counted(leader.counts_durable) >= leader.log_end_offset
             || now.0.saturating_sub(self.caught_up_at.0) <= leader.lag_time_max_ms
     }
@@ -123,7 +124,7 @@ impl Isr {
         leader_id: BrokerId,
         (replicas, isr, partition_epoch): (&[BrokerId], &[BrokerId], i32),
         log_end_offset: Offset,
-        now: Millis,
+        now: Monotonic,
     ) -> Self {
         let others = replicas.iter().filter(|id| **id != leader_id);
         let follower = |id: &BrokerId| Follower::new(*id, isr.contains(id), log_end_offset, now);
@@ -220,7 +221,7 @@ impl Isr {
     }
 
     /// Looks for members that lag; `true` if that makes for a new proposal.
-    pub(crate) fn tick(&mut self, leader: LeaderView, now: Millis) -> bool {
+    pub(crate) fn tick(&mut self, leader: LeaderView, now: Monotonic) -> bool {
         for follower in &mut self.followers {
             follower.is_joining &= follower.is_caught_up(leader, now);
         }
@@ -244,7 +245,7 @@ impl Isr {
         leader_id: BrokerId,
         (replicas, isr, partition_epoch): (&[BrokerId], &[BrokerId], i32),
         log_end_offset: Offset,
-        now: Millis,
+        now: Monotonic,
     ) -> bool {
         if partition_epoch <= self.partition_epoch {
             return false;

@@ -14,7 +14,8 @@
 //! asked for when somebody waits for it (an acks=all producer, a consumer at the high watermark) or when
 //! [`UNFLUSHED_BYTES_MAX`] were written: an acks=1 producer that nobody reads from pays for few flushes.
 
-use model::{BrokerEpoch, BrokerId, Millis, Offset};
+use model::{BrokerEpoch, BrokerId, Offset};
+use timebase::Monotonic;
 
 use crate::isr::{FollowerFetch, Isr, LeaderView};
 
@@ -34,7 +35,7 @@ pub enum Event {
     /// Another replica asks for what it does not have yet.
     FollowerFetched(FollowerFetch),
     /// Time to look for replicas that lag.
-    Tick { now: Millis },
+    Tick { now: Monotonic },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +64,7 @@ pub struct Leadership<'a> {
     /// What is known to be committed.
     pub high_watermark: Offset,
     pub config: LeaderConfig,
-    pub now: Millis,
+    pub now: Monotonic,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -198,7 +199,7 @@ impl Leader {
         &mut self,
         leader_id: BrokerId,
         replicas: (&[BrokerId], &[BrokerId], i32),
-        now: Millis,
+        now: Monotonic,
     ) -> Effects {
         let view = self.view();
         self.isr.changed(leader_id, replicas, view.log_end_offset, now);
@@ -332,7 +333,7 @@ mod tests {
             durable_end: Offset(0),
             high_watermark: Offset(0),
             config: LeaderConfig { flush_messages, min_insync_replicas: 1, lag_time_max_ms: 1000 },
-            now: Millis(0),
+            now: Monotonic(0),
         }
     }
 
@@ -423,7 +424,7 @@ mod tests {
             log_start_offset: Offset(0),
             broker_epoch: BrokerEpoch(i64::from(id) * 10),
             is_eligible: true,
-            now: Millis(now),
+            now: Monotonic(now),
         }
     }
 
@@ -457,11 +458,11 @@ mod tests {
         let mut leader = of_three(i64::MAX, 2);
         fetched(&mut leader, 2, 10, 900);
         fetched(&mut leader, 3, 5, 900);
-        assert_eq!(leader.step(Event::Tick { now: Millis(1000) }).count(), 0, "not yet");
-        assert_eq!(leader.step(Event::Tick { now: Millis(1001) }).collect::<Vec<_>>(), [Effect::AlterIsr]);
+        assert_eq!(leader.step(Event::Tick { now: Monotonic(1000) }).count(), 0, "not yet");
+        assert_eq!(leader.step(Event::Tick { now: Monotonic(1001) }).collect::<Vec<_>>(), [Effect::AlterIsr]);
         let proposed = vec![(BrokerId(1), BrokerEpoch(-1)), (BrokerId(2), BrokerEpoch(20))];
         assert_eq!(leader.isr().proposed(), Some(proposed));
-        assert_eq!(leader.step(Event::Tick { now: Millis(2000) }).count(), 0, "one at a time");
+        assert_eq!(leader.step(Event::Tick { now: Monotonic(2000) }).count(), 0, "one at a time");
         assert_eq!(leader.high_watermark(), Offset(5));
         let effects = leader.isr_agreed(&[BrokerId(1), BrokerId(2)], 1);
         assert_eq!(effects.collect::<Vec<_>>(), [Effect::AdvanceHighWatermark(Offset(10))]);
@@ -471,7 +472,7 @@ mod tests {
     #[test]
     fn the_high_watermark_stands_still_below_the_minimum() {
         let mut leader = of_three(i64::MAX, 2);
-        let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Millis(1));
+        let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
         assert!(leader.is_under_min_isr());
         assert_eq!(append(&mut leader, 12, true), []);
         assert_eq!(leader.high_watermark(), Offset(4));
@@ -486,7 +487,7 @@ mod tests {
     #[test]
     fn who_may_not_be_in_the_isr_does_not_join() {
         let mut leader = of_three(i64::MAX, 1);
-        let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Millis(1));
+        let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
         let fenced = FollowerFetch { is_eligible: false, ..fetch(2, 10, 1) };
         assert_eq!(leader.step(Event::FollowerFetched(fenced)).count(), 0);
         assert_eq!(fetched(&mut leader, 2, 10, 2), [Effect::AlterIsr]);
@@ -500,7 +501,7 @@ mod tests {
     #[test]
     fn under_load_a_replica_can_join_although_it_never_has_everything() {
         let mut leader = of_three(i64::MAX, 1);
-        let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Millis(1));
+        let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
         fetched(&mut leader, 2, 3, 5001);
         append(&mut leader, 20, true);
         assert_eq!(fetched(&mut leader, 2, 10, 5002), [], "what there was long ago");
@@ -511,7 +512,7 @@ mod tests {
         // If it dies now, it is waited for no longer than the lag allows.
         let _ = leader.isr_refused();
         assert_eq!(
-            leader.step(Event::Tick { now: Millis(9000) }).collect::<Vec<_>>(),
+            leader.step(Event::Tick { now: Monotonic(9000) }).collect::<Vec<_>>(),
             [Effect::AdvanceHighWatermark(Offset(40))]
         );
     }

@@ -32,6 +32,7 @@ use storage::fs::serving;
 use storage::log::{AppendError, AppendInfo, Log, LogConfig, StorageError, TimestampOffset};
 use storage::log_manager::{LogListener, LogManager, ManagedLog};
 use storage::validate::ValidBatch;
+use timebase::Monotonic;
 
 use crate::counters::PartitionCounters;
 use crate::leader::{Effect, Effects, Event, Leader, LeaderConfig};
@@ -64,6 +65,8 @@ pub struct Host {
     pub throttles: ReplicationThrottles,
     /// `replica.lag.time.max.ms`
     pub lag_time_max_ms: i64,
+    /// Measures replica lag. The `now` arguments of a partition are wall-clock times for its log.
+    pub monotonic_clock: fn() -> Monotonic,
     /// Not set: there is no remote storage.
     pub remote: OnceLock<Arc<dyn RemoteRecords>>,
 }

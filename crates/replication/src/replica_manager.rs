@@ -101,12 +101,12 @@ impl ReplicaManager {
     /// Takes over a whole image at the start. Logs that it does not know are set aside, their files kept. A partition whose
     /// log was in a directory that does not work is offline: it must not begin anew in another. If all directories work and
     /// its own is not among them, its disk was replaced: it begins anew, unless it counts as in sync. Returns as [`Self::apply`].
-    pub fn load(&self, image: &MetadataImage, now: Millis) -> bool {
+    pub fn load(&self, image: &MetadataImage) -> bool {
         self.update_throttled_rates();
         let has_deleted = self.delete_missed(image);
         let found: HashSet<TopicPartition> = self.host.log_manager.partitions().into_iter().collect();
         for topic in image.topics() {
-            self.add(topic, now);
+            self.add(topic);
             self.close_lost(topic, &found);
         }
         let known: HashSet<(Arc<str>, i32)> = image
@@ -175,7 +175,7 @@ impl ReplicaManager {
     }
 
     /// Follows a change of the metadata. Returns whether logs were deleted: `LogManager::finish_deletions` is to be called soon.
-    pub fn apply(&self, delta: &MetadataDelta, now: Millis) -> bool {
+    pub fn apply(&self, delta: &MetadataDelta) -> bool {
         let mut has_deleted = !delta.topics_deleted.is_empty();
         for topic in &delta.topics_deleted {
             self.remove(topic);
@@ -183,7 +183,7 @@ impl ReplicaManager {
         for topic in
             delta.topics_created.iter().chain(delta.topics_changed.iter().map(|change| &change.topic))
         {
-            has_deleted |= self.add(topic, now);
+            has_deleted |= self.add(topic);
         }
         has_deleted
     }
@@ -227,7 +227,7 @@ impl ReplicaManager {
     }
 
     /// Returns whether a replica of this broker went.
-    fn add(&self, image: &Arc<TopicImage>, now: Millis) -> bool {
+    fn add(&self, image: &Arc<TopicImage>) -> bool {
         let topic = self.topic_by_id(image.id).unwrap_or_else(|| self.insert(image));
         let existing = topic.partitions();
         let mut gone = Vec::new();
@@ -238,7 +238,7 @@ impl ReplicaManager {
             if is_lost && image.leader.is_some() && !image.isr.contains(&me) {
                 self.host.log_manager.begins_anew(partition.id());
             }
-            partition.follow(image, now);
+            partition.follow(image);
             if !image.replicas.contains(&self.host.node_id) && partition.give_up() {
                 gone.push(partition.id().clone());
             }

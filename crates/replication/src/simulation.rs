@@ -6,7 +6,8 @@
 
 mod parts;
 
-use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset};
+use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset};
+use timebase::Monotonic;
 
 use crate::follower::{Epochs, high_watermark, truncation_offset};
 use crate::isr::FollowerFetch;
@@ -191,7 +192,7 @@ impl World {
             min_insync_replicas: self.min_isr,
             lag_time_max_ms: 60,
         };
-        let now = Millis(self.now);
+        let now = Monotonic(self.now);
         let broker = &mut self.brokers[id];
         if epoch < broker.epoch {
             return;
@@ -283,7 +284,7 @@ impl World {
             log_start_offset: Offset(0),
             broker_epoch: BrokerEpoch(incarnation),
             is_eligible,
-            now: Millis(self.now),
+            now: Monotonic(self.now),
         }));
         let answer = Message::Answer {
             asked,
@@ -320,7 +321,7 @@ impl World {
     }
 
     fn tick(&mut self, id: usize) {
-        let now = Millis(self.now);
+        let now = Monotonic(self.now);
         if let Role::Leader(leader) = &mut self.brokers[id].role {
             let effects = leader.step(Event::Tick { now });
             self.carry_out(id, effects);

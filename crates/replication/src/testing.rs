@@ -7,6 +7,7 @@ use model::{BrokerEpoch, BrokerId, Millis, Uuid};
 use storage::log::LogConfig;
 use storage::log_manager::{LogManager, LogManagerOptions, Random};
 use storage::sim_fs::SimFs;
+use timebase::Monotonic;
 
 use crate::partition::isr_changes::IsrChanges;
 use crate::partition::leftovers::Leftovers;
@@ -72,5 +73,6 @@ pub(crate) fn host(log_manager: Arc<LogManager>, config: &LogConfig) -> Arc<Host
         leftovers: Leftovers::default(),
         throttles: ReplicationThrottles::default(),
         lag_time_max_ms: 30_000,
+        monotonic_clock: || Monotonic(0),
     })
 }

@@ -48,6 +48,7 @@ pub mod share_states;
 pub(crate) mod streams_topics;
 mod throttle;
 pub mod tiering;
+mod topic_events;
 pub(crate) mod topic_writer;
 pub mod topics;
 pub mod transaction_coordinator;
@@ -266,6 +267,11 @@ impl Broker {
         failed.unwrap_or_default()
     }
 
+    fn producer_id_expiration_ms(&self) -> i64 {
+        // A broker setting, so any topic's configuration has it.
+        self.replicas.host().configs.log_config("").producer_id_expiration_ms
+    }
+
     /// Flushes what nobody waited for, writes the checkpoints, and forgets producers that write no more, until the broker
     /// stops.
     pub(crate) async fn keep_house(self: Arc<Self>) {
@@ -274,11 +280,13 @@ impl Broker {
         let expiration_check_ms = self.config.get_int(keys::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS);
         let ticks_per_expiration_check = expiration_check_ms.unsigned_abs().div_ceil(1000).max(1);
         let mut log_dirs = LogDirWatch::default();
+        let clock_monitor = clock::StepMonitor::start();
         for tick in 1u32.. {
             tokio::select! {
                 () = tokio::time::sleep(TICK) => {}
                 () = self.shutdown.cancelled() => return,
             }
+            clock_monitor.check();
             self.replicas.flush_leftovers();
             if self.log_manager.refuses_records() {
                 let log_manager = Arc::clone(&self.log_manager);
@@ -306,7 +314,8 @@ impl Broker {
             if tick.is_multiple_of(ticks_per_expiration_check) {
                 let log_manager = Arc::clone(&self.log_manager);
                 // It takes the lock of each log in turn.
-                let remove = move || log_manager.remove_expired_producers(clock::now());
+                let now = clock::expiry_time(self.producer_id_expiration_ms());
+                let remove = move || log_manager.remove_expired_producers(now);
                 drop(file_work::begin(remove).await);
             }
         }

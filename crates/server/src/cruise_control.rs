@@ -34,10 +34,10 @@ pub(crate) async fn report(broker: Arc<Broker>) {
     loop {
         let (scraping, of_broker) = (Arc::clone(&scraper), Arc::clone(&broker));
         let runtime = Handle::current();
-        let now = clock::now();
+        let now = clock::read();
         let scrape = move || scraping.scrape(Dialect::CruiseControl, Some(&of_broker), &runtime, now);
         if let Ok(text) = file_work::begin(scrape).await {
-            write(&writer, broker.node_id, &reporter.records(&text, now), now.0).await;
+            write(&writer, broker.node_id, &reporter.records(&text, now.wall), now.wall.0).await;
         }
         tokio::select! {
             () = tokio::time::sleep(Duration::from_millis(interval)) => {}

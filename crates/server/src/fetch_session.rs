@@ -20,11 +20,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use model::{ErrorCode, Millis, Offset, Uuid};
+use model::{ErrorCode, Offset, Uuid};
 use network::memory::{Account, Kind, MemoryBudget, Reservation};
 use parking_lot::Mutex;
 use replication::{FetchIsolation, Watch};
 use storage::fs::serving::lock;
+use timebase::Monotonic;
 
 pub use partitions::{FetchOutcome, SessionPartition, SessionPartitions, Urgency};
 
@@ -64,13 +65,13 @@ pub struct FetchSession {
     epoch: i32,
     uses_topic_ids: bool,
     privileged: bool,
-    last_used: Millis,
+    last_used: Monotonic,
     isolation: FetchIsolation,
     pub partitions: SessionPartitions,
     /// Where partitions say that they have news.
     pub watch: Arc<Watch>,
     /// When all partitions were looked at last.
-    pub looked_at: Millis,
+    pub looked_at: Monotonic,
     /// `None` until the session is cached.
     memory: Option<Reservation>,
 }
@@ -148,7 +149,7 @@ impl FetchSessionCache {
         request: FetchMetadata,
         wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
         forgotten: &[FetchKey],
-        now: Millis,
+        now: Monotonic,
         next_id: impl FnMut() -> i32,
     ) -> Result<FetchContext, ErrorCode> {
         if request.epoch == INITIAL_EPOCH || request.epoch == FINAL_EPOCH {
@@ -183,7 +184,7 @@ impl FetchSessionCache {
     }
 
     /// Reserves the memory that `session` has grown by, evicting stale or less valuable sessions if necessary. Returns whether it fits.
-    fn reserve(&self, session: &mut FetchSession, request: FetchMetadata, now: Millis) -> bool {
+    fn reserve(&self, session: &mut FetchSession, request: FetchMetadata, now: Monotonic) -> bool {
         let bytes = session.partitions.heap_bytes();
         let missing_bytes = bytes.saturating_sub(session.reserved_bytes());
         if missing_bytes == 0 {
@@ -206,7 +207,7 @@ impl FetchSessionCache {
     }
 
     /// Closes large sessions that their clients have abandoned. Returns the memory that they held, in bytes.
-    pub fn expire_large_sessions(&self, now: Millis) -> usize {
+    pub fn expire_large_sessions(&self, now: Monotonic) -> usize {
         let is_expired =
             |session: &FetchSession| session.is_stale(now) && session.reserved_bytes() >= LARGE_SESSION_BYTES;
         let expired: Vec<_> = self
@@ -218,7 +219,7 @@ impl FetchSessionCache {
         expired.iter().map(|(_, session)| session.lock().reserved_bytes()).sum()
     }
 
-    fn open(&self, session: FetchSession, now: Millis, mut next_id: impl FnMut() -> i32) -> FetchContext {
+    fn open(&self, session: FetchSession, now: Monotonic, mut next_id: impl FnMut() -> i32) -> FetchContext {
         let mut sessions = self.sessions.lock();
         let (evicted, has_room) = make_room(&mut sessions, self.slots_max, &session, now);
         if !has_room {
@@ -250,7 +251,7 @@ fn make_room(
     sessions: &mut HashMap<i32, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>,
     slots_max: usize,
     new: &FetchSession,
-    now: Millis,
+    now: Monotonic,
 ) -> (Option<Arc<Mutex<FetchSession>>>, bool) {
     if sessions.len() < slots_max {
         return (None, true);
@@ -287,7 +288,7 @@ impl FetchSession {
     fn new(
         request: FetchMetadata,
         wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
-        now: Millis,
+        now: Monotonic,
     ) -> Self {
         let mut partitions = SessionPartitions::default();
         wishes.into_iter().for_each(|(key, wish)| partitions.ask(key, wish));
@@ -304,7 +305,7 @@ impl FetchSession {
         }
     }
 
-    fn is_stale(&self, now: Millis) -> bool {
+    fn is_stale(&self, now: Monotonic) -> bool {
         now.0.saturating_sub(self.last_used.0) > EVICTION_MS
     }
 
@@ -318,7 +319,7 @@ impl FetchSession {
         request: FetchMetadata,
         wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
         forgotten: &[FetchKey],
-        now: Millis,
+        now: Monotonic,
     ) -> Result<bool, ErrorCode> {
         if request.epoch != self.epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);

@@ -132,7 +132,7 @@ impl World {
     fn new(seed: u64, settings: Settings) -> Self {
         let mut chance = Chance(seed);
         seed_ids(chance.next());
-        set_clock(START);
+        set_clock(START, 0);
         let count = 3 + chance.below(2);
         let node = |id| Node {
             id: BrokerId(id),

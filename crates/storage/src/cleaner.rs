@@ -27,6 +27,7 @@ mod swap;
 mod transactions;
 
 use model::Millis;
+use timebase::Monotonic;
 
 use crate::log::{CleaningChanged, StorageError};
 use crate::log_manager::LogGone;
@@ -40,7 +41,10 @@ pub use run::RunStats;
 
 /// How fast compaction may go, and when it has to end. Given by whoever has a clock.
 pub trait Pace {
+    /// Returns the wall-clock time, which is compared with record timestamps.
     fn now(&self) -> Millis;
+    /// Returns the monotonic time, for delays.
+    fn monotonic(&self) -> Monotonic;
     /// So many bytes were read or written; may wait.
     fn did_io(&self, bytes: u64);
     /// The broker is stopping.

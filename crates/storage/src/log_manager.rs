@@ -33,6 +33,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use model::{BrokerId, Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
+use timebase::Monotonic;
 
 use crate::checkpoint::TextFileError;
 use crate::fs::Fs;
@@ -311,7 +312,7 @@ impl LogManager {
     pub fn make_room(&self) {
         self.kept.lock().clear();
         self.remove_deleted();
-        self.remove_old_files(Millis(i64::MAX));
+        self.remove_old_files(Monotonic(i64::MAX));
         let refusing = self.dirs.iter().chain(&self.metadata_dir).filter(|dir| dir.refuses_records());
         refusing.filter(|dir| !dir.is_offline()).for_each(|dir| dir.restore_room());
     }

@@ -9,7 +9,8 @@
 
 use std::collections::HashMap;
 
-use model::{ErrorCode, Millis, Uuid};
+use model::{ErrorCode, Uuid};
+use timebase::Monotonic;
 
 use super::otlp::{Attribute, Point, Pushed};
 use super::subscription::{Details, Subscription, Wanted};
@@ -61,11 +62,11 @@ pub struct Client {
     /// Version of the subscription set from which `wanted` was computed.
     version: u64,
     wanted: Wanted,
-    subscribed_at: Option<Millis>,
-    pushed_at: Option<Millis>,
+    subscribed_at: Option<Monotonic>,
+    pushed_at: Option<Monotonic>,
     is_terminating: bool,
     last_error: ErrorCode,
-    seen_at: Millis,
+    seen_at: Monotonic,
     bytes: usize,
 }
 
@@ -105,7 +106,7 @@ impl Receiver {
     /// # Errors
     /// `THROTTLING_QUOTA_EXCEEDED` if the client asks again within its push interval, unless its last push
     /// failed in a way that requires a new subscription.
-    pub fn subscribe(&mut self, id: Uuid, caller: Caller, now: Millis) -> Result<Subscribed, ErrorCode> {
+    pub fn subscribe(&mut self, id: Uuid, caller: Caller, now: Monotonic) -> Result<Subscribed, ErrorCode> {
         let client = self.client(id, caller, now);
         let has_reason = matches!(
             client.last_error,
@@ -125,7 +126,7 @@ impl Receiver {
     ///
     /// # Errors
     /// `INVALID_REQUEST`, `THROTTLING_QUOTA_EXCEEDED`, `UNKNOWN_SUBSCRIPTION_ID` or `TELEMETRY_TOO_LARGE`.
-    pub fn admit(&mut self, push: Push, caller: Caller, now: Millis) -> Result<(), ErrorCode> {
+    pub fn admit(&mut self, push: Push, caller: Caller, now: Monotonic) -> Result<(), ErrorCode> {
         let id = push.client_instance_id;
         if id.is_reserved() {
             return Err(ErrorCode::InvalidRequest);
@@ -169,12 +170,12 @@ impl Receiver {
     }
 
     /// Evicts idle clients and iterates over the rest.
-    pub fn clients(&mut self, now: Millis) -> impl Iterator<Item = (Uuid, &Client)> {
+    pub fn clients(&mut self, now: Monotonic) -> impl Iterator<Item = (Uuid, &Client)> {
         self.forget_silent(now);
         self.clients.iter().map(|(id, client)| (*id, client))
     }
 
-    fn client(&mut self, id: Uuid, caller: Caller, now: Millis) -> &mut Client {
+    fn client(&mut self, id: Uuid, caller: Caller, now: Monotonic) -> &mut Client {
         if !self.clients.contains_key(&id) && self.clients.len() >= CLIENTS_MAX {
             self.forget_silent(now);
             let oldest = self.clients.iter().min_by_key(|(_, client)| client.seen_at).map(|(id, _)| *id);
@@ -198,7 +199,7 @@ impl Receiver {
         client
     }
 
-    fn forget_silent(&mut self, now: Millis) {
+    fn forget_silent(&mut self, now: Monotonic) {
         let silent: Vec<Uuid> =
             self.clients.iter().filter(|(_, client)| client.is_silent(now)).map(|(id, _)| *id).collect();
         silent.into_iter().for_each(|id| self.forget(id));
@@ -212,7 +213,7 @@ impl Receiver {
 }
 
 impl Client {
-    fn new(caller: Caller, now: Millis) -> Self {
+    fn new(caller: Caller, now: Monotonic) -> Self {
         Self {
             details: caller.details,
             resource: Vec::new(),
@@ -229,7 +230,7 @@ impl Client {
         }
     }
 
-    fn admit(&mut self, push: Push, push_bytes_max: usize, now: Millis) -> Result<(), ErrorCode> {
+    fn admit(&mut self, push: Push, push_bytes_max: usize, now: Monotonic) -> Result<(), ErrorCode> {
         if self.is_terminating {
             return Err(ErrorCode::InvalidRequest);
         }
@@ -249,12 +250,12 @@ impl Client {
     }
 
     /// Returns whether the push interval has elapsed since the last request.
-    fn is_due(&self, now: Millis) -> bool {
+    fn is_due(&self, now: Monotonic) -> bool {
         let last = self.subscribed_at.max(self.pushed_at);
         last.is_none_or(|last| now.0.saturating_sub(last.0) >= self.wanted.interval_ms.into())
     }
 
-    fn is_silent(&self, now: Millis) -> bool {
+    fn is_silent(&self, now: Monotonic) -> bool {
         let patience_ms = (3 * i64::from(self.wanted.interval_ms)).max(SILENCE_MS_MIN);
         now.0.saturating_sub(self.seen_at.0) > patience_ms
     }
@@ -306,9 +307,9 @@ mod tests {
     #[test]
     fn a_client_pushes_once_in_its_interval_and_once_more_when_it_ends() {
         let mut receiver = receiver();
-        let subscribed = receiver.subscribe(ID, caller(1), Millis(0)).unwrap();
+        let subscribed = receiver.subscribe(ID, caller(1), Monotonic(0)).unwrap();
         assert_eq!((subscribed.interval_ms, &*subscribed.metrics), (1000, &["a".to_owned()][..]));
-        let mut admit = |push, ms| receiver.admit(push, caller(1), Millis(ms));
+        let mut admit = |push, ms| receiver.admit(push, caller(1), Monotonic(ms));
         assert_eq!(admit(push(&subscribed), 10), Ok(()));
         assert_eq!(admit(push(&subscribed), 1000), Err(ErrorCode::ThrottlingQuotaExceeded));
         assert_eq!(admit(push(&subscribed), 1010), Ok(()));
@@ -319,19 +320,22 @@ mod tests {
         let last = Push { is_terminating: true, ..push(&subscribed) };
         assert_eq!(admit(last, 2020), Ok(()));
         assert_eq!(admit(push(&subscribed), 9000), Err(ErrorCode::InvalidRequest));
-        assert_eq!(receiver.admit(push(&subscribed), caller(2), Millis(9000)), Ok(()), "connected anew");
+        assert_eq!(receiver.admit(push(&subscribed), caller(2), Monotonic(9000)), Ok(()), "connected anew");
         let nobody = Push { client_instance_id: Uuid::ZERO, ..push(&subscribed) };
-        assert_eq!(receiver.admit(nobody, caller(1), Millis(0)), Err(ErrorCode::InvalidRequest));
+        assert_eq!(receiver.admit(nobody, caller(1), Monotonic(0)), Err(ErrorCode::InvalidRequest));
     }
 
     #[test]
     fn who_has_an_old_subscription_may_ask_for_the_new_one_at_once() {
         let mut receiver = receiver();
-        let old = receiver.subscribe(ID, caller(1), Millis(0)).unwrap();
-        assert_eq!(receiver.subscribe(ID, caller(1), Millis(10)), Err(ErrorCode::ThrottlingQuotaExceeded));
+        let old = receiver.subscribe(ID, caller(1), Monotonic(0)).unwrap();
+        assert_eq!(receiver.subscribe(ID, caller(1), Monotonic(10)), Err(ErrorCode::ThrottlingQuotaExceeded));
         receiver.set_subscriptions(vec![Subscription::new(vec!["b".to_owned()], 1000, &[])]);
-        assert_eq!(receiver.admit(push(&old), caller(1), Millis(20)), Err(ErrorCode::UnknownSubscriptionId));
-        let new = receiver.subscribe(ID, caller(1), Millis(30)).unwrap();
+        assert_eq!(
+            receiver.admit(push(&old), caller(1), Monotonic(20)),
+            Err(ErrorCode::UnknownSubscriptionId)
+        );
+        let new = receiver.subscribe(ID, caller(1), Monotonic(30)).unwrap();
         assert_eq!(new.metrics, ["b"]);
         assert_ne!(new.subscription_id, old.subscription_id);
     }
@@ -339,14 +343,14 @@ mod tests {
     #[test]
     fn the_newest_push_is_kept_and_what_was_added_is_added() {
         let mut receiver = receiver();
-        receiver.subscribe(ID, caller(1), Millis(0)).unwrap();
+        receiver.subscribe(ID, caller(1), Monotonic(0)).unwrap();
         let mut keep = |temporality, value| {
             receiver.keep(ID, decode(0, &message("a", "t", value, temporality), 1000));
-            receiver.clients(Millis(0)).next().unwrap().1.points[0].value
+            receiver.clients(Monotonic(0)).next().unwrap().1.points[0].value
         };
         assert_eq!([keep(Some(2), 5.0), keep(Some(2), 7.0)], [5.0, 7.0]);
         assert_eq!([keep(Some(1), 1.0), keep(Some(1), 2.0)], [8.0, 10.0]);
-        assert_eq!(receiver.clients(Millis(60_001)).count(), 0, "silent for too long");
+        assert_eq!(receiver.clients(Monotonic(60_001)).count(), 0, "silent for too long");
         assert_eq!(receiver.bytes, 0);
     }
 
@@ -368,7 +372,7 @@ mod tests {
         };
         for n in 0..CLIENTS_MAX as u128 + 10 {
             let id = Uuid::from_u128((1 << 100) + n);
-            receiver.subscribe(id, caller(1), Millis(0)).unwrap();
+            receiver.subscribe(id, caller(1), Monotonic(0)).unwrap();
             if n < 40 {
                 receiver.keep(id, Ok(large.clone()));
             }

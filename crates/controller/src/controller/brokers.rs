@@ -75,7 +75,7 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::StaleBrokerEpoch, message));
         }
         let transition = self.with_sessions(term, &image, |sessions| {
-            sessions.contact((self.options.clock)(), heartbeat);
+            sessions.contact((self.options.monotonic_clock)(), heartbeat);
             sessions.transition(&image, broker, heartbeat, || leads_any(&image, id))
         });
         let offline = &heartbeat.offline_log_dirs;
@@ -124,7 +124,7 @@ impl Controller {
             Some((of, sessions)) if *of == term => sessions,
             slot => {
                 let session_timeout_ms = self.options.duties.broker_session_timeout_ms;
-                let sessions = Sessions::new(session_timeout_ms, (self.options.clock)(), image);
+                let sessions = Sessions::new(session_timeout_ms, (self.options.monotonic_clock)(), image);
                 &mut slot.insert((term, sessions)).1
             }
         };

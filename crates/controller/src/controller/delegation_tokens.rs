@@ -44,7 +44,7 @@ impl Controller {
 
     /// Removes the tokens that have expired, if this node is the active controller.
     pub async fn remove_expired_delegation_tokens(&self) {
-        let now = (self.options.clock)();
+        let now = self.expiry_time(self.options.token_lifetimes.expiry_ms);
         loop {
             match self.command(|image| change_delegation_token::remove_expired(image, now)).await {
                 Ok(0) => return,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use model::{ApiError, BrokerId, ErrorCode};
 
-use super::Controller;
+use super::{Controller, UNDELETE_STEP_DELAY_MS};
 use crate::commands::{
     balance_leaders, elect_uncleanly, fence_brokers, raise_internal_topics, undelete_topic,
 };
@@ -79,7 +79,7 @@ impl Controller {
 
     /// Deleted topics whose time is over cannot come back, and brokers remove their files.
     async fn forget_deleted_topics(&self) {
-        let now = (self.options.clock)();
+        let now = self.expiry_time(UNDELETE_STEP_DELAY_MS);
         if self.image().deleted_topics().any(|deleted| deleted.until <= now) {
             let forgotten = self.urgent_command(|image| undelete_topic::forget(image, now)).await;
             if let Err(error) = forgotten.as_ref().map(drop)
@@ -94,7 +94,7 @@ impl Controller {
     pub async fn fence_silent_brokers(&self) {
         let Ok(term) = self.node.term() else { return };
         let image = self.image();
-        let now = (self.options.clock)();
+        let now = (self.options.monotonic_clock)();
         let me = self.options.node_id;
         // The broker in this process lives as long as the controller does, unless it is one of an earlier process that has
         // not registered anew: it cannot as long as that one's session lasts, if its disk was replaced.

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use metadata::MetadataImage;
 use model::{BrokerId, LeaderEpoch, Millis, Offset, Uuid};
 use parking_lot::Mutex;
+use timebase::{Monotonic, Now};
 use tokio::sync::Semaphore;
 
 use super::{Controller, ControllerOptions, ReplicaProgress};
@@ -35,29 +36,29 @@ pub struct FetchedMetadata {
     pub snapshot: Option<SnapshotId>,
 }
 
-/// How far each observer is, as its fetches say.
+/// The progress of each observer, and the time of its last fetch.
 #[derive(Debug, Default)]
-pub(super) struct Observers(Mutex<BTreeMap<(BrokerId, Uuid), ReplicaProgress>>);
+pub(super) struct Observers(Mutex<BTreeMap<(BrokerId, Uuid), (ReplicaProgress, Monotonic)>>);
 
 impl Observers {
-    fn fetched(&self, observer: (BrokerId, Uuid), from: Offset, high_watermark: Offset, now: Millis) {
+    fn fetched(&self, observer: (BrokerId, Uuid), from: Offset, high_watermark: Offset, now: Now) {
         let mut observers = self.0.lock();
-        let known = observers.get(&observer).copied();
+        let known = observers.get(&observer).map(|(progress, _)| *progress);
         if known.is_none() && observers.len() >= OBSERVERS_MAX {
             return;
         }
         let caught_up_before = known.map_or(Millis(-1), |known| known.last_caught_up);
-        let last_caught_up = if from >= high_watermark { now } else { caught_up_before };
+        let last_caught_up = if from >= high_watermark { now.wall } else { caught_up_before };
         let (id, directory_id) = observer;
         let progress =
-            ReplicaProgress { id, directory_id, log_end_offset: from, last_fetch: now, last_caught_up };
-        observers.insert(observer, progress);
+            ReplicaProgress { id, directory_id, log_end_offset: from, last_fetch: now.wall, last_caught_up };
+        observers.insert(observer, (progress, now.monotonic));
     }
 
-    pub(super) fn alive(&self, now: Millis) -> Vec<ReplicaProgress> {
+    pub(super) fn alive(&self, now: Monotonic) -> Vec<ReplicaProgress> {
         let mut observers = self.0.lock();
-        observers.retain(|_, observer| now.0 - observer.last_fetch.0 < OBSERVER_SESSION_MS);
-        observers.values().copied().collect()
+        observers.retain(|_, (_, fetched_at)| now.ms_since(*fetched_at) < OBSERVER_SESSION_MS);
+        observers.values().map(|(progress, _)| *progress).collect()
     }
 }
 
@@ -101,7 +102,8 @@ impl Controller {
             return Ok(None);
         }
         let high_watermark = Offset(self.published.image().offset().0 + 1);
-        self.observers.fetched(observer, from, high_watermark, (self.options.clock)());
+        let now = Now { monotonic: (self.options.monotonic_clock)(), wall: (self.options.clock)() };
+        self.observers.fetched(observer, from, high_watermark, now);
         let log_start_offset = node.log_start_offset();
         let snapshot = node.snapshot_for(from);
         let batches = match snapshot {
@@ -138,8 +140,9 @@ impl Controller {
 #[test]
 fn observers_are_known_by_their_fetches_and_forgotten_after_a_while() {
     let observers = Observers::default();
-    observers.fetched((BrokerId(4), Uuid::ZERO), Offset(3), Offset(9), Millis(1_000));
-    observers.fetched((BrokerId(5), Uuid::ZERO), Offset(9), Offset(9), Millis(2_000));
+    let at = |ms| Now { wall: Millis(ms), monotonic: Monotonic(ms) };
+    observers.fetched((BrokerId(4), Uuid::ZERO), Offset(3), Offset(9), at(1_000));
+    observers.fetched((BrokerId(5), Uuid::ZERO), Offset(9), Offset(9), at(2_000));
     let of = |id, end, fetch, caught_up| ReplicaProgress {
         id: BrokerId(id),
         directory_id: Uuid::ZERO,
@@ -147,7 +150,7 @@ fn observers_are_known_by_their_fetches_and_forgotten_after_a_while() {
         last_fetch: Millis(fetch),
         last_caught_up: Millis(caught_up),
     };
-    assert_eq!(observers.alive(Millis(2_000)), [of(4, 3, 1_000, -1), of(5, 9, 2_000, 2_000)]);
-    observers.fetched((BrokerId(5), Uuid::ZERO), Offset(9), Offset(12), Millis(3_000));
-    assert_eq!(observers.alive(Millis(302_000)), [of(5, 9, 3_000, 2_000)]);
+    assert_eq!(observers.alive(Monotonic(2_000)), [of(4, 3, 1_000, -1), of(5, 9, 2_000, 2_000)]);
+    observers.fetched((BrokerId(5), Uuid::ZERO), Offset(9), Offset(12), at(3_000));
+    assert_eq!(observers.alive(Monotonic(302_000)), [of(5, 9, 3_000, 2_000)]);
 }

@@ -57,7 +57,7 @@ impl Controller {
                 progress(member, high_watermark, leader.last_fetch)
             }
         };
-        let mut observers = self.observers.alive(leader.last_fetch);
+        let mut observers = self.observers.alive((self.options.monotonic_clock)());
         observers.extend(followers.into_iter().map(of));
         observers.sort_by_key(|observer| observer.id);
         Some(QuorumDescription {

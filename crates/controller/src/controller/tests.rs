@@ -6,6 +6,7 @@ use model::{Millis, Offset};
 use parking_lot::Mutex;
 use storage::fs::{Fs, RealFs};
 use storage::sim_fs::SimFs;
+use timebase::Monotonic;
 
 use super::*;
 use crate::BrokerRegistration;
@@ -75,6 +76,8 @@ fn options(fs: Arc<dyn Fs>, dir: &Path) -> ControllerOptions {
         metadata_log_dir: dir.to_owned(),
         fs,
         clock: || Millis(7),
+        monotonic_clock: || Monotonic(0),
+        clock_steps: Arc::default(),
         random: rand::random,
         num_partitions: 3,
         default_replication_factor: 1,

@@ -1,5 +1,6 @@
 use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
 use protocol::records::metadata::unfence_broker_record::UnfenceBrokerRecord;
+use timebase::Monotonic;
 
 use super::*;
 
@@ -35,60 +36,60 @@ fn transition(
     heartbeat: &BrokerHeartbeat,
     leads: bool,
 ) -> Transition {
-    sessions.contact(Millis(0), heartbeat);
+    sessions.contact(Monotonic(0), heartbeat);
     sessions.transition(image, image.broker(heartbeat.id).unwrap(), heartbeat, || leads)
 }
 
 #[test]
 fn who_is_silent_for_the_whole_time_out_has_expired() {
     let image = image(&[1, 2, 3]);
-    let mut sessions = Sessions::new(900, Millis(0), &image);
+    let mut sessions = Sessions::new(900, Monotonic(0), &image);
     let mut expired = Vec::new();
     for now in (0..=1000).step_by(100) {
         if now <= 500 {
-            sessions.contact(Millis(now), &heartbeat(2, 50));
+            sessions.contact(Monotonic(now), &heartbeat(2, 50));
         }
-        expired.push(sessions.expired(Millis(now), &image));
+        expired.push(sessions.expired(Monotonic(now), &image));
     }
     assert!(expired[..9].iter().all(Vec::is_empty));
     assert_eq!(expired[9], [(BrokerId(1), BrokerEpoch(10))]);
-    assert_eq!(sessions.expired(Millis(1399), &image), [(BrokerId(1), BrokerEpoch(10))]);
-    assert_eq!(sessions.expired(Millis(1400), &image).len(), 2);
+    assert_eq!(sessions.expired(Monotonic(1399), &image), [(BrokerId(1), BrokerEpoch(10))]);
+    assert_eq!(sessions.expired(Monotonic(1400), &image).len(), 2);
 }
 
 #[test]
 fn time_in_which_the_controller_itself_stood_still_does_not_count() {
     let image = image(&[1]);
-    let mut sessions = Sessions::new(900, Millis(0), &image);
-    assert!(sessions.expired(Millis(100), &image).is_empty());
-    assert!(sessions.expired(Millis(100_000), &image).is_empty(), "it was stopped, or the clock was set");
-    assert!(sessions.expired(Millis(50), &image).is_empty(), "the clock was set back");
+    let mut sessions = Sessions::new(900, Monotonic(0), &image);
+    assert!(sessions.expired(Monotonic(100), &image).is_empty());
+    assert!(sessions.expired(Monotonic(100_000), &image).is_empty(), "it was stopped, or the clock was set");
+    assert!(sessions.expired(Monotonic(50), &image).is_empty(), "the clock was set back");
     for now in (100..=800).step_by(100) {
-        assert!(sessions.expired(Millis(now), &image).is_empty(), "{now}");
+        assert!(sessions.expired(Monotonic(now), &image).is_empty(), "{now}");
     }
-    assert_eq!(sessions.expired(Millis(900), &image).len(), 1);
+    assert_eq!(sessions.expired(Monotonic(900), &image).len(), 1);
 }
 
 #[test]
 fn a_heartbeat_while_the_clock_was_wrong_does_not_keep_a_session_alive() {
     let image = image(&[1]);
-    let mut sessions = Sessions::new(900, Millis(0), &image);
-    sessions.contact(Millis(1_000_000), &heartbeat(1, 50));
-    assert!(sessions.expired(Millis(1_000_000), &image).is_empty());
+    let mut sessions = Sessions::new(900, Monotonic(0), &image);
+    sessions.contact(Monotonic(1_000_000), &heartbeat(1, 50));
+    assert!(sessions.expired(Monotonic(1_000_000), &image).is_empty());
     for now in (100..=900).step_by(100) {
-        assert!(sessions.expired(Millis(now), &image).is_empty(), "{now}");
+        assert!(sessions.expired(Monotonic(now), &image).is_empty(), "{now}");
     }
-    assert_eq!(sessions.expired(Millis(1_000), &image).len(), 1);
+    assert_eq!(sessions.expired(Monotonic(1_000), &image).len(), 1);
 }
 
 #[test]
 fn a_new_registration_is_a_new_session() {
     let mut image = image(&[1]);
-    let mut sessions = Sessions::new(900, Millis(0), &image);
+    let mut sessions = Sessions::new(900, Monotonic(0), &image);
     let again = RegisterBrokerRecord { broker_id: 1, broker_epoch: 200, fenced: false, ..Default::default() };
     image.apply(&[again.into()], Offset(200)).unwrap();
     for now in (0..=1600).step_by(400) {
-        let expired = sessions.expired(Millis(now), &image);
+        let expired = sessions.expired(Monotonic(now), &image);
         assert_eq!(expired.is_empty(), now < 1200, "{now}");
     }
 }
@@ -96,7 +97,7 @@ fn a_new_registration_is_a_new_session() {
 #[test]
 fn a_broker_is_unfenced_when_it_knows_of_its_registration() {
     let mut image = image(&[1, 3]);
-    let mut sessions = Sessions::new(900, Millis(0), &image);
+    let mut sessions = Sessions::new(900, Monotonic(0), &image);
     assert_eq!(transition(&mut sessions, &image, &heartbeat(3, 29), false), Transition::Stay);
     assert_eq!(transition(&mut sessions, &image, &heartbeat(3, 30), false), Transition::Unfence);
     let waits = BrokerHeartbeat { wants_fence: true, ..heartbeat(3, 30) };
@@ -111,8 +112,8 @@ fn a_broker_is_unfenced_when_it_knows_of_its_registration() {
 #[test]
 fn a_broker_stops_when_everybody_knows_who_leads_now() {
     let mut image = image(&[1, 2]);
-    let mut sessions = Sessions::new(900, Millis(0), &image);
-    sessions.contact(Millis(0), &heartbeat(2, 100));
+    let mut sessions = Sessions::new(900, Monotonic(0), &image);
+    sessions.contact(Monotonic(0), &heartbeat(2, 100));
     let stops = BrokerHeartbeat { wants_shut_down: true, ..heartbeat(1, 100) };
     assert_eq!(transition(&mut sessions, &image, &stops, true), Transition::StartControlledShutdown);
     let mut broker = protocol::records::metadata::broker_registration_change_record::
@@ -122,6 +123,6 @@ fn a_broker_stops_when_everybody_knows_who_leads_now() {
     sessions.shutdown_started(BrokerId(1), Offset(101));
     assert_eq!(transition(&mut sessions, &image, &stops, true), Transition::Stay, "it leads still");
     assert_eq!(transition(&mut sessions, &image, &stops, false), Transition::Stay, "2 does not know");
-    sessions.contact(Millis(0), &heartbeat(2, 101));
+    sessions.contact(Monotonic(0), &heartbeat(2, 101));
     assert_eq!(transition(&mut sessions, &image, &stops, false), Transition::ShutDown);
 }

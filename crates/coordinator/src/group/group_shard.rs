@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::sync::Arc;
 
-use model::{Millis, Offset, ProducerId};
+use model::{Offset, ProducerId};
 use protocol::records::group::offset_commit::{OffsetCommitKey, OffsetCommitValue};
+use timebase::{ClockSteps, Monotonic, Now};
 
 use super::classic::ClassicGroup;
 use super::cluster::Cluster;
 use super::consumer::{self, ConsumerGroup};
+use super::event_log::{Eviction, GroupLog, ReplayLog};
 use super::kind::{Group, Kind};
 use super::migration;
 use super::modern::{Context, GroupChange, ModernGroup};
@@ -42,8 +44,10 @@ pub struct GroupShard {
     pub(super) offsets: Offsets,
     pub(super) timers: Timers,
     rebalances: Arc<Rebalances>,
+    pub(super) replay_log: ReplayLog,
     /// When offsets are looked through next. None before the shard is loaded.
-    pub(super) offsets_expire_at: Option<Millis>,
+    pub(super) offsets_expire_at: Option<Monotonic>,
+    pub(super) clock_steps: Arc<ClockSteps>,
 }
 
 /// Members that have to go, by group.
@@ -62,7 +66,9 @@ impl GroupShard {
             offsets: Offsets::default(),
             timers: Timers::default(),
             rebalances: Arc::default(),
+            replay_log: ReplayLog::default(),
             offsets_expire_at: None,
+            clock_steps: Arc::default(),
         }
     }
 
@@ -78,10 +84,16 @@ impl GroupShard {
         Self { rebalances, ..self }
     }
 
+    /// Uses the clock steps that the whole process has observed, including those before this shard was loaded.
+    #[must_use]
+    pub fn with_clock_steps(self, clock_steps: Arc<ClockSteps>) -> Self {
+        Self { clock_steps, ..self }
+    }
+
     /// Lets `act` do something with a classic group, if there is one.
     pub(super) fn with_group<T>(
         &mut self,
-        now: Millis,
+        now: Now,
         group_id: &str,
         effects: &mut Vec<GroupEffect>,
         act: impl FnOnce(&mut ClassicGroup, &mut Step<'_>) -> T,
@@ -116,7 +128,7 @@ impl GroupShard {
     }
 
     /// What a group of a newer kind is asked within.
-    pub(super) fn context(&self, now: Millis, group_id: &str) -> Context<'_> {
+    pub(super) fn context(&self, now: Now, group_id: &str) -> Context<'_> {
         let topics_version = self.modern(group_id).map(ModernGroup::topics_version);
         let has_new_topics = topics_version != Some(self.topics_version);
         Context { now, config: &self.config, cluster: &self.cluster, has_new_topics }
@@ -146,12 +158,15 @@ impl GroupShard {
         }
     }
 
-    fn fire(&mut self, now: Millis, entry: &Entry, expired: &mut Expired, effects: &mut Vec<GroupEffect>) {
+    fn fire(&mut self, now: Now, entry: &Entry, expired: &mut Expired, effects: &mut Vec<GroupEffect>) {
         let group_id = Arc::clone(&entry.group_id);
         if let Some(group) = self.groups.get_mut(&group_id).and_then(Group::modern_mut) {
             if group.has_to_go(entry, (now, &self.cluster), &mut self.timers)
                 && let Timer::Session(member_id) | Timer::Rebalance(member_id) = &entry.timer
             {
+                let is_silent = matches!(entry.timer, Timer::Session(_));
+                let eviction = if is_silent { Eviction::SessionTimeout } else { Eviction::RebalanceTimeout };
+                self.replay_log.evicting(&group_id, member_id, eviction);
                 expired.entry(group_id).or_default().insert(Arc::clone(member_id));
             }
             return;
@@ -171,7 +186,7 @@ impl GroupShard {
 
     fn replay_offset(
         &mut self,
-        now: Millis,
+        now: Now,
         key: &OffsetCommitKey,
         value: Option<&OffsetCommitValue>,
         (record_offset, producer_id): (Offset, Option<ProducerId>),
@@ -188,7 +203,7 @@ impl GroupShard {
     }
 
     /// The id as it is kept, to share. A group that is not there is made: one that only has offsets.
-    pub(super) fn group_key(&mut self, now: Millis, group_id: &str) -> Arc<str> {
+    pub(super) fn group_key(&mut self, now: Now, group_id: &str) -> Arc<str> {
         if let Some((group_id, _)) = self.groups.get_key_value(group_id) {
             return Arc::clone(group_id);
         }
@@ -198,7 +213,7 @@ impl GroupShard {
         group_id
     }
 
-    fn replay_group(&mut self, now: Millis, offset: Offset, record: GroupRecord) {
+    fn replay_group(&mut self, now: Now, offset: Offset, record: GroupRecord) {
         match record {
             GroupRecord::Offset { .. } => {}
             GroupRecord::Group { group_id, value: Some(value) } => {
@@ -252,7 +267,7 @@ impl GroupShard {
     }
 
     /// A group whose members are assigned by the broker comes with its first record.
-    fn replay_modern<G: Kind>(&mut self, now: Millis, group_id: &str, change: &G::Change) {
+    fn replay_modern<G: Kind>(&mut self, now: Now, group_id: &str, change: &G::Change) {
         if self.groups.get_mut(group_id).and_then(G::within).is_none() {
             if change.is_tombstone() {
                 return;
@@ -260,10 +275,18 @@ impl GroupShard {
             let group_id: Arc<str> = Arc::from(group_id);
             self.groups.insert(Arc::clone(&group_id), G::new(group_id).into_group());
         }
-        if let Some(group) = self.groups.get_mut(group_id).and_then(G::within) {
+        if let Some(group) = self.groups.get_mut(group_id)
+            && let group_type = group.type_name()
+            && let Some(group) = G::within(group)
+        {
+            // Records replayed during loading are history: they are not logged and start no timers.
+            let is_loaded = self.offsets_expire_at.is_some();
+            if is_loaded && let Some(transition) = group.transition(change) {
+                let log = GroupLog { group_id, group_type, members: group.member_count() };
+                self.replay_log.replayed(log, transition);
+            }
             group.apply(change);
-            // Before the shard is loaded nobody is waited for.
-            if self.offsets_expire_at.is_some() {
+            if is_loaded {
                 group.arm(change, (now, &self.cluster), &mut self.timers);
             }
         }
@@ -275,7 +298,7 @@ impl GroupShard {
     /// Members are gone without a word, or did not do what they had to in time.
     fn remove_members(
         &mut self,
-        now: Millis,
+        now: Now,
         group_id: &str,
         member_ids: &[Arc<str>],
         effects: &mut Vec<GroupEffect>,
@@ -292,7 +315,7 @@ impl GroupShard {
     }
 
     /// What has offsets stays, as a group that only has offsets: so it would be found after a restart.
-    fn remove_group(&mut self, now: Millis, group_id: &str) {
+    fn remove_group(&mut self, now: Now, group_id: &str) {
         self.groups.remove(group_id);
         if self.offsets.has_any(group_id) {
             self.group_key(now, group_id);
@@ -305,14 +328,15 @@ impl Shard for GroupShard {
     type Response = GroupResponse;
     type Tag = GroupTag;
 
-    fn handle(&mut self, now: Millis, ticket: Ticket, request: GroupRequest) -> Vec<GroupEffect> {
+    fn handle(&mut self, now: Now, ticket: Ticket, request: GroupRequest) -> Vec<GroupEffect> {
         let mut effects = Vec::with_capacity(1);
+        self.replay_log.reset();
         self.route(now, ticket, request, &mut effects);
         self.sweep_timers();
         effects
     }
 
-    fn replay(&mut self, now: Millis, record: Replay<'_>) {
+    fn replay(&mut self, now: Now, record: Replay<'_>) {
         let producer_id = record.producer.map(|(producer_id, _)| producer_id);
         match record.content {
             ReplayContent::Record { key, value } => match records::decode(key, value) {
@@ -330,7 +354,8 @@ impl Shard for GroupShard {
         }
     }
 
-    fn loaded(&mut self, now: Millis) -> Vec<GroupEffect> {
+    fn loaded(&mut self, now: Now) -> Vec<GroupEffect> {
+        self.clock_steps.observe(now);
         let mut effects = Vec::new();
         for group in self.groups.values_mut() {
             let (config, timers) = (&self.config, &mut self.timers);
@@ -340,32 +365,33 @@ impl Shard for GroupShard {
                 group.loaded(now, &self.cluster, timers);
             }
         }
-        self.offsets_expire_at = Some(Millis(now.0 + self.config.offsets_retention_check_interval_ms));
+        self.offsets_expire_at = Some(now.deadline_in(self.config.offsets_retention_check_interval_ms));
         effects
     }
 
-    fn expire(&mut self, now: Millis) -> Vec<GroupEffect> {
+    fn expire(&mut self, now: Now) -> Vec<GroupEffect> {
         let mut effects = Vec::new();
         let mut expired = Expired::new();
-        while let Some(entry) = self.timers.pop_due(now) {
+        self.replay_log.reset();
+        while let Some(entry) = self.timers.pop_due(now.monotonic) {
             self.fire(now, &entry, &mut expired, &mut effects);
         }
         for (group_id, member_ids) in expired {
             self.remove_members(now, &group_id, &member_ids.into_iter().collect::<Vec<_>>(), &mut effects);
         }
-        if self.offsets_expire_at.is_some_and(|at| at <= now) {
-            self.offsets_expire_at = Some(Millis(now.0 + self.config.offsets_retention_check_interval_ms));
+        if self.offsets_expire_at.is_some_and(|at| at <= now.monotonic) {
+            self.offsets_expire_at = Some(now.deadline_in(self.config.offsets_retention_check_interval_ms));
             self.expire_offsets(now, &mut effects);
         }
         self.sweep_timers();
         effects
     }
 
-    fn next_deadline(&self) -> Option<Millis> {
+    fn next_deadline(&self) -> Option<Monotonic> {
         self.timers.next().into_iter().chain(self.offsets_expire_at).min()
     }
 
-    fn write_failed(&mut self, now: Millis, tag: GroupTag) -> Vec<GroupEffect> {
+    fn write_failed(&mut self, now: Now, tag: GroupTag) -> Vec<GroupEffect> {
         let mut effects = Vec::new();
         match tag.on_failure() {
             None => {}

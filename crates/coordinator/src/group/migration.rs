@@ -215,7 +215,6 @@ fn downgraded(about: &About, speaks: &ClassicMember, assignment: Bytes) -> InCla
 
 #[cfg(test)]
 mod tests {
-    use model::Millis;
     use protocol::records::data::consumer_protocol_assignment::ConsumerProtocolAssignment;
     use protocol::records::data::consumer_protocol_subscription::ConsumerProtocolSubscription;
     use protocol::{Encoder, Message};
@@ -239,7 +238,7 @@ mod tests {
             session_timeout_ms: 10_000,
             protocols: vec![(Arc::clone(&name), embedded(&subscription))],
         };
-        let mut group = ClassicGroup::new(Arc::from("g"), Millis(0));
+        let mut group = ClassicGroup::new(Arc::from("g"), timebase::Now::default());
         group.insert(&Arc::from("a"), downgraded(&About::default(), &speaks, embedded(&assignment)));
         group.protocol_type = Some(Arc::from("consumer"));
         group.protocol_name = Some(name);

@@ -8,12 +8,13 @@ mod streams;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::{ErrorCode, Millis, Uuid};
+use model::{ErrorCode, Uuid};
 use protocol::Str;
 use protocol::messages::describe_groups::DescribedGroup;
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 use protocol::messages::list_groups::ListedGroup;
 use protocol::messages::sync_group::SyncGroupRequest;
+use timebase::Now;
 
 use super::classic::leave::nobody_is_there;
 use super::classic::{ClassicGroup, State};
@@ -40,7 +41,7 @@ impl GroupShard {
     #[expect(clippy::too_many_lines, reason = "a table")]
     pub(super) fn route(
         &mut self,
-        now: Millis,
+        now: Now,
         ticket: Ticket,
         request: GroupRequest,
         effects: &mut Vec<GroupEffect>,
@@ -123,7 +124,7 @@ impl GroupShard {
         }
     }
 
-    fn join_group(&mut self, now: Millis, join: &Join, effects: &mut Vec<GroupEffect>) {
+    fn join_group(&mut self, now: Now, join: &Join, effects: &mut Vec<GroupEffect>) {
         let request = &join.request;
         let (group_id, member_id) = (&*request.group_id, &*request.member_id);
         let config = &self.config;
@@ -167,7 +168,7 @@ impl GroupShard {
 
     fn sync_group(
         &mut self,
-        now: Millis,
+        now: Now,
         ticket: Ticket,
         request: &SyncGroupRequest,
         effects: &mut Vec<GroupEffect>,
@@ -186,13 +187,7 @@ impl GroupShard {
         }
     }
 
-    fn heartbeat(
-        &mut self,
-        now: Millis,
-        ticket: Ticket,
-        member: &Membership,
-        effects: &mut Vec<GroupEffect>,
-    ) {
+    fn heartbeat(&mut self, now: Now, ticket: Ticket, member: &Membership, effects: &mut Vec<GroupEffect>) {
         let error = if member.group_id.is_empty() {
             ErrorCode::InvalidGroupId
         } else if let Some(error) = self.heartbeat_in_consumer_group(now, member) {
@@ -206,7 +201,7 @@ impl GroupShard {
 
     fn leave_group(
         &mut self,
-        now: Millis,
+        now: Now,
         ticket: Ticket,
         request: &LeaveGroupRequest,
         effects: &mut Vec<GroupEffect>,
@@ -229,7 +224,7 @@ impl GroupShard {
 
     fn commit_offsets(
         &mut self,
-        now: Millis,
+        now: Now,
         ticket: Ticket,
         request: &CommitOffsets,
         producer: Option<(ProducerId, ProducerEpoch)>,
@@ -277,7 +272,7 @@ impl GroupShard {
 
     fn delete_offsets(
         &mut self,
-        now: Millis,
+        now: Now,
         (ticket, group_id): (Ticket, &str),
         partitions: &[(Str, i32)],
         effects: &mut Vec<GroupEffect>,
@@ -302,7 +297,7 @@ impl GroupShard {
         }
     }
 
-    fn delete_group(&mut self, now: Millis, ticket: Ticket, group_id: &str, effects: &mut Vec<GroupEffect>) {
+    fn delete_group(&mut self, now: Now, ticket: Ticket, group_id: &str, effects: &mut Vec<GroupEffect>) {
         let error = match self.groups.get(group_id) {
             None => ErrorCode::GroupIdNotFound,
             Some(Group::Classic(group)) if group.state == State::Empty => ErrorCode::None,
@@ -326,7 +321,7 @@ impl GroupShard {
 
     fn topics_deleted(
         &mut self,
-        now: Millis,
+        now: Now,
         ticket: Ticket,
         topics: &[(Arc<str>, Uuid)],
         effects: &mut Vec<GroupEffect>,
@@ -340,14 +335,14 @@ impl GroupShard {
         self.write_tombstones(now, tombstones, Some((ticket, GroupResponse::TopicsDeleted)), effects);
     }
 
-    pub(super) fn expire_offsets(&mut self, now: Millis, effects: &mut Vec<GroupEffect>) {
+    pub(super) fn expire_offsets(&mut self, now: Now, effects: &mut Vec<GroupEffect>) {
+        let retention_ms = self.config.offsets_retention_ms;
+        let due = (self.clock_steps.expiry_time(now, retention_ms), retention_ms);
         let mut tombstones = Vec::new();
         for group in self.classic_groups() {
-            let due = (now, self.config.offsets_retention_ms);
             expire::expire_group(&self.offsets, group, due, &mut tombstones);
         }
         for (group_id, group) in self.modern_groups() {
-            let due = (now, self.config.offsets_retention_ms);
             expire::expire_modern_group(&self.offsets, (group_id, group), due, &mut tombstones);
         }
         self.write_tombstones(now, tombstones, None, effects);
@@ -356,7 +351,7 @@ impl GroupShard {
     /// Writes tombstones in batches of a bounded size. The reply goes with the last one.
     fn write_tombstones(
         &mut self,
-        now: Millis,
+        now: Now,
         tombstones: Vec<CoordinatorRecord>,
         reply: Option<(Ticket, GroupResponse)>,
         effects: &mut Vec<GroupEffect>,

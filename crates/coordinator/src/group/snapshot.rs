@@ -61,7 +61,7 @@ mod tests {
         let mut shard = GroupShard::new(GroupConfig::default(), || 0);
         let group_ids: Vec<Arc<str>> = ["a", "gone", "b", "c"].map(Arc::from).to_vec();
         for group_id in ["a", "b", "c"] {
-            let group_id = shard.group_key(Millis(0), group_id);
+            let group_id = shard.group_key(timebase::Now::default(), group_id);
             for partition in 0..i32::try_from(OFFSETS_MAX / 2).unwrap() {
                 shard.offsets.put(&group_id, "t", partition, offset());
             }

@@ -8,14 +8,14 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::sync::Arc;
 
-use model::Millis;
+use timebase::Monotonic;
 
 /// When something is due, and when the heap will ask for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Deadline {
-    due: Option<Millis>,
+    due: Option<Monotonic>,
     /// The time of this deadline's valid entry, never later than `due`.
-    armed: Option<Millis>,
+    armed: Option<Monotonic>,
 }
 
 /// What is due.
@@ -33,7 +33,7 @@ pub(super) enum Timer {
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Entry {
-    pub(super) at: Millis,
+    pub(super) at: Monotonic,
     pub(super) group_id: Arc<str>,
     pub(super) timer: Timer,
 }
@@ -58,7 +58,7 @@ impl Deadline {
     }
 
     /// Whether an entry for `at` is this deadline's.
-    pub(super) fn is_armed_for(&self, at: Millis) -> bool {
+    pub(super) fn is_armed_for(&self, at: Monotonic) -> bool {
         self.armed == Some(at)
     }
 
@@ -67,7 +67,7 @@ impl Deadline {
     }
 
     /// An entry came up. True: it is this deadline's, and it is due. If it is due later, it is armed again.
-    pub(super) fn fires(&mut self, now: Millis, entry: &Entry, timers: &mut Timers) -> bool {
+    pub(super) fn fires(&mut self, now: Monotonic, entry: &Entry, timers: &mut Timers) -> bool {
         if !self.is_armed_for(entry.at) {
             return false;
         }
@@ -88,7 +88,7 @@ impl Deadline {
 }
 
 impl Timers {
-    pub(super) fn set(&mut self, deadline: &mut Deadline, due: Millis, group_id: &Arc<str>, timer: Timer) {
+    pub(super) fn set(&mut self, deadline: &mut Deadline, due: Monotonic, group_id: &Arc<str>, timer: Timer) {
         deadline.due = Some(due);
         if deadline.armed.is_none_or(|armed| armed > due) {
             deadline.armed = Some(due);
@@ -96,11 +96,11 @@ impl Timers {
         }
     }
 
-    pub(super) fn next(&self) -> Option<Millis> {
+    pub(super) fn next(&self) -> Option<Monotonic> {
         self.heap.peek().map(|entry| entry.0.at)
     }
 
-    pub(super) fn pop_due(&mut self, now: Millis) -> Option<Entry> {
+    pub(super) fn pop_due(&mut self, now: Monotonic) -> Option<Entry> {
         if self.next()? > now {
             return None;
         }
@@ -129,14 +129,14 @@ mod tests {
     use super::*;
 
     fn set(timers: &mut Timers, deadline: &mut Deadline, at: i64) {
-        timers.set(deadline, Millis(at), &Arc::from("g"), Timer::Join);
+        timers.set(deadline, Monotonic(at), &Arc::from("g"), Timer::Join);
         deadline.check();
     }
 
     /// Lets all entries up to a time come up. When the deadline fired.
     fn fired(timers: &mut Timers, deadline: &mut Deadline, until: i64) -> Vec<i64> {
         let mut fired = Vec::new();
-        while let Some(at) = timers.next().filter(|&at| at <= Millis(until)) {
+        while let Some(at) = timers.next().filter(|&at| at <= Monotonic(until)) {
             let entry = timers.pop_due(at).unwrap();
             if deadline.fires(at, &entry, timers) {
                 fired.push(at.0);

@@ -11,8 +11,9 @@ use model::compression::DECOMPRESSED_BYTES_MAX;
 use model::record::RecordError;
 use model::{
     BATCH_HEADER_LEN, BatchError, BatchHeader, Batches, Compression, CompressionError, ControlRecordType,
-    EndTxnMarker, Millis, Offset, Records, TransactionMarker, decompress,
+    EndTxnMarker, Offset, Records, TransactionMarker, decompress,
 };
+use timebase::Now;
 
 use super::Runtime;
 use super::slot::{Active, Slot};
@@ -52,7 +53,7 @@ struct Loaded {
 impl<S: Shard> Load<S> {
     /// Blocks until the shard answers requests, or is found not to be wanted any more. After a failure, which is logged,
     /// requests are answered as if this broker did not lead.
-    pub fn run(mut self, clock: &dyn Fn() -> Millis) {
+    pub fn run(mut self, clock: &dyn Fn() -> Now) {
         let (topic, partition) = (self.runtime.topic, self.slot.partition);
         let started = clock();
         let loaded = match self.replay_all(clock) {
@@ -67,7 +68,7 @@ impl<S: Shard> Load<S> {
         let active = Active::new(self.shard, self.writer, loaded.end);
         let now = clock();
         let is_active = self.slot.activate(self.runtime.acting(now), self.number, active);
-        let took_ms = now.0.saturating_sub(started.0);
+        let took_ms = now.monotonic.ms_since(started.monotonic);
         self.runtime.load_times.add(took_ms);
         if is_active && loaded.records > 0 {
             let Loaded { end, records, bytes } = loaded;
@@ -75,8 +76,8 @@ impl<S: Shard> Load<S> {
         }
     }
 
-    fn replay_all(&mut self, clock: &dyn Fn() -> Millis) -> Result<Loaded, LoadError> {
-        let (start, end) = self.writer.bounds(clock())?;
+    fn replay_all(&mut self, clock: &dyn Fn() -> Now) -> Result<Loaded, LoadError> {
+        let (start, end) = self.writer.bounds(clock().wall)?;
         let mut loaded = Loaded { end: start, ..Loaded::default() };
         let mut block = Vec::new();
         while loaded.end < end {
@@ -84,7 +85,7 @@ impl<S: Shard> Load<S> {
                 return Err(LoadError::Overtaken);
             }
             let now = clock();
-            let bytes = self.writer.read(loaded.end, READ_BYTES, now)?;
+            let bytes = self.writer.read(loaded.end, READ_BYTES, now.wall)?;
             let from = loaded.end;
             self.replay_batches(&bytes, now, &mut loaded, &mut block)?;
             loaded.bytes += bytes.len() as u64;
@@ -103,7 +104,7 @@ impl<S: Shard> Load<S> {
     fn replay_batches(
         &mut self,
         bytes: &[u8],
-        now: Millis,
+        now: Now,
         loaded: &mut Loaded,
         block: &mut Vec<u8>,
     ) -> Result<(), LoadError> {
@@ -123,7 +124,7 @@ impl<S: Shard> Load<S> {
         Ok(())
     }
 
-    fn replay_control(&mut self, header: &BatchHeader, batch: &[u8], now: Millis) -> Result<u64, LoadError> {
+    fn replay_control(&mut self, header: &BatchHeader, batch: &[u8], now: Now) -> Result<u64, LoadError> {
         if header.records_count == 0 {
             return Ok(0);
         }
@@ -149,7 +150,7 @@ impl<S: Shard> Load<S> {
         &mut self,
         header: &BatchHeader,
         batch: &[u8],
-        (from, now): (Offset, Millis),
+        (from, now): (Offset, Now),
         block: &mut Vec<u8>,
     ) -> Result<u64, LoadError> {
         let is_transactional = header.attributes.is_transactional();

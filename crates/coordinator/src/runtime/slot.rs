@@ -4,8 +4,9 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::{BatchBuilder, ErrorCode, LeaderEpoch, Millis, Offset, ProducerEpoch, ProducerId};
+use model::{BatchBuilder, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use parking_lot::Mutex;
+use timebase::Monotonic;
 use tokio::sync::oneshot;
 
 use super::Acting;
@@ -164,10 +165,10 @@ impl<S: Shard> Slot<S> {
     }
 
     /// Does what is due; says when there is more.
-    pub(super) fn expire(&self, acting: Acting<'_>) -> Option<Millis> {
+    pub(super) fn expire(&self, acting: Acting<'_>) -> Option<Monotonic> {
         let mut state = self.state.lock();
         let Stage::Active(active) = &mut state.stage else { return None };
-        if active.shard.next_deadline().is_some_and(|deadline| deadline <= acting.now) {
+        if active.shard.next_deadline().is_some_and(|deadline| deadline <= acting.now.monotonic) {
             let effects = active.shard.expire(acting.now);
             active.carry_out(acting, &mut Own::nobody(), effects);
         }
@@ -278,7 +279,7 @@ impl<S: Shard> Active<S> {
             self.append(acting, first, producer)?;
             return self.append(acting, second, producer);
         }
-        self.end = self.writer.append(batch, acting.now)?;
+        self.end = self.writer.append(batch, acting.now.wall)?;
         let first = self.end.0 - i64::try_from(records.len()).unwrap_or(0);
         for (offset, record) in (first..).zip(records) {
             let content = ReplayContent::Record { key: &record.key, value: record.value.as_deref() };
@@ -328,7 +329,7 @@ fn batch(
         builder = builder.with_producer(id, epoch, -1).transactional();
     }
     for record in records {
-        builder.push(acting.now.0, Some(&record.key), record.value.as_deref(), &[]);
+        builder.push(acting.now.wall.0, Some(&record.key), record.value.as_deref(), &[]);
     }
     builder.build()
 }

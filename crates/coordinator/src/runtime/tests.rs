@@ -7,11 +7,12 @@ use model::{
     BatchBuilder, Compression, EndTxnMarker, ErrorCode, LeaderEpoch, Millis, ProducerEpoch, ProducerId,
     TransactionMarker,
 };
+use timebase::{Monotonic, Now};
 
 use self::doubles::{Ask, Log, Said, Store};
 use super::{Runtime, Submitted};
 
-const NOW: Millis = Millis(1_000);
+const NOW: Now = Now { wall: Millis(1_700_000_000_000), monotonic: Monotonic(1_000) };
 const COMMIT_TIMEOUT_MS: u64 = 5_000;
 
 fn runtime() -> Arc<Runtime<Store>> {
@@ -110,9 +111,9 @@ async fn replicas_that_take_too_long_make_the_coordinator_unavailable() {
 #[tokio::test]
 async fn one_write_answers_all_who_wait_for_it() {
     let runtime = loaded(&Arc::new(Log::new()));
-    let first = ask(&runtime, Ask::WaitUntil(Millis(9_000)));
-    let second = ask(&runtime, Ask::WaitUntil(Millis(9_000)));
-    drop(ask(&runtime, Ask::WaitUntil(Millis(9_000)))); // Its client is gone.
+    let first = ask(&runtime, Ask::WaitUntil(Monotonic(9_000)));
+    let second = ask(&runtime, Ask::WaitUntil(Monotonic(9_000)));
+    drop(ask(&runtime, Ask::WaitUntil(Monotonic(9_000)))); // Its client is gone.
     assert_eq!(done(ask(&runtime, Ask::PutAndWake("a"))), Ok(None));
     assert_eq!(outcome(first).await, said("woken"));
     assert_eq!(outcome(second).await, said("woken"));
@@ -122,7 +123,7 @@ async fn one_write_answers_all_who_wait_for_it() {
 async fn a_write_that_fails_is_told_to_all_and_to_the_shard() {
     let log = Arc::new(Log::new());
     let runtime = loaded(&log);
-    let waits = ask(&runtime, Ask::WaitUntil(Millis(9_000)));
+    let waits = ask(&runtime, Ask::WaitUntil(Monotonic(9_000)));
     *log.refuses.lock() = Some(ErrorCode::NotEnoughReplicas);
     assert_eq!(done(ask(&runtime, Ask::PutAndWake("a"))), Err(ErrorCode::CoordinatorNotAvailable));
     assert_eq!(outcome(waits).await, Err(ErrorCode::CoordinatorNotAvailable));
@@ -143,7 +144,7 @@ fn writing_again_and_again_in_vain_ends() {
 async fn losing_the_leadership_sends_everybody_away() {
     let log = Arc::new(Log::committed_to(0));
     let runtime = loaded(&log);
-    let waits = ask(&runtime, Ask::WaitUntil(Millis(9_000)));
+    let waits = ask(&runtime, Ask::WaitUntil(Monotonic(9_000)));
     runtime.unload(0, LeaderEpoch(1));
     assert_eq!(outcome(waits).await, Err(ErrorCode::NotCoordinator));
     assert_eq!(done(ask(&runtime, Ask::Ping)), Err(ErrorCode::NotCoordinator));
@@ -252,17 +253,20 @@ fn a_damaged_log_or_a_failing_disk_is_no_coordinator() {
 async fn timers_fire_in_time_and_an_earlier_one_wakes_the_task() {
     let runtime = loaded(&Arc::new(Log::new()));
     let started = tokio::time::Instant::now();
-    let clock = move || Millis(NOW.0 + i64::try_from(started.elapsed().as_millis()).unwrap());
+    let clock = move || Now {
+        monotonic: NOW.deadline_in(i64::try_from(started.elapsed().as_millis()).unwrap()),
+        ..NOW
+    };
     let timers = tokio::spawn({
         let runtime = Arc::clone(&runtime);
         async move { runtime.run_timers(clock).await }
     });
-    let late = tokio::spawn(outcome(ask(&runtime, Ask::WaitUntil(Millis(31_000)))));
+    let late = tokio::spawn(outcome(ask(&runtime, Ask::WaitUntil(Monotonic(31_000)))));
     tokio::time::sleep(Duration::from_secs(1)).await;
-    let early = outcome(ask(&runtime, Ask::WaitUntil(Millis(3_000))));
+    let early = outcome(ask(&runtime, Ask::WaitUntil(Monotonic(3_000))));
     assert_eq!(early.await, said("expired"));
-    assert_eq!(clock(), Millis(3_000));
+    assert_eq!(clock().monotonic, Monotonic(3_000));
     assert_eq!(late.await.unwrap(), said("expired"));
-    assert_eq!(clock(), Millis(31_000));
+    assert_eq!(clock().monotonic, Monotonic(31_000));
     timers.abort();
 }

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use model::Millis;
+use timebase::{Monotonic, Now};
 use tokio::sync::Notify;
 
 use super::Runtime;
@@ -25,8 +25,8 @@ impl Default for Alarm {
 
 impl Alarm {
     /// A shard has something due at `deadline`.
-    pub(super) fn set(&self, deadline: Option<Millis>) {
-        let Some(Millis(deadline)) = deadline else { return };
+    pub(super) fn set(&self, deadline: Option<Monotonic>) {
+        let Some(Monotonic(deadline)) = deadline else { return };
         // Nearly always the task wakes earlier than that anyway: one read, and no line of memory is taken over.
         if deadline < self.earliest.load(Ordering::Acquire)
             && deadline < self.earliest.fetch_min(deadline, Ordering::AcqRel)
@@ -38,27 +38,28 @@ impl Alarm {
 
 impl<S: Shard> Runtime<S> {
     /// Does what is due by `now`; says when to call again, if nothing earlier comes up.
-    pub fn expire(&self, now: Millis) -> Option<Millis> {
+    pub fn expire(&self, now: Now) -> Option<Monotonic> {
         // From here on every deadline that is set is an earlier one, and wakes the task: none is lost between a slot
         // and the next.
         self.alarm.earliest.store(i64::MAX, Ordering::Release);
         let acting = self.acting(now);
         let earliest = self.slots().into_iter().filter_map(|slot| slot.expire(acting)).min();
-        if let Some(Millis(deadline)) = earliest {
+        if let Some(Monotonic(deadline)) = earliest {
             self.alarm.earliest.fetch_min(deadline, Ordering::AcqRel);
         }
         earliest
     }
 
     /// Calls the shards whenever something is due, for ever.
-    pub async fn run_timers(&self, clock: impl Fn() -> Millis) {
+    pub async fn run_timers(&self, clock: impl Fn() -> Now) {
         loop {
             let changed = self.alarm.changed.notified();
             let now = clock();
             match self.expire(now) {
                 Some(deadline) => {
                     // A shard whose deadline does not move must not make this spin.
-                    let wait_ms = u64::try_from(deadline.0.saturating_sub(now.0)).unwrap_or(0).max(1);
+                    let wait_ms =
+                        u64::try_from(deadline.0.saturating_sub(now.monotonic.0)).unwrap_or(0).max(1);
                     tokio::select! {
                         () = tokio::time::sleep(Duration::from_millis(wait_ms)) => {}
                         () = changed => {}

@@ -1,6 +1,7 @@
 //! InitializeShareGroupState and DeleteShareGroupState: the group coordinator says where a group begins, and when it is over.
 
-use model::{ApiError, ErrorCode, LeaderEpoch, Millis, Offset};
+use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
+use timebase::Now;
 
 use super::share_shard::{FENCED_STATE_EPOCH, ShareShard};
 use super::{ShareEffect, SharePartitionKey, ShareResponse, ShareState, records};
@@ -9,7 +10,7 @@ use crate::shard::{Effect, Ticket};
 impl ShareShard {
     pub(super) fn initialize(
         &mut self,
-        (now, ticket): (Millis, Ticket),
+        (now, ticket): (Now, Ticket),
         key: &SharePartitionKey,
         state_epoch: i32,
         start_offset: Option<Offset>,
@@ -24,8 +25,8 @@ impl ShareShard {
             start_offset,
             delivery_complete_count: if start_offset.is_some() { 0 } else { -1 },
             batches: Vec::new(),
-            created_at: now,
-            written_at: now,
+            created_at: now.wall,
+            written_at: now.wall,
         };
         Self::write_one(records::snapshot(key, &state), ticket, ShareResponse::Done(Ok(())))
     }

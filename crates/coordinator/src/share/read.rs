@@ -1,6 +1,7 @@
 //! ReadShareGroupState, with which a new leader of the partition takes over, and ReadShareGroupStateSummary.
 
-use model::{ApiError, ErrorCode, LeaderEpoch, Millis};
+use model::{ApiError, ErrorCode, LeaderEpoch};
+use timebase::Now;
 
 use super::share_shard::{FENCED_LEADER_EPOCH, ShareShard};
 use super::{ShareEffect, SharePartitionKey, ShareResponse, StateSummary, WriteState};
@@ -10,7 +11,7 @@ impl ShareShard {
     /// Whoever reads with a new leader epoch fences the leaders before it.
     pub(super) fn read(
         &mut self,
-        (now, ticket): (Millis, Ticket),
+        (now, ticket): (Now, Ticket),
         key: &SharePartitionKey,
         leader_epoch: LeaderEpoch,
     ) -> ShareEffect {
@@ -29,7 +30,7 @@ impl ShareShard {
             delivery_complete_count: known.state.delivery_complete_count,
             batches: Vec::new(),
         };
-        let record = self.next_record(now, key, &write, leader_epoch);
+        let record = self.next_record(now.wall, key, &write, leader_epoch);
         Self::write_one(record, ticket, response)
     }
 

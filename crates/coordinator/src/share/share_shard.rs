@@ -5,7 +5,8 @@ mod cold;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use model::{ApiError, ErrorCode, LeaderEpoch, Millis, Offset};
+use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
+use timebase::{Monotonic, Now};
 
 use super::records::{self, ShareRecord};
 use super::{
@@ -25,7 +26,7 @@ pub struct ShareShard {
     pub(super) partitions: BTreeMap<SharePartitionKey, Known>,
     /// Where the newest snapshot lies, or the removal of a share partition.
     newest_snapshot_at: Offset,
-    next_cold_check: Millis,
+    next_cold_check: Monotonic,
 }
 
 /// A share partition that is initialised.
@@ -48,7 +49,7 @@ impl ShareShard {
             host,
             partitions: BTreeMap::new(),
             newest_snapshot_at: Offset::ZERO,
-            next_cold_check: Millis(0),
+            next_cold_check: Monotonic(0),
         }
     }
 
@@ -122,7 +123,7 @@ impl Shard for ShareShard {
     type Response = ShareResponse;
     type Tag = ();
 
-    fn handle(&mut self, now: Millis, ticket: Ticket, request: ShareRequest) -> Vec<ShareEffect> {
+    fn handle(&mut self, now: Now, ticket: Ticket, request: ShareRequest) -> Vec<ShareEffect> {
         let effect = match request {
             ShareRequest::Initialize { key, state_epoch, start_offset } => {
                 self.initialize((now, ticket), &key, state_epoch, start_offset)
@@ -141,7 +142,7 @@ impl Shard for ShareShard {
         vec![effect]
     }
 
-    fn replay(&mut self, _now: Millis, record: Replay<'_>) {
+    fn replay(&mut self, _now: Now, record: Replay<'_>) {
         let ReplayContent::Record { key, value } = record.content else { return };
         match records::decode(key, value) {
             Some(ShareRecord::Snapshot(key, state)) => self.replay_snapshot(record.offset, key, state),
@@ -156,21 +157,21 @@ impl Shard for ShareShard {
         }
     }
 
-    fn loaded(&mut self, now: Millis) -> Vec<ShareEffect> {
-        self.next_cold_check = Millis(now.0 + self.config.cold_snapshot_interval_ms);
+    fn loaded(&mut self, now: Now) -> Vec<ShareEffect> {
+        self.next_cold_check = now.deadline_in(self.config.cold_snapshot_interval_ms);
         self.forget_missing_topics()
     }
 
-    fn expire(&mut self, now: Millis) -> Vec<ShareEffect> {
+    fn expire(&mut self, now: Now) -> Vec<ShareEffect> {
         self.snapshot_cold(now)
     }
 
-    fn next_deadline(&self) -> Option<Millis> {
+    fn next_deadline(&self) -> Option<Monotonic> {
         (!self.partitions.is_empty()).then_some(self.next_cold_check)
     }
 
     /// Nothing changes before its record is in the log.
-    fn write_failed(&mut self, _now: Millis, (): ()) -> Vec<ShareEffect> {
+    fn write_failed(&mut self, _now: Now, (): ()) -> Vec<ShareEffect> {
         Vec::new()
     }
 }

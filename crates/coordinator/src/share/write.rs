@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use model::{ApiError, ErrorCode, LeaderEpoch, Millis, Offset};
+use timebase::Now;
 
 use super::share_shard::{FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH, ShareShard};
 use super::state::Update;
@@ -12,7 +13,7 @@ use crate::shard::{CoordinatorRecord, Effect, Ticket};
 impl ShareShard {
     pub(super) fn write(
         &mut self,
-        (now, ticket): (Millis, Ticket),
+        (now, ticket): (Now, Ticket),
         key: &SharePartitionKey,
         write: &WriteState,
     ) -> ShareEffect {
@@ -21,7 +22,7 @@ impl ShareShard {
         }
         // Only a read changes who leads.
         let leader_epoch = self.partitions[key].state.leader_epoch;
-        let record = self.next_record(now, key, write, leader_epoch);
+        let record = self.next_record(now.wall, key, write, leader_epoch);
         Self::write_one(record, ticket, ShareResponse::Done(Ok(())))
     }
 

@@ -7,7 +7,8 @@ use std::collections::HashMap;
 use std::fmt;
 use std::sync::Arc;
 
-use model::{Millis, ProducerEpoch};
+use model::ProducerEpoch;
+use timebase::{ClockSteps, Monotonic, Now};
 
 use super::transaction::Transaction;
 use super::{TxnConfig, TxnEffect, TxnHost, TxnRequest, TxnResponse, records};
@@ -44,6 +45,13 @@ impl TxnShard {
             markers: MarkerQueue::default(),
             expiry: Expiry::default(),
         }
+    }
+
+    /// Uses the clock steps that the whole process has observed, including those before this shard was loaded.
+    #[must_use]
+    pub fn with_clock_steps(mut self, clock_steps: Arc<ClockSteps>) -> Self {
+        self.expiry.clock_steps = clock_steps;
+        self
     }
 
     /// The id as it is kept, to share.
@@ -109,7 +117,9 @@ impl Shard for TxnShard {
     type Response = TxnResponse;
     type Tag = TxnTag;
 
-    fn handle(&mut self, now: Millis, ticket: Ticket, request: TxnRequest) -> Vec<TxnEffect> {
+    fn handle(&mut self, now: Now, ticket: Ticket, request: TxnRequest) -> Vec<TxnEffect> {
+        // Requests only stamp records. A timeout starts when its record is replayed.
+        let now = now.wall;
         let mut effects = Vec::with_capacity(1);
         let effect =
             match request {
@@ -136,13 +146,13 @@ impl Shard for TxnShard {
         effects
     }
 
-    fn replay(&mut self, _now: Millis, record: Replay<'_>) {
+    fn replay(&mut self, now: Now, record: Replay<'_>) {
         let ReplayContent::Record { key, value } = record.content else { return };
         let Some((transactional_id, after)) = records::decode(key, value) else { return };
         let transactional_id = self.id(&transactional_id);
         let last_epoch = self.last_epochs.remove(&transactional_id);
         let before = self.transactions.remove(&transactional_id);
-        self.follow_timeouts(&transactional_id, (before.as_ref(), after.as_ref()));
+        self.follow_timeouts(now, &transactional_id, (before.as_ref(), after.as_ref()));
         let Some(mut after) = after else {
             self.follow_markers(&transactional_id, super::TransactionState::Dead);
             return;
@@ -152,23 +162,23 @@ impl Shard for TxnShard {
         self.transactions.insert(transactional_id, after);
     }
 
-    fn loaded(&mut self, now: Millis) -> Vec<TxnEffect> {
+    fn loaded(&mut self, now: Now) -> Vec<TxnEffect> {
         self.start_expiry(now);
         Vec::new()
     }
 
-    fn expire(&mut self, now: Millis) -> Vec<TxnEffect> {
+    fn expire(&mut self, now: Now) -> Vec<TxnEffect> {
         let mut effects = Vec::new();
         self.check_timeouts(now, &mut effects);
         self.check_ids(now, &mut effects);
         effects
     }
 
-    fn next_deadline(&self) -> Option<Millis> {
+    fn next_deadline(&self) -> Option<Monotonic> {
         self.next_check()
     }
 
-    fn write_failed(&mut self, _now: Millis, tag: TxnTag) -> Vec<TxnEffect> {
+    fn write_failed(&mut self, _now: Now, tag: TxnTag) -> Vec<TxnEffect> {
         if let Some(transactional_id) = tag.0 {
             self.last_epochs.remove(&transactional_id);
             // Whoever was to write its markers has got the error instead.

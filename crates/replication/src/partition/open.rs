@@ -8,6 +8,7 @@ use parking_lot::MutexGuard;
 use storage::fs::serving::{elsewhere, read_elsewhere};
 use storage::log::{LogConfig, StorageError};
 use storage::log_manager::{LogGone, ManagedLog};
+use timebase::Monotonic;
 
 use super::{Partition, PartitionError, State};
 use crate::leader::{Effect, Effects, Event, Leader, LeaderConfig, Leadership};
@@ -58,8 +59,9 @@ impl OpenPartition {
 impl Partition {
     /// Follows the metadata: who leads, which replicas there are, and which are in sync. Older news than what is known
     /// are nothing to follow.
-    pub fn follow(&self, image: &Arc<PartitionImage>, now: Millis) {
+    pub fn follow(&self, image: &Arc<PartitionImage>) {
         let mut state = self.lock();
+        let now = (self.host.monotonic_clock)();
         let known = &state.image;
         if image.partition_epoch <= known.partition_epoch && image.leader_epoch <= known.leader_epoch {
             return;
@@ -87,7 +89,7 @@ impl Partition {
     }
 
     /// The leadership goes on, with another ISR or other replicas.
-    fn replicas_changed(&self, state: &mut State, now: Millis) {
+    fn replicas_changed(&self, state: &mut State, now: Monotonic) {
         let image = Arc::clone(&state.image);
         let replicas = (image.replicas.as_slice(), image.isr.as_slice(), image.partition_epoch);
         let Some(OpenPartition { role: Role::Leader(leader), .. }) = &mut state.open else { return };
@@ -116,7 +118,8 @@ impl Partition {
             // What a crash has left counts once it is fsynced, as for a leader: else it would count until this replica is elected.
             known = known.min(log.lock()?.durable_end());
         }
-        let role = role(self.host.node_id, &state.image, &log, (known, leader_config), now)?;
+        let opened_at = (self.host.monotonic_clock)();
+        let role = role(self.host.node_id, &state.image, &log, (known, leader_config), opened_at)?;
         let mut open = OpenPartition { log, role };
         open.log.set_high_watermark(open.high_watermark());
         // What a crash has left in the page cache alone is committed once it is fsynced, whether or not anybody writes.
@@ -140,7 +143,7 @@ fn role(
     image: &PartitionImage,
     log: &ManagedLog,
     (high_watermark, config): (Offset, LeaderConfig),
-    now: Millis,
+    now: Monotonic,
 ) -> Result<Role, LogGone> {
     let mut log = log.lock()?;
     if image.leader != Some(node_id) {
@@ -236,7 +239,7 @@ mod tests {
         let was_committed = replica.is_committed(Offset(1));
         let mut image = PartitionImage::clone(&replica.lock().image);
         (image.leader, image.leader_epoch) = (Some(BrokerId(1)), LeaderEpoch(1));
-        replica.follow(&Arc::new(image), NOW);
+        replica.follow(&Arc::new(image));
         assert_eq!(replica.is_committed(Offset(1)), was_committed);
     }
 

@@ -78,7 +78,7 @@ impl Partition {
             log_start_offset: replica.log_start_offset,
             broker_epoch: replica.broker_epoch,
             is_eligible: is_member || self.host.brokers.is_eligible(replica.id, replica.broker_epoch),
-            now,
+            now: (self.host.monotonic_clock)(),
         };
         let effects = open.step(Event::FollowerFetched(fetch));
         self.carry_out(&mut state, effects);
@@ -116,7 +116,8 @@ impl Partition {
                 }
             }
         }
-        let effects = state.open.as_mut().map(|open| open.step(Event::Tick { now })).unwrap_or_default();
+        let tick = Event::Tick { now: (self.host.monotonic_clock)() };
+        let effects = state.open.as_mut().map(|open| open.step(tick)).unwrap_or_default();
         self.carry_out(&mut state, effects);
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use model::Millis;
+use timebase::Monotonic;
 
 use super::samples::{Samples, Windows};
 
@@ -24,7 +24,7 @@ struct Measured {
 
 #[derive(Debug)]
 struct Meter<M> {
-    used: Millis,
+    used: Monotonic,
     measure: M,
     throttle_times: Samples,
 }
@@ -41,18 +41,18 @@ impl<M> Default for Meters<M> {
 
 impl<M: Default> Meters<M> {
     /// Returns the measurement for a key from [`super::Limits::measured`], creating it if necessary.
-    pub fn of(&mut self, measured: (&str, &str), now: Millis) -> &mut M {
+    pub fn of(&mut self, measured: (&str, &str), now: Monotonic) -> &mut M {
         &mut self.meter(measured, now).measure
     }
 
     /// Records a throttle time for the entity.
-    pub fn throttled(&mut self, measured: (&str, &str), throttle_ms: i64, now: Millis) {
+    pub fn throttled(&mut self, measured: (&str, &str), throttle_ms: i64, now: Monotonic) {
         self.meter(measured, now).throttle_times.record(THROTTLE_TIMES, throttle_ms as f64, now);
     }
 
     /// Iterates over user, client id, measurement and the mean throttle time of the last minute in
     /// milliseconds (0 if there was none).
-    pub fn all(&mut self, now: Millis) -> impl Iterator<Item = (&str, &str, &mut M, f64)> {
+    pub fn all(&mut self, now: Monotonic) -> impl Iterator<Item = (&str, &str, &mut M, f64)> {
         self.forget_unused(now);
         self.0.iter_mut().map(move |(measured, meter)| {
             let throttle_time = meter.throttle_times.mean(THROTTLE_TIMES, now).unwrap_or(0.0);
@@ -60,7 +60,7 @@ impl<M: Default> Meters<M> {
         })
     }
 
-    fn meter(&mut self, (user, client_id): (&str, &str), now: Millis) -> &mut Meter<M> {
+    fn meter(&mut self, (user, client_id): (&str, &str), now: Monotonic) -> &mut Meter<M> {
         let measured = Measured { user: user.into(), client_id: client_id.into() };
         if self.0.len() >= METERS_MAX && !self.0.contains_key(&measured) {
             self.make_room(now);
@@ -71,11 +71,11 @@ impl<M: Default> Meters<M> {
         meter
     }
 
-    fn forget_unused(&mut self, now: Millis) {
+    fn forget_unused(&mut self, now: Monotonic) {
         self.0.retain(|_, meter| now.0 - meter.used.0 < FORGOTTEN_AFTER_MS);
     }
 
-    fn make_room(&mut self, now: Millis) {
+    fn make_room(&mut self, now: Monotonic) {
         self.forget_unused(now);
         let mut used: Vec<i64> = self.0.values().map(|meter| meter.used.0).collect();
         let Some(excess) = (used.len() + ROOM).checked_sub(METERS_MAX + 1) else { return };
@@ -96,12 +96,12 @@ mod tests {
     #[test]
     fn who_uses_nothing_for_an_hour_is_forgotten() {
         let mut meters = Meters::<u32>::default();
-        *meters.of(("ann", ""), Millis(0)) = 7;
-        meters.throttled(("bob", "x"), 40, Millis(5000));
-        meters.throttled(("bob", "x"), 20, Millis(6000));
+        *meters.of(("ann", ""), Monotonic(0)) = 7;
+        meters.throttled(("bob", "x"), 40, Monotonic(5000));
+        meters.throttled(("bob", "x"), 20, Monotonic(6000));
         let all = |meters: &mut Meters<u32>, now| {
             let mut all: Vec<_> = meters
-                .all(Millis(now))
+                .all(Monotonic(now))
                 .map(|(user, client_id, measure, time)| (format!("{user} {client_id}"), *measure, time))
                 .collect();
             all.sort_by(|a, b| a.0.cmp(&b.0));
@@ -115,14 +115,14 @@ mod tests {
     fn clients_with_ever_new_names_are_not_all_remembered() {
         let mut meters = Meters::<usize>::default();
         for number in 0..3 * METERS_MAX {
-            let now = Millis(i64::try_from(number / 100).unwrap());
+            let now = Monotonic(i64::try_from(number / 100).unwrap());
             *meters.of(("", &format!("client-{number}")), now) = number;
             *meters.of(("ann", ""), now) += 1;
             assert!(meters.0.len() <= METERS_MAX);
         }
-        assert_eq!(*meters.of(("ann", ""), Millis(1000)), 3 * METERS_MAX);
+        assert_eq!(*meters.of(("ann", ""), Monotonic(1000)), 3 * METERS_MAX);
         assert_eq!(
-            *meters.of(("", &format!("client-{}", 3 * METERS_MAX - 1)), Millis(1000)),
+            *meters.of(("", &format!("client-{}", 3 * METERS_MAX - 1)), Monotonic(1000)),
             3 * METERS_MAX - 1
         );
     }

@@ -1,6 +1,6 @@
 //! Usage samples over a sliding set of time windows, and the rate derived from them.
 
-use model::Millis;
+use timebase::Monotonic;
 
 /// `quota.window.num` and `quota.window.size.seconds`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,8 +31,8 @@ impl Windows {
 /// One window. It starts with the first use after the previous window has ended.
 #[derive(Clone, Copy, Debug)]
 struct Sample {
-    began: Millis,
-    last_use: Millis,
+    began: Monotonic,
+    last_use: Monotonic,
     sum: f64,
     uses: u32,
 }
@@ -46,14 +46,14 @@ pub struct Samples {
 }
 
 impl Sample {
-    fn new(now: Millis) -> Self {
+    fn new(now: Monotonic) -> Self {
         Self { began: now, last_use: now, sum: 0.0, uses: 0 }
     }
 }
 
 impl Samples {
     /// Records usage. A negative value undoes usage recorded earlier.
-    pub fn record(&mut self, windows: Windows, value: f64, now: Millis) {
+    pub fn record(&mut self, windows: Windows, value: f64, now: Monotonic) {
         let is_over = |sample: &Sample| now.0 - sample.began.0 >= windows.len_ms;
         if self.samples.get(self.current).is_some_and(is_over) {
             self.current = (self.current + 1) % (windows.count + 1);
@@ -73,13 +73,13 @@ impl Samples {
     }
 
     /// Returns the usage per second.
-    pub fn rate(&mut self, windows: Windows, now: Millis) -> f64 {
+    pub fn rate(&mut self, windows: Windows, now: Monotonic) -> f64 {
         let span_ms = self.span_ms(windows, now);
         self.sum() * 1000.0 / span_ms as f64
     }
 
     /// Returns the time in milliseconds until the rate falls to `bound`, or 0 if it does not exceed it.
-    pub fn throttle_ms(&mut self, windows: Windows, bound: f64, now: Millis) -> i64 {
+    pub fn throttle_ms(&mut self, windows: Windows, bound: f64, now: Monotonic) -> i64 {
         let rate = self.rate(windows, now);
         if rate <= bound {
             return 0;
@@ -89,7 +89,7 @@ impl Samples {
     }
 
     /// Returns the mean of the recorded values, or `None` if there are none.
-    pub fn mean(&mut self, windows: Windows, now: Millis) -> Option<f64> {
+    pub fn mean(&mut self, windows: Windows, now: Monotonic) -> Option<f64> {
         self.forget_old(windows, now);
         let uses: u64 = self.samples.iter().map(|sample| u64::from(sample.uses)).sum();
         (uses > 0).then(|| self.sum() / uses as f64)
@@ -101,7 +101,7 @@ impl Samples {
 
     /// Returns the time span that the samples cover. A new client counts as having been idle in the earlier
     /// windows, so that its first burst is not mistaken for its rate.
-    fn span_ms(&mut self, windows: Windows, now: Millis) -> i64 {
+    fn span_ms(&mut self, windows: Windows, now: Monotonic) -> i64 {
         self.forget_old(windows, now);
         let began = self.samples.iter().map(|sample| sample.began.0).min().unwrap_or(now.0);
         let elapsed = now.0 - began;
@@ -109,7 +109,7 @@ impl Samples {
         (elapsed + missing.max(0) * windows.len_ms).max(1)
     }
 
-    fn forget_old(&mut self, windows: Windows, now: Millis) {
+    fn forget_old(&mut self, windows: Windows, now: Monotonic) {
         let kept_ms = i64::try_from(windows.count).unwrap_or(i64::MAX).saturating_mul(windows.len_ms);
         for sample in self.samples.iter_mut().filter(|sample| now.0 - sample.last_use.0 >= kept_ms) {
             *sample = Sample::new(now);
@@ -137,7 +137,7 @@ mod tests {
             }
             let numbers: Vec<f64> = line.split(' ').map(|number| number.parse().unwrap()).collect();
             let [time, value, look, rate, span_ms, mean] = numbers[..] else { panic!("{line}") };
-            let (time, look) = (Millis(time as i64), Millis(look as i64));
+            let (time, look) = (Monotonic(time as i64), Monotonic(look as i64));
             samples.record(windows, value, time);
             let is_same =
                 |found: f64, expected: f64| (found - expected).abs() <= 1e-9 * expected.abs().max(1.0);
@@ -156,7 +156,7 @@ mod tests {
     fn who_waits_as_told_uses_what_the_quota_allows_and_no_more() {
         let (windows, bound) = (Windows::new(11, 1), 1000.0);
         for size in [1.0, 90.0, 500.0, 1000.0, 3000.0] {
-            let (mut samples, mut now, mut used) = (Samples::default(), Millis(0), 0.0);
+            let (mut samples, mut now, mut used) = (Samples::default(), Monotonic(0), 0.0);
             while now.0 < 600_000 {
                 samples.record(windows, size, now);
                 used += size;
@@ -171,10 +171,10 @@ mod tests {
     fn who_uses_far_too_much_waits_for_as_long_as_that_is_worth() {
         let windows = Windows::new(11, 1);
         let mut samples = Samples::default();
-        samples.record(windows, 20_000.0, Millis(0));
+        samples.record(windows, 20_000.0, Monotonic(0));
         // 2000 per second over ten seconds, against a limit of 1000.
-        assert_eq!(samples.throttle_ms(windows, 1000.0, Millis(0)), 10_000);
-        assert_eq!(samples.throttle_ms(windows, 2000.0, Millis(0)), 0);
-        assert_eq!(samples.throttle_ms(windows, 0.0, Millis(0)), i64::MAX);
+        assert_eq!(samples.throttle_ms(windows, 1000.0, Monotonic(0)), 10_000);
+        assert_eq!(samples.throttle_ms(windows, 2000.0, Monotonic(0)), 0);
+        assert_eq!(samples.throttle_ms(windows, 0.0, Monotonic(0)), i64::MAX);
     }
 }

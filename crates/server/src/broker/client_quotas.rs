@@ -9,9 +9,9 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use controller::{CLIENT_ID, USER};
 use metadata::MetadataImage;
-use model::Millis;
 use parking_lot::Mutex;
 use security::quota::{Limits, Meters, Samples, TokenBucket, Windows};
+use timebase::Monotonic;
 
 use crate::clock;
 use crate::config::{Config, keys};
@@ -143,7 +143,7 @@ impl ClientQuotas {
     /// Takes back what [`Self::fetched`] has counted: the response is sent without records. `false` if the client had used nothing
     /// else: it would never get a batch that is larger than what the windows allow.
     pub(crate) fn take_back_fetched(&self, client: Client<'_>, bytes: usize) -> bool {
-        let (now, limits) = (clock::since_boot(), self.fetch.limits.load());
+        let (now, limits) = (clock::monotonic(), self.fetch.limits.load());
         let mut meters = self.fetch.meters.lock();
         let samples = meters.of(limits.measured(client.user, client.client_id), now);
         samples.record(self.windows, -(bytes as f64), now);
@@ -163,7 +163,7 @@ impl ClientQuotas {
 
     /// Remembers for which quota somebody has to wait.
     pub(crate) fn throttled(&self, kind: QuotaKind, client: Client<'_>, wait: Duration) {
-        let (now, wait_ms) = (clock::since_boot(), i64::try_from(wait.as_millis()).unwrap_or(i64::MAX));
+        let (now, wait_ms) = (clock::monotonic(), i64::try_from(wait.as_millis()).unwrap_or(i64::MAX));
         match kind {
             QuotaKind::ControllerMutation => self.mutation.throttled(client, wait_ms, now),
             _ => self.rates(kind).throttled(client, wait_ms, now),
@@ -176,7 +176,7 @@ impl ClientQuotas {
     /// How long the client has to wait.
     pub(crate) fn change(&self, client: Client<'_>, partitions: usize) -> Result<(), Duration> {
         self.mutation.tokens(client, |bucket, bound| {
-            let (windows, now) = (self.mutation_windows, clock::since_boot());
+            let (windows, now) = (self.mutation_windows, clock::monotonic());
             match bucket.throttle_ms(windows, bound, now) {
                 0 => {
                     bucket.take(windows, bound, partitions as f64, now);
@@ -190,7 +190,7 @@ impl ClientQuotas {
     /// Takes tokens in any case, and gives how long the client has to wait afterwards.
     pub(crate) fn change_at_once(&self, client: Client<'_>, partitions: usize) -> Duration {
         let taken = self.mutation.tokens(client, |bucket, bound| {
-            let (windows, now) = (self.mutation_windows, clock::since_boot());
+            let (windows, now) = (self.mutation_windows, clock::monotonic());
             bucket.take(windows, bound, partitions as f64, now);
             match bucket.throttle_ms(windows, bound, now) {
                 0 => Ok(()),
@@ -202,7 +202,7 @@ impl ClientQuotas {
 
     /// All clients that were measured in the last hour.
     pub(crate) fn readings(&self, kind: QuotaKind) -> Vec<Reading> {
-        let now = clock::since_boot();
+        let now = clock::monotonic();
         if kind != QuotaKind::ControllerMutation {
             let windows = self.windows;
             return self.rates(kind).readings(now, |samples, _| samples.rate(windows, now));
@@ -225,7 +225,7 @@ impl ClientQuotas {
         if !self.is_any_set(&[kind]) {
             return Duration::ZERO;
         }
-        let (quotas, now) = (self.rates(kind), clock::since_boot());
+        let (quotas, now) = (self.rates(kind), clock::monotonic());
         let limits = quotas.limits.load();
         let measured = limits.measured(client.user, client.client_id);
         let mut meters = quotas.meters.lock();
@@ -237,12 +237,12 @@ impl ClientQuotas {
 }
 
 impl<M: Default> Quotas<M> {
-    fn throttled(&self, client: Client<'_>, wait_ms: i64, now: Millis) {
+    fn throttled(&self, client: Client<'_>, wait_ms: i64, now: Monotonic) {
         let limits = self.limits.load();
         self.meters.lock().throttled(limits.measured(client.user, client.client_id), wait_ms, now);
     }
 
-    fn readings(&self, now: Millis, value: impl Fn(&mut M, Option<f64>) -> f64) -> Vec<Reading> {
+    fn readings(&self, now: Monotonic, value: impl Fn(&mut M, Option<f64>) -> f64) -> Vec<Reading> {
         let limits = self.limits.load();
         let mut meters = self.meters.lock();
         let readings = meters.all(now).map(|(user, client_id, measure, throttle_time)| Reading {
@@ -265,7 +265,7 @@ impl Quotas<TokenBucket> {
         let limits = self.limits.load();
         let measured = limits.measured(client.user, client.client_id);
         let Some(bound) = limits.bound(measured) else { return Ok(()) };
-        take(self.meters.lock().of(measured, clock::since_boot()), bound)
+        take(self.meters.lock().of(measured, clock::monotonic()), bound)
     }
 }
 

@@ -1,9 +1,12 @@
 //! What clients push of their own metrics (KIP-714), and what they are asked for: as the `client-metrics` resources say.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use metadata::{ConfigResourceKind, MetadataImage};
-use model::{ErrorCode, Millis, Uuid};
+use model::{ErrorCode, Uuid};
 use parking_lot::Mutex;
 use telemetry::{Caller, Client, Push, Pushed, Receiver, Subscribed, Subscription};
+use timebase::Monotonic;
 
 use crate::config::keys::client_metrics::{INTERVAL_MS, MATCH, METRICS};
 use crate::config::{Config, keys};
@@ -11,8 +14,9 @@ use crate::config::{Config, keys};
 /// The receiver of a broker.
 #[derive(Debug)]
 pub struct ClientTelemetry {
-    /// Whether clients are told that they may push.
-    pub is_offered: bool,
+    /// `ottla.telemetry.enable`
+    is_enabled: bool,
+    has_subscriptions: AtomicBool,
     /// `telemetry.max.bytes`: of a push, and of what it has within.
     pub push_bytes_max: usize,
     receiver: Mutex<Receiver>,
@@ -23,7 +27,8 @@ impl ClientTelemetry {
     pub fn new(config: &Config) -> Self {
         let push_bytes_max = usize::try_from(config.get_int(keys::TELEMETRY_MAX_BYTES)).unwrap_or(0);
         Self {
-            is_offered: config.get_bool(keys::OTTLA_TELEMETRY_ENABLE),
+            is_enabled: config.get_bool(keys::OTTLA_TELEMETRY_ENABLE),
+            has_subscriptions: AtomicBool::new(false),
             push_bytes_max,
             receiver: Mutex::new(Receiver::new(push_bytes_max)),
         }
@@ -42,15 +47,27 @@ impl ClientTelemetry {
             let interval_ms = value(INTERVAL_MS).and_then(|text| text.trim().parse().ok());
             Subscription::new(list(METRICS), interval_ms.unwrap_or(INTERVAL_MS_DEFAULT), &list(MATCH))
         });
-        self.receiver.lock().set_subscriptions(subscriptions.collect());
+        let subscriptions: Vec<Subscription> = subscriptions.collect();
+        let has_subscriptions = !subscriptions.is_empty();
+        self.receiver.lock().set_subscriptions(subscriptions);
+        self.has_subscriptions.store(has_subscriptions, Ordering::Relaxed);
+    }
+
+    /// Returns whether ApiVersions advertises the telemetry APIs to a client with this software name and version.
+    ///
+    /// librdkafka prints a notice when it is assigned a client instance id, so it gets the offer only while a subscription exists.
+    /// Other clients always get it, which lets a later subscription reach them without a restart.
+    #[must_use]
+    pub fn is_offered_to(&self, name: &str, version: &str) -> bool {
+        self.is_enabled && (self.has_subscriptions.load(Ordering::Relaxed) || !is_librdkafka(name, version))
     }
 
     /// As [`Receiver::subscribe`].
     ///
     /// # Errors
     /// As there.
-    pub fn subscribe(&self, id: Uuid, caller: Caller, now: Millis) -> Result<Subscribed, ErrorCode> {
-        if !self.is_offered {
+    pub fn subscribe(&self, id: Uuid, caller: Caller, now: Monotonic) -> Result<Subscribed, ErrorCode> {
+        if !self.is_enabled {
             return Err(ErrorCode::UnsupportedVersion);
         }
         self.receiver.lock().subscribe(id, caller, now)
@@ -64,10 +81,10 @@ impl ClientTelemetry {
         &self,
         push: Push,
         caller: Caller,
-        now: Millis,
+        now: Monotonic,
         decode: impl FnOnce() -> Result<Pushed, ErrorCode>,
     ) -> Result<(), ErrorCode> {
-        if !self.is_offered {
+        if !self.is_enabled {
             return Err(ErrorCode::UnsupportedVersion);
         }
         self.receiver.lock().admit(push, caller, now)?;
@@ -82,7 +99,7 @@ impl ClientTelemetry {
 
     /// What each client said last, copied; and how many numbers were lost for want of room.
     #[must_use]
-    pub fn clients(&self, now: Millis) -> (Vec<(Uuid, Client)>, u64) {
+    pub fn clients(&self, now: Monotonic) -> (Vec<(Uuid, Client)>, u64) {
         let mut receiver = self.receiver.lock();
         let mut clients: Vec<_> = receiver.clients(now).map(|(id, client)| (id, client.clone())).collect();
         let lost = receiver.lost;
@@ -93,9 +110,14 @@ impl ClientTelemetry {
 
     /// Clients that have asked or pushed lately.
     #[must_use]
-    pub fn client_count(&self, now: Millis) -> usize {
+    pub fn client_count(&self, now: Monotonic) -> usize {
         self.receiver.lock().clients(now).count()
     }
+}
+
+/// Confluent's bindings send their own name; others keep `librdkafka` or add it to the version.
+fn is_librdkafka(name: &str, version: &str) -> bool {
+    name.starts_with("confluent-kafka-") || name.contains("rdkafka") || version.contains("rdkafka")
 }
 
 /// As Kafka has it.

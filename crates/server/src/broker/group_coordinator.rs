@@ -87,7 +87,7 @@ impl GroupCoordinator {
     /// Asks the shard of a group.
     #[must_use]
     pub fn submit(&self, group_id: &str, request: GroupRequest) -> Submitted<GroupResponse> {
-        self.runtime.submit(self.partition_for(group_id), clock::now(), request)
+        self.runtime.submit(self.partition_for(group_id), clock::read(), request)
     }
 
     /// Ends a transaction in a partition of `__consumer_offsets`: what it committed counts from now on, or is forgotten.
@@ -102,13 +102,13 @@ impl GroupCoordinator {
         is_commit: bool,
         append: impl FnOnce() -> Result<Offset, ErrorCode>,
     ) -> Result<Offset, ErrorCode> {
-        self.runtime.end_transaction((partition, clock::now()), producer, is_commit, append)
+        self.runtime.end_transaction((partition, clock::read()), producer, is_commit, append)
     }
 
     /// Asks every shard of this broker, also those that are still loading.
     #[must_use]
     pub fn submit_to_all(&self, request: &GroupRequest) -> Vec<Submitted<GroupResponse>> {
-        let now = clock::now();
+        let now = clock::read();
         let partitions = self.runtime.partitions().into_iter();
         partitions.map(|partition| self.runtime.submit(partition, now, request.clone())).collect()
     }
@@ -119,7 +119,7 @@ impl GroupCoordinator {
     pub fn snapshot(&self) -> Vec<GroupSnapshot> {
         let mut groups = Vec::new();
         for partition in self.runtime.partitions() {
-            let ask = |request| self.runtime.submit(partition, clock::now(), request);
+            let ask = |request| self.runtime.submit(partition, clock::read(), request);
             let Submitted::Done(Ok(GroupResponse::GroupIds(mut left))) = ask(GroupRequest::GroupIds) else {
                 continue;
             };
@@ -212,7 +212,7 @@ impl GroupCoordinator {
 
     /// Calls the shards when something of theirs is due, for ever.
     pub async fn run_timers(self: Arc<Self>) {
-        self.runtime.run_timers(clock::now).await;
+        self.runtime.run_timers(clock::read).await;
     }
 
     /// The broker stops: whoever waits is sent to the next coordinator.
@@ -225,7 +225,8 @@ impl GroupCoordinator {
         self.partition_count.store(count, Ordering::Relaxed);
         let within = Cluster::clone(&self.cluster.load());
         let shard = |_| {
-            let shard = GroupShard::new(self.shard_config.clone(), rand::random);
+            let shard =
+                GroupShard::new(self.shard_config.clone(), rand::random).with_clock_steps(clock::steps());
             shard.within(within.clone()).counting(Arc::clone(&self.rebalances))
         };
         let (runtime, deleted) = (Arc::clone(&self.runtime), Arc::clone(&self.deleted_while_loading));
@@ -233,9 +234,9 @@ impl GroupCoordinator {
         self.places.follow(topic, &self.runtime, shard, move |partition| {
             // It may have changed while the shard was loading.
             let changed = GroupRequest::ClusterChanged(Cluster::clone(&cluster.load()));
-            drop(runtime.submit(partition, clock::now(), changed));
+            drop(runtime.submit(partition, clock::read(), changed));
             if let Some(topics) = deleted.lock().remove(&partition) {
-                drop(runtime.submit(partition, clock::now(), GroupRequest::TopicsDeleted { topics }));
+                drop(runtime.submit(partition, clock::read(), GroupRequest::TopicsDeleted { topics }));
             }
         });
     }
@@ -256,7 +257,7 @@ impl GroupCoordinator {
         let mut deleted = self.deleted_while_loading.lock();
         for partition in self.runtime.partitions() {
             let request = GroupRequest::TopicsDeleted { topics: topics.clone() };
-            let told = self.runtime.submit(partition, clock::now(), request);
+            let told = self.runtime.submit(partition, clock::read(), request);
             if matches!(told, Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress))) {
                 deleted.entry(partition).or_default().extend(topics.iter().cloned());
             }

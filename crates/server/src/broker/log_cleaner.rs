@@ -19,6 +19,7 @@ use parking_lot::{Condvar, Mutex};
 use replication::ReplicaManager;
 use storage::cleaner::{CleanedLog, CleanerOptions, CleanerReport, LogCleaner, Pace, Uncleanable};
 use storage::log_manager::LogManager;
+use timebase::Monotonic;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -175,7 +176,7 @@ impl LogCleaning {
             self.cleaner.update_options(settings.options);
             self.throttle.set_limit(settings.bytes_per_second);
             let cleaned = self.cleaner.clean_filthiest(self);
-            self.cleaner.remove_replaced_files(clock::now());
+            self.cleaner.remove_replaced_files(clock::monotonic());
             match cleaned {
                 Some(cleaned) => self.note(index, &cleaned),
                 None => self.rest(index),
@@ -278,6 +279,10 @@ impl LogCleaning {
 impl Pace for LogCleaning {
     fn now(&self) -> Millis {
         clock::now()
+    }
+
+    fn monotonic(&self) -> Monotonic {
+        clock::monotonic()
     }
 
     fn did_io(&self, bytes: u64) {

@@ -53,11 +53,11 @@ impl Broker {
     pub(crate) async fn look_after_files(self: Arc<Self>) {
         let wait = self.duration(keys::LOG_FLUSH_SCHEDULER_INTERVAL_MS).min(FILES_INTERVAL_MAX);
         while self.sleep(wait).await {
-            self.log_manager.flush_overdue(clock::now());
+            self.log_manager.flush_overdue(clock::monotonic());
             if self.log_manager.has_old_files() {
                 let log_manager = Arc::clone(&self.log_manager);
                 // What cannot be removed is logged where it happens.
-                drop(file_work::begin(move || log_manager.remove_old_files(clock::now())).await);
+                drop(file_work::begin(move || log_manager.remove_old_files(clock::monotonic())).await);
             }
         }
     }

@@ -26,7 +26,7 @@ impl Broker {
         BufferPool::shared().shrink();
         let broker = Arc::clone(self);
         let release = move || {
-            let expired_bytes = broker.fetch_sessions.expire_large_sessions(clock::now());
+            let expired_bytes = broker.fetch_sessions.expire_large_sessions(clock::monotonic());
             if expired_bytes + broker.connections.budget().take_recent_peak_bytes() >= RELEASE_AFTER_BYTES {
                 release_free_memory();
             }

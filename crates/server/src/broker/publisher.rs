@@ -20,8 +20,8 @@ use super::live_configs::LiveConfigs;
 use super::replica_fetchers::ReplicaFetchers;
 use super::share_coordinator::ShareCoordinator;
 use super::share_partitions::SharePartitions;
+use super::topic_events;
 use super::transaction_coordinator::TransactionCoordinator;
-use crate::clock;
 use crate::config::{CordonedLogDirs, DynamicBrokerConfigs};
 use crate::net::limits::ConnectionRegistry;
 
@@ -57,11 +57,11 @@ impl ImagePublisher for BrokerPublisher {
 
 impl BrokerPublisher {
     fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
-        self.live.image.store(Arc::clone(image));
+        let before = self.live.image.swap(Arc::clone(image));
         self.lifecycle.image_changed(image, delta);
         if !self.is_loaded.swap(true, Ordering::AcqRel) {
             image.deleted_topics().for_each(|deleted| self.log_manager.keep_deleted(deleted.topic.id));
-            if self.replicas.load(image, clock::now()) {
+            if self.replicas.load(image) {
                 self.remove_deleted_later(self.delete_delay);
             }
             self.live.client_quotas.update(image);
@@ -70,10 +70,11 @@ impl BrokerPublisher {
             self.update_cordons(image);
             return;
         }
+        topic_events::log(&before, image, delta);
         let may_return = |topic: &&Arc<TopicImage>| image.deleted_topic(topic.id).is_some();
         let kept = delta.topics_deleted.iter().filter(may_return);
         kept.for_each(|topic| self.log_manager.keep_deleted(topic.id));
-        if self.replicas.apply(delta, clock::now()) {
+        if self.replicas.apply(delta) {
             self.remove_deleted_later(self.delete_delay);
         }
         let mut gone = delta.topics_gone.iter().filter(|topic| !may_return(topic)).peekable();

@@ -56,7 +56,7 @@ impl Places {
                 Some(load) if has_file => to_load.push((index, load)),
                 // There is nothing to read.
                 Some(load) => {
-                    load.run(&clock::now);
+                    load.run(&clock::read);
                     loaded(index);
                 }
                 None => {}
@@ -100,7 +100,7 @@ fn load_in_background<S: Shard>(
             loop {
                 let next = left.lock().pop();
                 let Some((partition, load)) = next else { return };
-                load.run(&clock::now);
+                load.run(&clock::read);
                 loaded(partition);
             }
         };

@@ -93,7 +93,7 @@ impl ShareCoordinator {
     /// Asks the shard of a share partition, which `request` is about.
     #[must_use]
     pub fn submit(&self, key: &SharePartitionKey, request: ShareRequest) -> Submitted<ShareResponse> {
-        self.runtime.submit(self.partition_for(key), clock::now(), request)
+        self.runtime.submit(self.partition_for(key), clock::read(), request)
     }
 
     /// The partition of `__share_group_state` that a share partition belongs to.
@@ -177,7 +177,7 @@ impl ShareCoordinator {
 
     /// Calls the shards when something of theirs is due, for ever.
     pub async fn run_timers(self: Arc<Self>) {
-        self.runtime.run_timers(clock::now).await;
+        self.runtime.run_timers(clock::read).await;
     }
 
     /// The broker stops: whoever waits is sent to the next coordinator.
@@ -200,7 +200,7 @@ impl ShareCoordinator {
         }
         for partition in self.runtime.partitions() {
             let request = ShareRequest::TopicsDeleted(topic_ids.clone());
-            drop(self.runtime.submit(partition, clock::now(), request));
+            drop(self.runtime.submit(partition, clock::read(), request));
         }
     }
 }

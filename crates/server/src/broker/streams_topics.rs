@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use controller::NewTopic;
 use coordinator::group::InternalTopic;
-use model::{ApiError, ErrorCode, Millis};
+use model::{ApiError, ErrorCode};
 use network::task;
 use parking_lot::Mutex;
+use timebase::Monotonic;
 
 use super::Broker;
 use crate::clock;
@@ -29,7 +30,7 @@ struct Topics {
 #[derive(Debug)]
 struct Failure {
     message: String,
-    until: Millis,
+    until: Monotonic,
 }
 
 impl Topics {
@@ -37,7 +38,7 @@ impl Topics {
     fn begin(
         &mut self,
         topics: Vec<InternalTopic>,
-        now: Millis,
+        now: Monotonic,
     ) -> (Vec<InternalTopic>, BTreeMap<Arc<str>, String>) {
         self.failed.retain(|_, failure| now < failure.until);
         let mut errors = BTreeMap::new();
@@ -52,7 +53,7 @@ impl Topics {
         (new, errors)
     }
 
-    fn end(&mut self, name: &Arc<str>, result: Result<(), ApiError>, until: Millis) {
+    fn end(&mut self, name: &Arc<str>, result: Result<(), ApiError>, until: Monotonic) {
         self.in_flight.remove(name);
         let Err(ApiError { code, message }) = result else { return };
         if code != ErrorCode::TopicAlreadyExists && self.failed.len() < TOPICS_MAX {
@@ -69,7 +70,7 @@ impl Broker {
         topics: Vec<InternalTopic>,
         retry_ms: i64,
     ) -> BTreeMap<Arc<str>, String> {
-        let (new, errors) = self.streams_topics.0.lock().begin(topics, clock::now());
+        let (new, errors) = self.streams_topics.0.lock().begin(topics, clock::monotonic());
         if !new.is_empty() {
             let broker = Arc::clone(self);
             task::spawn(async move {
@@ -79,7 +80,7 @@ impl Broker {
                     let topics = request.into_iter().map(new_topic).collect();
                     created.extend(broker.controller_channel.create_topics(topics).await);
                 }
-                let until = Millis(clock::now().0.saturating_add(retry_ms));
+                let until = clock::monotonic().plus_ms(retry_ms);
                 let mut topics = broker.streams_topics.0.lock();
                 names.iter().zip(created).for_each(|(name, result)| topics.end(name, result, until));
             });
@@ -127,13 +128,13 @@ mod tests {
     fn a_topic_is_made_once_and_after_a_failure_not_at_once_again() {
         let mut topics = Topics::default();
         let all = || vec![topic("a"), topic("b")];
-        let (new, errors) = topics.begin(all(), Millis(0));
+        let (new, errors) = topics.begin(all(), Monotonic(0));
         assert_eq!((new, errors.len()), (all(), 0));
-        assert!(topics.begin(all(), Millis(1)).0.is_empty(), "both are being made");
-        topics.end(&"a".into(), Err(ApiError::new(ErrorCode::InvalidConfig, "why")), Millis(10));
-        topics.end(&"b".into(), Err(ErrorCode::TopicAlreadyExists.into()), Millis(10));
-        let (new, errors) = topics.begin(all(), Millis(9));
+        assert!(topics.begin(all(), Monotonic(1)).0.is_empty(), "both are being made");
+        topics.end(&"a".into(), Err(ApiError::new(ErrorCode::InvalidConfig, "why")), Monotonic(10));
+        topics.end(&"b".into(), Err(ErrorCode::TopicAlreadyExists.into()), Monotonic(10));
+        let (new, errors) = topics.begin(all(), Monotonic(9));
         assert_eq!((new, errors), (vec![topic("b")], BTreeMap::from([("a".into(), "why".to_owned())])));
-        assert_eq!(topics.begin(all(), Millis(10)).0, [topic("a")]);
+        assert_eq!(topics.begin(all(), Monotonic(10)).0, [topic("a")]);
     }
 }

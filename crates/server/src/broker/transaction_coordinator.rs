@@ -97,13 +97,13 @@ impl TransactionCoordinator {
     /// Asks the shard of a transactional id.
     #[must_use]
     pub fn submit(&self, transactional_id: &str, request: TxnRequest) -> Submitted<TxnResponse> {
-        self.runtime.submit(self.partition_for(transactional_id), clock::now(), request)
+        self.runtime.submit(self.partition_for(transactional_id), clock::read(), request)
     }
 
     /// Asks every shard of this broker, also those that are still loading.
     #[must_use]
     pub fn submit_to_all(&self, request: &TxnRequest) -> Vec<Submitted<TxnResponse>> {
-        let now = clock::now();
+        let now = clock::read();
         let partitions = self.runtime.partitions().into_iter();
         partitions.map(|partition| self.runtime.submit(partition, now, request.clone())).collect()
     }
@@ -194,7 +194,7 @@ impl TransactionCoordinator {
 
     /// Calls the shards when something of theirs is due, for ever.
     pub async fn run_timers(self: Arc<Self>) {
-        self.runtime.run_timers(clock::now).await;
+        self.runtime.run_timers(clock::read).await;
     }
 
     /// The broker stops: whoever waits is sent to the next coordinator.
@@ -211,6 +211,7 @@ impl TransactionCoordinator {
             &self.runtime,
             |leader_epoch| {
                 TxnShard::new(self.shard_config.clone(), leader_epoch.0, Box::new(self.host.clone()))
+                    .with_clock_steps(clock::steps())
             },
             move |partition| loaded.add(partition),
         );

@@ -1,3 +1,5 @@
+use timebase::Monotonic;
+
 use super::*;
 
 fn key(partition: i32) -> FetchKey {
@@ -48,11 +50,11 @@ fn with_records() -> FetchOutcome {
 
 fn open(cache: &FetchSessionCache, partitions: i32) -> FetchContext {
     let wishes = (0..partitions).map(|index| (key(index), wish(0)));
-    cache.begin(request(0, 0), wishes, &[], Millis(0), || 5).unwrap()
+    cache.begin(request(0, 0), wishes, &[], Monotonic(0), || 5).unwrap()
 }
 
 fn next(cache: &FetchSessionCache, epoch: i32, wishes: &[(FetchKey, FetchWish)]) -> FetchContext {
-    cache.begin(request(5, epoch), wishes.to_vec(), &[], Millis(1), || 6).unwrap()
+    cache.begin(request(5, epoch), wishes.to_vec(), &[], Monotonic(1), || 6).unwrap()
 }
 
 /// Looks at what is due, finds `outcome` of each, and gives the partitions and whether the response has them.
@@ -124,7 +126,7 @@ fn a_slot_that_changed_hands_is_looked_at_once() {
 fn epochs_ids_and_topic_ids_are_checked() {
     let cache = cache_of(10);
     open(&cache, 2);
-    let begin = |request| cache.begin(request, vec![], &[], Millis(1), || 6).map(|_| ());
+    let begin = |request| cache.begin(request, vec![], &[], Monotonic(1), || 6).map(|_| ());
     assert_eq!(begin(request(5, 2)), Err(ErrorCode::InvalidFetchSessionEpoch));
     assert_eq!(begin(request(9, 1)), Err(ErrorCode::FetchSessionIdNotFound));
     let by_name = FetchMetadata { uses_topic_ids: false, ..request(5, 1) };
@@ -137,7 +139,7 @@ fn epochs_ids_and_topic_ids_are_checked() {
 fn forgetting_all_partitions_closes_the_session() {
     let cache = cache_of(10);
     open(&cache, 2);
-    let context = cache.begin(request(5, 1), vec![], &[key(0), key(1)], Millis(1), || 6).unwrap();
+    let context = cache.begin(request(5, 1), vec![], &[key(0), key(1)], Monotonic(1), || 6).unwrap();
     assert_eq!((context.session_id, cache.len()), (0, 0));
 }
 
@@ -146,7 +148,7 @@ fn a_full_cache_gives_up_only_stale_sessions() {
     let cache = cache_of(1);
     open(&cache, 2);
     let more = |now| {
-        cache.begin(request(0, 0), vec![(key(0), wish(0)); 1], &[], Millis(now), || 6).unwrap().session_id
+        cache.begin(request(0, 0), vec![(key(0), wish(0)); 1], &[], Monotonic(now), || 6).unwrap().session_id
     };
     assert_eq!(more(1), 0, "no room");
     assert_eq!(more(EVICTION_MS + 1), 6);
@@ -190,7 +192,7 @@ fn a_partition_that_there_is_not_waits_for_the_others() {
 /// Tries to open session `id`, and returns the id in the response.
 fn open_as(cache: &FetchSessionCache, id: i32, request: FetchMetadata, partitions: i32) -> i32 {
     let wishes = (0..partitions).map(|index| (key(index), wish(0)));
-    cache.begin(request, wishes, &[], Millis(0), || id).unwrap().session_id
+    cache.begin(request, wishes, &[], Monotonic(0), || id).unwrap().session_id
 }
 
 #[test]
@@ -209,7 +211,7 @@ fn a_session_cannot_have_far_more_partitions_than_the_cluster() {
     let cache = cache_of(10);
     let limited = |id, epoch| FetchMetadata { partitions_max: 3, ..request(id, epoch) };
     assert_eq!([4, 3].map(|partitions| open_as(&cache, 5, limited(0, 0), partitions)), [0, 5]);
-    let grown = cache.begin(limited(5, 1), [(key(3), wish(0))], &[], Millis(0), || 6);
+    let grown = cache.begin(limited(5, 1), [(key(3), wish(0))], &[], Monotonic(0), || 6);
     assert_eq!((grown.err(), cache.len()), (Some(ErrorCode::FetchSessionIdNotFound), 0));
 }
 
@@ -220,7 +222,7 @@ fn an_abandoned_session_expires_only_if_it_is_large() {
         [(1, 3000), (2, 3)].map(|(id, partitions)| open_as(&cache, id, request(0, 0), partitions)),
         [1, 2]
     );
-    assert_eq!(cache.expire_large_sessions(Millis(EVICTION_MS)), 0);
-    assert_eq!(cache.expire_large_sessions(Millis(EVICTION_MS + 1)), 3000 * 512);
+    assert_eq!(cache.expire_large_sessions(Monotonic(EVICTION_MS)), 0);
+    assert_eq!(cache.expire_large_sessions(Monotonic(EVICTION_MS + 1)), 3000 * 512);
     assert_eq!(cache.partition_count(), 3);
 }

@@ -26,7 +26,7 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 /// Old librdkafka switches features off where Produce does not begin at 0 (KAFKA-18659), though 0 to 2 are refused.
 const PRODUCE_ADVERTISED_MIN: i16 = 0;
 const SOFTWARE_NAMES_SINCE: i16 = 3;
-/// Only advertised where somebody receives what clients push, as with Kafka.
+/// Not advertised to every client, see `ClientTelemetry::is_offered_to`.
 const TELEMETRY: [ApiKey; 2] = [ApiKey::GetTelemetrySubscriptions, ApiKey::PushTelemetry];
 /// The id of a client that does not know which broker it talks to: it has a bootstrap address only.
 const NO_NODE: i32 = -1;
@@ -58,9 +58,12 @@ fn respond(context: &RequestContext, request: &ApiVersionsRequest) -> ApiVersion
         // Whatever it says the next time, it is the same client.
         context.origin.software.get_or_init(|| software.enter(&context.listener_name, name, version));
     }
+    let telemetry = &context.broker.live.telemetry;
+    let has_telemetry =
+        telemetry.is_offered_to(&request.client_software_name, &request.client_software_version);
     let api_keys = ApiKey::ALL
         .iter()
-        .filter(|api| context.broker.live.telemetry.is_offered || !TELEMETRY.contains(*api))
+        .filter(|api| has_telemetry || !TELEMETRY.contains(*api))
         .filter_map(|api| Some(advertised(*api, versions_served(*api, context.on_controller)?)))
         .collect();
     ApiVersionsResponse {

@@ -156,7 +156,7 @@ fn begin_session(context: &RequestContext, request: &FetchRequest) -> Result<Fet
         partitions_max: context.broker.image().partition_count() + UNKNOWN_PARTITIONS_MAX,
     };
     let next_id = || rand::random::<i32>() & i32::MAX;
-    context.broker.fetch_sessions.begin(metadata, wishes, &forgotten, clock::now(), next_id)
+    context.broker.fetch_sessions.begin(metadata, wishes, &forgotten, clock::monotonic(), next_id)
 }
 
 /// Read uncommitted and read committed.

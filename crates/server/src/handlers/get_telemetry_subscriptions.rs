@@ -26,7 +26,7 @@ pub(super) fn handle(
 ) -> GetTelemetrySubscriptionsResponse {
     let telemetry = &context.broker.live.telemetry;
     let id = if request.client_instance_id.is_zero() { new_id() } else { request.client_instance_id };
-    match telemetry.subscribe(id, caller(context), clock::now()) {
+    match telemetry.subscribe(id, caller(context), clock::monotonic()) {
         Ok(subscribed) => GetTelemetrySubscriptionsResponse {
             client_instance_id: subscribed.client_instance_id,
             subscription_id: subscribed.subscription_id,

@@ -21,7 +21,7 @@ pub(super) fn handle(context: &RequestContext, request: PushTelemetryRequest) ->
         len: request.metrics.len(),
     };
     let decode = || telemetry::decode(request.compression_type, &request.metrics, telemetry.push_bytes_max);
-    let taken = telemetry.push(push, caller(context), clock::now(), decode);
+    let taken = telemetry.push(push, caller(context), clock::monotonic(), decode);
     let error_code = taken.err().unwrap_or(ErrorCode::None).code();
     PushTelemetryResponse { error_code, ..PushTelemetryResponse::default() }
 }

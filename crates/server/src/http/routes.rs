@@ -68,13 +68,13 @@ async fn metrics(State(state): State<Arc<HttpState>>, dialect: Dialect) -> Respo
     let runtime = Handle::current();
     collected(move || {
         let broker = state.broker.get().map(|broker| &**broker);
-        state.scraper.scrape(dialect, broker, &runtime, clock::now())
+        state.scraper.scrape(dialect, broker, &runtime, clock::read())
     })
     .await
 }
 
 async fn clients(State(state): State<Arc<HttpState>>) -> Response {
-    collected(move || metrics::clients(state.broker.get().map(|broker| &**broker), clock::now())).await
+    collected(move || metrics::clients(state.broker.get().map(|broker| &**broker), clock::monotonic())).await
 }
 
 /// What takes a while is collected on a thread that serves nobody.

@@ -1,9 +1,11 @@
-//! A warning or an error that comes again and again is told once, and then how often it came.
+//! Rate-limits the log. A repeated warning or error is logged once, followed by a line with the number of repetitions.
 //!
 //! ```text
 //! line ──▶ new within ten seconds? ──yes──▶ log
 //!                                 └──no──▶ counted ──▶ after that time one line with the count
 //! ```
+//!
+//! Events (INFO lines whose target ends in `::events`) are all distinct, so only their number is limited.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt::{self, Write as _};
@@ -22,6 +24,9 @@ use tracing_subscriber::layer::Context;
 const INTERVAL: Duration = Duration::from_secs(10);
 /// Different lines that one place in the program has in that time. A disk that fails takes thousands of partitions with it.
 const LINES_MAX: usize = 20;
+/// Events that one call site may log in that time.
+const EVENTS_MAX: u32 = 100;
+const EVENT_TARGET_SUFFIX: &str = "::events";
 /// What is repeated of a message, in characters.
 const SHOWN_MAX: usize = 200;
 /// Of the lines that tell how often others came.
@@ -36,6 +41,7 @@ static BURSTS: Mutex<Option<HashMap<Identifier, Burst>>> = Mutex::new(None);
 struct Burst {
     since: Instant,
     lines: HashSet<u64>,
+    events: u32,
     /// Lines that were not told, and the first of them.
     again: u64,
     message: String,
@@ -50,7 +56,8 @@ impl<S: Subscriber> Layer<S> for Once {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let metadata = event.metadata();
         let is_exempt = || metadata.target() == OWN_TARGET || OTHERS.contains(&metadata.target());
-        if *metadata.level() > Level::WARN || is_exempt() {
+        let is_event = *metadata.level() == Level::INFO && metadata.target().ends_with(EVENT_TARGET_SUFFIX);
+        if (*metadata.level() > Level::WARN && !is_event) || is_exempt() {
             return true;
         }
         let mut line = Line::default();
@@ -58,13 +65,20 @@ impl<S: Subscriber> Layer<S> for Once {
         let mut bursts = BURSTS.lock();
         let bursts = bursts.get_or_insert_with(HashMap::new);
         let burst = bursts.entry(metadata.callsite()).or_insert_with(|| Burst::new(*metadata.level()));
-        burst.is_new(line)
+        if is_event { burst.admits_event(line) } else { burst.is_new(line) }
     }
 }
 
 impl Burst {
     fn new(level: Level) -> Self {
-        Self { since: Instant::now(), lines: HashSet::new(), again: 0, message: String::new(), level }
+        Self {
+            since: Instant::now(),
+            lines: HashSet::new(),
+            events: 0,
+            again: 0,
+            message: String::new(),
+            level,
+        }
     }
 
     fn is_new(&mut self, line: Line) -> bool {
@@ -72,11 +86,24 @@ impl Burst {
         if self.lines.len() < LINES_MAX && self.lines.insert(hash) {
             return true;
         }
+        self.suppress(line);
+        false
+    }
+
+    fn admits_event(&mut self, line: Line) -> bool {
+        if self.events < EVENTS_MAX {
+            self.events += 1;
+            return true;
+        }
+        self.suppress(line);
+        false
+    }
+
+    fn suppress(&mut self, line: Line) {
         if self.again == 0 {
             self.message = line.message;
         }
         self.again += 1;
-        false
     }
 }
 
@@ -96,6 +123,8 @@ pub fn tell_repetitions(is_end: bool) {
     for (again, message, level) in over {
         if level == Level::ERROR {
             tracing::error!(target: OWN_TARGET, again, "{message}");
+        } else if level == Level::INFO {
+            tracing::info!(target: OWN_TARGET, event = message.as_str(), suppressed = again, "log lines suppressed");
         } else {
             tracing::warn!(target: OWN_TARGET, again, "{message}");
         }

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use model::{Millis, Uuid};
+use model::Uuid;
 use telemetry::{Attribute, Client};
+use timebase::Monotonic;
 
 use super::families::{escaped, number};
 use crate::broker::Broker;
@@ -17,7 +18,7 @@ const LOST: &str = "ottla_telemetry_lost_total";
 type Samples = BTreeMap<String, f64>;
 
 /// Prometheus' text of what every client said last.
-pub(crate) fn clients(broker: Option<&Broker>, now: Millis) -> String {
+pub(crate) fn clients(broker: Option<&Broker>, now: Monotonic) -> String {
     let Some(broker) = broker else { return String::new() };
     let (clients, lost) = broker.live.telemetry.clients(now);
     let mut text = encode(&clients);
@@ -98,7 +99,6 @@ fn identifier(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use model::Millis;
     use telemetry::{Caller, Details, Point, Pushed, Receiver};
 
     use super::*;
@@ -108,7 +108,7 @@ mod tests {
         let mut receiver = Receiver::new(1000);
         let id = Uuid::from_u128(1 << 100);
         let details = Details { client_id: "app \"1\"\n".to_owned(), ..Details::default() };
-        receiver.subscribe(id, Caller { connection: 1, details }, Millis(0)).unwrap();
+        receiver.subscribe(id, Caller { connection: 1, details }, Monotonic(0)).unwrap();
         let point = |name: &str, value| Point {
             name: name.to_owned(),
             attributes: vec![
@@ -121,7 +121,8 @@ mod tests {
         };
         let pushed = Pushed { points: vec![point("a.b", 1.0), point("a_b", 2.0)], ..Pushed::default() };
         receiver.keep(id, Ok(pushed));
-        let clients: Vec<_> = receiver.clients(Millis(0)).map(|(id, client)| (id, client.clone())).collect();
+        let clients: Vec<_> =
+            receiver.clients(Monotonic(0)).map(|(id, client)| (id, client.clone())).collect();
         let text = encode(&clients);
         let expected = format!(
             "# TYPE a_b counter\na_b{{client_id=\"app \\\"1\\\"\\n\",client_instance_id=\"{id}\",topic=\"t\"}} 2\n"

@@ -1,6 +1,6 @@
 //! How fast counters grow, as Kafka's meters tell it: the newest counts most.
 
-use model::Millis;
+use timebase::Monotonic;
 
 const MINUTE_S: f64 = 60.0;
 const QUARTER_S: f64 = 900.0;
@@ -10,7 +10,7 @@ const STEP_MS: i64 = 1000;
 /// Of one counter, from look to look.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Meter {
-    last: Option<(Millis, u64)>,
+    last: Option<(Monotonic, u64)>,
     rates: Option<Rates>,
 }
 
@@ -24,7 +24,7 @@ pub(super) struct Rates {
 impl Meter {
     /// The rates, as the counter stands at `count` now. 0 until there was a look before.
     #[allow(clippy::cast_precision_loss)]
-    pub(super) fn look(&mut self, now: Millis, count: u64) -> Rates {
+    pub(super) fn look(&mut self, now: Monotonic, count: u64) -> Rates {
         let Some((at, before)) = self.last else {
             self.last = Some((now, count));
             return Rates::default();
@@ -55,11 +55,11 @@ mod tests {
     #[test]
     fn a_rate_follows_what_is_new_and_the_longer_one_more_slowly() {
         let mut meter = Meter::default();
-        assert_eq!(meter.look(Millis(0), 100), Rates::default());
-        assert_eq!(meter.look(Millis(10_000), 200), Rates { minute: 10.0, quarter: 10.0 });
-        assert_eq!(meter.look(Millis(10_500), 900).minute, 10.0, "too soon");
-        let Rates { minute, quarter } = meter.look(Millis(70_000), 200);
+        assert_eq!(meter.look(Monotonic(0), 100), Rates::default());
+        assert_eq!(meter.look(Monotonic(10_000), 200), Rates { minute: 10.0, quarter: 10.0 });
+        assert_eq!(meter.look(Monotonic(10_500), 900).minute, 10.0, "too soon");
+        let Rates { minute, quarter } = meter.look(Monotonic(70_000), 200);
         assert!((3.6..3.8).contains(&minute) && quarter > 9.0, "{minute} {quarter}");
-        assert_eq!(meter.look(Millis(100_000_000), 0).quarter, 0.0, "the counter began anew");
+        assert_eq!(meter.look(Monotonic(100_000_000), 0).quarter, 0.0, "the counter began anew");
     }
 }

@@ -17,8 +17,9 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{Millis, TopicPartition};
+use model::TopicPartition;
 use parking_lot::Mutex;
+use timebase::Now;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
@@ -72,7 +73,7 @@ impl Scraper {
         dialect: Dialect,
         broker: Option<&Broker>,
         runtime: &Handle,
-        now: Millis,
+        now: Now,
     ) -> String {
         let mut memory = self.memory.lock();
         let started = Instant::now();
@@ -80,21 +81,21 @@ impl Scraper {
         families.set(catalog::BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1);
         families.set(catalog::BROKER_STATE, &[], state(broker));
         if let Some(broker) = broker {
-            requests::collect(broker, &mut memory, now, &mut families);
+            requests::collect(broker, &mut memory, now.monotonic, &mut families);
             resources::collect(broker, &mut families);
             quotas::collect(broker, &mut families);
-            topics::collect(broker, &mut memory, now, &mut families);
-            cluster::collect(broker, &mut memory.quorum, now, &mut families);
-            cleaner::collect(broker, now, &mut families);
+            topics::collect(broker, &mut memory, now.monotonic, &mut families);
+            cluster::collect(broker, &mut memory.quorum, now.monotonic, &mut families);
+            cleaner::collect(broker, now.wall, &mut families);
             tiered::collect(broker, &mut families);
             // Groups are copied, and the times of records looked up: not for who has no name for them.
             if families.has(catalog::GROUP_MEMBERS) {
-                groups::collect(broker, &mut memory, now, &mut families);
+                groups::collect(broker, &mut memory, now.wall, &mut families);
                 shares::collect(broker, &mut families);
                 transactions::collect(broker, &mut memory, now, &mut families);
             }
         }
-        process::collect(runtime, &mut memory, now, &mut families);
+        process::collect(runtime, &mut memory, now.wall, &mut families);
         families.set(catalog::SCRAPE_SECONDS, &[], memory.took.as_secs_f64());
         let text = families.encode();
         memory.took = started.elapsed();

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use model::Millis;
+use timebase::Monotonic;
 
 use network::counters::histogram::Counted;
 
@@ -13,12 +13,12 @@ const STEP_MS: i64 = 60_000;
 
 /// The looks of the last minutes, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Window(VecDeque<(Millis, Counted)>);
+pub(super) struct Window(VecDeque<(Monotonic, Counted)>);
 
 impl Window {
     /// What of `counted`, seen `now`, came within the window; all of it until the first look has become old.
-    pub(super) fn look(&mut self, now: Millis, counted: &Counted) -> Counted {
-        let age = |taken: &Millis| now.0.saturating_sub(taken.0);
+    pub(super) fn look(&mut self, now: Monotonic, counted: &Counted) -> Counted {
+        let age = |taken: &Monotonic| now.0.saturating_sub(taken.0);
         // One look that is old enough is where the window begins.
         while self.0.get(1).is_some_and(|(taken, _)| age(taken) >= LENGTH_MS) {
             self.0.pop_front();
@@ -48,7 +48,7 @@ mod tests {
             (0..record).for_each(|_| histogram.record(Duration::from_micros(1)));
             let mut counted = Counted::default();
             histogram.add_to(&mut counted);
-            window.look(Millis(now), &counted).count()
+            window.look(Monotonic(now), &counted).count()
         };
         assert_eq!(look(0, 5), 5);
         assert_eq!(look(1000, 1), 6);
@@ -63,7 +63,7 @@ mod tests {
     fn looks_that_are_kept_are_bounded() {
         let mut window = Window::default();
         for now in 0..2000 {
-            window.look(Millis(now * 1000), &Counted::default());
+            window.look(Monotonic(now * 1000), &Counted::default());
         }
         assert!(window.0.len() <= 7, "{}", window.0.len());
     }

@@ -26,6 +26,8 @@ pub(super) fn controller_options(
         metadata_log_dir: config.metadata_log_dir(),
         fs: log_manager.metadata_fs(),
         clock: clock::now,
+        monotonic_clock: clock::monotonic,
+        clock_steps: clock::steps(),
         num_partitions: config.get_int(keys::NUM_PARTITIONS),
         default_replication_factor: i16::try_from(config.get_int(keys::DEFAULT_REPLICATION_FACTOR))
             .unwrap_or(1),

@@ -132,7 +132,15 @@ fn recover_in_background(config: &Config, replicas: &Arc<ReplicaManager>, log_ma
         let reports = log_manager.recover(threads, &known, clock::now());
         let bytes_checked: u64 = reports.iter().map(|(_, report)| report.bytes_checked).sum();
         let bytes_cut: u64 = reports.iter().map(|(_, report)| report.bytes_cut).sum();
-        tracing::info!(logs = reports.len(), bytes_checked, bytes_cut, "logs recovered");
+        if !reports.is_empty() {
+            // A log that a request opens first is recovered there and not counted. `bytes_cut` includes preallocated space.
+            tracing::info!(
+                logs = reports.len(),
+                bytes_checked,
+                bytes_cut,
+                "logs recovered in the background"
+            );
+        }
     };
     file_work::begin(recover);
 }

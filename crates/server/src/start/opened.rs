@@ -205,6 +205,7 @@ fn replica_manager(
     live: &Arc<LiveConfigs>,
 ) -> ReplicaManager {
     ReplicaManager::new(Arc::new(Host {
+        monotonic_clock: crate::clock::monotonic,
         remote: OnceLock::new(),
         node_id: BrokerId(config.node_id()),
         log_manager: Arc::clone(log_manager),

@@ -4,19 +4,30 @@ use std::cell::Cell;
 
 use model::Millis;
 use storage::log_manager::Random;
+use timebase::{Monotonic, Now};
 
 thread_local! {
     static NOW: Cell<i64> = const { Cell::new(0) };
+    static SKEW_MS: Cell<i64> = const { Cell::new(0) };
     static IDS: Cell<u64> = const { Cell::new(1) };
 }
 
-/// What the clock of the node says that is about to do something.
-pub(super) fn set_clock(now: i64) {
+/// Sets the clocks of the node that acts next. Its wall clock is `skew_ms` ahead of the true time `now`.
+pub(super) fn set_clock(now: i64, skew_ms: i64) {
     NOW.set(now);
+    SKEW_MS.set(skew_ms);
 }
 
 pub(super) fn clock() -> Millis {
-    Millis(NOW.get())
+    Millis(NOW.get() + SKEW_MS.get())
+}
+
+pub(super) fn monotonic_clock() -> Monotonic {
+    Monotonic(NOW.get())
+}
+
+pub(super) fn clocks() -> Now {
+    Now { wall: clock(), monotonic: monotonic_clock() }
 }
 
 pub(super) fn seed_ids(seed: u64) {

@@ -8,7 +8,7 @@ use coordinator::group::{
 };
 use model::{ErrorCode, LeaderEpoch, Offset, Uuid};
 
-use super::chance::clock;
+use super::chance::clocks;
 use super::coordinators::outcome;
 use super::transactors::PARTITIONS;
 use super::wire::Message;
@@ -131,7 +131,7 @@ impl World {
         }
         self.trace.note(self.now, format_args!("{node} is asked by group {client}, {number}: {request:?}"));
         let process = self.process(node);
-        let asked = process.groups.submit(partition, clock(), request);
+        let asked = process.groups.submit(partition, clocks(), request);
         let topic = process.replicas.topic(CONSUMER_OFFSETS);
         let epoch = topic.as_ref().and_then(|topic| topic.partition(partition)).map(|it| it.leader().1);
         let leads = topic.zip(epoch).is_some_and(|(topic, epoch)| {

@@ -25,7 +25,7 @@ use storage::log::AppendError;
 use storage::validate::ValidBatch;
 use tokio::time::Instant;
 
-use super::chance::{clock, random};
+use super::chance::{clock, clocks, random};
 use super::committers::CONSUMER_OFFSETS;
 use super::process::{Live, Process};
 use super::transactors::TRANSACTED;
@@ -125,7 +125,7 @@ impl World {
 
     fn ask_for_markers(&mut self, node: usize, partition: i32) {
         let process = self.process(node);
-        let asked = process.transactions.submit(partition, clock(), TxnRequest::NextMarkers);
+        let asked = process.transactions.submit(partition, clocks(), TxnRequest::NextMarkers);
         if let Submitted::Done(Err(ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress)) = asked
         {
             // A new load asks anew.
@@ -143,7 +143,7 @@ impl World {
         asker: Asker,
     ) {
         let process = self.process(to.0);
-        let asked = process.transactions.submit(partition, clock(), request);
+        let asked = process.transactions.submit(partition, clocks(), request);
         process.asked.push((Purpose::Answer(asker, from), Box::pin(outcome(asked))));
     }
 
@@ -220,7 +220,7 @@ impl World {
         process.endings.retain_mut(|ending| {
             if ending.left.is_empty() {
                 let written = TxnRequest::MarkersWritten(ending.markers.id.clone());
-                let told = transactions.submit(ending.partition, clock(), written);
+                let told = transactions.submit(ending.partition, clocks(), written);
                 return matches!(told, Submitted::Done(Err(_)));
             }
             if now - ending.sent_at >= MARKER_TIMEOUT_MS {
@@ -297,7 +297,7 @@ fn follow<S: Shard>(
         }
         let Some(replica) = process.partition((topic.id, index)) else { continue };
         if let Some(load) = runtime.start_load(index, epoch, Arc::new(Writer(replica)), shard(epoch)) {
-            load.run(&clock);
+            load.run(&clocks);
             loaded.push(index);
         }
     }

@@ -60,7 +60,7 @@ impl World {
     }
 
     pub(super) fn set_clock_of(&self, node: usize) {
-        set_clock(self.now + self.nodes[node].skew_ms);
+        set_clock(self.now, self.nodes[node].skew_ms);
     }
 
     pub(super) fn timer_after(&mut self, ms: i64, (node, life): Place, timer: Timer) {
@@ -224,9 +224,9 @@ impl World {
         process.replicas.flush_leftovers();
         process.log_manager.remove_deleted();
         process.placed.extend(process.log_manager.take_placed());
-        process.transactions.expire(super::chance::clock());
-        process.groups.expire(super::chance::clock());
-        process.share_states.expire(super::chance::clock());
+        process.transactions.expire(super::chance::clocks());
+        process.groups.expire(super::chance::clocks());
+        process.share_states.expire(super::chance::clocks());
         if process.transactions.has_failed_loads()
             || process.groups.has_failed_loads()
             || process.share_states.has_failed_loads()

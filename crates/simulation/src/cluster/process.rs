@@ -29,7 +29,7 @@ use storage::log::LogConfig;
 use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Placed};
 use storage::sim_fs::SimFs;
 
-use super::chance::{RandomIds, clock, random};
+use super::chance::{RandomIds, clock, monotonic_clock, random};
 use super::committers::{AskedGroup, CONSUMER_OFFSETS};
 use super::coordinators::{AppendedMarker, Asked, Ending, Purpose, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use super::share_states::AskedState;
@@ -122,6 +122,7 @@ impl Process {
         let log_manager = Arc::new(LogManager::open(Arc::new(disk.clone()), options)?);
         let live = Arc::new(Live { image: Mutex::default(), settings });
         let replicas = Arc::new(ReplicaManager::new(Arc::new(Host {
+            monotonic_clock,
             remote: std::sync::OnceLock::new(),
             node_id: id,
             log_manager: Arc::clone(&log_manager),
@@ -258,6 +259,8 @@ fn controller_options(id: BrokerId, disk: &SimFs, settings: Settings) -> Control
         metadata_log_dir: Path::new(LOG_DIR).to_owned(),
         fs: Arc::new(disk.clone()),
         clock,
+        monotonic_clock,
+        clock_steps: Arc::default(),
         random,
         num_partitions: 1,
         default_replication_factor: 3,
@@ -329,9 +332,9 @@ impl ImagePublisher for Publisher {
     fn publish(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
         *self.live.image.lock() = Arc::clone(image);
         if self.is_loaded.swap(true, Ordering::AcqRel) {
-            self.replicas.apply(delta, clock());
+            self.replicas.apply(delta);
         } else {
-            self.replicas.load(image, clock());
+            self.replicas.load(image);
         }
     }
 }

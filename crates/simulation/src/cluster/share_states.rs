@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 use coordinator::share::{ShareRequest, ShareResponse};
 use model::ErrorCode;
 
-use super::chance::clock;
+use super::chance::clocks;
 use super::coordinators::outcome;
 use super::wire::{Message, StateAsker};
 use super::{Event, Place, World};
@@ -31,7 +31,7 @@ impl World {
             return;
         }
         let process = self.process(to.0);
-        let answer = Box::pin(outcome(process.share_states.submit(0, clock(), request)));
+        let answer = Box::pin(outcome(process.share_states.submit(0, clocks(), request)));
         process.asked_states.push(AskedState { from, asker, number, answer });
     }
 

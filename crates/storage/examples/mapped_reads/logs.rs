@@ -14,6 +14,7 @@ use storage::log_manager::{LogManagerOptions, Random};
 use storage::validate::ValidBatch;
 use storage::{Log, LogConfig, LogManager, OpenHint};
 use tempfile::TempDir;
+use timebase::Monotonic;
 
 use crate::timing::{Cost, repeat, timed, timed_serving};
 
@@ -126,6 +127,10 @@ struct Unthrottled;
 impl Pace for Unthrottled {
     fn now(&self) -> Millis {
         NOW
+    }
+
+    fn monotonic(&self) -> Monotonic {
+        Monotonic(0)
     }
 
     fn did_io(&self, _: u64) {}

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use model::{Millis, Offset, TopicPartition, Uuid};
 use parking_lot::{Mutex, RwLock};
+use timebase::Monotonic;
 
 use super::candidate::Candidate;
 use super::run::{Run, RunOptions, RunOutcome, RunStats};
@@ -45,8 +46,8 @@ pub struct CleanedLog {
     pub end_offset: Offset,
     pub stats: RunStats,
     pub candidate: Candidate,
-    pub started: Millis,
-    pub ended: Millis,
+    pub started: Monotonic,
+    pub ended: Monotonic,
 }
 
 /// Logs of a directory that are left alone because compacting them failed.
@@ -82,7 +83,7 @@ struct State {
     under_way: HashSet<TopicPartition>,
     set_aside: HashMap<TopicPartition, SetAside>,
     /// Files of replaced segments, and when they may go.
-    doomed: Vec<(Millis, Vec<PathBuf>)>,
+    doomed: Vec<(Monotonic, Vec<PathBuf>)>,
     report: CleanerReport,
 }
 
@@ -93,7 +94,7 @@ struct SetAside {
     dir: PathBuf,
     dirty_bytes: u64,
     /// `None`: not before the next start.
-    retry_at: Option<Millis>,
+    retry_at: Option<Monotonic>,
 }
 
 impl LogCleaner {
@@ -126,14 +127,14 @@ impl LogCleaner {
 
     /// Compacts the log that needs it most, if any does. Slow; meant for a thread of its own, of which there may be several.
     pub fn clean_filthiest(&self, pace: &dyn Pace) -> Option<CleanedLog> {
-        let (log, candidate) = self.choose(pace.now())?;
+        let (log, candidate) = self.choose(pace)?;
         let cleaned = self.clean(&log, candidate, pace);
         self.state.lock().under_way.remove(log.partition());
         cleaned
     }
 
     /// Removes files of replaced segments whose time has come.
-    pub fn remove_replaced_files(&self, now: Millis) {
+    pub fn remove_replaced_files(&self, now: Monotonic) {
         let due: Vec<_> = self.state.lock().doomed.extract_if(.., |(at, _)| *at <= now).collect();
         for path in due.into_iter().flat_map(|(_, paths)| paths) {
             match self.logs.fs().remove_file(&path) {
@@ -146,7 +147,8 @@ impl LogCleaner {
     }
 
     /// The log with the largest dirty ratio of those whose compaction is due; one that is overdue needs no ratio.
-    fn choose(&self, now: Millis) -> Option<(Arc<ManagedLog>, Candidate)> {
+    fn choose(&self, pace: &dyn Pace) -> Option<(Arc<ManagedLog>, Candidate)> {
+        let (now, monotonic) = (pace.now(), pace.monotonic());
         let logs = self.logs.open_logs();
         let mut state = self.state.lock();
         let ids: HashMap<&TopicPartition, Uuid> =
@@ -157,7 +159,7 @@ impl LogCleaner {
         let (mut max_dirty_ratio, mut max_compaction_delay_ms) = (0f64, 0);
         for log in &logs {
             let aside = state.set_aside.get(log.partition());
-            let is_aside = aside.is_some_and(|aside| aside.retry_at.is_none_or(|at| at > now));
+            let is_aside = aside.is_some_and(|aside| aside.retry_at.is_none_or(|at| at > monotonic));
             if is_aside || state.under_way.contains(log.partition()) || log.dir().is_offline() {
                 continue;
             }
@@ -205,13 +207,13 @@ impl LogCleaner {
             read_bytes: usize::try_from(read_bytes).unwrap_or(1 << 20),
             seed: self.seed,
         };
-        let started = pace.now();
+        let started = pace.monotonic();
         let mut run = Run::new(log, run_options, pace);
         let outcome = run.clean(&candidate);
         let doomed = std::mem::take(&mut run.doomed);
         if !doomed.is_empty() {
             let delay = log.lock().map_or(0, |log| log.config().file_delete_delay_ms);
-            let due = Millis(pace.now().0.saturating_add(delay));
+            let due = pace.monotonic().plus_ms(delay);
             self.state.lock().doomed.push((due, doomed));
         }
         let noted = outcome.and_then(|RunOutcome { end_offset, stats }| {
@@ -222,7 +224,7 @@ impl LogCleaner {
                 stats,
                 candidate,
                 started,
-                ended: pace.now(),
+                ended: pace.monotonic(),
             })
         });
         match noted {
@@ -231,7 +233,7 @@ impl LogCleaner {
                 Some(cleaned)
             }
             Err(error) => {
-                self.failed(log, &candidate, &error, pace.now());
+                self.failed(log, &candidate, &error, pace.monotonic());
                 None
             }
         }
@@ -239,7 +241,7 @@ impl LogCleaner {
 
     /// A log that was changed or deleted meanwhile is looked at again; every other one is set aside, so that the rest goes
     /// on.
-    fn failed(&self, log: &Arc<ManagedLog>, candidate: &Candidate, error: &CleanError, now: Millis) {
+    fn failed(&self, log: &Arc<ManagedLog>, candidate: &Candidate, error: &CleanError, now: Monotonic) {
         let CleanError::Storage(storage) = error else { return };
         log.check_disk(storage);
         let is_full = storage.is_full_disk();
@@ -253,7 +255,7 @@ impl LogCleaner {
             topic_id: log.topic_id(),
             dir: log.dir().path().to_owned(),
             dirty_bytes: candidate.dirty_bytes,
-            retry_at: is_full.then(|| Millis(now.0.saturating_add(RETRY_MS))),
+            retry_at: is_full.then(|| now.plus_ms(RETRY_MS)),
         };
         self.state.lock().set_aside.insert(log.partition().clone(), aside);
     }

@@ -158,7 +158,9 @@ impl LogManager {
         let journaled = dir.journaled(partition);
         if !journaled.is_empty() {
             let appended = log.append_journaled(&journaled, now).map_err(failed)?;
-            tracing::info!(%partition, appended, "batches taken from the flush journal");
+            if appended > 0 {
+                tracing::info!(%partition, appended, "batches taken from the flush journal");
+            }
         }
         let log = ManagedLog::new(log, partition.clone(), Arc::clone(dir), dir.high_watermark(partition));
         // Older versions left batches behind gaps to the journal.

@@ -6,8 +6,9 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Weak};
 
-use model::{Millis, Offset, TopicPartition, Uuid};
+use model::{Offset, TopicPartition, Uuid};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard, RwLock};
+use timebase::Monotonic;
 
 use super::log_dir::LogDir;
 use crate::flush::{FlushHandle, FlushTarget};
@@ -32,7 +33,7 @@ pub struct ManagedLog {
     /// Where the log ended when `maintain` looked last.
     end_at_last_look: AtomicI64,
     /// Where the unflushed records began that `flush_if_overdue` saw, and when it saw them first.
-    unflushed: Mutex<Option<(Offset, Millis)>>,
+    unflushed: Mutex<Option<(Offset, Monotonic)>>,
 }
 
 /// The owner of a log, as storage sees it. Called on one of the flusher's threads, without a lock.
@@ -231,7 +232,7 @@ impl ManagedLog {
     }
 
     /// Has the log flushed if records have waited for it as long as `flush.ms` allows.
-    pub(super) fn flush_if_overdue(self: &Arc<Self>, now: Millis) {
+    pub(super) fn flush_if_overdue(self: &Arc<Self>, now: Monotonic) {
         let Ok(log) = self.lock() else { return };
         let flush_ms = log.config().flush_ms;
         let (recovery_point, end) = (log.durable_end(), log.log_end_offset());
@@ -240,7 +241,7 @@ impl ManagedLog {
         match *unflushed {
             _ if recovery_point == end => *unflushed = None,
             Some((from, since)) if from == recovery_point => {
-                if now.0.saturating_sub(since.0) >= flush_ms {
+                if now.ms_since(since) >= flush_ms {
                     self.request_flush();
                 }
             }

@@ -7,8 +7,8 @@
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use model::Millis;
 use parking_lot::Mutex;
+use timebase::Monotonic;
 
 use super::LogManager;
 use crate::log::PutAside;
@@ -26,7 +26,7 @@ struct Waiting {
     files: Vec<PathBuf>,
     delay_ms: i64,
     /// `None` until the next look, from which the delay counts.
-    due: Option<Millis>,
+    due: Option<Monotonic>,
 }
 
 impl OldFiles {
@@ -51,11 +51,11 @@ impl LogManager {
 
     /// Removes the files of deleted segments that have waited long enough. To be called every second or so. Returns how
     /// many were removed.
-    pub fn remove_old_files(&self, now: Millis) -> usize {
+    pub fn remove_old_files(&self, now: Monotonic) -> usize {
         let due: Vec<Waiting> = {
             let mut waiting = self.old_files.waiting.lock();
             for entry in waiting.iter_mut() {
-                entry.due.get_or_insert(Millis(now.0.saturating_add(entry.delay_ms)));
+                entry.due.get_or_insert(now.plus_ms(entry.delay_ms));
             }
             waiting.extract_if(.., |entry| entry.due <= Some(now)).collect()
         };

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use model::{Millis, Offset, TopicPartition};
+use timebase::Monotonic;
 
 use super::managed_log::ManagedLog;
 use super::recover::Known;
@@ -128,7 +129,7 @@ impl LogManager {
     }
 
     /// Has the logs flushed whose records have waited as long as `flush.ms` allows. To be called every second or so.
-    pub fn flush_overdue(&self, now: Millis) {
+    pub fn flush_overdue(&self, now: Monotonic) {
         use std::sync::atomic::Ordering::Relaxed;
         if self.has_flush_times.load(Relaxed) {
             self.open_logs().iter().for_each(|log| log.flush_if_overdue(now));

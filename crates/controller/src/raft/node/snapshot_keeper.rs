@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use storage::fs::serving::may_wait;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 
 use super::{RaftError, RaftNode};
 use crate::raft::snapshot::{SnapshotFiles, SnapshotId, SnapshotOptions, StoredSnapshot};
@@ -68,7 +69,7 @@ impl RaftNode {
     async fn keep_snapshots(self) {
         let keeper = Arc::clone(&self.keeper);
         let interval = keeper.look_interval();
-        let (mut last, mut has_failed) = ((keeper.clock)(), false);
+        let (mut last, mut has_failed) = (Instant::now(), false);
         loop {
             tokio::select! {
                 () = keeper.stop.notified() => return,
@@ -76,8 +77,9 @@ impl RaftNode {
                 () = self.state_machine.grown(keeper.options.bytes_between_max), if !has_failed => {}
                 () = tokio::time::sleep(interval) => {}
             }
-            let now = (keeper.clock)();
-            if keeper.options.is_due(self.state_machine.bytes_since_snapshot(), now.0 - last.0) {
+            let now = Instant::now();
+            let elapsed_ms = i64::try_from((now - last).as_millis()).unwrap_or(i64::MAX);
+            if keeper.options.is_due(self.state_machine.bytes_since_snapshot(), elapsed_ms) {
                 let made = self.make_snapshot().await;
                 has_failed = made.is_err();
                 match made {
@@ -97,12 +99,13 @@ impl RaftNode {
         let Some(snapshot) = self.state_machine.state() else { return Ok(()) };
         let last = snapshot.meta.last_log_id;
         let Some(id) = last.as_ref().and_then(SnapshotId::of) else { return Ok(()) };
-        let (files, clock) = (Arc::clone(&self.keeper.files), self.keeper.clock);
+        let files = Arc::clone(&self.keeper.files);
         let written = snapshot.clone();
-        let began = clock();
+        let began = Instant::now();
         let stored = tokio::task::spawn_blocking(may_wait(move || files.store(id, &written))).await;
         let StoredSnapshot { bytes, .. } = stored.map_err(io::Error::other)??;
-        let (end_offset, took_ms) = (id.end_offset.0, clock().0 - began.0);
+        let (end_offset, took_ms) =
+            (id.end_offset.0, u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX));
         tracing::info!(end_offset, epoch = id.epoch.0, bytes, took_ms, "metadata snapshot written");
         self.state_machine.written(snapshot, bytes_in_it);
         self.raft.trigger().snapshot().await.map_err(raft_error)?;

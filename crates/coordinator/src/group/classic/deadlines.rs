@@ -8,18 +8,18 @@ impl ClassicGroup {
     pub(in crate::group) fn entry_came_up(&mut self, step: &mut Step<'_>, entry: &Entry) {
         match &entry.timer {
             Timer::Join => {
-                if self.join_deadline.fires(step.now, entry, step.timers) {
+                if self.join_deadline.fires(step.now.monotonic, entry, step.timers) {
                     self.join_deadline_passed(step);
                 }
             }
             Timer::Sync => {
-                if self.sync_deadline.fires(step.now, entry, step.timers) {
+                if self.sync_deadline.fires(step.now.monotonic, entry, step.timers) {
                     self.sync_deadline_passed(step);
                 }
             }
             Timer::Session(member_id) => {
                 let deadline = self.session_deadline(member_id);
-                if deadline.is_some_and(|deadline| deadline.fires(step.now, entry, step.timers)) {
+                if deadline.is_some_and(|deadline| deadline.fires(step.now.monotonic, entry, step.timers)) {
                     self.session_expired(step, member_id);
                 }
             }

@@ -7,6 +7,7 @@ use model::{ErrorCode, Millis};
 use protocol::Str;
 use protocol::messages::join_group::{JoinGroupRequestProtocol, JoinGroupResponse, JoinGroupResponseMember};
 use protocol::messages::sync_group::SyncGroupResponse;
+use timebase::Now;
 
 use super::member::{Member, Waiting};
 use super::state::State;
@@ -57,11 +58,11 @@ pub(super) struct InitialDelay {
 }
 
 impl ClassicGroup {
-    pub(in crate::group) fn new(group_id: Arc<str>, now: Millis) -> Self {
+    pub(in crate::group) fn new(group_id: Arc<str>, now: Now) -> Self {
         Self {
             group_id,
             state: State::Empty,
-            state_timestamp: Some(now),
+            state_timestamp: Some(now.wall),
             protocol_type: None,
             protocol_name: None,
             generation_id: 0,
@@ -85,9 +86,9 @@ impl ClassicGroup {
         self.state == State::Empty && self.pending_members.is_empty() && self.recorded_generation_id.is_none()
     }
 
-    pub(super) fn transition_to(&mut self, state: State, now: Millis) {
+    pub(super) fn transition_to(&mut self, state: State, now: Now) {
         self.state = state;
-        self.state_timestamp = Some(now);
+        self.state_timestamp = Some(now.wall);
     }
 
     pub(super) fn is_leader(&self, member_id: &str) -> bool {
@@ -229,7 +230,7 @@ impl ClassicGroup {
     /// Gives a member its full session timeout from now.
     pub(super) fn reset_session(&mut self, step: &mut Step<'_>, member_id: &Arc<str>) {
         if let Some(member) = self.members.get_mut(member_id) {
-            let due = Millis(step.now.0 + i64::from(member.session_timeout_ms));
+            let due = step.now.deadline_in(member.session_timeout_ms);
             let timer = Timer::Session(Arc::clone(member_id));
             step.timers.set(&mut member.session, due, &self.group_id, timer);
         }

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::{ErrorCode, Millis};
+use model::ErrorCode;
 
 use super::group::ClassicGroup;
 use super::member::{Member, Waiting, copy_protocols};
 use super::record;
 use super::state::State;
 use crate::group::GroupResponse;
+use crate::group::event_log::{Cause, Eviction, Reason};
 use crate::group::join::Join;
 use crate::group::responses::join_error;
 use crate::group::step::Step;
@@ -21,6 +22,11 @@ use crate::group::timers::{Deadline, Timer};
 const NEW_MEMBER_JOIN_TIMEOUT_MS: i64 = 5 * 60 * 1_000;
 
 impl Join {
+    /// Returns this request as the cause of a rebalance.
+    pub(super) fn cause<'a>(&'a self, reason: Reason, member_id: &'a str) -> Cause<'a> {
+        Cause { client_reason: self.request.reason.as_deref(), ..reason.by(member_id) }
+    }
+
     /// What the request says about the member.
     pub(super) fn update(&self, member: &mut Member) {
         member.protocols = copy_protocols(&self.request.protocols);
@@ -39,6 +45,7 @@ impl ClassicGroup {
     ) {
         let member_id = &*join.request.member_id;
         if !self.accepts_joining_member(member_id, step.config.max_size) {
+            self.log_eviction(member_id, Eviction::GroupFull);
             self.remove_waiting(step, member_id);
             step.reply(join.ticket, GroupResponse::JoinGroup(join_error("", ErrorCode::GroupMaxSizeReached)));
             // Perhaps it was the only one that the others still waited for.
@@ -84,7 +91,7 @@ impl ClassicGroup {
             }
         } else if join.requires_known_member_id {
             let mut deadline = Deadline::default();
-            let due = Millis(step.now.0 + i64::from(join.request.session_timeout_ms));
+            let due = step.now.deadline_in(join.request.session_timeout_ms);
             step.timers.set(&mut deadline, due, &self.group_id, Timer::Session(Arc::clone(member_id)));
             self.pending_members.insert(Arc::clone(member_id), deadline);
             let response = join_error(member_id, ErrorCode::MemberIdRequired);
@@ -118,7 +125,8 @@ impl ClassicGroup {
                 step.reply_when_committed(join.ticket, GroupResponse::JoinGroup(response));
             }
             State::PreparingRebalance { .. } | State::CompletingRebalance | State::Stable => {
-                self.update_member(step, join);
+                let reason = if is_unchanged { Reason::MemberRejoined } else { Reason::MemberChanged };
+                self.update_member(step, join, reason);
             }
             State::Empty => {
                 let response = join_error(member_id, ErrorCode::UnknownMemberId);
@@ -136,7 +144,7 @@ impl ClassicGroup {
         }
         // The entry of a pending member goes stale: this is a longer deadline.
         let mut session = self.pending_members.remove(member_id).unwrap_or_default();
-        let due = Millis(step.now.0 + NEW_MEMBER_JOIN_TIMEOUT_MS);
+        let due = step.now.deadline_in(NEW_MEMBER_JOIN_TIMEOUT_MS);
         step.timers.set(&mut session, due, &self.group_id, Timer::Session(Arc::clone(member_id)));
         let member = Member {
             group_instance_id: join.request.group_instance_id.as_deref().map(Arc::from),
@@ -152,10 +160,10 @@ impl ClassicGroup {
             session,
         };
         self.insert(member_id, member);
-        self.maybe_prepare_rebalance(step);
+        self.maybe_prepare_rebalance(step, join.cause(Reason::MemberJoined, member_id));
     }
 
-    fn update_member(&mut self, step: &mut Step<'_>, join: &Join) {
+    fn update_member(&mut self, step: &mut Step<'_>, join: &Join, reason: Reason) {
         let Some(member_id) = self.member_key(&join.request.member_id) else { return };
         // It asks again: nobody listens for the answer to the first request.
         self.complete_join(step, &member_id, join_error(&member_id, ErrorCode::RebalanceInProgress));
@@ -164,6 +172,6 @@ impl ClassicGroup {
             join.update(member);
             member.waits_for = Waiting::Join(join.ticket);
         });
-        self.maybe_prepare_rebalance(step);
+        self.maybe_prepare_rebalance(step, join.cause(reason, &member_id));
     }
 }

@@ -10,6 +10,7 @@ use protocol::messages::leave_group::{
 use super::group::ClassicGroup;
 use super::state::State;
 use crate::group::GroupResponse;
+use crate::group::event_log::{Cause, Eviction, Reason};
 use crate::group::step::Step;
 use crate::shard::Ticket;
 
@@ -25,13 +26,20 @@ impl ClassicGroup {
             let error = self.leave_one(step, identity).err().unwrap_or(ErrorCode::None);
             members.push(response(identity, error));
         }
-        let has_anybody_left = members.iter().any(|member| member.error_code == ErrorCode::None.code());
+        let first_to_leave = members.iter().position(|member| member.error_code == ErrorCode::None.code());
         step.reply(
             ticket,
             GroupResponse::LeaveGroup(LeaveGroupResponse { members, ..LeaveGroupResponse::default() }),
         );
-        if has_anybody_left && self.state != State::Empty {
-            self.maybe_prepare_rebalance(step);
+        if let Some(identity) = first_to_leave.map(|index| &request.members[index])
+            && self.state != State::Empty
+        {
+            let cause = if identity.member_id.is_empty() {
+                Reason::Evicted(Eviction::Administrator).into()
+            } else {
+                Reason::MemberLeft.by(&identity.member_id)
+            };
+            self.maybe_prepare_rebalance(step, Cause { client_reason: identity.reason.as_deref(), ..cause });
         }
     }
 
@@ -45,7 +53,9 @@ impl ClassicGroup {
             return Ok(());
         }
         let member_id = instance_id.and_then(|id| self.static_members.get(id)).map(Arc::clone);
-        self.remove_waiting(step, &member_id.ok_or(ErrorCode::UnknownMemberId)?);
+        let member_id = member_id.ok_or(ErrorCode::UnknownMemberId)?;
+        self.log_eviction(&member_id, Eviction::Administrator);
+        self.remove_waiting(step, &member_id);
         Ok(())
     }
 }

@@ -3,28 +3,30 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::{ErrorCode, Millis};
+use model::ErrorCode;
 
 use super::group::{ClassicGroup, InitialDelay};
 use super::member::{Member, Waiting};
 use super::record;
 use super::state::State;
+use crate::group::event_log::{Cause, Eviction, GroupLog, Identity, Reason};
 use crate::group::responses::join_error;
 use crate::group::step::Step;
 use crate::group::tag::GroupTag;
 use crate::group::timers::Timer;
 
 impl ClassicGroup {
-    /// Something changed that the members have to agree on.
-    pub(super) fn maybe_prepare_rebalance(&mut self, step: &mut Step<'_>) {
+    /// Starts a rebalance, unless one is already gathering members.
+    pub(super) fn maybe_prepare_rebalance(&mut self, step: &mut Step<'_>, cause: Cause<'_>) {
         if self.state.is_preparing() {
             self.maybe_complete_join_phase(step);
         } else {
-            self.prepare_rebalance(step);
+            self.prepare_rebalance(step, cause);
         }
     }
 
-    pub(super) fn prepare_rebalance(&mut self, step: &mut Step<'_>) {
+    pub(super) fn prepare_rebalance(&mut self, step: &mut Step<'_>, cause: Cause<'_>) {
+        self.log().rebalance_started(self.generation_id.saturating_add(1), cause);
         if self.state == State::CompletingRebalance {
             self.refuse_syncs(step, ErrorCode::RebalanceInProgress);
         }
@@ -73,6 +75,7 @@ impl ClassicGroup {
         let late: Vec<_> =
             self.members.iter().filter(|(_, member)| late(member)).map(|(id, _)| Arc::clone(id)).collect();
         for member_id in late {
+            self.log_eviction(&member_id, Eviction::RebalanceTimeout);
             self.remove(&member_id);
         }
         if self.elect_joined_leader() {
@@ -110,7 +113,7 @@ impl ClassicGroup {
             }
         }
         self.owed_syncs = self.members.len();
-        let due = Millis(step.now.0 + i64::from(self.rebalance_timeout_ms()));
+        let due = step.now.deadline_in(self.rebalance_timeout_ms());
         step.timers.set(&mut self.sync_deadline, due, &self.group_id, Timer::Sync);
     }
 
@@ -134,9 +137,10 @@ impl ClassicGroup {
             return;
         }
         for member_id in &late {
+            self.log_eviction(member_id, Eviction::SyncTimeout);
             self.remove(member_id);
         }
-        self.prepare_rebalance(step);
+        self.prepare_rebalance(step, Reason::Evicted(Eviction::SyncTimeout).by(&late[0]));
     }
 
     /// Nothing was heard of a member, or of one that was given an id, for the time of its session.
@@ -146,9 +150,12 @@ impl ClassicGroup {
                 self.complete_join_phase(step);
             }
         } else if self.members.get(member_id).is_some_and(|member| !member.has_satisfied_heartbeat()) {
+            self.log_eviction(member_id, Eviction::SessionTimeout);
             self.remove_waiting(step, member_id);
             match self.state {
-                State::Stable | State::CompletingRebalance => self.maybe_prepare_rebalance(step),
+                State::Stable | State::CompletingRebalance => {
+                    self.prepare_rebalance(step, Reason::Evicted(Eviction::SessionTimeout).by(member_id));
+                }
                 State::PreparingRebalance { .. } if self.have_all_members_joined() => {
                     self.complete_join_phase(step);
                 }
@@ -179,7 +186,7 @@ impl ClassicGroup {
         let member_ids: Vec<Arc<str>> = self.members.keys().cloned().collect();
         member_ids.iter().for_each(|member_id| self.reset_session(step, member_id));
         if !member_ids.is_empty() {
-            self.prepare_rebalance(step);
+            self.prepare_rebalance(step, Reason::Downgraded.into());
         }
     }
 
@@ -211,8 +218,24 @@ impl ClassicGroup {
         }
     }
 
+    /// Logs that a member is about to be removed. Does nothing for an unknown member.
+    pub(super) fn log_eviction(&self, member_id: &str, eviction: Eviction) {
+        let Some(member) = self.members.get(member_id) else { return };
+        let identity = Identity {
+            member_id: member_id.into(),
+            instance_id: member.group_instance_id.clone(),
+            client_id: Arc::from(&*member.client_id),
+            client_host: Arc::clone(&member.client_host),
+        };
+        self.log().member_evicted(&identity, eviction);
+    }
+
+    fn log(&self) -> GroupLog<'_> {
+        GroupLog { group_id: &self.group_id, group_type: "classic", members: self.members.len() }
+    }
+
     fn set_join_deadline(&mut self, step: &mut Step<'_>, delay_ms: i32) {
-        let due = Millis(step.now.0 + i64::from(delay_ms));
+        let due = step.now.deadline_in(delay_ms);
         step.timers.set(&mut self.join_deadline, due, &self.group_id, Timer::Join);
     }
 }

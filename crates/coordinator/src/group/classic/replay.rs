@@ -10,6 +10,7 @@ use protocol::records::group::group_metadata::{GroupMetadataValue, MemberMetadat
 use super::group::ClassicGroup;
 use super::member::{Member, Protocol, Waiting};
 use super::state::State;
+use crate::group::event_log::Reason;
 use crate::group::step::Step;
 use crate::group::timers::Deadline;
 
@@ -49,7 +50,8 @@ impl ClassicGroup {
         let is_incomplete = self.is_downgraded && !self.members.is_empty();
         if is_incomplete || self.members.len() > step.config.max_size {
             // If the limit was lowered, the last ones to come back are the ones to go.
-            self.prepare_rebalance(step);
+            let reason = if is_incomplete { Reason::Downgraded } else { Reason::GroupTooLarge };
+            self.prepare_rebalance(step, reason.into());
         }
     }
 }

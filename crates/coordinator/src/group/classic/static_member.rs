@@ -9,6 +9,7 @@ use super::member::{Member, Waiting};
 use super::record;
 use super::state::State;
 use crate::group::GroupResponse;
+use crate::group::event_log::Reason;
 use crate::group::join::Join;
 use crate::group::responses::join_error;
 use crate::group::step::Step;
@@ -52,7 +53,7 @@ impl ClassicGroup {
         }
         self.change(new_member_id, |member| member.waits_for = Waiting::Join(join.ticket));
         // In CompletingRebalance too: the leader may be assigning to the old id just now.
-        self.maybe_prepare_rebalance(step);
+        self.maybe_prepare_rebalance(step, join.cause(Reason::StaticMemberReplaced, new_member_id));
     }
 
     /// Whoever waits under the old id learns that it was replaced.

@@ -1,6 +1,6 @@
 //! What a group needs of its shard while it does something: the time, the settings, the timers, and where effects go.
 
-use model::Millis;
+use timebase::Now;
 
 use super::tag::GroupTag;
 use crate::group::request::GroupResponse;
@@ -10,7 +10,7 @@ use crate::shard::{CoordinatorRecord, Effect, Ticket, Write};
 
 #[derive(Debug)]
 pub(in crate::group) struct Step<'a> {
-    pub(in crate::group) now: Millis,
+    pub(in crate::group) now: Now,
     pub(in crate::group) config: &'a GroupConfig,
     pub(in crate::group) timers: &'a mut Timers,
     pub(in crate::group) effects: &'a mut Vec<GroupEffect>,

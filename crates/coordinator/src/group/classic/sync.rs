@@ -12,6 +12,7 @@ use super::member::Waiting;
 use super::record;
 use super::state::State;
 use crate::group::GroupResponse;
+use crate::group::event_log::Reason;
 use crate::group::responses::sync_error;
 use crate::group::step::Step;
 use crate::group::tag::{GroupTag, OnFailure};
@@ -72,7 +73,7 @@ impl ClassicGroup {
     fn write_assignment(&mut self, step: &mut Step<'_>, request: &SyncGroupRequest) {
         let assignments: HashMap<&str, &Bytes> =
             request.assignments.iter().map(|given| (&*given.member_id, &given.assignment)).collect();
-        let record = record::group_metadata(self, Some((&assignments, step.now)));
+        let record = record::group_metadata(self, Some((&assignments, step.now.wall)));
         let mut replies = Vec::new();
         let member_ids: Vec<Arc<str>> = self.members.keys().cloned().collect();
         for member_id in &member_ids {
@@ -95,7 +96,7 @@ impl ClassicGroup {
     /// The assignment did not get into the log. Those who waited for it were told; the members join again.
     pub(in crate::group) fn assignment_was_not_written(&mut self, step: &mut Step<'_>, generation_id: i32) {
         if self.state == State::CompletingRebalance && self.generation_id == generation_id {
-            self.prepare_rebalance(step);
+            self.prepare_rebalance(step, Reason::AssignmentNotWritten.into());
         }
     }
 }

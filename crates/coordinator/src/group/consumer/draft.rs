@@ -94,7 +94,7 @@ impl Draft {
         if known.as_ref().is_some_and(|known| known.version == image.offset().0) {
             return false;
         }
-        let found = pattern::find(pattern, image, visible_topics, context.now);
+        let found = pattern::find(pattern, image, visible_topics, context.now.wall);
         let finds_others = known.is_none_or(|known| known.topics != found.topics);
         self.put(&Change::Pattern(Arc::clone(pattern), Some(Arc::new(found))));
         finds_others
@@ -150,7 +150,7 @@ impl Draft {
 
     fn is_assignment_due(&self, context: &Context<'_>) -> bool {
         let interval_ms = context.cluster.consumer.of(&self.group.group_id).assignment_interval_ms;
-        self.group.target.is_due(self.group.epoch.epoch, interval_ms, context.now)
+        self.group.target.is_due(self.group.epoch.epoch, interval_ms, context.now.wall)
     }
 
     fn assign(&mut self, context: &Context<'_>) {
@@ -185,7 +185,7 @@ impl Draft {
                 self.put(&Change::Target(member_id, Some(Arc::new(partitions))));
             }
         }
-        self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now))));
+        self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now.wall))));
     }
 
     /// What most members ask for, otherwise the first that is configured.

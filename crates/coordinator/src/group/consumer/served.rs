@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::Millis;
 use protocol::messages::list_groups::ListedGroup;
+use timebase::Now;
 
 use super::draft::Draft;
 use super::group::Hard;
 use super::member::{Member, MemberState};
 use super::record::Change;
 use crate::group::cluster::Cluster;
+use crate::group::event_log::{Identity, Reason, Transition};
 use crate::group::modern::{MemberDeadlines, ModernGroup, Replayed};
 use crate::group::timers::Timers;
 use crate::shard::CoordinatorRecord;
@@ -25,7 +26,7 @@ pub(in crate::group) struct ConsumerGroup {
 
 impl ConsumerGroup {
     /// As [`Self::expect`], unless the time runs already.
-    pub(in crate::group) fn expect_if_not(&mut self, member_id: &str, now: Millis, timers: &mut Timers) {
+    pub(in crate::group) fn expect_if_not(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
         if !self.deadlines.has_rebalance(member_id) {
             self.expect(member_id, now, timers);
         }
@@ -65,7 +66,7 @@ impl ModernGroup for ConsumerGroup {
         &mut self.deadlines
     }
 
-    fn heard_of(&mut self, member_id: &str, (now, cluster): (Millis, &Cluster), timers: &mut Timers) {
+    fn heard_of(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
         else {
             return;
@@ -74,19 +75,19 @@ impl ModernGroup for ConsumerGroup {
             Some(classic) => classic.session_timeout_ms,
             None => cluster.consumer.of(&self.hard.group_id).session_timeout_ms,
         };
-        self.deadlines.expect_heartbeat(&member_id, Millis(now.0 + i64::from(timeout_ms)), timers);
+        self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
     }
 
-    fn expect(&mut self, member_id: &str, now: Millis, timers: &mut Timers) {
+    fn expect(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
         let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
         else {
             return;
         };
-        let due = Millis(now.0 + i64::from(member.about.rebalance_timeout_ms.max(0)));
+        let due = now.deadline_in(member.about.rebalance_timeout_ms.max(0));
         self.deadlines.expect_rebalance(&member_id, due, timers);
     }
 
-    fn loaded(&mut self, now: Millis, cluster: &Cluster, timers: &mut Timers) {
+    fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers) {
         let members: Vec<(Arc<str>, Arc<Member>)> =
             self.hard.members().map(|(id, member)| (Arc::clone(id), Arc::clone(member))).collect();
         for (member_id, member) in &members {
@@ -117,11 +118,39 @@ impl Replayed for ConsumerGroup {
         Self { hard: Hard::new(group_id), deadlines, topics_version: 0 }
     }
 
+    fn transition(&self, change: &Change) -> Option<Transition> {
+        match change {
+            Change::Member(member_id, after) => {
+                let member_id = Arc::clone(member_id);
+                let Some(before) = self.hard.member(&member_id).map(|member| &member.about) else {
+                    return after.is_some().then_some(Transition::Joined(member_id));
+                };
+                match after {
+                    Some(after) => {
+                        let affects_assignment = after.subscription != before.subscription
+                            || after.server_assignor != before.server_assignor;
+                        affects_assignment.then_some(Transition::Changed(member_id))
+                    }
+                    None => Some(Transition::Removed(Identity {
+                        member_id,
+                        instance_id: before.instance_id.clone(),
+                        client_id: Arc::clone(&before.client_id),
+                        client_host: Arc::clone(&before.client_host),
+                    })),
+                }
+            }
+            Change::Epoch(Some(next)) => {
+                Some(Transition::NewEpoch { epoch: next.epoch, fallback: Reason::TopicsChanged })
+            }
+            _ => None,
+        }
+    }
+
     fn apply(&mut self, change: &Change) {
         self.hard.apply(change);
     }
 
-    fn arm(&mut self, change: &Change, (now, cluster): (Millis, &Cluster), timers: &mut Timers) {
+    fn arm(&mut self, change: &Change, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         match change {
             Change::Member(member_id, None) => self.deadlines.forget(member_id),
             Change::Current(member_id, Some(current)) => {

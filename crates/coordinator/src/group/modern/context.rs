@@ -1,13 +1,13 @@
 //! What a group is asked within.
 
-use model::Millis;
+use timebase::Now;
 
 use crate::group::GroupConfig;
 use crate::group::cluster::Cluster;
 
 #[derive(Clone, Copy, Debug)]
 pub(in crate::group) struct Context<'a> {
-    pub(in crate::group) now: Millis,
+    pub(in crate::group) now: Now,
     pub(in crate::group) config: &'a GroupConfig,
     pub(in crate::group) cluster: &'a Cluster,
     /// The topics have changed since the group last looked.

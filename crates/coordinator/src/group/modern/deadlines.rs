@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use model::Millis;
+use timebase::Monotonic;
 
 use crate::group::timers::{Deadline, Entry, Timer, Timers};
 
@@ -31,7 +31,7 @@ impl MemberDeadlines {
     pub(in crate::group) fn expect_heartbeat(
         &mut self,
         member_id: &Arc<str>,
-        due: Millis,
+        due: Monotonic,
         timers: &mut Timers,
     ) {
         let deadlines = self.members.entry(Arc::clone(member_id)).or_default();
@@ -42,7 +42,7 @@ impl MemberDeadlines {
     pub(in crate::group) fn expect_rebalance(
         &mut self,
         member_id: &Arc<str>,
-        due: Millis,
+        due: Monotonic,
         timers: &mut Timers,
     ) {
         let deadlines = self.members.entry(Arc::clone(member_id)).or_default();
@@ -69,7 +69,7 @@ impl MemberDeadlines {
     }
 
     /// Whether the member of an entry of the timers is late. Its deadline is then no longer set.
-    pub(in crate::group) fn fires(&mut self, now: Millis, entry: &Entry, timers: &mut Timers) -> bool {
+    pub(in crate::group) fn fires(&mut self, now: Monotonic, entry: &Entry, timers: &mut Timers) -> bool {
         let deadline = match &entry.timer {
             Timer::Session(member_id) => self.members.get_mut(member_id).map(|member| &mut member.session),
             Timer::Rebalance(member_id) => {

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use model::Millis;
 use protocol::messages::list_groups::ListedGroup;
+use timebase::Now;
 
 use super::MemberDeadlines;
 use crate::group::cluster::Cluster;
+use crate::group::event_log::Transition;
 use crate::group::timers::{Entry, Timer, Timers};
 use crate::shard::CoordinatorRecord;
 
@@ -28,22 +29,22 @@ pub(in crate::group) trait ModernGroup: fmt::Debug + Send {
     fn topics_version(&self) -> u64;
 
     /// The shard was loaded: everybody gets a full session.
-    fn loaded(&mut self, now: Millis, cluster: &Cluster, timers: &mut Timers);
+    fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers);
 
     fn deadlines(&self) -> &MemberDeadlines;
 
     fn deadlines_mut(&mut self) -> &mut MemberDeadlines;
 
     /// A member showed that it lives: its session starts anew.
-    fn heard_of(&mut self, member_id: &str, within: (Millis, &Cluster), timers: &mut Timers);
+    fn heard_of(&mut self, member_id: &str, within: (Now, &Cluster), timers: &mut Timers);
 
     /// A member has its rebalance timeout to do what it has to. Not every kind asks for something.
-    fn expect(&mut self, _member_id: &str, _now: Millis, _timers: &mut Timers) {}
+    fn expect(&mut self, _member_id: &str, _now: Now, _timers: &mut Timers) {}
 
     /// An entry of the timers came up. True: its member has to go. It is given another session, as it may be that the record of
     /// its end cannot be written now.
-    fn has_to_go(&mut self, entry: &Entry, (now, cluster): (Millis, &Cluster), timers: &mut Timers) -> bool {
-        if !self.deadlines_mut().fires(now, entry, timers) {
+    fn has_to_go(&mut self, entry: &Entry, (now, cluster): (Now, &Cluster), timers: &mut Timers) -> bool {
+        if !self.deadlines_mut().fires(now.monotonic, entry, timers) {
             return false;
         }
         match &entry.timer {
@@ -72,11 +73,14 @@ pub(in crate::group) trait Replayed: ModernGroup + Sized {
 
     fn new(group_id: Arc<str>) -> Self;
 
+    /// Returns what `change` means for the log, if anything. Call it before [`Self::apply`].
+    fn transition(&self, change: &Self::Change) -> Option<Transition>;
+
     /// Takes in what a record says.
     fn apply(&mut self, change: &Self::Change);
 
     /// A record is in the log of a broker that leads: new members get a session, and what they have to do a limit.
-    fn arm(&mut self, change: &Self::Change, within: (Millis, &Cluster), timers: &mut Timers);
+    fn arm(&mut self, change: &Self::Change, within: (Now, &Cluster), timers: &mut Timers);
 }
 
 /// What one record changes in a group.

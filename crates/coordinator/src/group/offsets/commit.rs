@@ -70,7 +70,7 @@ pub(in crate::group) fn commit(
         if !written.insert((&partition.topic, partition.partition)) {
             continue;
         }
-        let offset = committed_offset(partition, step.now, commit.retention_ms);
+        let offset = committed_offset(partition, step.now.wall, commit.retention_ms);
         let (group_id, topic) = (&commit.member.group_id, &partition.topic);
         records.push(records::offset_commit(group_id, topic, partition.partition, &offset));
     }

@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::{ErrorCode, Millis};
+use model::ErrorCode;
 use protocol::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 use protocol::messages::sync_group::SyncGroupRequest;
+use timebase::Now;
 
 use crate::group::classic::leave::response;
 use crate::group::consumer::Draft;
+use crate::group::event_log::Eviction;
 use crate::group::group_shard::GroupShard;
 use crate::group::join::Join;
 use crate::group::kind::Group;
@@ -26,7 +28,7 @@ impl GroupShard {
     /// `new_id` is for a member that has none yet.
     pub(super) fn join_consumer_group(
         &mut self,
-        now: Millis,
+        now: Now,
         join: &Join,
         new_id: &str,
         effects: &mut Vec<GroupEffect>,
@@ -60,7 +62,7 @@ impl GroupShard {
 
     pub(super) fn sync_consumer_group(
         &mut self,
-        now: Millis,
+        now: Now,
         ticket: Ticket,
         request: &SyncGroupRequest,
         effects: &mut Vec<GroupEffect>,
@@ -82,11 +84,7 @@ impl GroupShard {
         self.write_or_reply(now, Vec::new(), (ticket, response), effects);
     }
 
-    pub(super) fn heartbeat_in_consumer_group(
-        &mut self,
-        now: Millis,
-        member: &Membership,
-    ) -> Option<ErrorCode> {
+    pub(super) fn heartbeat_in_consumer_group(&mut self, now: Now, member: &Membership) -> Option<ErrorCode> {
         let Some(Group::Consumer(group)) = self.groups.get_mut(&*member.group_id) else { return None };
         let error = group.hard.heartbeat_classic(member).err().unwrap_or(ErrorCode::None);
         if matches!(error, ErrorCode::None | ErrorCode::RebalanceInProgress) {
@@ -100,14 +98,14 @@ impl GroupShard {
 
     pub(super) fn leave_consumer_group(
         &mut self,
-        now: Millis,
+        now: Now,
         ticket: Ticket,
         request: &LeaveGroupRequest,
         effects: &mut Vec<GroupEffect>,
     ) {
         let Some(group) = self.consumer(&request.group_id) else { return };
         let mut left: Vec<Arc<str>> = Vec::new();
-        let mut seen = BTreeSet::new();
+        let (mut seen, mut evicted) = (BTreeSet::new(), Vec::new());
         let members = request.members.iter().map(|identity| {
             let found = group.hard.member_to_remove(identity).and_then(|member_id| {
                 if seen.insert(Arc::clone(&member_id)) {
@@ -118,6 +116,10 @@ impl GroupShard {
             });
             let error = match found {
                 Ok(member_id) => {
+                    // Only an administrator names a member by its instance id alone.
+                    if identity.member_id.is_empty() {
+                        evicted.push(Arc::clone(&member_id));
+                    }
                     left.push(member_id);
                     ErrorCode::None
                 }
@@ -127,6 +129,10 @@ impl GroupShard {
         });
         let members = members.collect();
         let mut writes = removals(&group.hard, &self.context(now, &request.group_id), &left);
+        let group_id = Arc::clone(&group.hard.group_id);
+        for member_id in &evicted {
+            self.replay_log.evicting(&group_id, member_id, Eviction::Administrator);
+        }
         let last = writes.pop().unwrap_or_default();
         let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
         writes.into_iter().for_each(|records| step.write(records, Vec::new(), GroupTag::default()));

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use model::{ApiError, ErrorCode, Millis};
+use model::{ApiError, ErrorCode};
 use protocol::Str;
 use protocol::messages::consumer_group_describe::DescribedGroup;
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
+use timebase::Now;
 
 use crate::group::consumer::{self, ConsumerGroup, Draft, Hard};
 use crate::group::group_shard::GroupShard;
@@ -35,7 +36,7 @@ pub(super) struct Heartbeat {
 impl GroupShard {
     pub(super) fn consumer_group_heartbeat(
         &mut self,
-        now: Millis,
+        now: Now,
         mut heartbeat: Heartbeat,
         effects: &mut Vec<GroupEffect>,
     ) {
@@ -62,7 +63,7 @@ impl GroupShard {
 
     fn try_heartbeat(
         &mut self,
-        now: Millis,
+        now: Now,
         heartbeat: &mut Heartbeat,
     ) -> Result<(Vec<CoordinatorRecord>, ConsumerGroupHeartbeatResponse), ApiError> {
         let Heartbeat { client, request, requires_member_id, visible_topics, .. } = heartbeat;
@@ -109,12 +110,7 @@ impl GroupShard {
     }
 
     /// A classic member finds a consumer or streams group in which nobody is: it goes, as if it had been deleted. The offsets stay.
-    pub(super) fn empty_group_gives_way(
-        &mut self,
-        now: Millis,
-        group_id: &str,
-        effects: &mut Vec<GroupEffect>,
-    ) {
+    pub(super) fn empty_group_gives_way(&mut self, now: Now, group_id: &str, effects: &mut Vec<GroupEffect>) {
         let Some(group) = self.modern(group_id) else { return };
         let tombstones = group.tombstones();
         // Should the tombstones be lost, the record of the classic group does the same.
@@ -126,7 +122,7 @@ impl GroupShard {
 
     pub(super) fn write_or_reply(
         &mut self,
-        now: Millis,
+        now: Now,
         records: Vec<CoordinatorRecord>,
         (ticket, response): (Ticket, GroupResponse),
         effects: &mut Vec<GroupEffect>,

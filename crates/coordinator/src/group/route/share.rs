@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::{ApiError, ErrorCode, Millis, Uuid};
+use model::{ApiError, ErrorCode, Uuid};
 use protocol::Str;
 use protocol::messages::share_group_describe::DescribedGroup;
 use protocol::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
+use timebase::Now;
 
 use crate::group::group_shard::GroupShard;
 use crate::group::kind::Group;
@@ -20,7 +21,7 @@ use crate::shard::{CoordinatorRecord, Ticket};
 impl GroupShard {
     pub(super) fn share_group_heartbeat(
         &mut self,
-        (now, ticket): (Millis, Ticket),
+        (now, ticket): (Now, Ticket),
         client: &ClientContext,
         request: &ShareGroupHeartbeatRequest,
         effects: &mut Vec<GroupEffect>,
@@ -38,7 +39,7 @@ impl GroupShard {
 
     fn try_share_heartbeat(
         &mut self,
-        now: Millis,
+        now: Now,
         client: &ClientContext,
         request: &ShareGroupHeartbeatRequest,
     ) -> Result<(Vec<CoordinatorRecord>, ShareHeartbeat), ApiError> {
@@ -98,7 +99,7 @@ impl GroupShard {
 
     pub(super) fn share_states(
         &mut self,
-        (now, ticket): (Millis, Ticket),
+        (now, ticket): (Now, Ticket),
         group_id: &str,
         request: &ShareStatesRequest,
         effects: &mut Vec<GroupEffect>,
@@ -133,7 +134,7 @@ impl GroupShard {
     /// Before a share group goes, its states do. False: there are none, or it is no such group.
     pub(super) fn begin_to_delete_share_group(
         &mut self,
-        (now, ticket): (Millis, Ticket),
+        (now, ticket): (Now, Ticket),
         group_id: &str,
         effects: &mut Vec<GroupEffect>,
     ) -> bool {

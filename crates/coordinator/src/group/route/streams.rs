@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use model::{ApiError, ErrorCode, Millis};
+use model::{ApiError, ErrorCode};
 use protocol::Str;
 use protocol::messages::streams_group_describe::DescribedGroup;
 use protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
+use timebase::Now;
 
 use crate::group::classic::State;
 use crate::group::group_shard::GroupShard;
@@ -23,7 +24,7 @@ use crate::shard::{CoordinatorRecord, Ticket};
 impl GroupShard {
     pub(super) fn streams_group_heartbeat(
         &mut self,
-        (now, ticket): (Millis, Ticket),
+        (now, ticket): (Now, Ticket),
         (client, knows_missing_tags): (&ClientContext, bool),
         request: &StreamsGroupHeartbeatRequest,
         effects: &mut Vec<GroupEffect>,
@@ -48,7 +49,7 @@ impl GroupShard {
 
     fn try_streams_heartbeat(
         &mut self,
-        now: Millis,
+        now: Now,
         asked: Asked<'_>,
         request: &StreamsGroupHeartbeatRequest,
     ) -> Result<(Vec<CoordinatorRecord>, StreamsHeartbeat), ApiError> {

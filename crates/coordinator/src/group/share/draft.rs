@@ -43,7 +43,7 @@ impl Draft {
         let epoch_before = self.group.epoch.epoch;
         self.maybe_next_epoch(context, has_resubscribed || is_incomplete);
         let interval_ms = context.cluster.share.of(&self.group.group_id).assignment_interval_ms;
-        if self.group.target.is_due(self.group.epoch.epoch, interval_ms, context.now) {
+        if self.group.target.is_due(self.group.epoch.epoch, interval_ms, context.now.wall) {
             self.assign(context);
         }
         if self.group.epoch.epoch != epoch_before || before.current.epoch != self.group.target.epoch {
@@ -97,7 +97,7 @@ impl Draft {
                 self.put(&Change::Target(member_id, Some(Arc::new(partitions))));
             }
         }
-        self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now))));
+        self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now.wall))));
     }
 
     /// Gives a member what the target assignment has for it, as far as it wants that still.

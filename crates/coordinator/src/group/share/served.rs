@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::Millis;
 use protocol::messages::list_groups::ListedGroup;
+use timebase::{Monotonic, Now};
 
 use super::draft::Draft;
 use super::group::Hard;
 use super::record::Change;
 use crate::group::cluster::Cluster;
+use crate::group::event_log::{Identity, Reason, Transition};
 use crate::group::modern::{Context, MemberDeadlines, ModernGroup, Replayed};
 use crate::group::timers::Timers;
 use crate::shard::CoordinatorRecord;
@@ -21,13 +22,14 @@ pub(in crate::group) struct ShareGroup {
     /// The topics that the group looked at last, see `GroupShard::topics_version`.
     pub(in crate::group) topics_version: u64,
     /// Since when nothing was heard of the states that are being initialised.
-    states_changed_at: Millis,
+    states_changed_at: Monotonic,
 }
 
 impl ShareGroup {
     /// Whoever was asked to initialise states has had its time.
     pub(in crate::group) fn has_waited_for_states(&self, context: &Context<'_>) -> bool {
-        context.now.0 - self.states_changed_at.0 >= context.config.share_initialize_retry_interval_ms
+        context.now.monotonic.ms_since(self.states_changed_at)
+            >= context.config.share_initialize_retry_interval_ms
     }
 
     /// The writes by which members go. Each leaves a whole group.
@@ -72,16 +74,16 @@ impl ModernGroup for ShareGroup {
         &mut self.deadlines
     }
 
-    fn heard_of(&mut self, member_id: &str, (now, cluster): (Millis, &Cluster), timers: &mut Timers) {
+    fn heard_of(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         if let Some(member_id) = self.hard.member_key(member_id) {
             let timeout_ms = cluster.share.of(&self.hard.group_id).session_timeout_ms;
-            self.deadlines.expect_heartbeat(&member_id, Millis(now.0 + i64::from(timeout_ms)), timers);
+            self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
         }
     }
 
-    fn loaded(&mut self, now: Millis, cluster: &Cluster, timers: &mut Timers) {
+    fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers) {
         // Whoever was asked by the broker that led before may not be done yet.
-        self.states_changed_at = now;
+        self.states_changed_at = now.monotonic;
         let members: Vec<Arc<str>> =
             self.hard.members().map(|(member_id, _)| Arc::clone(member_id)).collect();
         members.iter().for_each(|member_id| self.heard_of(member_id, (now, cluster), timers));
@@ -108,20 +110,47 @@ impl Replayed for ShareGroup {
 
     fn new(group_id: Arc<str>) -> Self {
         let deadlines = MemberDeadlines::new(Arc::clone(&group_id));
-        Self { hard: Hard::new(group_id), deadlines, topics_version: 0, states_changed_at: Millis(0) }
+        Self { hard: Hard::new(group_id), deadlines, topics_version: 0, states_changed_at: Monotonic(0) }
+    }
+
+    fn transition(&self, change: &Change) -> Option<Transition> {
+        match change {
+            Change::Member(member_id, after) => {
+                let member_id = Arc::clone(member_id);
+                let Some(before) = self.hard.member(&member_id).map(|member| &member.about) else {
+                    return after.is_some().then_some(Transition::Joined(member_id));
+                };
+                match after {
+                    Some(after) => (after.topics != before.topics).then_some(Transition::Changed(member_id)),
+                    None => Some(Transition::Removed(Identity {
+                        member_id,
+                        instance_id: None,
+                        client_id: Arc::clone(&before.client_id),
+                        client_host: Arc::clone(&before.client_host),
+                    })),
+                }
+            }
+            Change::Epoch(Some(next)) => {
+                let has_same_topics = next.metadata_hash == self.hard.epoch.metadata_hash;
+                let fallback =
+                    if has_same_topics { Reason::PartitionsInitialized } else { Reason::TopicsChanged };
+                Some(Transition::NewEpoch { epoch: next.epoch, fallback })
+            }
+            _ => None,
+        }
     }
 
     fn apply(&mut self, change: &Change) {
         self.hard.apply(change);
     }
 
-    fn arm(&mut self, change: &Change, (now, cluster): (Millis, &Cluster), timers: &mut Timers) {
+    fn arm(&mut self, change: &Change, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         match change {
             Change::Member(member_id, None) => self.deadlines.forget(member_id),
             Change::Member(member_id, Some(_)) if !self.deadlines.has_session(member_id) => {
                 self.heard_of(member_id, (now, cluster), timers);
             }
-            Change::States(Some(_)) => self.states_changed_at = now,
+            Change::States(Some(_)) => self.states_changed_at = now.monotonic,
             _ => {}
         }
     }

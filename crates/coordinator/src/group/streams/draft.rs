@@ -102,7 +102,7 @@ impl Draft {
     ) -> Option<Delay> {
         let config = self.config(context);
         let now = context.now;
-        if self.soft.assigns_from.is_some_and(|at| now < at)
+        if self.soft.assigns_from.is_some_and(|at| now.monotonic < at)
             || (is_first && config.initial_rebalance_delay_ms > 0)
         {
             return Some(Delay::InitialRebalance);
@@ -112,7 +112,7 @@ impl Draft {
             return None;
         }
         // The time is that of whoever led the shard then: a clock that was ahead is not waited for.
-        let since_ms = now.0.saturating_sub(target.computed_at.0);
+        let since_ms = now.wall.0.saturating_sub(target.computed_at.0);
         if (0..i64::from(config.assignment_interval_ms)).contains(&since_ms) {
             return Some(Delay::AssignmentInterval);
         }
@@ -143,7 +143,7 @@ impl Draft {
                 self.put(&Change::Target(member_id, Some(Arc::new(tasks))));
             }
         }
-        self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now))));
+        self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now.wall))));
     }
 
     /// Leads a member one step towards the target assignment; without `has_target`, to nothing.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use model::Millis;
 use protocol::messages::list_groups::ListedGroup;
+use timebase::Now;
 
 use super::draft::Draft;
 use super::group::Hard;
@@ -12,6 +13,7 @@ use super::member::{Member, MemberState};
 use super::record::Change;
 use super::soft::Soft;
 use crate::group::cluster::Cluster;
+use crate::group::event_log::{Identity, Reason, Transition};
 use crate::group::modern::{MemberDeadlines, ModernGroup, Replayed};
 use crate::group::timers::Timers;
 use crate::shard::CoordinatorRecord;
@@ -51,10 +53,10 @@ impl StreamsGroup {
     }
 
     /// The first assignment waits for more members.
-    fn begin(&mut self, (now, cluster): (Millis, &Cluster)) {
+    fn begin(&mut self, (now, cluster): (Now, &Cluster)) {
         let delay_ms = cluster.streams.of(&self.hard.group_id).initial_rebalance_delay_ms;
-        if self.soft.assigns_from.is_none_or(|at| at <= now) && delay_ms > 0 {
-            self.soft.assigns_from = Some(Millis(now.0 + i64::from(delay_ms)));
+        if self.soft.assigns_from.is_none_or(|at| at <= now.monotonic) && delay_ms > 0 {
+            self.soft.assigns_from = Some(now.deadline_in(delay_ms));
         }
     }
 
@@ -98,22 +100,22 @@ impl ModernGroup for StreamsGroup {
         &mut self.deadlines
     }
 
-    fn heard_of(&mut self, member_id: &str, (now, cluster): (Millis, &Cluster), timers: &mut Timers) {
+    fn heard_of(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         let Some(member_id) = self.hard.member_key(member_id) else { return };
         let timeout_ms = cluster.streams.of(&self.hard.group_id).session_timeout_ms;
-        self.deadlines.expect_heartbeat(&member_id, Millis(now.0 + i64::from(timeout_ms)), timers);
+        self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
     }
 
-    fn expect(&mut self, member_id: &str, now: Millis, timers: &mut Timers) {
+    fn expect(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
         let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
         else {
             return;
         };
-        let due = Millis(now.0 + i64::from(member.about.rebalance_timeout_ms.max(0)));
+        let due = now.deadline_in(member.about.rebalance_timeout_ms.max(0));
         self.deadlines.expect_rebalance(&member_id, due, timers);
     }
 
-    fn loaded(&mut self, now: Millis, cluster: &Cluster, timers: &mut Timers) {
+    fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers) {
         let members: Vec<(Arc<str>, Arc<Member>)> =
             self.hard.members().map(|(id, member)| (Arc::clone(id), Arc::clone(member))).collect();
         for (member_id, member) in &members {
@@ -147,6 +149,33 @@ impl Replayed for StreamsGroup {
         Self { hard, soft: Soft::default(), deadlines, topics_version: 0, has_begun: false }
     }
 
+    fn transition(&self, change: &Change) -> Option<Transition> {
+        match change {
+            Change::Member(member_id, after) => {
+                let member_id = Arc::clone(member_id);
+                let Some(before) = self.hard.member(&member_id).map(|member| &member.about) else {
+                    return after.is_some().then_some(Transition::Joined(member_id));
+                };
+                match after {
+                    Some(_) => Some(Transition::Changed(member_id)),
+                    None => Some(Transition::Removed(Identity {
+                        member_id,
+                        instance_id: before.instance_id.clone(),
+                        client_id: Arc::clone(&before.client_id),
+                        client_host: Arc::clone(&before.client_host),
+                    })),
+                }
+            }
+            Change::Epoch(Some(next)) => {
+                let has_same_topics = next.metadata_hash == self.hard.epoch.metadata_hash;
+                let fallback =
+                    if has_same_topics { Reason::ConfigurationChanged } else { Reason::TopicsChanged };
+                Some(Transition::NewEpoch { epoch: next.epoch, fallback })
+            }
+            _ => None,
+        }
+    }
+
     fn apply(&mut self, change: &Change) {
         // A static member that takes its old place leaves none for a moment, but the group was assigned then.
         self.has_begun = matches!(change, Change::Member(_, Some(_)))
@@ -155,7 +184,7 @@ impl Replayed for StreamsGroup {
         self.hard.apply(change);
     }
 
-    fn arm(&mut self, change: &Change, (now, cluster): (Millis, &Cluster), timers: &mut Timers) {
+    fn arm(&mut self, change: &Change, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         match change {
             Change::Member(member_id, None) => self.forget(member_id),
             Change::Member(_, Some(_)) if self.has_begun => self.begin((now, cluster)),

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use model::{ApiError, ErrorCode, Millis};
+use model::{ApiError, ErrorCode};
 use protocol::messages::streams_group_heartbeat::TaskOffset;
 use rpds::RedBlackTreeMapSync;
+use timebase::Monotonic;
 
 use super::task::Task;
 use super::topology::Configured;
@@ -16,7 +17,7 @@ pub(in crate::group) struct Soft {
     /// The topology with the topics that the group looked at last.
     pub(super) configured: Option<Arc<Configured>>,
     /// The first assignment waits for more members until then.
-    pub(super) assigns_from: Option<Millis>,
+    pub(super) assigns_from: Option<Monotonic>,
     /// Goes up whenever an endpoint has other partitions.
     pub(super) endpoint_epoch: i32,
     /// The member that wants all to stop.

@@ -109,7 +109,7 @@ fn heartbeats_cost_no_timer_entry_each() {
             generation_or_member_epoch: 1,
         };
         world.ask_now(GroupRequest::Heartbeat(member));
-        let effects = world.shard.expire(world.now);
+        let effects = world.shard.expire(world.clocks());
         world.carry_out(effects);
     }
     assert!(world.shard.timers.len() <= before, "{} entries, {before} before", world.shard.timers.len());

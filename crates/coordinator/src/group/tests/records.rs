@@ -55,7 +55,7 @@ pub(super) fn hex(text: &str) -> Bytes {
 
 fn replay(world: &mut World, record: &CoordinatorRecord) {
     let content = ReplayContent::Record { key: &record.key, value: record.value.as_deref() };
-    world.shard.replay(world.now, Replay { offset: model::Offset(0), producer: None, content });
+    world.shard.replay(world.clocks(), Replay { offset: model::Offset(0), producer: None, content });
 }
 
 #[test]

@@ -54,6 +54,7 @@ scripts! {
     offsets_expire,
     a_new_leader_finds_the_group_as_it_was,
     sessions_expire,
+    clock_steps_change_no_timeout,
     joins_are_refused,
     syncs_and_heartbeats_are_refused,
     members_leave,
@@ -127,6 +128,7 @@ impl Script {
                     self.asked.clear();
                 }
             },
+            "step" => self.world().wall_offset_ms += command.word(0).parse::<i64>().unwrap(),
             "pass" => self.pass(command.word(0).parse().unwrap()),
             "restart" => {
                 self.world().restart();

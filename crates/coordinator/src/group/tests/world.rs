@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use model::{ErrorCode, Millis, Offset, ProducerEpoch, ProducerId};
+use timebase::{Monotonic, Now};
 
 use crate::group::group_shard::GroupShard;
 use crate::group::request::{GroupRequest, GroupResponse};
@@ -20,7 +21,9 @@ pub(super) enum Logged {
 }
 
 pub(super) struct World {
-    pub(super) now: Millis,
+    pub(super) now: Monotonic,
+    /// Wall clock minus monotonic clock. Changing it steps the wall clock.
+    pub(super) wall_offset_ms: i64,
     pub(super) shard: GroupShard,
     /// What shards are told of the cluster.
     pub(super) cluster: Cluster,
@@ -53,7 +56,8 @@ impl World {
     pub(super) fn new(config: GroupConfig) -> Self {
         let last_id = Arc::default();
         let mut world = Self {
-            now: Millis(1_000_000),
+            now: Monotonic(500),
+            wall_offset_ms: 999_500,
             shard: shard(config, &last_id),
             last_id,
             cluster: Cluster::default(),
@@ -64,16 +68,20 @@ impl World {
             checks: true,
             next_ticket: 1,
         };
-        let effects = world.shard.loaded(world.now);
+        let effects = world.shard.loaded(world.clocks());
         world.carry_out(effects);
         world
+    }
+
+    pub(super) fn clocks(&self) -> Now {
+        Now { wall: Millis(self.now.0 + self.wall_offset_ms), monotonic: self.now }
     }
 
     pub(super) fn ask(&mut self, request: GroupRequest) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         self.open_tickets.insert(ticket);
-        let effects = self.shard.handle(self.now, ticket, request);
+        let effects = self.shard.handle(self.clocks(), ticket, request);
         self.carry_out(effects);
         ticket
     }
@@ -94,10 +102,10 @@ impl World {
 
     /// Lets time pass, deadline by deadline.
     pub(super) fn pass(&mut self, ms: i64) {
-        let end = Millis(self.now.0 + ms);
+        let end = self.now.plus_ms(ms);
         while let Some(deadline) = self.shard.next_deadline().filter(|&deadline| deadline <= end) {
             self.now = deadline.max(self.now);
-            let effects = self.shard.expire(self.now);
+            let effects = self.shard.expire(self.clocks());
             self.carry_out(effects);
         }
         self.now = end;
@@ -106,7 +114,8 @@ impl World {
     pub(super) fn end_transaction(&mut self, producer_id: ProducerId, is_commit: bool) {
         self.log.push(Logged::End(producer_id, is_commit));
         let offset = Offset(self.log.len() as i64 - 1);
-        replay(&mut self.shard, self.now, offset, &self.log[self.log.len() - 1]);
+        let now = self.clocks();
+        replay(&mut self.shard, now, offset, &self.log[self.log.len() - 1]);
         self.shard.check();
     }
 
@@ -118,7 +127,8 @@ impl World {
         let value = exists.then(|| Bytes::from_static(&[0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]));
         self.log.push(Logged::Record(CoordinatorRecord { key: key.into(), value }, None));
         let offset = Offset(self.log.len() as i64 - 1);
-        replay(&mut self.shard, self.now, offset, &self.log[self.log.len() - 1]);
+        let now = self.clocks();
+        replay(&mut self.shard, now, offset, &self.log[self.log.len() - 1]);
         self.shard.check();
     }
 
@@ -126,7 +136,7 @@ impl World {
     pub(super) fn restart(&mut self) {
         self.shard = self.fresh();
         self.open_tickets.clear();
-        let effects = self.shard.loaded(self.now);
+        let effects = self.shard.loaded(self.clocks());
         self.carry_out(effects);
     }
 
@@ -134,7 +144,7 @@ impl World {
     pub(super) fn fresh(&self) -> GroupShard {
         let mut fresh = shard(self.shard.config.clone(), &self.last_id).within(self.cluster.clone());
         for (offset, logged) in self.log.iter().enumerate() {
-            replay(&mut fresh, self.now, Offset(offset as i64), logged);
+            replay(&mut fresh, self.clocks(), Offset(offset as i64), logged);
         }
         fresh
     }
@@ -159,13 +169,14 @@ impl World {
             for (ticket, _) in write.replies {
                 self.give(ticket, Answer::Failed(error));
             }
-            let effects = self.shard.write_failed(self.now, write.tag);
+            let effects = self.shard.write_failed(self.clocks(), write.tag);
             return self.carry_out(effects);
         }
         for record in write.records {
             self.log.push(Logged::Record(record, write.producer));
             let offset = Offset(self.log.len() as i64 - 1);
-            replay(&mut self.shard, self.now, offset, &self.log[self.log.len() - 1]);
+            let now = self.clocks();
+            replay(&mut self.shard, now, offset, &self.log[self.log.len() - 1]);
         }
         for (ticket, response) in write.replies {
             self.give(ticket, Answer::Given(response));
@@ -178,7 +189,7 @@ impl World {
     }
 }
 
-fn replay(shard: &mut GroupShard, now: Millis, offset: Offset, logged: &Logged) {
+fn replay(shard: &mut GroupShard, now: Now, offset: Offset, logged: &Logged) {
     let replay = match logged {
         Logged::Record(CoordinatorRecord { key, value }, producer) => Replay {
             offset,

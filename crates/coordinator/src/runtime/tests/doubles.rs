@@ -7,6 +7,7 @@ use std::pin::Pin;
 use bytes::{Bytes, BytesMut};
 use model::{Batches, ErrorCode, Millis, Offset};
 use parking_lot::Mutex;
+use timebase::{Monotonic, Now};
 use tokio::sync::watch;
 
 use crate::shard::{Effects, ReplayContent};
@@ -18,9 +19,9 @@ pub(super) struct Store {
     pub(super) values: BTreeMap<String, String>,
     /// Of transactions that have not ended.
     pending: BTreeMap<i64, Vec<(String, String)>>,
-    waiting: Vec<(Millis, Ticket)>,
+    waiting: Vec<(Monotonic, Ticket)>,
     failed: Vec<&'static str>,
-    loaded_at: Option<Millis>,
+    loaded_at: Option<Monotonic>,
 }
 
 pub(super) enum Ask {
@@ -29,7 +30,7 @@ pub(super) enum Ask {
     Put(&'static str, &'static str),
     /// One write that answers everybody who waits, too.
     PutAndWake(&'static str),
-    WaitUntil(Millis),
+    WaitUntil(Monotonic),
     /// So many records in one write, each with a value of so many bytes.
     PutMany(usize, usize),
     /// A write whose failure leads to another write.
@@ -60,7 +61,7 @@ impl Shard for Store {
     type Response = Said;
     type Tag = &'static str;
 
-    fn handle(&mut self, _: Millis, ticket: Ticket, request: Ask) -> Effects<Self> {
+    fn handle(&mut self, _: Now, ticket: Ticket, request: Ask) -> Effects<Self> {
         vec![match request {
             Ask::Ping => Effect::Reply(ticket, None),
             Ask::Get(key) => Effect::ReplyWhenCommitted(ticket, self.values.get(key).cloned()),
@@ -84,11 +85,11 @@ impl Shard for Store {
             }
             Ask::PutAgain => write("again", None, vec![(ticket, None)], "again"),
             Ask::Failed => Effect::Reply(ticket, Some(self.failed.join(","))),
-            Ask::LoadedAt => Effect::Reply(ticket, self.loaded_at.map(|at| at.to_string())),
+            Ask::LoadedAt => Effect::Reply(ticket, self.loaded_at.map(|at| at.0.to_string())),
         }]
     }
 
-    fn replay(&mut self, _: Millis, record: Replay<'_>) {
+    fn replay(&mut self, _: Now, record: Replay<'_>) {
         match (record.producer, record.content) {
             (Some((id, _)), ReplayContent::EndTransaction { is_commit }) => {
                 let ended = self.pending.remove(&id.0).unwrap_or_default();
@@ -106,21 +107,21 @@ impl Shard for Store {
         }
     }
 
-    fn loaded(&mut self, now: Millis) -> Effects<Self> {
-        self.loaded_at = Some(now);
+    fn loaded(&mut self, now: Now) -> Effects<Self> {
+        self.loaded_at = Some(now.monotonic);
         Vec::new()
     }
 
-    fn expire(&mut self, now: Millis) -> Effects<Self> {
-        let due = self.waiting.extract_if(.., |(time, _)| *time <= now);
+    fn expire(&mut self, now: Now) -> Effects<Self> {
+        let due = self.waiting.extract_if(.., |(time, _)| *time <= now.monotonic);
         due.map(|(_, ticket)| Effect::Reply(ticket, Some("expired".to_owned()))).collect()
     }
 
-    fn next_deadline(&self) -> Option<Millis> {
+    fn next_deadline(&self) -> Option<Monotonic> {
         self.waiting.iter().map(|(time, _)| *time).min()
     }
 
-    fn write_failed(&mut self, _: Millis, tag: &'static str) -> Effects<Self> {
+    fn write_failed(&mut self, _: Now, tag: &'static str) -> Effects<Self> {
         self.failed.push(tag);
         if tag == "again" { vec![write("again", None, Vec::new(), "again")] } else { Vec::new() }
     }

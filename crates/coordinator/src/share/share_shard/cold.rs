@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use model::{Millis, Uuid};
+use model::Uuid;
+use timebase::Now;
 
 use super::ShareShard;
 use crate::shard::{CoordinatorRecord, Effect, Ticket, Write};
@@ -13,22 +14,27 @@ use crate::share::{ShareEffect, ShareResponse, ShareState, records};
 const WRITE_BYTES_MAX: usize = 256 * 1024;
 
 impl ShareShard {
-    pub(super) fn snapshot_cold(&mut self, now: Millis) -> Vec<ShareEffect> {
-        if now < self.next_cold_check {
+    pub(super) fn snapshot_cold(&mut self, now: Now) -> Vec<ShareEffect> {
+        if now.monotonic < self.next_cold_check {
             return Vec::new();
         }
-        self.next_cold_check = Millis(now.0 + self.config.cold_snapshot_interval_ms);
+        self.next_cold_check = now.deadline_in(self.config.cold_snapshot_interval_ms);
         let is_cold = |state: &ShareState| state.created_at != state.written_at;
         if self.partitions.values().all(|known| is_cold(&known.state)) {
             return Vec::new();
         }
+        // A snapshot stamped in the future is due as well: the wall clock was stepped back, and an early snapshot is harmless.
+        let recent = 0..self.config.cold_snapshot_interval_ms;
         let due = self
             .partitions
             .iter()
-            .filter(|(_, known)| now.0 - known.state.written_at.0 >= self.config.cold_snapshot_interval_ms);
+            .filter(|(_, known)| !recent.contains(&(now.wall.0 - known.state.written_at.0)));
         let snapshots = due.map(|(key, known)| {
             let snapshot_epoch = known.state.snapshot_epoch + 1;
-            records::snapshot(key, &ShareState { snapshot_epoch, written_at: now, ..known.state.clone() })
+            records::snapshot(
+                key,
+                &ShareState { snapshot_epoch, written_at: now.wall, ..known.state.clone() },
+            )
         });
         writes(snapshots.collect()).map(Effect::Write).collect()
     }

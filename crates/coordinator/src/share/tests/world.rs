@@ -4,12 +4,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 
 use model::{Millis, Offset, Uuid};
+use timebase::{Monotonic, Now};
 
 use crate::shard::{CoordinatorRecord, Effect, Replay, ReplayContent, Shard, Ticket};
 use crate::share::{ShareConfig, ShareEffect, ShareHost, ShareRequest, ShareResponse, ShareShard};
 
 pub(super) struct World {
-    pub(super) now: Millis,
+    pub(super) now: Monotonic,
+    /// Wall clock minus monotonic clock. Changing it steps the wall clock.
+    pub(super) wall_offset_ms: i64,
     pub(super) shard: ShareShard,
     /// Each with the offset where it lies. What is deleted is gone from the front.
     pub(super) log: Vec<(Offset, CoordinatorRecord)>,
@@ -32,13 +35,25 @@ impl World {
         let config = ShareConfig { updates_per_snapshot, ..ShareConfig::default() };
         let partitions = Arc::new(AtomicI32::new(4));
         let mut shard = ShareShard::new(config.clone(), Box::new(Host(Arc::clone(&partitions))));
-        let now = Millis(1_000_000);
+        let now = Now { wall: Millis(1_000_000), monotonic: Monotonic(500) };
         assert_eq!(shard.loaded(now), []);
-        Self { now, shard, log: Vec::new(), end: Offset::ZERO, partitions, config }
+        Self {
+            now: now.monotonic,
+            wall_offset_ms: 999_500,
+            shard,
+            log: Vec::new(),
+            end: Offset::ZERO,
+            partitions,
+            config,
+        }
+    }
+
+    pub(super) fn clocks(&self) -> Now {
+        Now { wall: Millis(self.now.0 + self.wall_offset_ms), monotonic: self.now }
     }
 
     pub(super) fn ask(&mut self, request: ShareRequest) -> ShareResponse {
-        let effects = self.shard.handle(self.now, Ticket(1), request);
+        let effects = self.shard.handle(self.clocks(), Ticket(1), request);
         let mut answers = self.carry_out(effects);
         assert_eq!(answers.len(), 1, "each ticket is answered once");
         answers.remove(0)
@@ -46,10 +61,10 @@ impl World {
 
     /// Lets time pass, deadline by deadline.
     pub(super) fn pass(&mut self, ms: i64) {
-        let end = Millis(self.now.0 + ms);
+        let end = self.now.plus_ms(ms);
         while let Some(deadline) = self.shard.next_deadline().filter(|deadline| *deadline <= end) {
             self.now = deadline.max(self.now);
-            let effects = self.shard.expire(self.now);
+            let effects = self.shard.expire(self.clocks());
             assert_eq!(self.carry_out(effects), []);
         }
         self.now = end;
@@ -66,10 +81,10 @@ impl World {
     pub(super) fn restart(&mut self) {
         let mut fresh = ShareShard::new(self.config.clone(), Box::new(Host(Arc::clone(&self.partitions))));
         for (offset, record) in &self.log {
-            replay(&mut fresh, self.now, *offset, record);
+            replay(&mut fresh, self.clocks(), *offset, record);
         }
         fresh.check();
-        let effects = fresh.loaded(self.now);
+        let effects = fresh.loaded(self.clocks());
         self.shard = fresh;
         assert_eq!(self.carry_out(effects), []);
     }
@@ -84,7 +99,8 @@ impl World {
                 Effect::Write(write) => {
                     assert!(!write.records.is_empty(), "an empty write");
                     for record in write.records {
-                        replay(&mut self.shard, self.now, self.end, &record);
+                        let now = self.clocks();
+                        replay(&mut self.shard, now, self.end, &record);
                         self.log.push((self.end, record));
                         self.end.0 += 1;
                     }
@@ -97,7 +113,7 @@ impl World {
     }
 }
 
-fn replay(shard: &mut ShareShard, now: Millis, offset: Offset, record: &CoordinatorRecord) {
+fn replay(shard: &mut ShareShard, now: Now, offset: Offset, record: &CoordinatorRecord) {
     let content = ReplayContent::Record { key: &record.key, value: record.value.as_deref() };
     shard.replay(now, Replay { offset, producer: None, content });
 }

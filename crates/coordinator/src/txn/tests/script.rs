@@ -42,6 +42,7 @@ scripts! {
     epochs_run_out,
     requests_are_refused,
     transactions_time_out,
+    clock_steps_change_no_timeout,
     kafka_20785_a_commit_after_the_coordinators_abort_is_fenced,
     ids_that_nobody_uses_expire,
     decided_transactions_survive_a_restart,
@@ -130,6 +131,7 @@ impl Script {
             "config" => {
                 self.world = Some(World::new(config(&command), command.number("version", 2) as i16));
             }
+            "step" => self.world().wall_offset_ms += command.words[0].parse::<i64>().unwrap(),
             "pass" => self.pass(command.words[0].parse().unwrap()),
             "restart" => {
                 self.world().restart();
@@ -248,7 +250,7 @@ impl Script {
 
     fn print(&mut self, front: &str) {
         let world = self.world.get_or_insert_with(|| World::new(TxnConfig::default(), 2));
-        let now = world.now.0;
+        let now = world.clocks().wall.0;
         for record in &world.log[self.logged..] {
             self.output.push(format!("{front}wrote {}", logged(record, now)));
         }
@@ -283,7 +285,7 @@ impl Script {
     fn show(&mut self) -> Vec<String> {
         let world = self.world();
         let all: BTreeMap<_, _> = world.shard.transactions.iter().collect();
-        let mut lines: Vec<_> = all.into_iter().map(|(id, of)| show(id, of, world.now.0)).collect();
+        let mut lines: Vec<_> = all.into_iter().map(|(id, of)| show(id, of, world.clocks().wall.0)).collect();
         let deadline = world.shard.next_deadline();
         lines.push(
             deadline.map_or("nothing is due".to_owned(), |at| format!("due in {}", at.0 - world.now.0)),

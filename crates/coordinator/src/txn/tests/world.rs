@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI16, AtomicI64, Ordering};
 
 use model::{ErrorCode, Millis, Offset, ProducerId};
+use timebase::{Monotonic, Now};
 
 use crate::shard::{CoordinatorRecord, Effect, Replay, ReplayContent, Shard, Ticket, Write};
 use crate::txn::{
@@ -12,7 +13,9 @@ use crate::txn::{
 };
 
 pub(super) struct World {
-    pub(super) now: Millis,
+    pub(super) now: Monotonic,
+    /// Wall clock minus monotonic clock. Changing it steps the wall clock.
+    pub(super) wall_offset_ms: i64,
     pub(super) shard: TxnShard,
     pub(super) log: Vec<CoordinatorRecord>,
     /// Answers in their order, with the ticket that they are for.
@@ -65,7 +68,8 @@ impl World {
         });
         let shard = TxnShard::new(config, 0, Box::new(Host(Arc::clone(&cluster))));
         let mut world = Self {
-            now: Millis(1_000_000),
+            now: Monotonic(500),
+            wall_offset_ms: 999_500,
             shard,
             log: Vec::new(),
             answers: Vec::new(),
@@ -75,16 +79,20 @@ impl World {
             next_ticket: 1,
             coordinator_epoch: 0,
         };
-        let effects = world.shard.loaded(world.now);
+        let effects = world.shard.loaded(world.clocks());
         world.carry_out(effects);
         world
+    }
+
+    pub(super) fn clocks(&self) -> Now {
+        Now { wall: Millis(self.now.0 + self.wall_offset_ms), monotonic: self.now }
     }
 
     pub(super) fn ask(&mut self, request: TxnRequest) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         self.open_tickets.insert(ticket);
-        let effects = self.shard.handle(self.now, ticket, request);
+        let effects = self.shard.handle(self.clocks(), ticket, request);
         self.carry_out(effects);
         ticket
     }
@@ -97,11 +105,11 @@ impl World {
 
     /// Lets time pass, deadline by deadline.
     pub(super) fn pass(&mut self, ms: i64) {
-        let end = Millis(self.now.0 + ms);
+        let end = self.now.plus_ms(ms);
         while let Some(deadline) = self.shard.next_deadline().filter(|&deadline| deadline <= end) {
             assert!(deadline >= self.now || self.now == end, "a deadline in the past would spin");
             self.now = deadline.max(self.now);
-            let effects = self.shard.expire(self.now);
+            let effects = self.shard.expire(self.clocks());
             self.carry_out(effects);
         }
         self.now = end;
@@ -112,7 +120,7 @@ impl World {
         self.coordinator_epoch += 1;
         self.shard = self.fresh();
         self.open_tickets.clear();
-        let effects = self.shard.loaded(self.now);
+        let effects = self.shard.loaded(self.clocks());
         self.carry_out(effects);
     }
 
@@ -121,7 +129,7 @@ impl World {
         let host = Box::new(Host(Arc::clone(&self.cluster)));
         let mut fresh = TxnShard::new(self.shard.config.clone(), self.coordinator_epoch, host);
         for (offset, record) in (0..).zip(&self.log) {
-            replay(&mut fresh, self.now, offset, record);
+            replay(&mut fresh, self.clocks(), offset, record);
         }
         fresh
     }
@@ -148,11 +156,12 @@ impl World {
             for (ticket, _) in write.replies {
                 self.give(ticket, Answer::Failed(error));
             }
-            let effects = self.shard.write_failed(self.now, write.tag);
+            let effects = self.shard.write_failed(self.clocks(), write.tag);
             return self.carry_out_unchecked(effects);
         }
         for record in write.records {
-            replay(&mut self.shard, self.now, self.log.len() as i64, &record);
+            let now = self.clocks();
+            replay(&mut self.shard, now, self.log.len() as i64, &record);
             self.log.push(record);
         }
         for (ticket, response) in write.replies {
@@ -166,7 +175,7 @@ impl World {
     }
 }
 
-fn replay(shard: &mut TxnShard, now: Millis, offset: i64, record: &CoordinatorRecord) {
+fn replay(shard: &mut TxnShard, now: Now, offset: i64, record: &CoordinatorRecord) {
     let content = ReplayContent::Record { key: &record.key, value: record.value.as_deref() };
     shard.replay(now, Replay { offset: Offset(offset), producer: None, content });
 }

@@ -2,12 +2,14 @@
 //!
 //! Both are looked for at intervals, as in Kafka. While there is nothing that could be due, nothing wakes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use model::Millis;
+use timebase::{ClockSteps, Monotonic, Now};
 
 use super::{TxnShard, TxnTag};
+use crate::events;
 use crate::shard::{Effect, Write};
 use crate::txn::transaction::Transaction;
 use crate::txn::{TxnEffect, records};
@@ -17,68 +19,86 @@ const TOMBSTONES_MAX: usize = 500;
 
 #[derive(Debug, Default)]
 pub(in crate::txn) struct Expiry {
-    /// Ongoing transactions, by the time at which they take too long.
-    timeouts: BTreeSet<(Millis, Arc<str>)>,
+    /// Ongoing transactions, ordered by deadline.
+    timeouts: BTreeSet<(Monotonic, Arc<str>)>,
+    /// The same deadlines, by transactional id.
+    deadlines: HashMap<Arc<str>, Monotonic>,
+    pub(super) clock_steps: Arc<ClockSteps>,
     /// When transactions that take too long are looked for next, at the earliest. None before the shard is loaded.
-    timeout_check_at: Option<Millis>,
+    timeout_check_at: Option<Monotonic>,
     /// Likewise for ids that nobody uses.
-    id_check_at: Option<Millis>,
+    id_check_at: Option<Monotonic>,
     /// Transactions that were ended because they took too long.
     pub(in crate::txn) timed_out: u64,
 }
 
 impl TxnShard {
-    pub(in crate::txn) fn start_expiry(&mut self, now: Millis) {
-        self.expiry.timeout_check_at = Some(Millis(now.0 + self.config.timeout_check_interval_ms));
-        self.expiry.id_check_at = Some(Millis(now.0 + self.config.id_expiration_check_interval_ms));
+    pub(in crate::txn) fn start_expiry(&mut self, now: Now) {
+        self.expiry.clock_steps.observe(now);
+        self.expiry.timeout_check_at = Some(now.deadline_in(self.config.timeout_check_interval_ms));
+        self.expiry.id_check_at = Some(now.deadline_in(self.config.id_expiration_check_interval_ms));
     }
 
-    /// A transactional id changed.
+    /// Starts or cancels the timeout of a transactional id whose state changed.
+    ///
+    /// A transaction that began under an earlier coordinator has only its stored start time. It gets the rest of its timeout by the
+    /// wall clock, but never more than a full timeout.
     pub(in crate::txn) fn follow_timeouts(
         &mut self,
+        now: Now,
         transactional_id: &Arc<str>,
         (before, after): (Option<&Transaction>, Option<&Transaction>),
     ) {
         let times = |of: Option<&Transaction>| of.and_then(Transaction::times_out_at);
-        if let Some(at) = times(before) {
+        if times(before) == times(after) {
+            return;
+        }
+        if let Some(at) = self.expiry.deadlines.remove(transactional_id) {
             self.expiry.timeouts.remove(&(at, Arc::clone(transactional_id)));
         }
-        if let Some(at) = times(after) {
+        if let (Some(transaction), Some(times_out_at)) = (after, times(after)) {
+            let full_ms = i64::from(transaction.timeout_ms.max(0)) + 1;
+            let wall = self.expiry.clock_steps.expiry_time(now, full_ms);
+            let at = now.deadline_in(times_out_at.0.saturating_sub(wall.0).clamp(0, full_ms));
+            self.expiry.deadlines.insert(Arc::clone(transactional_id), at);
             self.expiry.timeouts.insert((at, Arc::clone(transactional_id)));
         }
     }
 
-    pub(in crate::txn) fn next_check(&self) -> Option<Millis> {
+    pub(in crate::txn) fn next_check(&self) -> Option<Monotonic> {
         let timeouts = self.expiry.timeouts.first().and_then(|(at, _)| {
             let check_at = self.expiry.timeout_check_at?;
             // The first check of the row that comes when it is due.
             let interval_ms = self.config.timeout_check_interval_ms.max(1);
             let checks = (at.0.saturating_sub(check_at.0).max(0) + interval_ms - 1) / interval_ms;
-            Some(Millis(check_at.0.saturating_add(checks.saturating_mul(interval_ms))))
+            Some(Monotonic(check_at.0.saturating_add(checks.saturating_mul(interval_ms))))
         });
         let ids = self.expiry.id_check_at.filter(|_| !self.transactions.is_empty());
         timeouts.into_iter().chain(ids).min()
     }
 
-    pub(in crate::txn) fn check_timeouts(&mut self, now: Millis, effects: &mut Vec<TxnEffect>) {
-        let Some(check_at) = self.expiry.timeout_check_at.filter(|&at| at <= now) else { return };
-        self.expiry.timeout_check_at = Some(following(check_at, self.config.timeout_check_interval_ms, now));
-        let due = self.expiry.timeouts.iter().take_while(|(at, _)| *at <= now);
+    pub(in crate::txn) fn check_timeouts(&mut self, now: Now, effects: &mut Vec<TxnEffect>) {
+        let Some(check_at) = self.expiry.timeout_check_at.filter(|&at| at <= now.monotonic) else { return };
+        self.expiry.timeout_check_at =
+            Some(following(check_at, self.config.timeout_check_interval_ms, now.monotonic));
+        let due = self.expiry.timeouts.iter().take_while(|(at, _)| *at <= now.monotonic);
         let due: Vec<Arc<str>> = due.map(|(_, transactional_id)| Arc::clone(transactional_id)).collect();
         for transactional_id in due {
             // Without a producer id at hand it is tried again at the next check.
-            if let Ok(effect) = self.fence(now, &transactional_id, Vec::new()) {
-                tracing::info!(%transactional_id, "a transaction took too long and is aborted");
+            if let Ok(effect) = self.fence(now.wall, &transactional_id, Vec::new()) {
+                tracing::info!(target: events::TARGET, transactional_id = events::shorten(&transactional_id), "transaction timed out; aborting it");
                 self.expiry.timed_out += 1;
                 effects.push(effect);
             }
         }
     }
 
-    pub(in crate::txn) fn check_ids(&mut self, now: Millis, effects: &mut Vec<TxnEffect>) {
-        let Some(check_at) = self.expiry.id_check_at.filter(|&at| at <= now) else { return };
-        self.expiry.id_check_at = Some(following(check_at, self.config.id_expiration_check_interval_ms, now));
-        let limit = Millis(now.0.saturating_sub(self.config.id_expiration_ms));
+    pub(in crate::txn) fn check_ids(&mut self, now: Now, effects: &mut Vec<TxnEffect>) {
+        let Some(check_at) = self.expiry.id_check_at.filter(|&at| at <= now.monotonic) else { return };
+        self.expiry.id_check_at =
+            Some(following(check_at, self.config.id_expiration_check_interval_ms, now.monotonic));
+        let wall = self.expiry.clock_steps.expiry_time(now, self.config.id_expiration_ms);
+        let limit = Millis(wall.0.saturating_sub(self.config.id_expiration_ms));
         let is_unused = |of: &Transaction| of.state.is_at_rest() && of.updated_at <= limit;
         let unused = self.transactions.iter().filter(|(_, of)| is_unused(of));
         let mut unused: Vec<_> = unused.map(|(transactional_id, _)| transactional_id).collect();
@@ -92,8 +112,8 @@ impl TxnShard {
 }
 
 /// The first time of the row after `now`.
-fn following(at: Millis, interval_ms: i64, now: Millis) -> Millis {
+fn following(at: Monotonic, interval_ms: i64, now: Monotonic) -> Monotonic {
     let interval_ms = interval_ms.max(1);
     let passed = now.0.saturating_sub(at.0).max(0) / interval_ms;
-    Millis(at.0.saturating_add((passed + 1).saturating_mul(interval_ms)))
+    Monotonic(at.0.saturating_add((passed + 1).saturating_mul(interval_ms)))
 }

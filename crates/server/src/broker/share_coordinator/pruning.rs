@@ -19,7 +19,7 @@ impl ShareCoordinator {
         loop {
             sleep(self.prune_interval).await;
             for partition in self.runtime.partitions() {
-                let asked = self.runtime.submit(partition, clock::now(), ShareRequest::RedundantOffset);
+                let asked = self.runtime.submit(partition, clock::read(), ShareRequest::RedundantOffset);
                 let Ok(ShareResponse::RedundantOffset(Some(offset))) =
                     asked.outcome(self.write_timeout_ms).await
                 else {

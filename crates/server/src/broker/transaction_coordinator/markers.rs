@@ -61,7 +61,7 @@ impl TransactionCoordinator {
         let over = CancellationToken::new();
         let _at_the_end = over.clone().drop_guard();
         loop {
-            let asked = self.runtime.submit(partition, clock::now(), TxnRequest::NextMarkers);
+            let asked = self.runtime.submit(partition, clock::read(), TxnRequest::NextMarkers);
             // Only the shard itself can say that it is gone; a new load is heard of by itself. An error that comes later may be one
             // of a write, and the shard goes on.
             let is_gone = |error: &ErrorCode| {
@@ -139,7 +139,7 @@ impl Ending {
             let outcomes = self.write(&left, end).await;
             if outcomes.contains(&Outcome::Fenced) {
                 tracing::warn!(
-                    transactional_id = %markers.id.transactional_id,
+                    transactional_id = &*markers.id.transactional_id,
                     "another coordinator has written to a partition of the transaction"
                 );
                 return;
@@ -152,7 +152,7 @@ impl Ending {
         }
         loop {
             let written = TxnRequest::MarkersWritten(markers.id.clone());
-            let told = self.coordinator.runtime.submit(self.partition, clock::now(), written);
+            let told = self.coordinator.runtime.submit(self.partition, clock::read(), written);
             match told {
                 // Whether the record is committed is of no interest: without it everything is done once more.
                 Submitted::Done(Ok(_)) | Submitted::Later(_) => return,

@@ -40,7 +40,7 @@ pub(super) async fn answer(
 }
 
 fn list(context: &RequestContext) -> DeletedTopics {
-    let (image, now) = (context.broker.image(), clock::now());
+    let (image, now) = (context.broker.image(), clock::expiry_time(controller::UNDELETE_STEP_DELAY_MS));
     let item = |deleted: &metadata::DeletedTopic| DeletedTopic {
         name: (&*deleted.topic.name).into(),
         topic_id: deleted.topic.id,

@@ -7,6 +7,7 @@ use replication::{Partition, ReplicaManager, Watching};
 use security::acl::{CLUSTER_NAME, ResourceType};
 use storage::fs::serving::{lock, without_waiting};
 use storage::log::LogSlice;
+use timebase::Now;
 
 use super::Fetch;
 use super::read::{Found, read_one};
@@ -90,17 +91,16 @@ impl Fetch {
 
     /// Looks at the partitions that the request names, that have news, or that had records before.
     pub(super) fn look(&mut self) {
-        let now = clock::now();
+        let Now { wall: now, monotonic } = clock::read();
         let session = Arc::clone(&self.session.session);
         let mut session = lock(&session);
         let session = &mut *session;
         let (partitions, watch) = (&mut session.partitions, &session.watch);
         watch.take_news(|slot| partitions.mark(slot));
         // Partitions tell a session what it waits for, and that the high watermark or, by request, the log start has moved. For the
-        // rest (what retention deleted, a follower that is still there) all are looked at now and then. The clock may have been set
-        // back.
-        if now.0.abs_diff(session.looked_at.0) >= self.context.broker.settings.look_at_all_ms {
-            session.looked_at = now;
+        // rest (what retention deleted, a follower that is still there) all are checked periodically.
+        if monotonic.0.abs_diff(session.looked_at.0) >= self.context.broker.settings.look_at_all_ms {
+            session.looked_at = monotonic;
             partitions.mark_all();
         }
         let due = partitions.take_due();

@@ -25,6 +25,8 @@ metrics! {
     PROCESS_START = Gauge "process_start_time_seconds" [];
     /// Seconds since this process started.
     UPTIME = Gauge "ottla_uptime_seconds" [];
+    /// Steps of the system clock by more than a second, in either direction.
+    CLOCK_STEPS = Counter "ottla_clock_steps_total" [];
     /// Memory of this machine that programs could have, as the kernel estimates it: what the page cache would give back is part of it.
     MEMORY_AVAILABLE = Gauge "ottla_machine_memory_available_bytes" [];
     /// Memory of this machine that nothing is in.

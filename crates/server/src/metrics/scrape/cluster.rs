@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use controller::Recent;
 use metadata::{ConfigResource, MetadataImage};
-use model::{Millis, Offset};
+use model::Offset;
+use timebase::Monotonic;
 
 use super::super::catalog::{self, Metric};
 use super::super::families::{Families, QUANTILES};
@@ -21,10 +22,10 @@ pub(super) struct Memory {
     appended: Meter,
     fetched: Meter,
     /// The end of the metadata log when it was seen that this node has not applied all of it.
-    behind: Option<(Offset, Millis)>,
+    behind: Option<(Offset, Monotonic)>,
 }
 
-pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
     let image = broker.image();
     families.set(catalog::LAST_APPLIED_RECORD, &[], image.offset().0);
     let is_active = broker.controller.is_active();
@@ -60,7 +61,7 @@ fn collect_topics(broker: &Broker, image: &MetadataImage, families: &mut Familie
     }
 }
 
-fn collect_quorum(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+fn collect_quorum(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
     let controller = &broker.controller;
     let leader = controller.leader();
     let leader_id = leader.map_or(-1, |(id, _)| id.0);

@@ -3,9 +3,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use model::Millis;
 use network::counters::histogram::Counted;
 use replication::counters::Traffic;
+use timebase::Monotonic;
 
 use super::super::catalog::{self, Metric};
 use super::super::families::Families;
@@ -39,7 +39,7 @@ pub(super) fn traffic(
     sum: &Traffic,
     topics: &[(Arc<str>, Traffic)],
     known: &mut TrafficRates,
-    now: Millis,
+    now: Monotonic,
     families: &mut Families,
 ) {
     if !families.has(catalog::JMX_TRAFFIC_MINUTE) {

@@ -11,6 +11,7 @@ use super::super::catalog;
 use super::super::families::Families;
 use super::super::process::ProcessStat;
 use super::{Memory, jmx};
+use crate::clock;
 
 pub(super) fn collect(runtime: &Handle, memory: &mut Memory, now: Millis, families: &mut Families) {
     let stat = ProcessStat::read();
@@ -26,6 +27,7 @@ pub(super) fn collect(runtime: &Handle, memory: &mut Memory, now: Millis, famili
     #[allow(clippy::cast_precision_loss)]
     let uptime = stat.start_time_seconds.map(|started| (now.0 as f64 / 1e3 - started).max(0.0));
     families.set_if_known(catalog::UPTIME, uptime);
+    families.set(catalog::CLOCK_STEPS, &[], clock::step_count());
     families.set_if_known(catalog::MEMORY_AVAILABLE, stat.available_bytes);
     families.set_if_known(catalog::MEMORY_FREE, stat.free_bytes);
     families.set_if_known(catalog::DISK_READ, stat.read_bytes);

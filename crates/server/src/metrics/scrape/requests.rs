@@ -2,9 +2,10 @@
 
 use std::sync::atomic::Ordering;
 
-use model::{ErrorCode, Millis};
+use model::ErrorCode;
 use network::counters::histogram::Counted;
 use network::counters::requests::CountedRequests;
+use timebase::Monotonic;
 
 use super::super::catalog;
 use super::super::families::Families;
@@ -15,7 +16,7 @@ use crate::counters::waiting::Operation;
 /// What Kafka calls all fetches, those of consumers and those of followers.
 const FETCH: &str = "Fetch";
 
-pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
     collect_requests(broker, memory, now, families);
     let metrics = &broker.metrics;
     families.set(catalog::REQUEST_QUEUE_SIZE, &[], 0);
@@ -40,7 +41,7 @@ pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Millis, familie
     jmx::flushes(&recent, memory.flush_rate.look(now, flushes.count()), families);
 }
 
-fn collect_requests(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+fn collect_requests(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
     let (mut fetches, mut all) = (CountedRequests::default(), Counted::default());
     for (kind, counted) in broker.metrics.requests.counted() {
         let name = kind.name();
@@ -73,7 +74,7 @@ fn collect_times(
     name: &'static str,
     counted: &CountedRequests,
     memory: &mut Memory,
-    now: Millis,
+    now: Monotonic,
     families: &mut Families,
 ) {
     let CountedRequests { times, first_stages, waits, turns, sendings, .. } = counted;
@@ -100,7 +101,7 @@ fn collect_times(
     }
 }
 
-fn collect_connections(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+fn collect_connections(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
     for listener in &broker.metrics.listeners {
         let (labels, counted) = ([&*listener.name], listener.counted());
         families.set(catalog::CONNECTIONS, &labels, counted.opened - counted.closed);

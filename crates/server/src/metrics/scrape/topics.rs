@@ -4,10 +4,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage, TopicImage};
-use model::{BrokerId, Millis, TopicPartition};
+use model::{BrokerId, TopicPartition};
 use replication::counters::Traffic;
 use replication::{LogSize, PartitionStatus};
 use storage::log_manager::LogManager;
+use timebase::Monotonic;
 
 use super::super::catalog::{self, Metric};
 use super::super::families::Families;
@@ -15,7 +16,7 @@ use super::{Memory, jmx};
 use crate::broker::Broker;
 use crate::config::{DynamicBrokerConfigs, TopicConfig, keys};
 
-pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
     collect_traffic(broker, memory, now, families);
     collect_retention(broker, families);
     let image = broker.image();
@@ -113,7 +114,7 @@ fn size_bytes(size: &LogSize, known: Option<u64>, log_manager: &LogManager) -> (
     }
 }
 
-fn collect_traffic(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+fn collect_traffic(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
     let (topics, deleted) = broker.replicas.traffic();
     let mut sum = deleted;
     topics.iter().for_each(|(_, traffic)| sum.add_traffic(traffic));

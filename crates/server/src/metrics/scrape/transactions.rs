@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::atomic::Ordering;
 
-use model::Millis;
+use timebase::{Monotonic, Now};
 
 use super::super::catalog;
 use super::super::families::Families;
@@ -13,21 +13,21 @@ use crate::broker::Broker;
 /// As Kafka calls the fetchers of a broker.
 const REPLICA: &str = "Replica";
 
-pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Now, families: &mut Families) {
     let summary = broker.transactions.summary();
     families.set(catalog::TRANSACTIONAL_IDS, &[], summary.transactional_ids);
-    let oldest = summary.oldest.map_or(0, |started| now.0.saturating_sub(started.0).max(0));
+    let oldest = summary.oldest.map_or(0, |started| now.wall.0.saturating_sub(started.0).max(0));
     families.set(catalog::OLDEST_TRANSACTION_MS, &[], oldest);
     families.set(catalog::TRANSACTION_TIMEOUTS, &[], summary.timeouts);
-    let rate = memory.timeout_rate.look(now, summary.timeouts).minute;
+    let rate = memory.timeout_rate.look(now.monotonic, summary.timeouts).minute;
     families.set(catalog::TRANSACTION_TIMEOUT_RATE, &[], rate);
     let loads = broker.transactions.load_times();
     families.set(catalog::TRANSACTION_LOAD_AVG, &[], loads.average());
     families.set(catalog::TRANSACTION_LOAD_MAX, &[], loads.longest());
-    collect_fetchers(broker, memory, now, families);
+    collect_fetchers(broker, memory, now.monotonic, families);
 }
 
-fn collect_fetchers(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+fn collect_fetchers(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
     let mut still_there = HashMap::new();
     let mut slowest: Option<f64> = None;
     for (id, answered) in broker.fetchers.answered() {

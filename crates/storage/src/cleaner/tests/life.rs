@@ -4,6 +4,7 @@ use std::path::Path;
 
 use model::{Compression, Offset, TopicPartition, TransactionMarker, Uuid};
 use proptest::prelude::*;
+use timebase::Monotonic;
 
 use super::history::{Found, Reader, read};
 use super::world::{PRODUCERS, World, compacted, partition};
@@ -159,7 +160,7 @@ impl Life {
         let known =
             |id: &TopicPartition| (*id == partition()).then(|| (Uuid::from_u128(1 << 90), config.clone()));
         world.manager.enforce_retention(&known, now);
-        world.manager.remove_old_files(now);
+        world.manager.remove_old_files(Monotonic(now.0));
         let (start, end, size) = look(world);
         if start > old_start {
             let gone = all.iter().filter(|record| record.0 < start.0);

@@ -1,6 +1,7 @@
 //! Kafka's rules, one by one.
 
 use model::{Batches, Compression, Offset, TransactionMarker};
+use timebase::Monotonic;
 
 use super::history::{Reader, read};
 use super::world::{World, compacted, partition};
@@ -275,7 +276,7 @@ fn readers_go_on_with_what_they_hold_of_a_replaced_segment() {
     let deleted = |world: &World| world.names().iter().filter(|name| name.ends_with(".deleted")).count();
     assert!(deleted(&world) > 0, "{:?}", world.names());
     world.pass(1_000);
-    world.cleaner.remove_replaced_files(world.now());
+    world.cleaner.remove_replaced_files(Monotonic(world.now().0));
     assert_eq!(deleted(&world), 0);
     let mut after = Vec::new();
     slice.read_to(&mut after).unwrap();

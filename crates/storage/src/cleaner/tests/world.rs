@@ -9,6 +9,7 @@ use model::{
     BatchBuilder, BrokerId, Compression, EndTxnMarker, LeaderEpoch, Millis, Offset, ProducerEpoch,
     ProducerId, TopicPartition, TransactionMarker, Uuid,
 };
+use timebase::Monotonic;
 
 use super::history::{Found, History, Kind, Reader, Written, read};
 use crate::cleaner::{CleanedLog, CleanerOptions, LogCleaner, Pace};
@@ -56,6 +57,10 @@ pub(super) struct TestPace {
 impl Pace for TestPace {
     fn now(&self) -> Millis {
         Millis(self.now.load(Ordering::Relaxed))
+    }
+
+    fn monotonic(&self) -> Monotonic {
+        Monotonic(self.now().0)
     }
 
     fn did_io(&self, bytes: u64) {
@@ -206,7 +211,7 @@ impl World {
 
     pub(super) fn clean(&mut self) -> Option<CleanedLog> {
         let cleaned = self.cleaner.clean_filthiest(&*self.pace);
-        self.cleaner.remove_replaced_files(self.now());
+        self.cleaner.remove_replaced_files(Monotonic(self.now().0));
         if let Some(cleaned) = &cleaned {
             let delete_retention_ms = self.config.delete_retention_ms;
             self.history.note_cleaned(cleaned.end_offset, self.now(), delete_retention_ms);

@@ -1,6 +1,7 @@
 //! Retention over many logs, most of which nobody has opened.
 
 use model::LeaderEpoch;
+use timebase::Monotonic;
 
 use super::*;
 use crate::log::tests::batches::BatchOf;
@@ -108,9 +109,9 @@ fn files_go_after_their_delay_and_what_a_stop_leaves_goes_at_the_next_look() {
     let deleted = |fs: &SimFs| names_like(fs, "/a/orders-0", ".deleted").len();
     assert_eq!(pass(&logs, 500, 1_501).expired.by_time, 1);
     assert_eq!((deleted(&fs), logs.segments_deleted()), (3, 1), "log, index and time index");
-    assert_eq!(logs.remove_old_files(Millis(2_000)), 0);
-    assert_eq!((logs.remove_old_files(Millis(2_059)), logs.has_old_files()), (0, true));
-    assert_eq!((logs.remove_old_files(Millis(2_060)), logs.has_old_files()), (3, false));
+    assert_eq!(logs.remove_old_files(Monotonic(2_000)), 0);
+    assert_eq!((logs.remove_old_files(Monotonic(2_059)), logs.has_old_files()), (0, true));
+    assert_eq!((logs.remove_old_files(Monotonic(2_060)), logs.has_old_files()), (3, false));
     assert_eq!(deleted(&fs), 0);
     assert_eq!(pass(&logs, 500, 2_501).expired.by_time, 1);
     logs.close(2);
@@ -156,10 +157,10 @@ fn records_are_flushed_when_they_have_waited_as_long_as_allowed() {
     append(&log, &[1_000]);
     let syncs = fs.counts().syncs;
     for now in [5_000, 5_500, 5_999] {
-        logs.flush_overdue(Millis(now));
+        logs.flush_overdue(Monotonic(now));
     }
     assert_eq!(fs.counts().syncs, syncs);
-    logs.flush_overdue(Millis(6_000));
+    logs.flush_overdue(Monotonic(6_000));
     for _ in 0..1_000 {
         if log.lock().unwrap().recovery_point() == Offset(1) {
             return;
