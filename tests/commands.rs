@@ -1,6 +1,7 @@
 //! The commands that act on a cluster, as people and programs call them.
 
 mod answers;
+mod encodings;
 mod groups;
 mod guesses;
 mod import;

@@ -60,7 +60,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "commands",
         ],
     ),
-    ("kafka-tools", &["model", "protocol", "security", "coordinator", "client"]),
+    ("kafka-tools", &["model", "protocol", "security", "coordinator", "config", "client"]),
     ("console", &["model", "protocol", "security", "config", "network", "client"]),
     ("testkit", &["model", "protocol"]),
     ("simulation", &[]),

@@ -3,6 +3,7 @@
 use tests::certificates::Certificates;
 
 use super::Setting;
+use super::encodings::as_saved_on_windows;
 
 const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const USERS: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config=\
@@ -85,4 +86,12 @@ fn a_client_properties_of_java_leads_through_tls_and_the_doctor_sees_the_certifi
     assert!(doctor.to_string().contains("its certificate is over in"), "{doctor}");
     let refused = setting.fails(&["topic", "list", "-X", "security.protocol=SSL"], 1);
     assert!(refused.stderr.contains("ssl.ca.location"), "{refused}");
+
+    let pem = std::fs::read_to_string(certificates.authority()).unwrap();
+    let saved = certificates.path("saved-on-windows.pem");
+    let location = format!("ssl.ca.location={}", saved.display());
+    for bytes in as_saved_on_windows(&pem) {
+        std::fs::write(&saved, bytes).unwrap();
+        setting.says(&["topic", "list", "-X", "security.protocol=SSL", "-X", &location]);
+    }
 }

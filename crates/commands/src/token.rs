@@ -264,8 +264,10 @@ fn authority(properties: &Properties) -> Vec<(&str, &str)> {
         return vec![PEM, ("ssl.truststore.certificates", text)];
     }
     match (properties.get(LOCATION), properties.get("ssl.ca.location")) {
-        // Other stores are no text.
-        (Some(path), _) if std::fs::read_to_string(path).is_err() => {
+        // JKS or PKCS12.
+        (Some(path), _)
+            if !::config::read_text(path.as_ref()).is_ok_and(|text| text.contains("-----BEGIN ")) =>
+        {
             let more = ["ssl.truststore.type", "ssl.truststore.password"];
             let more = more.into_iter().filter_map(|key| Some((key, properties.get(key)?)));
             more.chain([(LOCATION, path)]).collect()

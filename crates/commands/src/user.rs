@@ -90,7 +90,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     let mut password = String::new();
     let read = io::stdin().lock().read_line(&mut password);
     read.map_err(|error| Failure::usage(format!("no password can be read: {error}")))?;
-    let password = password.trim_end_matches(['\r', '\n']);
+    let password = password.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if password.is_empty() {
         return Err(Failure::usage("the password is empty: it is the first line of stdin".to_owned()));
     }

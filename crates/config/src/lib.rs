@@ -53,7 +53,7 @@ pub use origin::{Origin, Setting};
 pub use properties::read_properties;
 pub use sasl::{JwksPlace, OwnLogin, PlainUsers, SaslConfig, SaslMechanism, TokenConfig};
 pub use secret::Secret;
-pub use text::read_text;
+pub use text::{decode_text, read_text};
 pub use tls::{ClientAuth, Store, TlsConfig, TlsVersion};
 pub use topic_config::{TopicConfig, topic_log_config};
 pub use validate::{

@@ -25,7 +25,15 @@ pub(super) enum Otherwise {
 /// # Errors
 /// The file cannot be read, or is not text (`InvalidData`).
 pub fn read_text(path: &Path) -> io::Result<String> {
-    let text = decode(&std::fs::read(path)?, Otherwise::Latin1);
+    decode_text(&std::fs::read(path)?)
+}
+
+/// Decodes the contents of a text file as [`read_text`] does.
+///
+/// # Errors
+/// The bytes are not text (`InvalidData`).
+pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
+    let text = decode(bytes, Otherwise::Latin1);
     text.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, format!("the file {reason}")))
 }
 

@@ -2,11 +2,10 @@
 
 use crate::throwable::Throwable;
 
-/// The text of a file.
+/// Reads a text file in any encoding that [`config::read_text`] accepts.
 pub(crate) fn read(path: &str) -> Result<String, Throwable> {
-    let bytes = std::fs::read(path).map_err(|error| {
+    config::read_text(path.as_ref()).map_err(|error| {
         let message = format!("Unable to read file {path}");
         Throwable::new("java.io.IOException", message).because(Throwable::of_file(path, &error))
-    })?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    })
 }

@@ -16,6 +16,8 @@ use crate::ui::Failure;
 
 /// More than any broker takes.
 const LINE_BYTES_MAX: u64 = 128 << 20;
+/// A UTF-16 file is converted in memory.
+const UTF_16_BYTES_MAX: u64 = 256 << 20;
 
 pub(super) struct Lines {
     source: Box<dyn BufRead + Send>,
@@ -37,10 +39,7 @@ impl Lines {
         let source: Box<dyn BufRead + Send> = match file {
             None => Box::new(BufReader::new(io::stdin())),
             Some(path) => {
-                let opened = File::open(path);
-                let opened =
-                    opened.map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
-                Box::new(BufReader::new(opened))
+                open_text(path).map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?
             }
         };
         Ok(Self { source, input })
@@ -69,6 +68,26 @@ impl Lines {
             }
         }
     }
+}
+
+/// Opens a file of records. A byte order mark is skipped, and UTF-16 is converted to UTF-8. Any other content is record data and stays as it is.
+fn open_text(path: &Path) -> io::Result<Box<dyn BufRead + Send>> {
+    let mut file = BufReader::new(File::open(path)?);
+    match file.fill_buf()? {
+        [0xef, 0xbb, 0xbf, ..] => file.consume(3),
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
+            let mut bytes = Vec::new();
+            if file.take(UTF_16_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > UTF_16_BYTES_MAX {
+                let limit = UTF_16_BYTES_MAX >> 20;
+                return Err(io::Error::other(format!(
+                    "a UTF-16 file may have {limit} MiB at most: convert it to UTF-8"
+                )));
+            }
+            return Ok(Box::new(io::Cursor::new(::config::decode_text(&bytes)?)));
+        }
+        _ => {}
+    }
+    Ok(Box::new(file))
 }
 
 impl Input {

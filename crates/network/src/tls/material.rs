@@ -4,7 +4,7 @@
 use std::fmt;
 use std::path::Path;
 
-use config::{Secret, Store, TlsConfig};
+use config::{Secret, Store, TlsConfig, decode_text};
 use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
 use security::PemBlock;
@@ -100,7 +100,7 @@ fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>
     let lists: Vec<_> = if bytes.first() == Some(&SEQUENCE) {
         vec![bytes.into()]
     } else {
-        let blocks = std::str::from_utf8(&bytes).ok().and_then(PemBlock::all).unwrap_or_default();
+        let blocks = decode_text(&bytes).ok().and_then(|text| PemBlock::all(&text)).unwrap_or_default();
         let lists = blocks.into_iter().filter(|block| block.label == "X509 CRL");
         lists.map(|block| block.content.into()).collect()
     };
@@ -151,9 +151,9 @@ fn open(store: &Store, key_password: Option<&Secret>) -> Result<Contents, TlsErr
 }
 
 fn read_pem(bytes: &[u8], key_password: &str) -> Result<Contents, &'static str> {
-    let text = std::str::from_utf8(bytes).map_err(|_| "it is none of PEM, PKCS12 and JKS")?;
+    let text = decode_text(bytes).map_err(|_| "it is none of PEM, PKCS12 and JKS")?;
     let mut contents = Contents::default();
-    for PemBlock { label, content: der } in PemBlock::all(text).ok_or("it is no whole PEM text")? {
+    for PemBlock { label, content: der } in PemBlock::all(&text).ok_or("it is no whole PEM text")? {
         match label.as_str() {
             "CERTIFICATE" | "TRUSTED CERTIFICATE" => contents.certificates.push(CertificateDer::from(der)),
             "PRIVATE KEY" => contents.keys.push(PrivateKeyDer::Pkcs8(der.into())),

@@ -1,0 +1,38 @@
+//! Files as Windows editors and PowerShell save them.
+
+use std::fs;
+
+use tests::broker_process::binary;
+use tests::tool::Tool;
+
+use super::Setting;
+
+/// Returns `text` with a byte order mark and CR LF, in UTF-8 and in UTF-16.
+pub(super) fn as_saved_on_windows(text: &str) -> [Vec<u8>; 2] {
+    let text = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    [text.clone().into_bytes(), text.encode_utf16().flat_map(u16::to_le_bytes).collect()]
+}
+
+#[test]
+fn records_and_tool_input_are_read_in_the_encoding_of_their_file() {
+    let setting = Setting::new(&[]);
+    let (file, tool) =
+        (setting.home.path().join("input"), setting.home.path().join("kafka-delete-records.sh"));
+    std::os::unix::fs::symlink(binary(), &tool).unwrap();
+    let path = file.to_str().unwrap();
+    for (index, topic) in ["utf-8", "utf-16"].into_iter().enumerate() {
+        setting.says(&["topic", "create", topic, "-n", "1"]);
+        fs::write(&file, &as_saved_on_windows("Süd:1\nNord:2\n")[index]).unwrap();
+        setting.says(&["produce", topic, "-K", ":", "--file", path]);
+        assert_eq!(setting.says(&["consume", topic, "-f", "%k=%s "]), "Süd=1 Nord=2 ");
+
+        let offsets = format!(
+            "{{\"version\":1,\n\"partitions\":[{{\"topic\":\"{topic}\",\"partition\":0,\"offset\":1}}]}}\n"
+        );
+        fs::write(&file, &as_saved_on_windows(&offsets)[index]).unwrap();
+        Tool::new(&tool)
+            .args(["--bootstrap-server", &setting.address(), "--offset-json-file", path])
+            .succeeds();
+        assert_eq!(setting.says(&["consume", topic]), "2\n");
+    }
+}
