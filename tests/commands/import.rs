@@ -291,3 +291,92 @@ fn the_defaults_of_the_new_cluster_do_not_shorten_retention() {
     assert_eq!(second.code, Some(0), "{second}");
     assert_eq!(here.says(&["consume", "existing"]), "2\n");
 }
+
+#[test]
+fn the_defaults_of_the_new_cluster_do_not_reject_or_change_new_records() {
+    let there = Setting::new(&["message.max.bytes=3000000", "log.message.timestamp.type=LogAppendTime"]);
+    let here = Setting::new(&["unclean.leader.election.enable=true"]);
+    there.fill("new", "1", "k:1\n");
+    there.fill("existing", "1", "k:2\n");
+    here.says(&["topic", "create", "existing", "-n", "1"]);
+    let needed = [
+        "max.message.bytes=3000000",
+        "message.timestamp.type=LogAppendTime",
+        "unclean.leader.election.enable=false",
+    ];
+    let first = import(&here, &there, &[]);
+    assert_eq!(first.code, Some(1), "{first}");
+    assert!(first.stdout.contains(&format!("to match the old cluster: {}", needed.join(", "))), "{first}");
+    assert!(first.stderr.contains(&format!("config set topic:existing {}", needed.join(" "))), "{first}");
+    here.tool(&["produce", "new"]).stdin("x".repeat(1_200_000)).succeeds();
+
+    here.says(&["config", "set", "topic:existing", "max.message.bytes=1000", needed[1], needed[2]]);
+    let second = import(&here, &there, &["existing"]);
+    assert_eq!(second.code, Some(0), "{second}");
+    assert!(
+        second.stdout.contains("less safe than the old cluster's: max.message.bytes=3000000"),
+        "{second}"
+    );
+}
+
+#[test]
+fn a_source_that_was_recreated_between_runs_is_refused() {
+    let (there, here) = (Setting::new(&[]), Setting::new(&[]));
+    // The new topics begin with the same record, so only their ids tell them from the old ones.
+    let create = |topic: &str| {
+        there.says(&["topic", "create", topic, "-n", "1"]);
+        there.says(&["produce", topic, "--value", "same", "--timestamp", "@1234"]);
+    };
+    here.says(&["topic", "create", "existing", "-n", "1"]);
+    for topic in ["new", "existing"] {
+        create(topic);
+    }
+    assert_eq!(import(&here, &there, &[]).code, Some(0));
+    assert!(!here.says(&["config", "get", "topic:new"]).contains("ottla.import"));
+    for topic in ["new", "existing"] {
+        there.says(&["topic", "delete", topic, "--yes"]);
+        create(topic);
+        there.says(&["produce", topic, "--value", "other"]);
+    }
+    for more in [&[][..], &["--dry-run"], &["--only", "groups"]] {
+        let refused = import(&here, &there, more);
+        assert_eq!(refused.code, Some(1), "{refused}");
+        assert_eq!(refused.stderr.matches("deleted and recreated").count(), 2, "{refused}");
+    }
+    assert_eq!(here.says(&["consume", "new"]), "same\n");
+
+    here.says(&["topic", "delete", "new", "--yes"]);
+    assert_eq!(import(&here, &there, &["new"]).code, Some(0));
+    assert_eq!(here.says(&["consume", "new"]), "same\nother\n");
+}
+
+#[test]
+fn a_topic_that_is_recreated_during_a_run_is_no_longer_copied() {
+    let (there, here) = (Setting::new(&[]), Setting::new(&[]));
+    for topic in ["source", "target", "untouched"] {
+        there.fill(topic, "1", "k:old\n");
+    }
+    let log = here.home.path().join("said");
+    let follower = here.tool(&["import", "--from", &there.address(), "--follow"]);
+    let mut follower = follower.spawn_logging(std::fs::File::create(&log).unwrap());
+    let said = || std::fs::read_to_string(&log).unwrap();
+    wait::until("everything is copied", || said().contains("To switch"));
+
+    // The import must not see the moment in which a topic is missing.
+    signal(&follower, "STOP");
+    there.says(&["topic", "delete", "source", "--yes"]);
+    there.fill("source", "1", "k:new\nk:new\n");
+    here.says(&["topic", "delete", "target", "--yes"]);
+    here.says(&["topic", "create", "target", "-n", "1"]);
+    for topic in ["target", "untouched"] {
+        there.says(&["produce", topic, "--value", "later"]);
+    }
+    signal(&follower, "CONT");
+
+    wait::until("both topics are reported", || said().matches("deleted and recreated").count() >= 2);
+    wait::until("the third is copied", || here.says(&["consume", "untouched"]) == "old\nlater\n");
+    signal(&follower, "INT");
+    assert_eq!(follower.wait().unwrap().code(), Some(1), "{}", said());
+    assert_eq!(here.says(&["consume", "source"]), "old\n");
+    assert_eq!(here.says(&["consume", "target"]), "");
+}

@@ -8,7 +8,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{BrokerId, ErrorCode};
+use model::{BrokerId, ErrorCode, Uuid};
 use parking_lot::Mutex;
 use protocol::Request;
 use protocol::messages::api_versions::ApiVersionsResponse;
@@ -41,6 +41,8 @@ struct State {
     controller: Option<BrokerId>,
     coordinators: HashMap<(CoordinatorKind, String), BrokerId>,
     topics: HashMap<String, Arc<Topic>>,
+    /// See [`Cluster::pin_topic`].
+    pinned_ids: HashMap<String, Uuid>,
 }
 
 /// The type of a coordinator.
@@ -387,8 +389,33 @@ impl Cluster {
     /// Returns a topic's metadata, from the cache if possible.
     ///
     /// # Errors
-    /// The topic does not exist, or the client is not authorized to see it.
+    /// The topic does not exist, the client is not authorized to see it, or its id is not the [pinned](Self::pin_topic) one.
     pub async fn topic(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
+        let topic = self.topic_by_name(name).await?;
+        let pinned = self.state.lock().pinned_ids.get(name).copied();
+        let Some(pinned) = pinned.filter(|pinned| *pinned != topic.id && !topic.id.is_zero()) else {
+            return Ok(topic);
+        };
+        let cluster = self.options.bootstrap.first().map(|(host, port)| format!(" at {host}:{port}"));
+        Err(ClientError::Refused {
+            code: ErrorCode::InconsistentTopicId,
+            message: Some(format!(
+                "it was deleted and recreated: its id was {pinned} and is now {}",
+                topic.id
+            )),
+            what: format!("topic {name}{}", cluster.unwrap_or_default()),
+        })
+    }
+
+    /// Binds `name` to a topic id. If the topic is deleted and recreated, looking it up fails with `INCONSISTENT_TOPIC_ID`, so readers and
+    /// writers do not continue with the new one. The first id stays; the zero id of a broker before Kafka 2.8 is ignored.
+    pub fn pin_topic(&self, name: &str, id: Uuid) {
+        if !id.is_zero() {
+            self.state.lock().pinned_ids.entry(name.to_owned()).or_insert(id);
+        }
+    }
+
+    async fn topic_by_name(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
         if let Some(known) = self.state.lock().topics.get(name) {
             return Ok(Arc::clone(known));
         }

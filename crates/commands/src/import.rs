@@ -10,13 +10,14 @@
 mod brokers;
 mod entity_settings;
 mod groups;
+mod identity;
 mod news;
 mod places;
 mod producers;
 mod records;
-mod retention;
 mod rights;
 mod shares;
+mod topic_settings;
 mod topics;
 
 use std::collections::BTreeSet;
@@ -37,6 +38,7 @@ use super::words::{count, plural};
 use groups::Groups;
 use places::Ends;
 use records::Copier;
+use topic_settings::{assignments, is_retention};
 use topics::Ready;
 
 /// How often groups, and new topics, are looked at while records are followed.
@@ -199,6 +201,7 @@ async fn copy(
     let is_whole = if import.is_dry_run() {
         true
     } else {
+        topics::record_sources(import, &ready, &copier.failed).await;
         copier.fill().await;
         copy_records(import, &mut copier, &mut ready, &mut groups, answer).await?
     };
@@ -232,7 +235,13 @@ async fn copy(
 
 /// Of topics that were copied before; nothing is written to them.
 async fn copy_groups(import: &Import<'_>, chosen: &[Topic], answer: &mut Answer) -> Result<(), Failure> {
-    let known = topics::known(import, chosen).await?;
+    let mut known = Vec::new();
+    for topic in topics::known(import, chosen).await? {
+        match topic {
+            Ok(topic) => known.push(topic),
+            Err(failure) => answer.fail(failure),
+        }
+    }
     let mut ends = Ends::new();
     for (key, place) in places::find(import, places::partitions(&known).collect()).await? {
         match place {
@@ -280,7 +289,9 @@ async fn copy_records(
         let read = tokio::select! {
             read = copier.read() => read?,
             _ = &mut interrupted => {
-                let is_complete = import.args.follow && news::take_up(import, ready, copier).await.is_ok();
+                let is_complete = copier.drop_recreated().await.is_ok()
+                    && import.args.follow
+                    && news::take_up(import, ready, copier).await.is_ok();
                 return Ok(is_complete && copier.lag() == 0 && copier.failed.is_empty());
             }
         };
@@ -310,15 +321,18 @@ async fn copy_records(
             progress.show(total.saturating_sub(lag), total, copier.bytes);
         }
         if import.args.follow && looked.elapsed() > LOOK_EVERY {
-            if import.wants(Kind::Groups) {
-                // What fails now is tried again, and told if it fails at the end.
-                drop(groups.copy(import, &ends(copier, false)).await);
+            // Errors are reported if they persist until the end. Group offsets and deletions must wait until the topic ids are confirmed.
+            if copier.drop_recreated().await.is_ok() {
+                if import.wants(Kind::Groups) {
+                    drop(groups.copy(import, &ends(copier, false)).await);
+                }
+                drop(news::take_up(import, ready, copier).await);
+                copier.trim().await;
             }
-            drop(news::take_up(import, ready, copier).await);
-            copier.trim().await;
             looked = Instant::now();
         }
     }
+    copier.drop_recreated().await?;
     copier.trim().await;
     Ok(true)
 }
@@ -350,15 +364,23 @@ fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &m
         if !topic.left_out.is_empty() {
             line.push_str(&format!("; settings that there are not here: {}", topic.left_out.join(", ")));
         }
-        if !topic.pinned.is_empty() {
-            line.push_str(&format!("; set on the topic to keep its retention: {}", topic.pinned.join(", ")));
+        let (retention, others): (Vec<_>, Vec<_>) =
+            topic.pinned.iter().partition(|(key, _)| is_retention(key));
+        for (what, settings) in [
+            ("set on the topic to keep its retention", assignments(retention)),
+            ("set on the topic to match the old cluster", assignments(others)),
+            ("its own settings are less safe than the old cluster's", assignments(&topic.overridden)),
+        ] {
+            if !settings.is_empty() {
+                line.push_str(&format!("; {what}: {}", settings.join(", ")));
+            }
         }
         let untrimmed = copier.untrimmed.get(&*topic.name);
         if let Some(reason) = untrimmed {
             line.push_str(&format!("; what was deleted there is still here: {reason}"));
         }
         if topic.is_retention_unknown {
-            line.push_str("; its retention was not compared, which needs DescribeConfigs here");
+            line.push_str("; its id and settings were not compared, which needs DescribeConfigs here");
         }
         let item = json!({
             "kind": "topic",
@@ -368,7 +390,8 @@ fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &m
             "missing": missing,
             "made": topic.is_new && !import.is_dry_run(),
             "left_out": topic.left_out,
-            "pinned": topic.pinned,
+            "pinned": assignments(&topic.pinned),
+            "overridden": assignments(&topic.overridden),
             "untrimmed": untrimmed,
         });
         answer.done(&escape(&line), item);

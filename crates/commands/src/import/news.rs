@@ -9,7 +9,7 @@ use super::topics::{self, Ready};
 use super::{Import, places};
 use crate::ui::Failure;
 
-/// Makes them here too, and begins to copy them.
+/// Creates them in the new cluster and begins to copy them.
 ///
 /// # Errors
 /// A cluster does not answer: nobody knows whether there are any.
@@ -51,6 +51,7 @@ pub(super) async fn take_up(
             Err(failure) => copier.fail(&key.0, failure),
         }
     }
+    topics::record_sources(import, &taken_up, &copier.failed).await;
     copier.fill().await;
     for topic in taken_up {
         match ready.iter_mut().find(|known| known.name == topic.name) {

@@ -1,14 +1,16 @@
 //! Topics of the other cluster, and the same here: partitions, replicas, settings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::topics::{self, NewTopic};
 use client::{ClientError, Cluster, Topic, Topics};
-use model::ErrorCode;
+use model::{ErrorCode, Uuid};
 
 use super::Import;
-use super::retention::{Settings, TopicSettings, assignments};
+use super::identity::{self, SOURCE_ID, Sources};
+use super::topic_settings::{Settings, TopicSettings, assignments, fit_to_replicas, is_retention};
 use crate::ui::Failure;
 
 /// They name brokers of the other cluster.
@@ -26,8 +28,12 @@ pub(super) struct Ready {
     pub(super) is_new: bool,
     /// Settings that there are not here.
     pub(super) left_out: Vec<String>,
-    /// Settings that the topic inherited in the old cluster and now has itself, because the defaults here would delete more.
-    pub(super) pinned: Vec<String>,
+    /// Settings that the topic inherited in the old cluster and now has itself, because the defaults here are less safe.
+    pub(super) pinned: Settings,
+    /// The old cluster's values of settings that the operator has given a less safe value on the copy.
+    pub(super) overridden: Settings,
+    /// Id of the source, if the topic existed and has not recorded it.
+    unrecorded_source: Option<Uuid>,
     /// The topic existed, and the user may not read its settings.
     pub(super) is_retention_unknown: bool,
 }
@@ -66,27 +72,41 @@ pub(super) async fn prepare(
     let mut settings_there = describe(&import.from, chosen.iter()).await;
     let mut settings_here =
         describe(&import.to, chosen.iter().filter_map(|topic| here.topic(&topic.name))).await;
+    let sources =
+        Sources::read(&import.to, chosen.iter().filter_map(|topic| here.topic(&topic.name))).await?;
     let mut answers = Vec::with_capacity(chosen.len());
     for topic in chosen {
         let name = topic.name.to_string();
+        import.from.pin_topic(&name, topic.id);
         let ready = async {
             let there = settings_there.remove(&name).transpose()?.unwrap_or_default();
             let Some(known) = here.topic(&name) else {
                 return make(import, topic, here.brokers.len(), &there).await;
             };
+            import.to.pin_topic(&name, known.id);
+            let unrecorded_source = sources.check(topic)?;
             let settings = match settings_here.remove(&name).transpose() {
                 Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => None,
                 described => described?,
             };
-            if let Some(here) = &settings {
-                check_retention(import, &name, &there, here)?;
-            }
-            Ok(Ready { is_retention_unknown: settings.is_none(), ..enlarge(import, topic, known).await? })
+            let overridden = match &settings {
+                Some(here) => compare_settings(import, (topic, &there), (known, here))?,
+                None => Settings::new(),
+            };
+            let ready = enlarge(import, topic, known).await?;
+            Ok(Ready { is_retention_unknown: settings.is_none(), overridden, unrecorded_source, ..ready })
         };
         let ready = ready.await;
         answers.push((name, ready));
     }
     Ok(answers)
+}
+
+/// Records the source id on topics that existed without one. Call it after their records were compared.
+pub(super) async fn record_sources(import: &Import<'_>, topics: &[Ready], failed: &BTreeSet<Arc<str>>) {
+    let accepted = topics.iter().filter(|topic| !failed.contains(&*topic.name));
+    identity::record(import, accepted.filter_map(|topic| Some((&*topic.name, topic.unrecorded_source?))))
+        .await;
 }
 
 async fn describe(
@@ -99,16 +119,26 @@ async fn describe(
     described.into_iter().map(|(resource, configs)| (resource.name, configs.map(TopicSettings::of))).collect()
 }
 
-/// Those that are here already, as they are.
-pub(super) async fn known(import: &Import<'_>, chosen: &[Topic]) -> Result<Vec<Ready>, ClientError> {
+/// Returns the topics that exist in the new cluster, without changing them.
+pub(super) async fn known(
+    import: &Import<'_>,
+    chosen: &[Topic],
+) -> Result<Vec<Result<Ready, Failure>>, ClientError> {
     let here = import.to.metadata(Topics::All).await?;
-    let known = chosen.iter().filter_map(|topic| here.topic(&topic.name).map(|known| (topic, known)));
-    let known = known.map(|(there, here)| Ready {
-        name: there.name.to_string(),
-        partitions: i32::try_from(there.partitions.len().min(here.partitions.len())).unwrap_or(i32::MAX),
-        ..Ready::default()
+    let known: Vec<_> = chosen.iter().filter_map(|topic| Some((topic, here.topic(&topic.name)?))).collect();
+    let sources = Sources::read(&import.to, known.iter().map(|(_, here)| *here)).await?;
+    let known = known.into_iter().map(|(there, here)| {
+        sources.check(there)?;
+        import.from.pin_topic(&there.name, there.id);
+        import.to.pin_topic(&here.name, here.id);
+        let partitions = i32::try_from(there.partitions.len().min(here.partitions.len())).unwrap_or(i32::MAX);
+        Ok(Ready { name: there.name.to_string(), partitions, ..Ready::default() })
     });
     Ok(known.collect())
+}
+
+fn replica_count(topic: &Topic) -> usize {
+    topic.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(1)
 }
 
 async fn enlarge(import: &Import<'_>, there: &Topic, here: &Topic) -> Result<Ready, Failure> {
@@ -141,8 +171,7 @@ async fn make(
     brokers: usize,
     settings: &TopicSettings,
 ) -> Result<Ready, Failure> {
-    let replicas = there.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(1);
-    let replicas = i16::try_from(replicas.clamp(1, brokers.max(1))).ok();
+    let replicas = i16::try_from(replica_count(there).clamp(1, brokers.max(1))).ok();
     let partitions = i32::try_from(there.partitions.len()).unwrap_or(i32::MAX);
     let (of_brokers, configs) =
         settings.own.clone().into_iter().partition(|(key, _)| OF_BROKERS.contains(&key.as_str()));
@@ -154,33 +183,31 @@ async fn make(
         ..NewTopic::default()
     };
     let mut left_out: Vec<(String, String)> = of_brokers;
+    if !there.id.is_zero() {
+        topic.configs.push((SOURCE_ID.to_owned(), there.id.to_string()));
+    }
     if is_refused(&import.to, &topic).await? {
         left_out.extend(leave_out(&import.to, &mut topic).await?);
+        // Earlier releases of Ottla do not know the key.
+        left_out.retain(|(key, _)| key != SOURCE_ID);
     }
     let defaults = effective_settings(&import.to, &topic).await?;
-    let mut pinned = if defaults.is_empty() {
-        settings.inherited_retention()
-    } else {
-        settings.keeping_more_than(&defaults)
-    };
+    let mut pinned =
+        if defaults.is_empty() { settings.inherited_and_compared() } else { settings.safer_than(&defaults) };
     // A value that was just left out would be refused again.
     pinned.retain(|key, _| !settings.own.contains_key(key));
+    let target_replicas = topic.replicas.and_then(|count| usize::try_from(count).ok()).unwrap_or(1);
+    fit_to_replicas(&mut pinned, replica_count(there), target_replicas);
     topic.configs.extend(pinned.clone());
     for (_, made) in topics::create(&import.to, std::slice::from_ref(&topic), import.is_dry_run()).await? {
         made?;
     }
     if !import.is_dry_run() {
-        import.to.await_topic(&topic.name).await?;
+        let created = import.to.await_topic(&topic.name).await?;
+        import.to.pin_topic(&topic.name, created.id);
     }
     let left_out = left_out.into_iter().map(|(key, value)| format!("{key}={value}")).collect();
-    Ok(Ready {
-        name: topic.name,
-        partitions,
-        is_new: true,
-        left_out,
-        pinned: assignments(&pinned),
-        ..Ready::default()
-    })
+    Ok(Ready { name: topic.name, partitions, is_new: true, left_out, pinned, ..Ready::default() })
 }
 
 /// Returns all settings that `topic` would have if it were created in `cluster`; none if the user may not read them.
@@ -194,24 +221,32 @@ async fn effective_settings(cluster: &Cluster, topic: &NewTopic) -> Result<Setti
     Ok(settings)
 }
 
-/// Refuses an existing topic whose inherited settings would delete records that the old cluster keeps. What is set on the topic itself is the
-/// operator's choice.
-fn check_retention(
+/// Refuses an existing topic whose inherited settings are less safe than the old cluster's. A value that is set on the topic itself is the
+/// operator's choice: for those that are less safe, the old cluster's values are returned.
+fn compare_settings(
     import: &Import<'_>,
-    name: &str,
-    there: &TopicSettings,
-    here: &TopicSettings,
-) -> Result<(), Failure> {
-    let needed = there.keeping_more_than(&here.inherited);
+    (source, there): (&Topic, &TopicSettings),
+    (target, here): (&Topic, &TopicSettings),
+) -> Result<Settings, Failure> {
+    let [needed, overridden] = [&here.inherited, &here.own].map(|settings| {
+        let mut safer = there.safer_than(settings);
+        fit_to_replicas(&mut safer, replica_count(source), replica_count(target));
+        safer
+    });
     if needed.is_empty() {
-        return Ok(());
+        return Ok(overridden);
     }
-    let message = format!(
-        "topic {name} would lose imported records to this cluster's default retention; to keep them: ottla config set topic:{name} {}{}",
-        assignments(&needed).join(" "),
-        import.args.common.same_cluster()
-    );
-    Err(Failure::new("SHORTER_RETENTION", message))
+    let (code, risk) = if needed.keys().any(|key| is_retention(key)) {
+        ("SHORTER_RETENTION", "would lose imported records to this cluster's default retention; to keep them")
+    } else {
+        (
+            "OTHER_SETTINGS",
+            "could reject, change or lose new records under this cluster's defaults; to match the old cluster",
+        )
+    };
+    let (name, settings) = (&source.name, assignments(&needed).join(" "));
+    let cluster = import.args.common.same_cluster();
+    Err(Failure::new(code, format!("topic {name} {risk}: ottla config set topic:{name} {settings}{cluster}")))
 }
 
 /// Whether a setting of the topic is one that there is not here, or has a value that cannot be here.

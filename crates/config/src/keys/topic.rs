@@ -139,4 +139,8 @@ config_keys! {
     MAX_DECOMPRESSED_MESSAGE_BYTES = "max.decompressed.message.bytes",
         int().default("2147483639").between(1, 2147483639).per_entity()
             .broker_key("max.decompressed.message.bytes").medium();
+    /// Id of the topic that `ottla import` copies into this one. DescribeConfigs returns it only when asked for it by name,
+    /// so that tools which mirror settings do not send it to Apache Kafka.
+    OTTLA_IMPORT_SOURCE_TOPIC_ID = "ottla.import.source.topic.id",
+        string().per_entity().low().internal();
 }

@@ -19,6 +19,7 @@ use super::config_rights;
 use super::entries::Repeats;
 use super::response_budget::ResponseBudget;
 use crate::broker::topics::validate_topic_name;
+use crate::config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
 use crate::config::{
     ConfigSource, DescribedConfig, DynamicBrokerConfigs, describe_broker, describe_client_metrics,
     describe_default_broker, describe_group, describe_topic,
@@ -67,8 +68,11 @@ fn select(
     budget: &mut ResponseBudget<'_>,
 ) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
     let names: Option<HashSet<&Str>> = requested_keys(entry).map(|names| names.iter().collect());
-    let selected: Vec<_> =
-        rows.iter().filter(|row| names.as_ref().is_none_or(|names| names.contains(&row.name))).collect();
+    let is_selected = |row: &&DescribeConfigsResourceResult| match &names {
+        Some(names) => names.contains(&row.name),
+        None => *row.name != *OTTLA_IMPORT_SOURCE_TOPIC_ID,
+    };
+    let selected: Vec<_> = rows.iter().filter(is_selected).collect();
     budget.take(selected.iter().map(|row| estimated_bytes(row)).sum())?;
     Ok(selected.into_iter().cloned().collect())
 }

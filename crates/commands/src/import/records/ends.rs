@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use client::RawBatches;
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics;
+use client::{ClientError, RawBatches};
 
+use super::super::identity::recreated;
 use super::super::places::{Key, VAIN_MAX, are_gaps};
 use super::Copier;
 
@@ -35,6 +36,16 @@ impl Copier {
             }
         }
         gaps
+    }
+
+    /// Stops copying the topics that were deleted and recreated in either cluster.
+    pub(in super::super) async fn drop_recreated(&mut self) -> Result<(), ClientError> {
+        let topics = self.places.keys().map(|(topic, _)| topic).filter(|topic| !self.failed.contains(*topic));
+        let topics: BTreeSet<Arc<str>> = topics.cloned().collect();
+        let mut found = recreated(&self.from, &topics).await?;
+        found.extend(recreated(&self.to, &topics).await?);
+        found.into_iter().for_each(|(topic, failure)| self.fail(&topic, failure));
+        Ok(())
     }
 
     /// Deletes here what was deleted there meanwhile. Where that fails, nothing is missing here: it is tried again next time.

@@ -1,0 +1,133 @@
+//! Compares a topic's effective settings in both clusters. A topic inherits what it does not set from its brokers, and the new cluster's
+//! defaults could delete the imported records, or reject or change those that producers write after the switch.
+
+use std::collections::BTreeMap;
+
+use protocol::messages::describe_configs::DescribeConfigsResourceResult;
+
+/// `config_source` of a setting made on the topic itself.
+const TOPIC_SOURCE: i8 = 1;
+const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
+
+/// When a value in the new cluster is less safe than the old cluster's.
+#[derive(Clone, Copy)]
+enum Risk {
+    /// It is a lower limit. A negative limit means none.
+    Lower,
+    /// It has a cleanup policy that the old one lacks.
+    AddsPolicy,
+    Differs,
+    Enabled,
+}
+
+/// Settings that decide which stored records are deleted.
+const RETENTION: [(&str, Risk); 6] = [
+    ("retention.ms", Risk::Lower),
+    ("retention.bytes", Risk::Lower),
+    ("cleanup.policy", Risk::AddsPolicy),
+    ("delete.retention.ms", Risk::Lower),
+    ("min.compaction.lag.ms", Risk::Lower),
+    ("max.compaction.lag.ms", Risk::Lower),
+];
+
+/// Settings that reject new records, change their timestamps, or let a failover lose them.
+const WRITES: [(&str, Risk); 7] = [
+    ("max.message.bytes", Risk::Lower),
+    ("max.decompressed.message.bytes", Risk::Lower),
+    ("message.timestamp.type", Risk::Differs),
+    ("message.timestamp.before.max.ms", Risk::Lower),
+    ("message.timestamp.after.max.ms", Risk::Lower),
+    (MIN_INSYNC_REPLICAS, Risk::Lower),
+    ("unclean.leader.election.enable", Risk::Enabled),
+];
+
+/// Setting names and their values.
+pub(super) type Settings = BTreeMap<String, String>;
+
+/// A topic's settings, by where they come from.
+#[derive(Debug, Default)]
+pub(super) struct TopicSettings {
+    pub(super) own: Settings,
+    pub(super) inherited: Settings,
+}
+
+impl TopicSettings {
+    pub(super) fn of(described: Vec<DescribeConfigsResourceResult>) -> Self {
+        let mut settings = Self::default();
+        for config in described {
+            let target = if config.config_source == TOPIC_SOURCE {
+                &mut settings.own
+            } else {
+                &mut settings.inherited
+            };
+            target.extend(config.value.map(|value| (config.name.to_string(), value.to_string())));
+        }
+        settings
+    }
+
+    /// Returns the inherited settings that an import compares.
+    pub(super) fn inherited_and_compared(&self) -> Settings {
+        let compared = self.inherited.iter().filter(|(key, _)| risk(key).is_some());
+        compared.map(|(key, value)| (key.clone(), value.clone())).collect()
+    }
+
+    /// Returns those of these settings for which `target` has a less safe value.
+    pub(super) fn safer_than(&self, target: &Settings) -> Settings {
+        let all = self.own.iter().chain(&self.inherited);
+        let safer =
+            all.filter(|(key, value)| target.get(*key).is_some_and(|other| is_less_safe(key, other, value)));
+        safer.map(|(key, value)| (key.clone(), value.clone())).collect()
+    }
+}
+
+/// Removes `min.insync.replicas` if the copy has fewer replicas than the original: the old minimum could block all writes.
+pub(super) fn fit_to_replicas(settings: &mut Settings, source_replicas: usize, target_replicas: usize) {
+    if target_replicas < source_replicas {
+        settings.remove(MIN_INSYNC_REPLICAS);
+    }
+}
+
+pub(super) fn is_retention(key: &str) -> bool {
+    RETENTION.iter().any(|(name, _)| *name == key)
+}
+
+/// Returns `key=value` for each setting.
+pub(super) fn assignments<'a>(settings: impl IntoIterator<Item = (&'a String, &'a String)>) -> Vec<String> {
+    settings.into_iter().map(|(key, value)| format!("{key}={value}")).collect()
+}
+
+fn risk(key: &str) -> Option<Risk> {
+    RETENTION.iter().chain(&WRITES).find(|(name, _)| *name == key).map(|(_, risk)| *risk)
+}
+
+fn is_less_safe(key: &str, value: &str, than: &str) -> bool {
+    let limit = |text: &str| text.trim().parse::<u64>().unwrap_or(u64::MAX);
+    let is_true = |text: &str| text.trim().eq_ignore_ascii_case("true");
+    risk(key).is_some_and(|risk| match risk {
+        Risk::Lower => limit(value) < limit(than),
+        Risk::AddsPolicy => {
+            ["delete", "compact"].iter().any(|policy| value.contains(policy) && !than.contains(policy))
+        }
+        Risk::Differs => value.trim() != than.trim(),
+        Risk::Enabled => is_true(value) && !is_true(than),
+    })
+}
+
+#[test]
+fn only_a_less_safe_value_counts() {
+    for (key, value, than) in [
+        ("retention.ms", "604800000", "-1"),
+        ("retention.bytes", "5", "6"),
+        ("cleanup.policy", "compact,delete", "compact"),
+        ("max.message.bytes", "1048588", "2000000"),
+        ("message.timestamp.after.max.ms", "3600000", "9223372036854775807"),
+        ("min.insync.replicas", "1", "2"),
+        ("unclean.leader.election.enable", "TRUE", "false"),
+    ] {
+        assert!(is_less_safe(key, value, than), "{key}");
+        assert!(!is_less_safe(key, than, value) && !is_less_safe(key, value, value), "{key}");
+    }
+    assert!(is_less_safe("cleanup.policy", "compact", "delete") && !is_less_safe("segment.ms", "1", "2"));
+    assert!(is_less_safe("message.timestamp.type", "CreateTime", "LogAppendTime"));
+    assert!(is_less_safe("message.timestamp.type", "LogAppendTime", "CreateTime"));
+}
