@@ -59,7 +59,7 @@ fn layers<'a>(dynamic: &'a DynamicBrokerConfigs, key: &'a ConfigKey) -> impl Ite
     [&dynamic.broker, &dynamic.cluster_default]
         .into_iter()
         .filter_map(|layer| layer.get(key.name))
-        .filter_map(|text| Value::parse(key, text).ok())
+        .filter_map(|text| Value::parse_stored(key, text).ok())
 }
 
 /// Returns the synonyms of `name`, most specific first, or just `name` if it has none.

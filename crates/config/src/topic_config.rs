@@ -75,7 +75,7 @@ impl<'a> TopicConfig<'a> {
         let key = keys::topic_key(name).unwrap_or_else(|| panic!("topic config {name} is not declared"));
         // An override outside the current bounds may come from another release. The broker's value applies
         // instead.
-        if let Some(value) = self.overrides.get(name).and_then(|text| Value::parse(key, text).ok()) {
+        if let Some(value) = self.overrides.get(name).and_then(|text| Value::parse_stored(key, text).ok()) {
             return value;
         }
         match key.broker_key {
@@ -212,6 +212,18 @@ mod tests {
         assert_eq!(of([broker, default], &[]), 4_000_000);
         assert_eq!(of([broker, default], &[("segment.bytes", "5000000")]), 5_000_000);
         assert_eq!(of([broker, default], &[("internal.segment.bytes", "100")]), 100);
+    }
+
+    #[test]
+    fn settings_stored_by_kafka_3_keep_their_meaning() {
+        let stored = [
+            ("segment.bytes", "65536"),
+            ("message.format.version", "3.0-IV1"),
+            ("remote.storage.enable", " TRUE"),
+        ];
+        let config = resolve(&[], [&[], &[]], &stored);
+        assert_eq!((config.segment_bytes, config.tiered.is_some()), (65_536, true));
+        assert_eq!(resolve(&[], [&[], &[("log.segment.bytes", "4096")]], &[]).segment_bytes, 4096);
     }
 
     #[test]

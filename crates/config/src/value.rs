@@ -52,6 +52,19 @@ impl Value {
         Ok(value)
     }
 
+    /// Parses a value from the cluster metadata, which Apache Kafka 3.9 may have stored under its wider bounds.
+    ///
+    /// # Errors
+    /// As [`Self::parse`].
+    pub fn parse_stored(key: &ConfigKey, text: &str) -> Result<Self, InvalidValue> {
+        // Kafka 4.0 raised the minimum to 1 MiB. Falling back to the default of 1 GiB would stall retention and compaction.
+        const SEGMENT_BYTES_MIN: i64 = 14;
+        if matches!(key.name, "segment.bytes" | "log.segment.bytes") {
+            return Self::parse(&key.at_least(SEGMENT_BYTES_MIN), text);
+        }
+        Self::parse(key, text)
+    }
+
     fn parse_kind(kind: Kind, text: &str) -> Result<Self, String> {
         let trimmed = text.trim();
         Ok(match kind {

@@ -173,7 +173,15 @@ fn finish(
     new: &Settings,
     rules: &dyn ConfigRules,
 ) -> Result<Vec<MetadataRecord>, ApiError> {
-    let list: Vec<(&str, &str)> = new.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+    // Another release may have stored a setting that is invalid now, such as a key that Kafka 4.0 removed. It must not block other changes.
+    // Broker settings are validated by comparing old and new values, so none is left out.
+    let is_obsolete = |name: &String, value: &String| {
+        resource.kind != ConfigResourceKind::Broker
+            && old.get(name) == Some(value)
+            && rules.validate(resource, name, Some(value)).is_err()
+    };
+    let current = new.iter().filter(|(name, value)| !is_obsolete(name, value));
+    let list: Vec<(&str, &str)> = current.map(|(name, value)| (name.as_str(), value.as_str())).collect();
     rules.validate_together(image, resource, &list)?;
     check_min_insync_replicas(image, resource, old, new)?;
     let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| record(resource, name, None));

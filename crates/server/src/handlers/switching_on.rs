@@ -62,7 +62,8 @@ pub(super) async fn refused(
     names.retain(|name| context.may_quietly(Operation::AlterConfigs, ResourceType::Topic, name));
     for name in names {
         let configs = image.configs(&ConfigResource::topic(&**name));
-        let is_on = configs.and_then(|configs| configs.get(REMOTE_STORAGE_ENABLE)) == Some("true");
+        let stored = configs.and_then(|configs| configs.get(REMOTE_STORAGE_ENABLE));
+        let is_on = stored.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
         let Some(topic) = image.topic(name).filter(|_| !is_on) else { continue };
         if let Err(error) = tiering.check_nothing_is_left(&context.broker, topic).await {
             refused.insert(name.to_string(), error);
