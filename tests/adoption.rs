@@ -1,4 +1,4 @@
-//! Directories that Apache Kafka has written are taken over. `adoption/` has two, which `make.sh` there has made.
+//! Directories that Apache Kafka has written are taken over. `adoption/` has three, which `make.sh` there has made.
 
 use std::path::Path;
 

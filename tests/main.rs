@@ -18,6 +18,7 @@ mod going_back;
 mod groups;
 mod hostile;
 mod idle;
+mod kafka_directories;
 mod layering;
 mod log_dirs;
 mod log_lines;

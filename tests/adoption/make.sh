@@ -6,6 +6,7 @@
 # `tests/adoption` has those of
 #   make.sh 4.4.0 stopped tests/adoption/kafka-4.4.0-stopped.tar.gz     its quorum stands in controller.quorum.voters
 #   make.sh 4.3.1 killed tests/adoption/kafka-4.3.1-killed.tar.gz       its quorum stands in the log (STANDALONE=1)
+#   make.sh 3.9.1 stopped tests/adoption/kafka-3.9.1-stopped.tar.gz     also has topic settings that 4.0 no longer accepts
 # and held.txt, which is what clients read from Kafka before it ended: the same each time.
 #
 # Needs what tests/install.sh installs. Takes half a minute; uses the ports 19300 and 19301.
@@ -29,14 +30,22 @@ if [ -n "${STANDALONE:-}" ]; then
 fi
 export KAFKA_VERSION=$version EXTRA_CONFIG=$dir/extra KAFKA_HEAP_OPTS="-Xms256m -Xmx512m"
 "$here/../kafka/broker.sh" start "$dir" $port
-home=$("$here/../kafka/setup.sh" "$version")
+case $version in
+3.*) home=$("$here/../kafka/setup.sh"); export GROUP_PROTOCOL=classic ;;
+*) home=$("$here/../kafka/setup.sh" "$version") ;;
+esac
 clients() { "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" "$here/../clients/python/cluster.py" "$1" 127.0.0.1:$port; }
 clients write
 configs() { "$home/bin/kafka-configs.sh" --bootstrap-server 127.0.0.1:$port --alter "$@" > /dev/null; }
 configs --entity-type users --entity-name alice --add-config consumer_byte_rate=1048576
-configs --entity-type groups --entity-name sharers --add-config share.auto.offset.reset=earliest
 configs --entity-type brokers --entity-default --add-config message.max.bytes=2000000
-"$home/bin/kafka-console-share-consumer.sh" --bootstrap-server 127.0.0.1:$port --topic codec-zstd --group sharers --max-messages 5 --timeout-ms 30000 > /dev/null
+if [[ $version == 3.* ]]; then
+  configs --entity-type topics --entity-name codec-gzip --add-config \
+    message.format.version=3.0-IV1,message.downconversion.enable=false,message.timestamp.difference.max.ms=86400000,segment.bytes=65536,unclean.leader.election.enable=TRUE
+else
+  configs --entity-type groups --entity-name sharers --add-config share.auto.offset.reset=earliest
+  "$home/bin/kafka-console-share-consumer.sh" --bootstrap-server 127.0.0.1:$port --topic codec-zstd --group sharers --max-messages 5 --timeout-ms 30000 > /dev/null
+fi
 clients read > "$here/held.txt"
 [ "$how" = stopped ] || kill -9 "$("$here/../kafka/broker.sh" pids "$dir")"
 "$here/../kafka/broker.sh" stop "$dir"

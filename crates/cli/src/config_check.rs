@@ -37,7 +37,7 @@ pub(super) fn run(args: ConfigArgs) -> ExitCode {
 }
 
 /// A line for each listener that speaks TLS: what its files have in them.
-fn certificates(config: &Config) -> Result<String, String> {
+pub(super) fn certificates(config: &Config) -> Result<String, String> {
     let mut found = String::new();
     for listener in config.listeners().into_iter().filter(|listener| listener.protocol.has_tls()) {
         let name = &*listener.name;

@@ -83,8 +83,8 @@ pub(super) fn run(verb: StorageVerb) -> ExitCode {
         }),
         StorageVerb::Info(args) => with_config(args, info::info),
         StorageVerb::ExportToKafka(args) => {
-            let (config, wish) = args.split();
-            with_config(config, |config| export::export(config, &wish))
+            let (config, options) = args.split();
+            with_config(config, |config| export::export(config, &options))
         }
         StorageVerb::RandomUuid => answer(&format!("{}\n", format::random_id())),
     }

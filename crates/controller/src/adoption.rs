@@ -25,14 +25,17 @@ use metadata::FeatureLevels;
 use model::{BrokerId, Uuid};
 use storage::fs::Fs;
 use storage::log_manager::is_of_kafka;
+use storage::meta_properties::{META_PROPERTIES, MetaProperties};
 
 use crate::raft::{AdoptedLog, write_voter_directory};
 use crate::voters::Voter;
 use kafka_log::KafkaLog;
 use old_records::old_records;
 use places::Places;
+pub(crate) use some_names::named;
 pub use survey::Survey;
 use survey::read_all;
+pub(crate) use survey::{REMOTE_STORAGE, tiered_topics};
 
 /// What a node knows of itself before it reads Kafka's log.
 #[derive(Clone, Debug)]
@@ -116,10 +119,25 @@ impl FormerKafkaNode {
         if !is_of_kafka(fs, log_dir) {
             return Ok(None);
         }
-        if let Some(obstacle) = old_records(fs, &self.log_dirs) {
-            return Err(AdoptionError::Refused(vec![obstacle]));
+        let obstacles = self.observer_obstacles(fs, log_dir);
+        if !obstacles.is_empty() {
+            return Err(AdoptionError::Refused(obstacles));
         }
         Ok(Some(Places::new(log_dir).set_aside(fs)?))
+    }
+
+    /// Returns why a broker-only node cannot take over its directories. `log_dir` holds Kafka's copy of the metadata log.
+    #[must_use]
+    pub fn observer_obstacles(&self, fs: &dyn Fs, log_dir: &Path) -> Vec<String> {
+        let identity = MetaProperties::load(fs, &log_dir.join(META_PROPERTIES)).ok().flatten();
+        let other_node = identity.and_then(|identity| self.other_node(identity.node_id));
+        other_node.into_iter().chain(old_records(fs, &self.log_dirs)).collect()
+    }
+
+    /// Returns the obstacle if the directories belong to another node.
+    fn other_node(&self, owner: BrokerId) -> Option<String> {
+        (owner != self.node_id)
+            .then(|| format!("it belongs to node {owner}, and node.id is {}", self.node_id))
     }
 
     /// The second reading: the first has found nothing in the way.

@@ -14,6 +14,7 @@
 //! nobody who lacks it. But a snapshot cannot be cut as a log can. So where logs end differently, because the last controller to stop
 //! wrote what it could tell nobody, all are given the snapshot of the one that has most: [`MetadataExport::take_snapshot`].
 
+mod compatibility;
 mod quorum_state;
 mod snapshot;
 
@@ -21,14 +22,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use metadata::TopicImage;
+use metadata::{ConfigResourceKind, TopicImage};
 use model::Millis;
 use storage::fs::Fs;
 
-use crate::adoption::has_static_directory;
+use crate::adoption::{has_static_directory, named, tiered_topics};
 use crate::partition_change::is_searched;
 use crate::raft::{LastState, METADATA_LOG_DIR, QUORUM_STATE, SnapshotFiles, SnapshotId};
 use crate::voters::{Voter, kraft_version};
+pub use compatibility::Compatibility;
 use snapshot::ForeignSnapshot;
 
 /// The metadata of a stopped controller, ready to be written for Apache Kafka.
@@ -55,6 +57,11 @@ pub enum ExportError {
          have leaders, or delete it, and stop them"
     )]
     ComingBack(Arc<str>),
+    #[error(
+        "the cluster has SCRAM users, which Apache Kafka cannot store below metadata.version 3.5-IV2: start the nodes, raise it with \
+         kafka-features.sh upgrade, and stop them"
+    )]
+    ScramUnsupported,
     #[error("{}: {reason}", path.display())]
     Snapshot { path: PathBuf, reason: String },
     #[error(
@@ -92,6 +99,9 @@ impl MetadataExport {
         if let Some(topic) = state.image.topics().find(|topic| is_searched_for(topic)) {
             return Err(ExportError::ComingBack(Arc::clone(&topic.name)));
         }
+        if !Compatibility::of(&state.image).has_scram() && state.image.scram_credentials().next().is_some() {
+            return Err(ExportError::ScramUnsupported);
+        }
         // Kafka's controllers have other directory ids than those that were made up when their logs were taken over, so that none could vote:
         // who votes has to stand in the configuration again.
         if state.voters.iter().any(has_static_directory) {
@@ -117,6 +127,27 @@ impl MetadataExport {
     #[must_use]
     pub fn broker_count(&self) -> usize {
         self.state.image.brokers().count()
+    }
+
+    #[must_use]
+    pub fn compatibility(&self) -> Compatibility {
+        Compatibility::of(&self.state.image)
+    }
+
+    /// Lists the topics with tiered storage, if there are any. They are exported without it, so Kafka serves only their local segments.
+    #[must_use]
+    pub fn tiered_topics(&self) -> Option<String> {
+        let topics = tiered_topics(&self.state.image);
+        (!topics.is_empty()).then(|| named(&topics))
+    }
+
+    /// Lists the groups whose settings are not exported, if there are any.
+    #[must_use]
+    pub fn groups_losing_settings(&self) -> Option<String> {
+        let resources = self.state.image.config_resources().map(|(resource, _)| resource);
+        let groups = resources.filter(|resource| resource.kind == ConfigResourceKind::Group);
+        let groups: Vec<&str> = groups.map(|resource| &*resource.name).collect();
+        (!groups.is_empty() && !self.compatibility().has_group_configs()).then(|| named(&groups))
     }
 
     /// Whether the log itself says who votes; otherwise `controller.quorum.voters` must.

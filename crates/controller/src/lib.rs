@@ -48,7 +48,7 @@ pub use controller::{
     NewestSnapshot, QuorumDescription, ReplicaProgress, SnapshotFetch, SnapshotPiece, SnapshotRefusal,
     UNDELETE_STEP_DELAY_MS,
 };
-pub use export::{ExportError, MetadataExport};
+pub use export::{Compatibility, ExportError, MetadataExport};
 pub use fencing::BrokerHeartbeat;
 pub use limits::ENTRIES_MAX;
 pub use measured::{Measured, Recent};

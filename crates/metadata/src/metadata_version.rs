@@ -74,6 +74,35 @@ impl MetadataVersion {
         VERSIONS.iter().rev().find(is_meant).copied()
     }
 
+    /// Returns the major and minor number of the Kafka release that introduced this level.
+    #[must_use]
+    pub fn release(self) -> (u8, u8) {
+        let mut numbers = self.name.split(['.', '-']).map_while(|number| number.parse().ok());
+        numbers.next().zip(numbers.next()).unwrap_or_default()
+    }
+
+    pub(crate) const fn register_broker_record_version(self) -> i16 {
+        match self.level {
+            ..8 => 1,
+            // 3.4-IV0: migration from ZooKeeper
+            8..17 => 2,
+            // 3.7-IV2: log directories
+            17..30 => 3,
+            // 4.3-IV0: cordoned log directories
+            30.. => 4,
+        }
+    }
+
+    pub(crate) const fn partition_record_version(self) -> i16 {
+        match self.level {
+            ..17 => 0,
+            // 3.7-IV2: log directories
+            17..23 => 1,
+            // 4.0-IV1: eligible leader replicas
+            23.. => 2,
+        }
+    }
+
     /// Whether a cluster of this level may have records that `older` does not know.
     #[must_use]
     pub fn may_have_records_unknown_to(self, older: Self) -> bool {

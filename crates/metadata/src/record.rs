@@ -28,6 +28,8 @@ use protocol::records::metadata::{
 };
 use protocol::{Decoder, Encoder, Message};
 
+use crate::metadata_version::MetadataVersion;
+
 /// The only frame version that Kafka has ever written.
 const FRAME_VERSION: u32 = 1;
 
@@ -62,7 +64,7 @@ macro_rules! metadata_records {
             /// # Errors
             /// When a string or array is too long for its length field.
             pub fn encode(&self, out: &mut Encoder) -> Result<(), RecordError> {
-                match self { $(Self::$variant(body) => encode(body, out),)* }
+                match self { $(Self::$variant(body) => encode(body, $record::VERSION_MAX, out),)* }
             }
 
             fn decode_body(kind: u32, version: u32, input: &mut Decoder) -> Result<Self, RecordError> {
@@ -133,6 +135,29 @@ impl MetadataRecord {
         Ok(out.into_bytes())
     }
 
+    /// Encodes a record of a snapshot as Apache Kafka does at `metadata_version`, without the fields that later levels added.
+    ///
+    /// # Errors
+    /// As [`MetadataRecord::encode`].
+    pub fn encode_at(self, metadata_version: MetadataVersion) -> Result<Bytes, RecordError> {
+        let mut out = Encoder::with_capacity(64);
+        match self {
+            Self::RegisterBroker(broker) => {
+                encode(&broker, metadata_version.register_broker_record_version(), &mut out)?;
+            }
+            Self::Partition(mut partition) => {
+                let version = metadata_version.partition_record_version();
+                if version == 0 {
+                    partition.directories.clear();
+                }
+                encode(&partition, version, &mut out)?;
+            }
+            // The other records that occur in snapshots have only one version.
+            other => other.encode(&mut out)?,
+        }
+        Ok(out.into_bytes())
+    }
+
     /// Decodes the output of [`MetadataRecord::encode_all`].
     ///
     /// # Errors
@@ -147,12 +172,12 @@ impl MetadataRecord {
     }
 }
 
-fn encode<R: Message>(body: &R, out: &mut Encoder) -> Result<(), RecordError> {
+fn encode<R: Message>(body: &R, version: i16, out: &mut Encoder) -> Result<(), RecordError> {
     out.unsigned_varint(FRAME_VERSION as usize);
     // Types and versions of the schemas are small and not negative.
     out.unsigned_varint(R::API_KEY.unsigned_abs().into());
-    out.unsigned_varint(R::VERSION_MAX.unsigned_abs().into());
-    Ok(body.write(out, R::VERSION_MAX)?)
+    out.unsigned_varint(version.unsigned_abs().into());
+    Ok(body.write(out, version)?)
 }
 
 fn decode<R: Message>(version: u32, input: &mut Decoder) -> Result<R, RecordError> {
@@ -181,6 +206,33 @@ mod tests {
         let record = FeatureLevelRecord { name: "x".into(), feature_level: 30, ..Default::default() };
         let value = MetadataRecord::encode_all(&[record.into()]).unwrap();
         assert_eq!(&value[..], [1, 12, 0, 2, b'x', 0, 30, 0]);
+    }
+
+    #[test]
+    fn snapshot_records_have_the_version_of_the_metadata_version() {
+        let dirs = vec![model::Uuid([7; 16])];
+        let broker = RegisterBrokerRecord {
+            log_dirs: dirs.clone(),
+            cordoned_log_dirs: Some(dirs.clone()),
+            ..Default::default()
+        };
+        let partition = PartitionRecord { replicas: vec![1], directories: dirs, ..Default::default() };
+        for (name, versions) in [
+            ("3.3", [1, 0]),
+            ("3.7-IV1", [2, 0]),
+            ("3.7-IV2", [3, 1]),
+            ("3.9", [3, 1]),
+            ("4.0-IV0", [3, 1]),
+            ("4.0-IV1", [3, 2]),
+            ("4.2", [3, 2]),
+            ("4.3", [4, 2]),
+        ] {
+            let records = [MetadataRecord::from(broker.clone()), partition.clone().into()];
+            let values =
+                records.map(|record| record.encode_at(MetadataVersion::named(name).unwrap()).unwrap());
+            assert_eq!(values.each_ref().map(|value| value[2]), versions, "{name}");
+            assert!(values.into_iter().all(|value| MetadataRecord::decode_all(value).is_ok()), "{name}");
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@ mod controller_options;
 mod controller_service;
 mod joining;
 mod listening;
+mod obstacles;
 mod opened;
 mod own_name;
 mod runtimes;
@@ -31,10 +32,10 @@ use crate::cruise_control;
 use crate::http::{HttpBindError, HttpServer};
 use joining::join;
 use listening::{Bound, accept_brokers, accept_controllers, bind_all};
+pub use obstacles::{Inspection, inspect};
 use opened::{Opened, open};
 use runtimes::Runtimes;
 use stopping::{CLOSE_MAX, shut_down, stop_signal};
-pub use taking_over::former_kafka_node;
 
 /// Why the broker does not start, or does not go on.
 #[derive(Debug, thiserror::Error)]

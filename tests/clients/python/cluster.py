@@ -1,9 +1,10 @@
 """Everything that a cluster can hold: `cluster.py write BOOTSTRAP` fills one, `cluster.py read BOOTSTRAP` prints it, and
 `cluster.py go-on BOOTSTRAP` has the clients that filled it do more.
 
-tests/adoption has directories that Apache Kafka has written so.
+tests/adoption has directories that Apache Kafka has written so. GROUP_PROTOCOL=classic makes all groups use that protocol, as Kafka 3.9 requires.
 """
 
+import os
 import sys
 import time
 from typing import cast
@@ -121,7 +122,7 @@ def read_on(bootstrap: str, protocol: str, group: str, count: int) -> list[int]:
         {
             "bootstrap.servers": bootstrap,
             "group.id": group,
-            "group.protocol": protocol,
+            "group.protocol": os.environ.get("GROUP_PROTOCOL", protocol),
             "enable.auto.commit": False,
             "auto.offset.reset": "earliest",
         }

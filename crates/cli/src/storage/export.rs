@@ -1,4 +1,4 @@
-//! `ottla storage export-to-kafka`: the way back. Apache Kafka 4.x starts on the directories, or on a copy of them.
+//! `ottla storage export-to-kafka`: the way back. Apache Kafka 3.9 or later starts on the directories, or on a copy of them.
 
 mod properties;
 
@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use config::Config;
-use controller::MetadataExport;
+use config::{Config, keys};
+use controller::{Compatibility, MetadataExport};
 use server::clock;
 use storage::fs::{Fs, RealFs};
 use storage::log_manager::StoppedDir;
@@ -24,19 +24,25 @@ pub(crate) struct ExportArgs {
     /// Of several controllers: begin with the metadata that another one was exported with, a *.checkpoint file
     #[arg(long, value_name = "FILE")]
     snapshot: Option<PathBuf>,
+    /// Export although topics use tiered storage. Kafka then serves only the records on the local disks
+    #[arg(long)]
+    abandon_remote_records: bool,
     #[command(flatten)]
     pub(super) config: ConfigArgs,
 }
 
-/// What is asked for beside the configuration.
-pub(super) struct Wish {
+/// The arguments other than the configuration.
+#[derive(Default)]
+pub(super) struct ExportOptions {
     to: Option<PathBuf>,
     snapshot: Option<PathBuf>,
+    abandon_remote_records: bool,
 }
 
 impl ExportArgs {
-    pub(super) fn split(self) -> (ConfigArgs, Wish) {
-        (self.config, Wish { to: self.to, snapshot: self.snapshot })
+    pub(super) fn split(self) -> (ConfigArgs, ExportOptions) {
+        let Self { to, snapshot, abandon_remote_records, config } = self;
+        (config, ExportOptions { to, snapshot, abandon_remote_records })
     }
 }
 
@@ -44,21 +50,31 @@ impl ExportArgs {
 ///
 /// # Errors
 /// The node runs, was not stopped cleanly, or has something that Kafka could not go on from; nothing is changed then.
-pub(super) fn export(config: &Config, wish: &Wish) -> Result<Vec<String>, String> {
+pub(super) fn export(config: &Config, options: &ExportOptions) -> Result<Vec<String>, String> {
     let fs: Arc<dyn Fs> = Arc::new(RealFs::default());
     let dirs = stopped_dirs(config, &*fs)?;
     let metadata_dir = config.metadata_log_dir();
     let cluster_id = dirs.first().map_or("", |dir| &dir.properties().cluster_id);
     let mut metadata = MetadataExport::read(&fs, &metadata_dir, cluster_id, clock::now).map_err(text)?;
-    if let Some(snapshot) = &wish.snapshot {
+    if let Some(snapshot) = &options.snapshot {
         let of_controller =
             metadata.as_mut().ok_or("--snapshot is for controllers, and this node is none")?;
         of_controller.take_snapshot(snapshot).map_err(text)?;
     }
-    let (mut lines, settings) = match &wish.to {
+    if let Some(topics) = metadata.as_ref().and_then(MetadataExport::tiered_topics)
+        && !options.abandon_remote_records
+    {
+        return Err(format!(
+            "Apache Kafka cannot read the remote segments of these tiered topics: {topics}. Nothing was changed. Copy their records to \
+             topics without remote.storage.enable and delete them, or pass --abandon-remote-records to keep only the records on the \
+             local disks"
+        ));
+    }
+    let (mut lines, settings) = match &options.to {
         Some(to) => copy(&*fs, config, &dirs, metadata.as_ref(), to)?,
         None => (make_ready(&*fs, &dirs, metadata.as_ref(), &metadata_dir)?, Vec::new()),
     };
+    lines.extend(limits(config, metadata.as_ref()));
     if let Some(metadata) = metadata.as_ref().filter(|metadata| metadata.voters().len() > 1) {
         let id = metadata.id();
         lines.push(format!(
@@ -69,7 +85,7 @@ pub(super) fn export(config: &Config, wish: &Wish) -> Result<Vec<String>, String
         ));
     }
     let mut missing = missing_for_kafka(config, metadata.as_ref());
-    if wish.to.is_none() {
+    if options.to.is_none() {
         missing.extend(properties::log_dirs(config));
     }
     if !settings.is_empty() || !missing.is_empty() {
@@ -77,6 +93,29 @@ pub(super) fn export(config: &Config, wish: &Wish) -> Result<Vec<String>, String
         lines.extend(settings.into_iter().chain(missing).map(|line| format!("  {line}")));
     }
     Ok(lines)
+}
+
+/// Returns which releases of Kafka can start, and what they will lack.
+fn limits(config: &Config, metadata: Option<&MetadataExport>) -> Vec<String> {
+    let Some(metadata) = metadata else {
+        let warning = "Kafka cannot read Ottla's remote segments. This node has no metadata: export the controllers to see which topics are tiered.";
+        let has_remote_storage = config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
+        return has_remote_storage.then(|| warning.to_owned()).into_iter().collect();
+    };
+    let Compatibility { metadata_version, oldest_release: (major, minor) } = metadata.compatibility();
+    let release = metadata_version.map(|version| {
+        format!(
+            "Use Kafka {major}.{minor} or later, as the feature levels require (metadata.version {}).",
+            version.name
+        )
+    });
+    let tiered = metadata.tiered_topics().map(|topics| {
+        format!("Tiered storage is turned off, and Kafka serves only the local records of: {topics}.")
+    });
+    let groups = metadata.groups_losing_settings().map(|groups| {
+        format!("Kafka 3.9 has no group settings, so those of these groups are left out: {groups}.")
+    });
+    [release, tiered, groups].into_iter().flatten().collect()
 }
 
 /// The directories of the node, locked.

@@ -1,13 +1,18 @@
 //! `ottla storage info`: as `kafka-storage.sh info` says it, and what the next start would take over of Apache Kafka.
 
-use config::{BROKER, CONTROLLER, Config};
+use std::collections::BTreeMap;
+
+use config::{BROKER, CONTROLLER, Config, DynamicBrokerConfigs, Value, keys};
 use controller::Survey;
-use server::start::former_kafka_node;
+use metadata::{ConfigResourceKind, MetadataImage};
+use model::BrokerId;
+use server::start::{Inspection, inspect};
 use storage::fs::RealFs;
-use storage::log_manager::{CLEAN_SHUTDOWN, is_of_kafka};
+use storage::log_manager::CLEAN_SHUTDOWN;
 use storage::meta_properties::{META_PROPERTIES, MetaProperties};
 
 use super::format::directories;
+use crate::config_check::certificates;
 
 /// What the directories belong to.
 ///
@@ -56,31 +61,32 @@ pub(super) fn info(config: &Config) -> Result<Vec<String>, String> {
     Err(lines.join("\n"))
 }
 
-/// What the next start takes over, and what stands in its way.
+/// Adds what the next start takes over from Apache Kafka, and why it would fail.
 fn of_kafka(config: &Config, fs: &RealFs, lines: &mut Vec<String>, problems: &mut Vec<String>) {
-    let metadata_dir = config.metadata_log_dir();
-    if !config.has_role(CONTROLLER) || !is_of_kafka(fs, &metadata_dir) {
-        return;
-    }
-    let survey = match former_kafka_node(config).survey(fs, &metadata_dir) {
-        Ok(Some(survey)) => survey,
-        Ok(None) => return,
-        Err(error) => return problems.push(format!("Apache Kafka's metadata cannot be taken over: {error}")),
-    };
+    let Some(Inspection { survey, obstacles }) = inspect(config, fs) else { return };
     lines.push(String::new());
     lines.push("Written by Apache Kafka:".to_owned());
-    lines.extend(contents(&survey).into_iter().map(|line| format!("  {line}")));
+    lines.extend(survey.iter().flat_map(contents).map(|line| format!("  {line}")));
+    if !config.has_role(CONTROLLER) {
+        lines.push(
+            "  A broker-only node: run this on a controller too, which checks the cluster's metadata"
+                .to_owned(),
+        );
+    }
     let mut dirs = config.log_dirs().into_iter();
     if config.has_role(BROKER) && dirs.any(|dir| !dir.join(CLEAN_SHUTDOWN).exists()) {
         lines.push(
             "  Not stopped cleanly, or still running: the start checks what was written last".to_owned(),
         );
     }
-    if survey.obstacles.is_empty() {
+    problems.extend(obstacles.iter().map(|obstacle| format!("This cannot be taken over: {obstacle}")));
+    // A keystore that was set at run time replaces the one in the file.
+    let dynamic = survey.map(|survey| DynamicBrokerConfigs::of(&survey.image, BrokerId(config.node_id())));
+    let unusable = certificates(&config.with_listeners_of(&dynamic.unwrap_or_default())).err();
+    problems.extend(unusable.map(|reason| format!("A TLS listener cannot start: {reason}")));
+    if problems.is_empty() {
         lines.push("The next start takes this over.".to_owned());
     }
-    let obstacles = survey.obstacles.iter();
-    problems.extend(obstacles.map(|obstacle| format!("This cannot be taken over: {obstacle}")));
 }
 
 fn contents(survey: &Survey) -> Vec<String> {
@@ -95,7 +101,22 @@ fn contents(survey: &Survey) -> Vec<String> {
         count(image.client_quotas().count(), "client quota"),
         count(image.delegation_tokens().count(), "delegation token"),
     ];
-    vec![format!("metadata.version {}", survey.metadata_version()), topics, security.join(", ")]
+    let version = format!("metadata.version {}", survey.metadata_version());
+    [version, topics, security.join(", ")].into_iter().chain(ignored_settings(image)).collect()
+}
+
+/// Lists the stored topic settings that have no effect here, such as keys that Kafka 4.0 removed.
+fn ignored_settings(image: &MetadataImage) -> Option<String> {
+    let mut ignored: BTreeMap<&str, usize> = BTreeMap::new();
+    let topics = image.config_resources().filter(|(resource, _)| resource.kind == ConfigResourceKind::Topic);
+    for (name, value) in topics.flat_map(|(_, settings)| settings.iter()) {
+        if keys::topic_key(name).is_none_or(|key| Value::parse_stored(key, value).is_err()) {
+            *ignored.entry(name).or_default() += 1;
+        }
+    }
+    let ignored: Vec<String> =
+        ignored.into_iter().map(|(name, topics)| format!("{name} ({})", count(topics, "topic"))).collect();
+    (!ignored.is_empty()).then(|| format!("Kept, but without effect: {}", ignored.join(", ")))
 }
 
 fn count(number: usize, what: &str) -> String {

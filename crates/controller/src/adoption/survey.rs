@@ -18,11 +18,12 @@ use crate::kafka_entry::Meaning;
 use crate::raft::AdoptedState;
 use crate::voters::{Voter, VoterListener};
 
-const REMOTE_STORAGE: &str = "remote.storage.enable";
+pub(crate) const REMOTE_STORAGE: &str = "remote.storage.enable";
 /// A quorum that has always stood in the log is in its first batch, behind LeaderChange and KRaftVersion.
 const FIRST_VOTERS_MAX: Offset = Offset(2);
 /// Until a snapshot has them, a controller may have to take back who votes, and the one before did not stand in the log.
 const RAISED_LATELY: &str = "kraft.version was raised after Kafka wrote its newest metadata snapshot: run Kafka until it has written another";
+const MIGRATING: &str = "the migration from ZooKeeper is not finished: finalize it under Kafka 3.9 first";
 
 /// What a start takes over.
 #[derive(Debug)]
@@ -62,9 +63,7 @@ pub(super) fn read_all(
         let reason = format!("{} is missing", log_dir.join(META_PROPERTIES).display());
         return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
     };
-    if node_id != node.node_id {
-        obstacles.push(format!("it belongs to node {node_id}, and node.id is {}", node.node_id));
-    }
+    obstacles.extend(node.other_node(node_id));
     let mut translation = Translation::default();
     let state = snapshot(log, &mut translation, &cluster_id, &[])?;
     let AdoptedState { mut image, end_offset: from, voters: of_snapshot, .. } = state;
@@ -97,6 +96,9 @@ pub(super) fn read_all(
             "meta.properties has no directory.id: Apache Kafka 3.7 or later writes one when it starts"
                 .to_owned(),
         );
+    }
+    if translation.is_migrating_from_zookeeper {
+        obstacles.push(MIGRATING.to_owned());
     }
     let unknown = translation.unknown.iter();
     obstacles.extend(unknown.map(|(what, count)| format!("{what} ({count} of them)")));
@@ -177,18 +179,22 @@ fn obstacles_in(image: &MetadataImage, node: &FormerKafkaNode) -> Vec<String> {
             )),
         }
     }
-    let is_remote = |(key, value): (&str, &str)| key == REMOTE_STORAGE && value == "true";
-    let topics = image.config_resources().filter(|(resource, _)| resource.kind == ConfigResourceKind::Topic);
-    let remote: Vec<&str> = topics
-        .filter(|(_, config)| config.iter().any(is_remote))
-        .map(|(resource, _)| &*resource.name)
-        .collect();
+    let remote = tiered_topics(image);
     if !remote.is_empty() {
         let topics = named(&remote);
         obstacles
             .push(format!("topics have segments in remote storage, which cannot be read here: {topics}"));
     }
     obstacles
+}
+
+/// Returns the names of the topics with tiered storage. Kafka stores a boolean as it was typed, and ignores case and blanks.
+pub(crate) fn tiered_topics(image: &MetadataImage) -> Vec<&str> {
+    let is_true = |value: &str| value.trim().eq_ignore_ascii_case("true");
+    let tiered = image.config_resources().filter(|(resource, config)| {
+        resource.kind == ConfigResourceKind::Topic && config.get(REMOTE_STORAGE).is_some_and(is_true)
+    });
+    tiered.map(|(resource, _)| &*resource.name).collect()
 }
 
 fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {

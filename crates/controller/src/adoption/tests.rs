@@ -3,6 +3,7 @@ use std::sync::Mutex;
 use metadata::METADATA_VERSION;
 use model::{LeaderEpoch, Millis, Offset};
 use protocol::records::metadata::config_record::ConfigRecord;
+use protocol::records::metadata::zk_migration_state_record::ZkMigrationStateRecord;
 use rustix::io::Errno;
 use storage::fs::Open;
 use storage::sim_fs::SimFs;
@@ -193,7 +194,7 @@ fn what_cannot_be_taken_over_is_named_and_nothing_is_written() {
         resource_type: 2,
         resource_name: "far".into(),
         name: "remote.storage.enable".into(),
-        value: Some("true".into()),
+        value: Some("True ".into()),
         ..ConfigRecord::default()
     };
     kafka.write(&[config.into()]);
@@ -216,4 +217,21 @@ fn what_cannot_be_taken_over_is_named_and_nothing_is_written() {
     }
     assert_eq!(obstacles.len(), 7, "{obstacles:?}");
     assert_eq!((fs.counts().writes, fs.counts().syncs), (before.writes, before.syncs));
+}
+
+#[test]
+fn only_an_unfinished_migration_from_zookeeper_is_refused() {
+    for (states, is_refused) in [(&[0][..], false), (&[2], true), (&[2, 1], true), (&[2, 1, 3], false)] {
+        let fs = SimFs::new();
+        let mut kafka = KafkaDirectory::new(&fs, Path::new(DIR), (1, Uuid([4; 16])));
+        kafka.elect(&[1]);
+        kafka.write(&[metadata_version()]);
+        for state in states {
+            kafka
+                .write(&[ZkMigrationStateRecord { zk_migration_state: *state, ..Default::default() }.into()]);
+        }
+        kafka.stop(0);
+        let obstacles = node().survey(&fs, Path::new(DIR)).unwrap().unwrap().obstacles;
+        assert_eq!(obstacles.concat().contains("ZooKeeper"), is_refused, "{states:?}: {obstacles:?}");
+    }
 }

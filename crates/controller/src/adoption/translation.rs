@@ -26,6 +26,8 @@ use crate::voters::Voter;
 
 /// UnregisterControllerRecord: as RegisterControllerRecord, of no use here.
 const UNREGISTER_CONTROLLER: u32 = 29;
+/// Kafka's `ZkMigrationState`s MIGRATION and PRE_MIGRATION, in which brokers may still depend on ZooKeeper.
+const ZK_MIGRATING: [i8; 2] = [1, 2];
 
 /// Reads batches in the order of the log.
 #[derive(Debug, Default)]
@@ -36,6 +38,7 @@ pub(super) struct Translation {
     pub(super) unknown: BTreeMap<String, usize>,
     /// Those who voted when the last leader was elected.
     pub(super) electorate: Option<Vec<i32>>,
+    pub(super) is_migrating_from_zookeeper: bool,
 }
 
 impl Translation {
@@ -91,8 +94,11 @@ impl Translation {
                 R::BeginTransaction(_) => self.transaction = Some(Vec::new()),
                 R::EndTransaction(_) => ready.extend(self.transaction.take().unwrap_or_default()),
                 R::AbortTransaction(_) => self.transaction = None,
+                R::ZkMigrationState(state) => {
+                    self.is_migrating_from_zookeeper = ZK_MIGRATING.contains(&state.zk_migration_state);
+                }
                 // Which controllers there are is known from the quorum itself; nothing follows from the others.
-                R::RegisterController(_) | R::ZkMigrationState(_) | R::NoOp(_) => {}
+                R::RegisterController(_) | R::NoOp(_) => {}
                 other => self.transaction.as_mut().unwrap_or(ready).push(with_directories(other)),
             }
         }

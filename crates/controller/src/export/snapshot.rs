@@ -16,6 +16,7 @@ use protocol::records::data::voters_record::{
 use protocol::{Message as _, UnknownTags};
 use storage::fs::{Fs, Open, read_exact_at};
 
+use super::compatibility::Compatibility;
 use crate::raft::{LastState, SnapshotBatches, SnapshotId, parse_snapshot_name};
 use crate::voters::{Voter, kraft_version};
 
@@ -33,8 +34,10 @@ pub(super) fn batches(state: &LastState, now: Millis) -> io::Result<SnapshotBatc
         control.push((ControlRecordType::KRaftVersion, version.to_bytes(0).map_err(invalid)?));
         control.push((ControlRecordType::KRaftVoters, voters.to_bytes(0).map_err(invalid)?));
     }
-    let records = state.image.records().map(as_kafka_has_it);
-    Ok(SnapshotBatches::with_header((state.id.epoch, now), control, records))
+    let compatibility = Compatibility::of(&state.image);
+    let records = state.image.records().filter(move |record| compatibility.allows(record));
+    let batches = SnapshotBatches::with_header((state.id.epoch, now), control, records.map(as_kafka_has_it));
+    Ok(batches.at_metadata_version(compatibility.metadata_version))
 }
 
 fn voter_data(voter: &Voter) -> VoterData {

@@ -1,6 +1,5 @@
 //! The first half of a start: the directories are locked, and the controller runs.
 
-use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -195,8 +194,7 @@ fn open_logs(
         },
         random: &mut ThreadRandom,
     };
-    let take_over = &mut |dir: &Path| take_over(config, fs, dir);
-    LogManager::open_and_take_over(Arc::clone(fs), options, take_over)
+    LogManager::open_and_take_over(Arc::clone(fs), options, &mut take_over(config, fs))
 }
 
 fn replica_manager(

@@ -1,35 +1,37 @@
-//! What a start takes over of the directories that Apache Kafka has written: its metadata log. Everything else in them is read as it is.
+//! Takes over the metadata log that Apache Kafka has written. Everything else in its directories is used as it is.
 
 use std::path::Path;
 use std::sync::Arc;
 
-use controller::{Adopted, FormerKafkaNode};
-use model::BrokerId;
+use controller::Adopted;
 use storage::fs::Fs;
-use storage::log_manager::is_of_kafka;
 
-use crate::config::{BROKER, CONTROLLER, Config};
+use super::obstacles::{former_kafka_node, inspect};
+use crate::config::{CONTROLLER, Config};
 
-/// What the configuration says of the node that Kafka ran here.
-#[must_use]
-pub fn former_kafka_node(config: &Config) -> FormerKafkaNode {
-    FormerKafkaNode {
-        node_id: BrokerId(config.node_id()),
-        static_voters: config.quorum_voters().into_iter().map(|voter| voter.id).collect(),
-        feature_levels: config.feature_levels(),
-        log_dirs: if config.has_role(BROKER) { config.log_dirs() } else { Vec::new() },
+/// Returns the function that the log manager calls for each locked directory. The first call checks all directories, so nothing has
+/// changed when it refuses.
+pub(super) fn take_over(config: &Config, fs: &Arc<dyn Fs>) -> impl FnMut(&Path) -> Result<(), String> {
+    let mut is_first = true;
+    move |dir| {
+        if std::mem::take(&mut is_first)
+            && let Some(inspection) = inspect(config, &**fs)
+            && !inspection.obstacles.is_empty()
+        {
+            return Err(inspection.obstacles.join("; "));
+        }
+        let metadata_dir = config.metadata_log_dir();
+        // A broker-only node does not open a separate metadata.log.dir, so there is no call for it.
+        let is_unopened = !config.has_role(CONTROLLER) && !config.log_dirs().contains(&metadata_dir);
+        if dir == metadata_dir || is_unopened {
+            take_over_metadata(config, fs, &metadata_dir)
+        } else {
+            Ok(())
+        }
     }
 }
 
-/// Sees to one of the log directories.
-///
-/// # Errors
-/// Why that is not possible. Nothing has changed then.
-pub(super) fn take_over(config: &Config, fs: &Arc<dyn Fs>, dir: &Path) -> Result<(), String> {
-    let metadata_dir = config.metadata_log_dir();
-    if dir != metadata_dir {
-        return refuse_elsewhere(&**fs, dir, &metadata_dir);
-    }
+fn take_over_metadata(config: &Config, fs: &Arc<dyn Fs>, dir: &Path) -> Result<(), String> {
     let node = former_kafka_node(config);
     if !config.has_role(CONTROLLER) {
         let kept = node.set_aside_observed_log(&**fs, dir).map_err(|error| error.to_string())?;
@@ -51,13 +53,4 @@ pub(super) fn take_over(config: &Config, fs: &Arc<dyn Fs>, dir: &Path) -> Result
         tracing::info!(kept = %kept.display(), "Apache Kafka's metadata log is kept: remove it when nobody is to go back");
     }
     Ok(())
-}
-
-/// Kafka ignores a metadata log that lies elsewhere than the configuration says. But if there is none where it says, the key is wrong:
-/// the cluster would begin anew, and nobody would know the topics.
-fn refuse_elsewhere(fs: &dyn Fs, dir: &Path, metadata_dir: &Path) -> Result<(), String> {
-    if !is_of_kafka(fs, dir) || fs.exists(&metadata_dir.join("__cluster_metadata-0")) {
-        return Ok(());
-    }
-    Err(format!("{} has none: set metadata.log.dir to the directory with Kafka's", metadata_dir.display()))
 }

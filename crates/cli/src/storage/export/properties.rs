@@ -29,6 +29,10 @@ pub(super) fn missing_for_kafka(config: &Config, metadata: Option<&MetadataExpor
     if !is_set(keys::CONTROLLER_LISTENER_NAMES) {
         missing.push(format!("controller.listener.names={}", controller_listener(config)));
     }
+    // No exported topic is tiered, and Kafka does not start with remote storage unless it has a plug-in.
+    if config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
+        missing.push(format!("{}=false", keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE));
+    }
     let listener = config.controller_listeners().into_iter().next();
     if config.has_role(CONTROLLER) && listener.is_none() {
         let mut listeners = config.get_list(keys::LISTENERS);

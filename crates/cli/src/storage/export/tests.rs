@@ -33,12 +33,12 @@ fn stop(dir: &Path) {
 fn a_node_that_runs_or_was_killed_is_not_exported() {
     let dir = tempfile::tempdir().unwrap();
     let config = stopped(dir.path(), &[]);
-    let killed = export(&config, &Wish { to: None, snapshot: None }).unwrap_err();
+    let killed = export(&config, &ExportOptions::default()).unwrap_err();
     assert!(killed.contains("not stopped cleanly"), "{killed}");
     stop(dir.path());
     let running = StoppedDir::lock(&RealFs::default(), &dir.path().join("data")).unwrap();
     // An fcntl lock is the process's own: the flock of another file is what is in the way here.
-    let refused = export(&config, &Wish { to: None, snapshot: None }).unwrap_err();
+    let refused = export(&config, &ExportOptions::default()).unwrap_err();
     assert!(refused.contains("in use"), "{refused}");
     drop(running);
 }
@@ -49,7 +49,8 @@ fn a_copy_shares_the_segments_that_nobody_writes_to_and_leaves_the_original_alon
     let config = stopped(dir.path(), &[]);
     stop(dir.path());
     let copy = dir.path().join("copy");
-    let lines = export(&config, &Wish { to: Some(copy.clone()), snapshot: None }).unwrap();
+    let lines =
+        export(&config, &ExportOptions { to: Some(copy.clone()), ..ExportOptions::default() }).unwrap();
     assert!(lines.iter().any(|line| line.trim() == format!("log.dirs={}", copy.display())), "{lines:?}");
     let inode = |dir: &Path, name: &str| fs::metadata(dir.join("t-0").join(name)).unwrap().ino();
     let data = dir.path().join("data");
@@ -61,7 +62,7 @@ fn a_copy_shares_the_segments_that_nobody_writes_to_and_leaves_the_original_alon
     for name in ["meta.properties", ".kafka_cleanshutdown", "replication-offset-checkpoint"] {
         assert_eq!(fs::read(copy.join(name)).unwrap(), fs::read(data.join(name)).unwrap());
     }
-    let again = export(&config, &Wish { to: Some(copy), snapshot: None }).unwrap_err();
+    let again = export(&config, &ExportOptions { to: Some(copy), ..ExportOptions::default() }).unwrap_err();
     assert!(again.ends_with("is not empty: name a new directory"), "{again}");
 }
 
@@ -72,7 +73,7 @@ fn in_place_the_directory_becomes_kafkas_and_ours_stays_beside_it() {
     stop(dir.path());
     let data = dir.path().join("data");
     fs::write(data.join(".boot_id"), "x").unwrap();
-    let lines = export(&config, &Wish { to: None, snapshot: None }).unwrap();
+    let lines = export(&config, &ExportOptions::default()).unwrap();
     assert!(
         lines.iter().any(|line| line.trim() == "controller.quorum.bootstrap.servers=h:9093"),
         "{lines:?}"

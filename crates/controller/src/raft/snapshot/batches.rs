@@ -14,7 +14,7 @@ use std::iter::Peekable;
 use std::sync::Arc;
 
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
-use metadata::{MetadataImage, MetadataRecord};
+use metadata::{MetadataImage, MetadataRecord, MetadataVersion};
 use model::batch::check_crc;
 use model::control::ControlRecordType;
 use model::{BATCH_HEADER_LEN, BatchBuilder, BatchError, BatchHeader, LeaderEpoch, Millis, Offset, Records};
@@ -40,6 +40,8 @@ pub(crate) struct SnapshotBatches<'a> {
     time: Millis,
     header: Vec<(ControlRecordType, Bytes)>,
     records: Peekable<Box<dyn Iterator<Item = MetadataRecord> + Send + 'a>>,
+    /// Level that decides the record versions; `None` for the newest.
+    metadata_version: Option<MetadataVersion>,
     next_offset: Offset,
     next_part: Part,
 }
@@ -78,7 +80,12 @@ impl<'a> SnapshotBatches<'a> {
     ) -> Self {
         let records: Box<dyn Iterator<Item = _> + Send> = Box::new(records);
         let (records, next_offset) = (records.peekable(), Offset(0));
-        Self { epoch, time, header, records, next_offset, next_part: Part::Header }
+        Self { epoch, time, header, records, metadata_version: None, next_offset, next_part: Part::Header }
+    }
+
+    /// Encodes the records in the versions that Apache Kafka uses at `metadata_version`.
+    pub(crate) fn at_metadata_version(self, metadata_version: Option<MetadataVersion>) -> Self {
+        Self { metadata_version, ..self }
     }
 
     fn metadata(&mut self) -> io::Result<Bytes> {
@@ -86,8 +93,11 @@ impl<'a> SnapshotBatches<'a> {
         while batch.size_bytes() < BATCH_BYTES
             && let Some(record) = self.records.next()
         {
-            let value = MetadataRecord::encode_all(&[record]).map_err(invalid)?;
-            batch.push(self.time.0, None, Some(&value), &[]);
+            let value = match self.metadata_version {
+                Some(version) => record.encode_at(version),
+                None => MetadataRecord::encode_all(&[record]),
+            };
+            batch.push(self.time.0, None, Some(&value.map_err(invalid)?), &[]);
         }
         self.next_offset.0 += i64::from(batch.records_count());
         Ok(batch.build())
