@@ -120,11 +120,14 @@ impl Controller {
             dir: options.metadata_log_dir.clone(),
             fs: Arc::clone(&options.fs),
             clock: options.clock,
+            random: options.random,
             snapshots: options.snapshots,
         };
         let first_records = first_records(&*options.fs, &options.metadata_log_dir, options.feature_levels)
             .map_err(|error| failed(&error))?;
         let node = RaftNode::start(node, Arc::clone(&published)).await.map_err(|error| failed(&error))?;
+        // A node that was restored from an inconsistent copy has taken a new directory id.
+        let options = ControllerOptions { directory_id: node.as_voter().directory_id, ..options };
         let controller = Arc::new(Self {
             node: Node::Voter(node),
             published,
@@ -160,7 +163,7 @@ impl Controller {
     /// Why there will be no controller any more in this process.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
-        self.node.voter().and_then(RaftNode::failure)
+        self.node.failure()
     }
 
     /// Whether this node is the active controller.
@@ -202,8 +205,11 @@ impl Controller {
         asked: Instant,
         decide: impl FnOnce(&MetadataImage) -> Decision<T>,
     ) -> Result<T, ApiError> {
-        let turn = Arc::clone(&self.one_at_a_time).acquire_owned().await;
-        let turn = turn.map_err(|_| ApiError::from(ErrorCode::NotController))?;
+        let turn = async {
+            let turn = Arc::clone(&self.one_at_a_time).acquire_owned().await;
+            turn.map_err(|_| ApiError::from(ErrorCode::NotController))
+        };
+        let turn = self.node.while_in_contact(turn).await?;
         let began = Instant::now();
         self.measured.waits.add(began - asked);
         let term = self.node.term().map_err(not_done)?;
@@ -222,7 +228,7 @@ impl Controller {
             appended
         });
         let ended = |_| ApiError::new(ErrorCode::UnknownServerError, "The controller ended meanwhile.");
-        appended.await.map_err(ended)?.map_err(not_done)?;
+        self.node.while_in_contact(async { appended.await.map_err(ended)?.map_err(not_done) }).await?;
         self.measured.commits.add(decided.elapsed());
         self.measured.works.add(began.elapsed());
         self.measured.count_elections(&image, &records);

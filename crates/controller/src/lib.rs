@@ -7,10 +7,12 @@ mod adoption;
 mod bootstrap;
 mod commands;
 mod config_rules;
+mod configured_voters;
 mod controller;
 mod decision;
 mod export;
 mod fencing;
+mod join_marker;
 mod kafka_entry;
 mod limits;
 mod measured;
@@ -43,6 +45,7 @@ pub use commands::reassign_partitions::Reassignment;
 pub use commands::register_broker::BrokerRegistration;
 pub use commands::update_features::{FeatureUpdate, UpgradeType};
 pub use config_rules::ConfigRules;
+pub use configured_voters::VoterMismatch;
 pub use controller::{
     Controller, ControllerError, ControllerOptions, DutyOptions, FetchedMetadata, HeartbeatAnswer,
     NewestSnapshot, QuorumDescription, ReplicaProgress, SnapshotFetch, SnapshotPiece, SnapshotRefusal,
@@ -50,13 +53,14 @@ pub use controller::{
 };
 pub use export::{Compatibility, ExportError, MetadataExport};
 pub use fencing::BrokerHeartbeat;
+pub use join_marker::{JOIN_MARKER, write_join_marker};
 pub use limits::ENTRIES_MAX;
 pub use measured::{Measured, Recent};
 pub use published::ImagePublisher;
 pub use quorum::{
     BoxFuture, NoTransport, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport, QuorumUnreachable,
 };
-pub use raft::{SnapshotId, SnapshotOptions, write_first_voters};
+pub use raft::{QuorumRecovery, SnapshotId, SnapshotOptions, write_first_voters};
 pub use sim_quorum::SimQuorum;
 pub use topic_rules::TopicRules;
 pub use voters::{Voter, VoterListener, Wish, wish_of};

@@ -1,14 +1,14 @@
 //! The part of this node in the metadata quorum: a controller, or one that follows it from outside.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use metadata::MetadataRecord;
-use model::{BrokerId, ErrorCode, LeaderEpoch, Offset};
+use model::{ApiError, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use parking_lot::Mutex;
 use protocol::quorum::{QuorumRequest, QuorumResponse};
 
-use crate::raft::{RaftError, RaftNode};
+use crate::raft::{RaftError, RaftNode, generation_of};
 use crate::sim_quorum::SimVoter;
 use crate::voters::Voter;
 
@@ -27,6 +27,10 @@ pub(crate) struct Observer {
     voters: Arc<Mutex<Vec<Voter>>>,
     /// Where controllers were said to be before there was a log to say it.
     met: Arc<Mutex<BTreeMap<BrokerId, (String, u16)>>>,
+    /// The quorum's generation when this node first met a leader.
+    generation: Arc<OnceLock<i32>>,
+    /// Set when the quorum has been recovered since then.
+    superseded: Arc<OnceLock<()>>,
 }
 
 impl Observer {
@@ -47,8 +51,24 @@ impl Observer {
         by_log.map(|(host, port)| (host.to_owned(), port)).or_else(|| self.met.lock().get(&id).cloned())
     }
 
+    /// Records the leader, unless it belongs to another generation of the quorum than this node's metadata.
     pub(crate) fn told(&self, leader: Option<(BrokerId, LeaderEpoch)>) {
-        *self.leader.lock() = leader;
+        *self.leader.lock() = leader.filter(|(_, epoch)| {
+            let theirs = generation_of(*epoch);
+            let own = *self.generation.get_or_init(|| theirs);
+            if theirs > own {
+                self.superseded.get_or_init(|| ());
+            }
+            theirs == own
+        });
+    }
+
+    /// Returns why this node must restart. Its image may be ahead of the recovered one: applying the difference would delete the topics
+    /// that the recovery lost, whereas a start keeps their logs as strays.
+    pub(crate) fn failure(&self) -> Option<String> {
+        let reason =
+            "the metadata quorum was recovered while this broker was running; start the broker again";
+        self.superseded.get().map(|()| reason.to_owned())
     }
 }
 
@@ -66,6 +86,28 @@ impl Node {
             Self::Voter(node) => node.term(),
             Self::Observer(_) => Err(RaftError::NotController),
             Self::Simulated(voter) => voter.term(),
+        }
+    }
+
+    /// As [`RaftNode::failure`].
+    pub(crate) fn failure(&self) -> Option<String> {
+        match self {
+            Self::Voter(node) => node.failure(),
+            Self::Observer(observer) => observer.failure(),
+            Self::Simulated(_) => None,
+        }
+    }
+
+    /// Runs `work`, or fails with NOT_CONTROLLER when this node resigns first. Records that were already appended may still commit.
+    pub(crate) async fn while_in_contact<T>(
+        &self,
+        work: impl Future<Output = Result<T, ApiError>>,
+    ) -> Result<T, ApiError> {
+        let Self::Voter(node) = self else { return work.await };
+        tokio::select! {
+            biased;
+            done = work => done,
+            () = node.isolated() => Err(ErrorCode::NotController.into()),
         }
     }
 

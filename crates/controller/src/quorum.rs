@@ -81,6 +81,11 @@ pub trait QuorumTransport: Send + Sync + 'static {
     fn is_refused<'a>(&'a self, _host: &'a str, _port: u16) -> BoxFuture<'a, bool> {
         Box::pin(std::future::ready(false))
     }
+
+    /// Returns each address of a name that may stand for several controllers, such as a headless service.
+    fn alternatives<'a>(&'a self, _host: &'a str, _port: u16) -> BoxFuture<'a, Vec<(String, u16)>> {
+        Box::pin(std::future::ready(Vec::new()))
+    }
 }
 
 /// Messages to one controller.

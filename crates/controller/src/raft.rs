@@ -12,6 +12,7 @@
 //! membership entries are control batches. What is no longer in the log stands in a `snapshot`. `adopted` begins a log where Apache
 //! Kafka has stopped.
 
+mod activity;
 mod addresses;
 mod adopted;
 mod batch;
@@ -20,6 +21,7 @@ mod errors;
 mod first_voters;
 mod followers;
 mod formation;
+mod generation;
 mod last_state;
 mod log_store;
 mod log_thread;
@@ -29,11 +31,14 @@ mod messages;
 mod network;
 mod node;
 mod quorum_state;
+mod recovery;
 mod requests;
+mod restored;
 mod snapshot;
 mod state_machine;
 mod types;
 mod voter_changes;
+mod voter_sync;
 
 #[cfg(test)]
 mod quorum_tests;
@@ -43,10 +48,12 @@ mod suite;
 pub(crate) use adopted::{AdoptedLog, AdoptedState, read_voters, voter_directory, write_voter_directory};
 pub(crate) use entry_batch::{CommittedEntry, read_entries};
 pub use first_voters::write_first_voters;
+pub(crate) use generation::generation_of;
 pub(crate) use last_state::LastState;
 pub(crate) use log_store::METADATA_LOG_DIR;
 pub(crate) use node::{NodeOptions, RaftError, RaftNode, VoterProgress};
 pub(crate) use quorum_state::QUORUM_STATE;
+pub use recovery::QuorumRecovery;
 pub(crate) use snapshot::{
     SnapshotBatches, SnapshotFiles, SnapshotReader, parse_snapshot_name, snapshot_ids,
 };

@@ -125,6 +125,9 @@ impl Controller {
     /// # Errors
     /// They are damaged, or do not follow on what is there.
     pub fn apply_fetched(&self, batches: &Bytes) -> io::Result<Offset> {
+        if let Some(reason) = self.failure() {
+            return Err(io::Error::other(reason));
+        }
         for CommittedEntry { offset, records, voters } in read_entries(batches)? {
             if let (Some(voters), Node::Observer(observer)) = (voters, &self.node) {
                 observer.learn(voters);

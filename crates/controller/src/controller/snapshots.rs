@@ -117,6 +117,9 @@ impl Controller {
     /// # Errors
     /// It is not whole.
     pub fn apply_snapshot(&self, fetched: SnapshotFetch) -> io::Result<()> {
+        if let Some(reason) = self.failure() {
+            return Err(io::Error::other(reason));
+        }
         let SnapshotFetch { id, reader, position } = fetched;
         let (image, voters) = reader.finish_image()?;
         if id.end_offset > Offset(self.published.image().offset().0 + 1) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
 
 use super::Controller;
+use crate::configured_voters::VoterMismatch;
 use crate::limits::check_node_lists;
 use crate::node::Node;
 use crate::raft::RaftNode;
@@ -67,6 +68,26 @@ impl Controller {
     pub async fn update_voter(&self, changed: Voter, supported: (i16, i16)) -> Result<(), ApiError> {
         check_node_lists(&[changed.listeners.len()])?;
         self.active()?.update_voter(changed, supported, CHANGE_MAX).await
+    }
+
+    /// Forgets a controller that is not a voter.
+    ///
+    /// # Errors
+    /// INVALID_REQUEST for a voter, CONTROLLER_ID_NOT_REGISTERED, REQUEST_TIMED_OUT.
+    pub async fn unregister_controller(&self, id: BrokerId) -> Result<(), ApiError> {
+        self.active()?.unregister(id, CHANGE_MAX).await
+    }
+
+    /// Returns how this controller's `controller.quorum.voters` differs from the voters, if it does.
+    #[must_use]
+    pub fn voter_mismatch(&self) -> Option<VoterMismatch> {
+        self.node.voter()?.voter_mismatch()
+    }
+
+    /// Returns the number of committed entries that this controller, as the only voter, found missing from its log at startup.
+    #[must_use]
+    pub fn lost_metadata_entries(&self) -> u64 {
+        self.node.voter().map_or(0, |node| node.lost_entries)
     }
 
     pub(super) async fn raise_kraft_version(&self) -> Result<(), ApiError> {

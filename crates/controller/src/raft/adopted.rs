@@ -4,7 +4,7 @@
 //! what Kafka's newest one has; the log has the rest, which may not be committed: the quorum finds out, as after any other stop.
 
 use std::collections::BTreeMap;
-use std::io::{self, IoSlice};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -14,6 +14,7 @@ use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry as _;
 use openraft::storage::{Snapshot, SnapshotMeta};
+use storage::checkpoint::store_text;
 use storage::fs::{Fs, Open};
 use storage::{Log, LogConfig, OpenHint};
 
@@ -107,13 +108,10 @@ pub(crate) fn read_voters(record: Bytes) -> io::Result<Vec<Voter>> {
     decode_members(record).map(|members| voters(&members))
 }
 
-/// Notes beside a log that has been begun with which directory id the node votes.
+/// Durably records the directory id with which the node votes, beside its metadata log.
 pub(crate) fn write_voter_directory(fs: &dyn Fs, dir: &Path, id: Uuid) -> io::Result<()> {
-    let dir = dir.join(METADATA_LOG_DIR);
-    let file = fs.open(&dir.join(VOTER_DIRECTORY), Open::CreateNew)?;
-    file.write_at(&[IoSlice::new(format!("{id}\n").as_bytes())], 0)?;
-    file.sync_data()?;
-    fs.sync_dir(&dir)
+    let path = dir.join(METADATA_LOG_DIR).join(VOTER_DIRECTORY);
+    store_text(fs, &path, &format!("{id}\n")).map_err(io::Error::other)
 }
 
 /// The directory id with which the node votes whose metadata log lies in `dir`, if it is another one than the directory's own.

@@ -10,7 +10,7 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use super::RaftNode;
 use super::members::{info_of, key_of};
 use super::types::ReplicaKey;
-use crate::voters::Voter;
+use crate::voters::{Voter, kraft_version};
 
 /// As long as Kafka remembers an observer.
 const FORGET_AFTER: Duration = Duration::from_secs(300);
@@ -60,21 +60,28 @@ impl RaftNode {
     }
 
     fn say_how_it_votes(&self, key: ReplicaKey) {
-        let old = self.raft.voter_ids().find(|voter| voter.id == key.id);
-        match old {
-            Some(old) => tracing::warn!(
-                "controller {key} follows the metadata log and does not vote: the voter {} has another directory, {}. If \
-                 that one is lost, remove it with `kafka-metadata-quorum.sh remove-controller --controller-id {} \
-                 --controller-directory-id {}`, and then add the new one with add-controller",
-                old.id,
-                old.directory_id,
-                old.id,
+        let voters = self.voter_set();
+        let is_listed = self.configured_voters().contains(&key.id);
+        let (id, old) = (key.id, voters.iter().find(|voter| voter.id == key.id));
+        if is_listed && (old.is_some() || kraft_version(&voters) == 0) {
+            tracing::info!(
+                "controller {key} follows the metadata log; it becomes a voter when it has caught up"
+            );
+        } else if kraft_version(&voters) == 0 {
+            tracing::warn!(
+                "controller {key} follows the metadata log and does not vote: add it to controller.quorum.voters on every \
+                 controller"
+            );
+        } else if let Some(old) = old {
+            tracing::warn!(
+                "controller {key} follows the metadata log and does not vote: the voter {id} has another directory, {}. If that \
+                 disk is lost, run `ottla cluster add-controller {id}`",
                 old.directory_id
-            ),
-            None => tracing::info!(
-                "controller {key} follows the metadata log; it votes once it is added with `kafka-metadata-quorum.sh \
-                 add-controller`"
-            ),
+            );
+        } else {
+            tracing::info!(
+                "controller {key} follows the metadata log; it votes once it is added with `ottla cluster add-controller`"
+            );
         }
     }
 

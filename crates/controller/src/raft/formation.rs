@@ -73,6 +73,7 @@ impl RaftNode {
                     tracing::warn!("another controller refuses this one: {reason}");
                 }
                 Round::Missing(missing) if is_notice => self.say_what_is_missing(is_initialized, &missing),
+                Round::Exists if is_notice => self.say_what_is_missing(true, &[]),
                 Round::Exists | Round::Refused(_) | Round::Missing(_) => {}
             }
         }
@@ -82,7 +83,7 @@ impl RaftNode {
     fn has_leader(&self, heard: &mut u64) -> bool {
         let now = self.heard.load(std::sync::atomic::Ordering::Relaxed);
         let is_followed = std::mem::replace(heard, now) != now;
-        is_followed || self.raft.is_leader()
+        (is_followed || self.raft.is_leader()) && !self.is_isolated()
     }
 
     async fn found(&self, voters: BTreeMap<ReplicaKey, VoterInfo>) {
@@ -95,16 +96,19 @@ impl RaftNode {
     }
 
     fn say_what_is_missing(&self, is_initialized: bool, missing: &[String]) {
-        let missing = missing.join(", ");
+        let missing = if missing.is_empty() { "none".to_owned() } else { missing.join(", ") };
         match &self.network.options.origin {
             QuorumOrigin::Voters(_) if !is_initialized => tracing::warn!(
                 "the quorum is founded when all of controller.quorum.voters answer; missing: {missing}"
             ),
             QuorumOrigin::Elsewhere if !is_initialized => tracing::warn!(
-                "no controller has a quorum yet that this one could follow; no answer from: {missing}. The first \
+                "no controller has a quorum yet that this one could follow; unreachable controllers: {missing}. The first \
                  controller of a new cluster is formatted with `ottla storage format --standalone`"
             ),
-            _ => tracing::warn!("no leader of the metadata quorum; no answer from: {missing}"),
+            _ => tracing::warn!(
+                "no leader of the metadata quorum; unreachable controllers: {missing}. Start a majority of the voters on their \
+                 own disks; if those are lost, see `ottla storage recover-quorum --help`"
+            ),
         }
     }
 
@@ -118,6 +122,9 @@ impl RaftNode {
         let by_address = configured.map(|(_, host, port)| (host.clone(), *port));
         let by_address = by_address.chain(options.bootstrap_servers.iter().cloned());
         let mut places: BTreeSet<(String, u16)> = by_address.collect();
+        for (host, port) in &options.bootstrap_servers {
+            places.extend(options.transport.alternatives(host, *port).await);
+        }
         places.extend(members.iter().filter_map(|key| self.network.address(*key)));
         let asked = places.into_iter().map(async |place| {
             let answer = self.greet(place.clone()).await;
@@ -146,8 +153,8 @@ impl RaftNode {
         }
         match refused {
             Some(reason) => Round::Refused(reason),
-            None if !missing.is_empty() => Round::Missing(missing),
-            None if exists || voters.is_empty() => Round::Exists,
+            None if !missing.is_empty() || (!exists && voters.is_empty()) => Round::Missing(missing),
+            None if exists => Round::Exists,
             None => Round::Complete(found),
         }
     }

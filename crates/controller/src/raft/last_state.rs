@@ -56,7 +56,11 @@ impl LastState {
         state
     }
 
-    fn add_up(store: &LogStore, files: &SnapshotFiles, cluster_id: &str) -> io::Result<Option<Self>> {
+    pub(super) fn add_up(
+        store: &LogStore,
+        files: &SnapshotFiles,
+        cluster_id: &str,
+    ) -> io::Result<Option<Self>> {
         let (mut image, mut last, mut members) = (MetadataImage::new(cluster_id), None, None);
         if let Some((_, snapshot)) = files.load_newest(cluster_id, store.start())? {
             image = MetadataImage::clone(&snapshot.snapshot.image);

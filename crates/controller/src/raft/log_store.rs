@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::{Buf as _, Bytes, BytesMut};
 use model::batch::BatchHeader;
-use model::{Batches, Millis, Offset, TopicPartition, Uuid};
+use model::{Batches, LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
@@ -20,10 +20,11 @@ use storage::fs::serving::{elsewhere, lock};
 use storage::{Log, LogConfig, OpenHint, StorageError};
 use tokio::sync::oneshot;
 
-use super::entry_batch::{decode, encode, log_id};
+use super::entry_batch::{decode, encode, log_id, term};
 use super::log_thread::{self, Job};
 use super::lost_state;
 use super::quorum_state::{QuorumState, State};
+use super::snapshot::SnapshotId;
 use super::types::{Entry, LogId, Meta, Vote};
 
 /// The directory of the metadata log within its log directory.
@@ -62,9 +63,12 @@ impl LogStore {
         let LogStoreOptions { fs, dir, clock, config } = options;
         let dir = dir.join(METADATA_LOG_DIR);
         let mut quorum_state = QuorumState::open(&*fs, &dir)?;
-        if !quorum_state.is_known() {
-            quorum_state.assume_purged(lost_state::purged(&*fs, &dir)?);
-        }
+        let purged = if quorum_state.is_known() {
+            lost_state::purged_of_copy(&*fs, &dir, quorum_state.get().purged)?
+        } else {
+            lost_state::purged(&*fs, &dir)?
+        };
+        quorum_state.assume_purged(purged);
         let log_start = quorum_state.get().purged.map_or(0, |purged| purged.index() + 1);
         let hint = OpenHint {
             // The log of the cluster is small, and reading it is what a start does anyway. It has no gaps.
@@ -198,6 +202,47 @@ impl LogStore {
         lock(&self.0.quorum_state).get().vote.map(|vote| vote.leader_id.term)
     }
 
+    /// Returns the stored commit index if neither the log nor `snapshot` has that entry.
+    pub(super) fn missing_commit(&self, snapshot: Option<SnapshotId>) -> Option<u64> {
+        let committed = lock(&self.0.quorum_state).get().committed?;
+        let index = offset(committed.index()).ok()?;
+        let log = lock(&self.0.log);
+        let is_in_log = index < log.log_end_offset()
+            && log
+                .epoch_for_offset(index)
+                .is_some_and(|epoch| u64::try_from(epoch.0) == Ok(term(&committed)));
+        let is_in_snapshot = snapshot.is_some_and(|snapshot| index < snapshot.end_offset);
+        (!is_in_log && !is_in_snapshot).then_some(committed.index())
+    }
+
+    /// Durably clears the commit index. Only for use before openraft starts.
+    pub(super) fn forget_commit(&self, fs: &dyn Fs) -> io::Result<()> {
+        let mut quorum_state = lock(&self.0.quorum_state);
+        let state = State { committed: None, ..quorum_state.get() };
+        quorum_state.store(fs, state)
+    }
+
+    /// Raises the vote to the latest term in the log or the snapshot, which a node must never campaign or vote in again. Only for use
+    /// before openraft starts.
+    pub(super) fn raise_vote(&self, snapshot_epoch: Option<LeaderEpoch>) {
+        let latest = lock(&self.0.log).latest_epoch().max(snapshot_epoch);
+        if let Some(vote) = lost_state::vote(latest)
+            && self.vote_term() < Some(vote.leader_id.term)
+        {
+            lock(&self.0.quorum_state).assume_vote(Some(vote));
+        }
+    }
+
+    /// Returns `committed`, or the last durable entry if `committed` is written but not synced yet.
+    fn durable_part(&self, committed: LogId) -> io::Result<Option<LogId>> {
+        let (log, index) = (lock(&self.0.log), offset(committed.index())?);
+        if index < log.recovery_point() || index >= log.log_end_offset() {
+            return Ok(Some(committed));
+        }
+        let last = Some(Offset(log.recovery_point().0 - 1)).filter(|last| *last >= log.log_start_offset());
+        last.and_then(|last| Some(log_id(log.epoch_for_offset(last)?, last.0))).transpose()
+    }
+
     pub(super) fn size_bytes(&self) -> u64 {
         lock(&self.0.log).size_bytes()
     }
@@ -274,7 +319,9 @@ impl RaftLogStorage<Meta> for LogStore {
         self.store(|state| state.vote = Some(*vote)).await
     }
 
+    /// The stored index never exceeds the durable part of the log, so a power failure cannot leave it beyond the log's end.
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
+        let committed = committed.map(|committed| self.durable_part(committed)).transpose()?.flatten();
         let mut quorum_state = lock(&self.0.quorum_state);
         let state = State { committed, ..quorum_state.get() };
         quorum_state.store_unsynced(state)

@@ -10,17 +10,38 @@ use model::{LeaderEpoch, Offset};
 use storage::fs::Fs;
 
 use super::entry_batch::log_id;
-use super::snapshot::snapshot_ids;
+use super::snapshot::{SnapshotId, snapshot_ids};
 use super::types::{LogId, ReplicaKey, Vote};
 
 /// The last entry before the log in `dir` begins; `None` if it begins with the first entry that there ever was.
 pub(super) fn purged(fs: &dyn Fs, dir: &Path) -> io::Result<Option<LogId>> {
     let names = fs.read_dir(dir)?;
-    let segments = names.iter().filter_map(|name| name.strip_suffix(".log")?.parse().ok().map(Offset));
-    let Some(first) = segments.min().filter(|first| *first > Offset::ZERO) else { return Ok(None) };
+    let Some(first) = first_segment(&names).filter(|first| *first > Offset::ZERO) else { return Ok(None) };
     let oldest = snapshot_ids(&names).into_iter().find(|snapshot| snapshot.end_offset >= first);
     tracing::warn!(dir = %dir.display(), %first, ?oldest, "quorum-state is missing: the log itself says where it begins");
     oldest.map(|snapshot| log_id(snapshot.epoch, snapshot.end_offset.0 - 1)).transpose()
+}
+
+/// Returns the purge point that fits the files in `dir`. It differs from `stored` if the log was purged while it was being copied,
+/// so that `quorum-state` is older or newer than the segments and snapshots.
+pub(super) fn purged_of_copy(fs: &dyn Fs, dir: &Path, stored: Option<LogId>) -> io::Result<Option<LogId>> {
+    let names = fs.read_dir(dir)?;
+    let Some(first) = first_segment(&names) else { return Ok(stored) };
+    let snapshots = snapshot_ids(&names);
+    let start = stored.as_ref().and_then(SnapshotId::of).map_or(Offset::ZERO, |id| id.end_offset);
+    let is_covered = start == Offset::ZERO || snapshots.iter().any(|snapshot| snapshot.end_offset >= start);
+    if is_covered && first <= start {
+        return Ok(stored);
+    }
+    if first == Offset::ZERO {
+        return Ok(None);
+    }
+    let oldest = snapshots.iter().find(|snapshot| snapshot.end_offset >= first);
+    oldest.map_or(Ok(stored), |snapshot| log_id(snapshot.epoch, snapshot.end_offset.0 - 1).map(Some))
+}
+
+fn first_segment(names: &[String]) -> Option<Offset> {
+    names.iter().filter_map(|name| name.strip_suffix(".log")?.parse().ok().map(Offset)).min()
 }
 
 /// A vote for nobody in the term of the log's last entry. The first term, 0, is one in which nobody votes.

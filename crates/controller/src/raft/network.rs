@@ -19,7 +19,9 @@ use parking_lot::Mutex;
 use protocol::Message as _;
 use protocol::quorum::{Hello, HelloAnswer, QuorumRequest, kind};
 
+use super::activity::Contact;
 use super::addresses::Addresses;
+use super::generation::Generation;
 use super::messages::{OnWire, listeners_to_wire, transfer_to_wire};
 use super::snapshot::{ImageSnapshot, Piece, StateSnapshot, answer_from_wire, pieces};
 use super::types::{Meta, ReplicaKey, Vote, VoterInfo};
@@ -30,6 +32,9 @@ const INSTALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// Others are asked again soon, so nobody waits for long for a voter that does not answer.
 const OPINION_TIMEOUT: Duration = Duration::from_millis(250);
 
+/// Empty tagged field of `QuorumRequest`: the sender has lost contact with the quorum. Its heartbeats do not show a working leader.
+pub(super) const ISOLATED_TAG: u32 = 20_101;
+
 /// Makes ways to controllers.
 #[derive(Clone, Debug)]
 pub(super) struct Network {
@@ -37,6 +42,8 @@ pub(super) struct Network {
     pub(super) cluster_id: Arc<str>,
     pub(super) options: Arc<QuorumOptions>,
     pub(super) addresses: Addresses,
+    pub(super) generation: Arc<Generation>,
+    pub(super) contact: Arc<Contact>,
 }
 
 impl RaftNetworkFactory<Meta> for Network {
@@ -100,8 +107,12 @@ impl Peer {
     }
 
     async fn exchange_within(&self, kind: i8, body: Bytes, timeout: Duration) -> io::Result<Bytes> {
-        let Network { me, cluster_id, .. } = &self.network;
-        let request = QuorumRequest {
+        let Network { me, cluster_id, generation, contact, .. } = &self.network;
+        let refused = |message: String| io::Error::new(io::ErrorKind::PermissionDenied, message);
+        if let Some(reason) = generation.superseded() {
+            return Err(refused(reason.to_owned()));
+        }
+        let mut request = QuorumRequest {
             cluster_id: (&**cluster_id).into(),
             from_id: me.id.0,
             from_directory: me.directory_id,
@@ -111,11 +122,16 @@ impl Peer {
             body,
             ..QuorumRequest::default()
         };
+        generation.stamp(&mut request.unknown_tags);
+        if contact.has_expired() {
+            request.unknown_tags.push(ISOLATED_TAG, Bytes::new());
+        }
         let sent = self.connection()?.send(request, timeout).await;
         let response = sent.map_err(io::Error::other)?;
+        generation.check(self.to.id.0, &response.unknown_tags).map_err(refused)?;
         if response.error_code != ErrorCode::None.code() {
             let message = response.error_message.as_deref().unwrap_or_default();
-            return Err(io::Error::new(io::ErrorKind::PermissionDenied, message.to_owned()));
+            return Err(refused(message.to_owned()));
         }
         Ok(response.body)
     }

@@ -1,10 +1,11 @@
 //! This controller's raft node: started, asked to append, stopped.
 
+mod contact;
 mod gone_leader;
 mod snapshot_keeper;
 mod ticks;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,14 +19,17 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::ClientWriteError;
 use openraft::impls::ProgressResponder;
 use openraft::{Config, Raft, ServerState, SnapshotPolicy};
+use parking_lot::Mutex;
 use storage::fs::Fs;
 use tokio::sync::{Notify, Semaphore};
 
 use super::addresses::Addresses;
 use super::batch::MetadataBatch;
 use super::entry_batch::{log_id, term};
+use super::generation::{Generation, check_not_superseded};
 use super::log_store::{LogStore, LogStoreOptions, METADATA_LOG_DIR};
 use super::network::Network;
+use super::restored::{self, StartState};
 use super::snapshot::{Incoming, SnapshotFiles, SnapshotId, SnapshotOptions};
 use super::state_machine::StateMachine;
 use super::types::{Meta, ReplicaKey};
@@ -49,6 +53,7 @@ pub(crate) struct NodeOptions {
     pub(crate) dir: PathBuf,
     pub(crate) fs: Arc<dyn Fs>,
     pub(crate) clock: fn() -> Millis,
+    pub(crate) random: fn() -> u128,
     pub(crate) snapshots: SnapshotOptions,
 }
 
@@ -91,6 +96,10 @@ pub(crate) struct RaftNode {
     pub(super) voter_changes: Arc<Semaphore>,
     pub(super) keeper: Arc<Keeper>,
     pub(super) incoming: Arc<Incoming>,
+    /// The latest voters that this node removed while they were down; they can still be unregistered.
+    pub(super) removed_voters: Arc<Mutex<VecDeque<BrokerId>>>,
+    /// Number of committed entries that this node, as the only voter, found missing at startup.
+    pub(crate) lost_entries: u64,
 }
 
 impl std::fmt::Debug for RaftNode {
@@ -103,39 +112,8 @@ impl RaftNode {
     /// Starts the node. The only voter of its quorum is the leader when this returns, and has applied everything that was
     /// ever committed; one of several looks for the others from now on.
     pub(crate) async fn start(options: NodeOptions, published: Arc<Published>) -> Result<Self, RaftError> {
-        let NodeOptions { node_id, directory_id, cluster_id, quorum, dir, fs, clock, snapshots } = options;
-        let key = ReplicaKey { id: node_id, directory_id };
-        let files = SnapshotFiles::new(Arc::clone(&fs), dir.join(METADATA_LOG_DIR));
-        let log = LogStore::open(LogStoreOptions { fs, dir, clock, config: snapshots.log_config() })?;
-        let began = clock();
-        let newest = files.load_newest(&cluster_id, log.start())?;
-        if let Some((id, _)) = &newest {
-            let took_ms = clock().0 - began.0;
-            tracing::info!(
-                end_offset = id.end_offset.0,
-                epoch = id.epoch.0,
-                took_ms,
-                "metadata snapshot loaded"
-            );
-        }
-        let addresses = Addresses::default();
-        let state_machine = StateMachine::new(published, clock, files.clone(), newest, addresses.clone());
-        let config = Arc::new(config(quorum.fetch_timeout)?);
-        let network = Network { me: key, cluster_id, options: Arc::new(quorum), addresses };
-        let raft = Raft::new(key, config, network.clone(), log.clone(), state_machine.clone());
-        let raft = raft.await.map_err(raft_error)?;
-        let node = Self {
-            raft,
-            network,
-            log,
-            state_machine,
-            heard: Arc::default(),
-            gone_leader: Arc::default(),
-            stopping: Arc::default(),
-            voter_changes: Arc::new(Semaphore::new(1)),
-            keeper: Keeper::new(files, snapshots, clock),
-            incoming: Arc::default(),
-        };
+        let node = Self::open(options, published).await?;
+        let key = node.key();
         node.keeper.start(node.clone());
         let is_new = !node.raft.is_initialized().await.map_err(raft_error)?;
         // Asked before the quorum is founded: for a moment after that it is not known here.
@@ -152,14 +130,65 @@ impl RaftNode {
         }
         let (in_touch, watching) = (node.clone().stay_in_touch(), node.clone().replace_gone_leaders());
         let ticking = node.clone().tick_while_needed();
+        let (contact, voters) = (node.clone().monitor_contact(), Box::pin(node.clone().sync_voters()));
         tokio::spawn(async move {
             tokio::select! {
                 () = in_touch => {}
                 () = watching => {}
                 () = ticking => {}
+                () = contact => {}
+                () = voters => {}
             }
         });
         Ok(node)
+    }
+
+    /// Loads the log and the newest snapshot, and starts openraft on them.
+    async fn open(options: NodeOptions, published: Arc<Published>) -> Result<Self, RaftError> {
+        let NodeOptions { fs, dir, clock, snapshots, .. } = &options;
+        check_not_superseded(&**fs, dir)?;
+        let files = SnapshotFiles::new(Arc::clone(fs), dir.join(METADATA_LOG_DIR));
+        let (clock, snapshots) = (*clock, *snapshots);
+        let store =
+            LogStoreOptions { fs: Arc::clone(fs), dir: dir.clone(), clock, config: snapshots.log_config() };
+        let log = LogStore::open(store)?;
+        let began = clock();
+        let StartState { key, snapshot, lost_entries } = restored::load(&options, &log, &files)?;
+        if let Some((id, _)) = &snapshot {
+            let took_ms = clock().0 - began.0;
+            tracing::info!(
+                end_offset = id.end_offset.0,
+                epoch = id.epoch.0,
+                took_ms,
+                "metadata snapshot loaded"
+            );
+        }
+        let addresses = Addresses::default();
+        let state_machine = StateMachine::new(published, clock, files.clone(), snapshot, addresses.clone());
+        let config = Arc::new(config(options.quorum.fetch_timeout)?);
+        let network = Network {
+            me: key,
+            generation: Arc::new(Generation::new(state_machine.clone(), Arc::clone(fs), dir)),
+            cluster_id: options.cluster_id,
+            options: Arc::new(options.quorum),
+            addresses,
+            contact: Arc::default(),
+        };
+        let raft = Raft::new(key, config, network.clone(), log.clone(), state_machine.clone());
+        Ok(Self {
+            raft: raft.await.map_err(raft_error)?,
+            network,
+            log,
+            state_machine,
+            heard: Arc::default(),
+            gone_leader: Arc::default(),
+            stopping: Arc::default(),
+            voter_changes: Arc::new(Semaphore::new(1)),
+            keeper: Keeper::new(files, snapshots, clock),
+            incoming: Arc::default(),
+            removed_voters: Arc::default(),
+            lost_entries,
+        })
     }
 
     /// Who this node is among the voters.
@@ -174,8 +203,11 @@ impl RaftNode {
         voters.peek().is_some() && voters.all(|voter| voter == me)
     }
 
-    /// The leader and its term, as far as this node knows.
+    /// Returns the leader and its term, unless this node has lost contact with the quorum.
     pub(crate) fn leader(&self) -> Option<(BrokerId, LeaderEpoch)> {
+        if self.is_isolated() {
+            return None;
+        }
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let term = i32::try_from(metrics.current_term).ok()?;
@@ -227,7 +259,7 @@ impl RaftNode {
     /// between.
     pub(crate) fn term(&self) -> Result<LeaderEpoch, RaftError> {
         let leader = self.raft.as_leader().map_err(|_| RaftError::NotController)?;
-        if self.state_machine.applied_term() != Some(leader.term()) {
+        if self.state_machine.applied_term() != Some(leader.term()) || self.is_isolated() {
             return Err(RaftError::NotController);
         }
         let term = i32::try_from(leader.term()).map_err(|error| RaftError::Raft(error.to_string()))?;
@@ -300,8 +332,11 @@ impl RaftNode {
         self.log.start()
     }
 
-    /// Why the node does nothing any more: the metadata log could not be written, or read.
+    /// Returns why the node cannot continue: the metadata log failed, or a recovery superseded it.
     pub(crate) fn failure(&self) -> Option<String> {
+        if let Some(reason) = self.network.generation.superseded() {
+            return Some(reason.to_owned());
+        }
         self.raft.metrics().borrow_watched().running_state.as_ref().err().map(ToString::to_string)
     }
 
@@ -341,6 +376,8 @@ fn config(fetch_timeout: Duration) -> Result<Config, RaftError> {
         quorum_loss_probe_interval: Some(tenth * 15),
         enable_pre_vote: Some(true),
         enable_leader_restore: Some(false),
+        // A follower that was restored from an older backup is sent the missing entries again.
+        allow_log_reversion: Some(true),
         // Both are decided by `snapshot::keeper`.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,

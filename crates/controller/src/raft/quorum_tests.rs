@@ -21,6 +21,7 @@ use crate::quorum::{
 use crate::voters::{Voter, VoterListener};
 
 mod adopted;
+mod operations;
 
 const CLUSTER: &str = "cluster";
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -111,6 +112,7 @@ fn options(world: &World, me: &Voter, origin: QuorumOrigin, disk: &SimFs) -> Nod
         dir: "/data".into(),
         fs: Arc::new(disk.clone()),
         clock: || Millis(0),
+        random: || u128::MAX / 3,
         snapshots: crate::SnapshotOptions::DEFAULT,
     }
 }

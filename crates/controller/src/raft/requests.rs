@@ -17,6 +17,7 @@ use super::members::voter;
 use super::messages::{
     OnWire, listeners_from_wire, listeners_to_wire, transfer_from_wire, vote_from_wire, vote_to_wire,
 };
+use super::network::ISOLATED_TAG;
 use super::types::{Meta, ReplicaKey, VoterInfo};
 
 /// Why a message is refused.
@@ -25,7 +26,8 @@ struct Refused(ErrorCode, String);
 impl RaftNode {
     /// Answers a message of another voter.
     pub(crate) async fn handle(&self, request: QuorumRequest) -> QuorumResponse {
-        match self.answer(request).await {
+        let is_own_cluster = *request.cluster_id == *self.network.cluster_id;
+        let mut response = match self.answer(request).await {
             Ok(body) => QuorumResponse { body, ..QuorumResponse::default() },
             Err(Refused(code, message)) => {
                 tracing::debug!(%message, "message of a controller refused");
@@ -35,7 +37,11 @@ impl RaftNode {
                     ..QuorumResponse::default()
                 }
             }
+        };
+        if is_own_cluster {
+            self.network.generation.stamp(&mut response.unknown_tags);
         }
+        response
     }
 
     /// Takes a piece of a snapshot, and puts it in place of everything there is when it is whole.
@@ -45,6 +51,7 @@ impl RaftNode {
     async fn take_snapshot_piece(&self, body: Bytes) -> io::Result<Bytes> {
         let piece = SnapshotRequest::from_bytes(body, 0).map_err(io::Error::other)?;
         let vote = vote_from_wire(&piece.vote)?;
+        self.note_leader_message(vote);
         let own = self.raft.metrics().borrow_watched().vote;
         let mut answer = vote;
         if own > vote {
@@ -60,7 +67,7 @@ impl RaftNode {
     async fn answer(&self, request: QuorumRequest) -> Result<Bytes, Refused> {
         self.check(&request)?;
         let from = ReplicaKey { id: BrokerId(request.from_id), directory_id: request.from_directory };
-        let QuorumRequest { kind, body, .. } = request;
+        let QuorumRequest { kind, body, unknown_tags, .. } = request;
         let answered = match kind {
             kind::HELLO => self.hello(from, body).await?,
             kind::VOTE => {
@@ -73,6 +80,9 @@ impl RaftNode {
             }
             kind::APPEND => {
                 let request = AppendEntriesRequest::<Meta>::from_wire(body).map_err(malformed)?;
+                if unknown_tags.get(ISOLATED_TAG).is_none() {
+                    self.note_leader_message(request.vote);
+                }
                 let answer = self.raft.append_entries(request).await.map_err(failed)?;
                 if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
                     self.heard.fetch_add(1, Ordering::Relaxed);
@@ -110,6 +120,8 @@ impl RaftNode {
             tracing::warn!("{message}");
             return Err(Refused(ErrorCode::InconsistentClusterId, message));
         }
+        let same_generation = self.network.generation.check(request.from_id, &request.unknown_tags);
+        same_generation.map_err(|message| Refused(ErrorCode::FencedLeaderEpoch, message))?;
         let me = self.key();
         let from = ReplicaKey { id: BrokerId(request.from_id), directory_id: request.from_directory };
         if from.id == me.id && from != me {
@@ -154,12 +166,13 @@ impl RaftNode {
         }
         let is_initialized = self.raft.is_initialized().await.map_err(failed)?;
         let leader = self.raft.metrics().borrow_watched().current_leader;
+        let leader = leader.filter(|_| !self.is_isolated());
         let leader_listeners = |leader: ReplicaKey| {
             let (host, port) = self.network.address(leader)?;
             let name = self.network.options.listener_name().into();
             Some(vec![Listener { name, host: host.into(), port, ..Listener::default() }])
         };
-        let answer = HelloAnswer {
+        let mut answer = HelloAnswer {
             id: self.key().id.0,
             directory_id: self.key().directory_id,
             listeners: listeners_to_wire(&self.network.options.listeners),
@@ -169,6 +182,7 @@ impl RaftNode {
             leader_listeners: leader.and_then(leader_listeners).unwrap_or_default(),
             ..HelloAnswer::default()
         };
+        self.report_configured_voters(&mut answer.unknown_tags);
         Ok(answer.to_bytes(0).map_err(io::Error::other))
     }
 }

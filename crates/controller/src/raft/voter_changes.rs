@@ -24,6 +24,7 @@ use super::types::{Meta, ReplicaKey, StoredMembership, VoterInfo};
 use crate::voters::{Voter, VoterListener, check_add, check_remove, check_update, kraft_version};
 
 const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(20);
+const REMOVED_VOTERS_MAX: usize = 16;
 const BUSY: &str = "Request timed out waiting for leader to handle previous voter change request";
 
 type Written<T> = Result<T, OpenRaftError<Meta, ClientWriteError<Meta>>>;
@@ -61,22 +62,46 @@ impl RaftNode {
         let listener_name = self.network.options.listener_name();
         check_add(&self.voter_set(), &new, listener_name)?;
         self.find(&new, listener_name).await?;
-        let (key, info) = (key_of(&new), info_of(&new));
+        let key = key_of(&new);
+        self.catch_up(key, info_of(&new), deadline).await?;
+        self.change_voters(deadline, |voters| voters.insert(key), None).await
+    }
+
+    /// Makes a learner that is listed in `controller.quorum.voters` a voter. A voter with the same id and another directory is removed
+    /// first, in an entry of its own: it is down, so the intermediate quorum needs no more running voters than before.
+    pub(super) async fn promote(&self, key: ReplicaKey, timeout: Duration) -> Result<(), ApiError> {
+        let deadline = Instant::now() + timeout;
+        let _turn = self.turn(deadline).await?;
+        let voters = self.voter_set();
+        let old = voters.iter().map(key_of).find(|voter| voter.id == key.id);
+        let info = self.membership().get_node(&key).cloned();
+        let Some(info) = info.filter(|_| old != Some(key)) else { return Ok(()) };
+        // With `kraft.version` 0 the configuration has the address, and the entry must not raise the level.
+        let info = if kraft_version(&voters) == 0 { VoterInfo::default() } else { info };
+        self.catch_up(key, info, deadline).await?;
+        if let Some(old) = old {
+            self.change_voters(deadline, |voters| voters.remove(&old), Some(old)).await?;
+        }
+        self.change_voters(deadline, |voters| voters.insert(key), None).await?;
+        let replaced = old.map(|old| tracing::field::display(old.directory_id));
+        tracing::info!(controller = %key.id, directory = %key.directory_id, replaced, "controller is now a voter");
+        Ok(())
+    }
+
+    /// Makes `key` a learner with `info`, and waits until it has every committed entry.
+    async fn catch_up(&self, key: ReplicaKey, info: VoterInfo, deadline: Instant) -> Result<(), ApiError> {
         if self.membership().get_node(&key) != Some(&info) {
             let change = || ChangeMembers::SetNodes([(key, info.clone())].into());
             self.until_done(deadline, || self.raft.change_membership(change(), true)).await?;
         }
-        while !self.has_caught_up(key) {
-            if Instant::now() >= deadline {
-                let message = format!("Aborted add voter operation for {new} since it is lagging behind");
-                return Err(timed_out(message));
-            }
-            tokio::time::sleep(BETWEEN_ATTEMPTS).await;
+        if wait_until(deadline, || self.has_caught_up(key)).await {
+            return Ok(());
         }
-        self.change_voters(deadline, |voters| voters.insert(key), None).await
+        let new = voter(key, None);
+        Err(timed_out(format!("Aborted add voter operation for {new} since it is lagging behind")))
     }
 
-    /// Takes a voter's vote. One that lives goes on to follow the log.
+    /// Removes a voter. One that is running stays a learner.
     pub(crate) async fn remove_voter(
         &self,
         id: BrokerId,
@@ -86,7 +111,31 @@ impl RaftNode {
         let deadline = Instant::now() + timeout;
         let _turn = self.turn(deadline).await?;
         check_remove(&self.voter_set(), id, directory_id)?;
-        let key = ReplicaKey { id, directory_id };
+        self.demote(ReplicaKey { id, directory_id }, deadline).await
+    }
+
+    /// Removes a voter that was dropped from `controller.quorum.voters`.
+    pub(super) async fn remove_unlisted(&self, key: ReplicaKey, timeout: Duration) -> Result<(), ApiError> {
+        let deadline = Instant::now() + timeout;
+        let _turn = self.turn(deadline).await?;
+        self.demote(key, deadline).await?;
+        tracing::info!(controller = %key.id, "voter removed: it is no longer in controller.quorum.voters");
+        Ok(())
+    }
+
+    /// A membership takes effect before it is committed, so a removal that leaves no running majority could not be undone.
+    async fn demote(&self, key: ReplicaKey, deadline: Instant) -> Result<(), ApiError> {
+        let keeps_majority = || {
+            let remaining: Vec<ReplicaKey> = self.raft.voter_ids().filter(|voter| *voter != key).collect();
+            let running = remaining.iter().filter(|voter| **voter == self.key() || self.is_alive(**voter));
+            running.count() > remaining.len() / 2
+        };
+        if !wait_until(deadline, keeps_majority).await {
+            return Err(timed_out(format!(
+                "Without voter {}, no majority of the voters would be running. Start or remove the voters that are down first",
+                key.id
+            )));
+        }
         if key == self.key() {
             self.resign().await;
             return Err(if self.raft.is_leader() {
@@ -96,7 +145,39 @@ impl RaftNode {
             });
         }
         let forgotten = (!self.is_alive(key)).then_some(key);
-        self.change_voters(deadline, |voters| voters.remove(&key), forgotten).await
+        self.change_voters(deadline, |voters| voters.remove(&key), forgotten).await?;
+        if forgotten.is_some() {
+            let mut removed = self.removed_voters.lock();
+            removed.truncate(REMOVED_VOTERS_MAX - 1);
+            removed.push_front(key.id);
+        }
+        Ok(())
+    }
+
+    /// Forgets a controller that is not a voter. One that is still running joins again as a learner.
+    pub(crate) async fn unregister(&self, id: BrokerId, timeout: Duration) -> Result<(), ApiError> {
+        let deadline = Instant::now() + timeout;
+        let _turn = self.turn(deadline).await?;
+        if id == self.key().id {
+            let message = "Controller cannot unregister itself while it is active.";
+            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+        }
+        if self.raft.voter_ids().any(|voter| voter.id == id) {
+            let message = format!(
+                "Controller {id} is a voter. Remove it first with `ottla cluster remove-controller {id}`."
+            );
+            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+        }
+        let learners: BTreeSet<ReplicaKey> = self.raft.learner_ids().filter(|key| key.id == id).collect();
+        if !learners.is_empty() {
+            let change = || self.raft.change_membership(ChangeMembers::RemoveNodes(learners.clone()), true);
+            self.until_done(deadline, change).await?;
+        } else if !self.removed_voters.lock().contains(&id) {
+            let message = format!("Controller ID {id} is not currently registered.");
+            return Err(ApiError::new(ErrorCode::ControllerIdNotRegistered, message));
+        }
+        self.removed_voters.lock().retain(|removed| *removed != id);
+        Ok(())
     }
 
     /// Has everybody learn where a voter is now.
@@ -222,6 +303,17 @@ impl RaftNode {
             }
         }
     }
+}
+
+/// Returns whether `condition` became true before the deadline.
+async fn wait_until(deadline: Instant, condition: impl Fn() -> bool) -> bool {
+    while !condition() {
+        if Instant::now() >= deadline {
+            return false;
+        }
+        tokio::time::sleep(BETWEEN_ATTEMPTS).await;
+    }
+    true
 }
 
 fn is_for_now(error: &OpenRaftError<Meta, ClientWriteError<Meta>>) -> bool {

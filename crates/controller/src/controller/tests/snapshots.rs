@@ -313,3 +313,40 @@ async fn a_controller_and_an_observer_that_were_away_for_long_begin_with_a_snaps
         controller.shutdown().await;
     }
 }
+
+/// Copies the metadata log in `from` to `to`, with the `quorum-state` of `state_from`.
+fn mix_backups(from: &Path, state_from: &Path, to: &Path) {
+    let log = |dir: &Path| dir.join("__cluster_metadata-0");
+    fs::create_dir(log(to)).unwrap();
+    for entry in fs::read_dir(log(from)).unwrap().map(Result::unwrap) {
+        fs::copy(entry.path(), log(to).join(entry.file_name())).unwrap();
+    }
+    fs::copy(log(state_from).join("quorum-state"), log(to).join("quorum-state")).unwrap();
+}
+
+#[tokio::test]
+async fn a_backup_restores_although_the_log_was_purged_while_it_was_copied() {
+    let [live, early, newer_state, older_state] = [(); 4].map(|()| tempfile::tempdir().unwrap());
+    let small_segments = SnapshotOptions { segment_bytes: 1000, ..MANY };
+    run_with_until_cut(small_segments, live.path(), 0..40).await;
+    mix_backups(live.path(), live.path(), early.path());
+    run_with_until_cut(small_segments, live.path(), 40..120).await;
+
+    mix_backups(live.path(), early.path(), older_state.path());
+    let (controller, ..) = start(older_state.path()).await;
+    assert_eq!((controller.image().topic_count(), controller.lost_metadata_entries()), (120, 0));
+    controller.shutdown().await;
+
+    mix_backups(early.path(), live.path(), newer_state.path());
+    let (controller, _, epoch) = start(newer_state.path()).await;
+    let image = controller.image();
+    image.check();
+    assert_eq!(image.topic_count(), 40);
+    assert!(controller.lost_metadata_entries() >= 80);
+    assert!(
+        image.topics().all(|topic| topic.partitions[0].leader_epoch.0 >= 100_000),
+        "epochs are not reused"
+    );
+    assert_eq!(controller.allocate_producer_ids(BrokerId(1), epoch).await, Ok(1_000_000_000));
+    controller.shutdown().await;
+}
