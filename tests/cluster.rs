@@ -5,6 +5,7 @@ mod chaos;
 mod dev;
 mod metadata_quorum;
 mod moves;
+mod quorum_operations;
 mod racks;
 mod roles;
 mod rolling;

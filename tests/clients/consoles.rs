@@ -20,9 +20,7 @@ const CONFIG: [&str; 8] = [
 ];
 
 /// What Apache Kafka shows, what stands there instead, and why.
-const DIFFERENCES: [(&str, &str); 4] = [
-    // The program guesses the version by what is served, and UnregisterController is not.
-    ("Apache Kafka v4.4\n", "Apache Kafka at least v3.9\n"),
+const DIFFERENCES: [(&str, &str); 3] = [
     // Acknowledged records are fsynced.
     (
         "flush.messages=9223372036854775807 DEFAULT_CONFIG LONG; log.flush.interval.messages=9223372036854775807",

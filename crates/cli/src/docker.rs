@@ -164,8 +164,7 @@ fn give_identity(config: &Config, cluster_id: Option<&str>, first_users: &str) -
     let wish = Wish {
         cluster_id: cluster_id.or(of_the_image).map(str::to_owned),
         ignore_formatted: true,
-        // Whether there are others is seen at the start.
-        no_initial_controllers: config.get_list(keys::CONTROLLER_QUORUM_VOTERS).is_empty(),
+        infer_origin: true,
         scram,
         ..Wish::default()
     };

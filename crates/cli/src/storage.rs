@@ -6,6 +6,7 @@ pub(super) mod format;
 mod info;
 mod levels;
 mod quorum;
+mod recover_quorum;
 mod scram;
 pub(crate) mod wish;
 
@@ -34,6 +35,19 @@ pub(super) enum StorageVerb {
     #[command(after_help = "Examples:\n  ottla storage export-to-kafka -c server.properties\n  \
                             ottla storage export-to-kafka /data/kafka -c server.properties")]
     ExportToKafka(export::ExportArgs),
+    /// Make a stopped controller the only voter, after a majority of the voters is lost for good
+    #[command(
+        after_help = "Stop all controllers first, and recover exactly one of them. The command lists what may be lost before it \
+                            changes anything.\n\n\
+                            Examples:\n  ottla storage recover-quorum -c server.properties --dry-run\n  \
+                            ottla storage recover-quorum -c server.properties"
+    )]
+    RecoverQuorum {
+        #[command(flatten)]
+        options: recover_quorum::RecoverOptions,
+        #[command(flatten)]
+        config: ConfigArgs,
+    },
 }
 
 #[derive(Args, Debug)]
@@ -77,6 +91,7 @@ pub(super) fn run(verb: StorageVerb) -> ExitCode {
                 standalone: args.standalone,
                 initial_controllers: args.initial_controllers,
                 no_initial_controllers: args.no_initial_controllers,
+                infer_origin: false,
                 scram: args.add_scram,
             };
             format::format(config, &wish)
@@ -85,6 +100,9 @@ pub(super) fn run(verb: StorageVerb) -> ExitCode {
         StorageVerb::ExportToKafka(args) => {
             let (config, options) = args.split();
             with_config(config, |config| export::export(config, &options))
+        }
+        StorageVerb::RecoverQuorum { options, config } => {
+            with_config(config, |config| recover_quorum::recover(config, options))
         }
         StorageVerb::RandomUuid => answer(&format!("{}\n", format::random_id())),
     }

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::common::{Common, Session};
+use super::controllers;
 use super::ui::{Answer, Column, Failure, col, escape};
 use super::words::{iso, parse_span, plural};
 
@@ -29,6 +30,14 @@ pub(crate) enum ClusterVerb {
         after_help = "Examples:\n  ottla cluster features\n  ottla cluster features --set share.version=1 --dry-run"
     )]
     Features(FeaturesArgs),
+    /// Make a running controller a voter of the metadata quorum
+    #[command(
+        after_help = "Examples:\n  ottla cluster add-controller 4 --address host-4:9093\n  ottla cluster add-controller 3      after its disk was replaced"
+    )]
+    AddController(controllers::AddArgs),
+    /// Remove a voter from the metadata quorum
+    #[command(after_help = "Examples:\n  ottla cluster remove-controller 4")]
+    RemoveController(controllers::RemoveArgs),
 }
 
 #[derive(Args, Debug)]
@@ -66,6 +75,8 @@ pub(crate) fn run(verb: ClusterVerb) -> ExitCode {
             args.common.clone().run("cluster health", async |s| health(s, args.wait).await)
         }
         ClusterVerb::Quorum(args) => args.common.run("cluster quorum", quorum),
+        ClusterVerb::AddController(args) => controllers::run_add(&args),
+        ClusterVerb::RemoveController(args) => controllers::run_remove(&args),
         ClusterVerb::Features(args) => {
             args.common.clone().run("cluster features", async |s| features(s, args.set.as_ref()).await)
         }

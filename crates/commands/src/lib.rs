@@ -15,6 +15,7 @@ mod cluster;
 mod common;
 mod config;
 mod consume;
+mod controllers;
 mod doctor;
 mod expression;
 mod group;

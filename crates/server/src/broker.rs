@@ -30,6 +30,7 @@ pub(crate) mod log_life;
 pub mod markers;
 pub(crate) mod memory;
 pub(crate) mod observer;
+mod own_address;
 pub mod peers;
 mod placement;
 pub mod producer_ids;

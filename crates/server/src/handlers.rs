@@ -100,6 +100,7 @@ mod sync_group;
 mod transactions;
 mod txn_offset_commit;
 mod unregister_broker;
+mod unregister_controller;
 mod update_features;
 mod write_share_group_state;
 mod write_txn_markers;
@@ -179,6 +180,7 @@ pub fn served_versions(api: ApiKey) -> Option<RangeInclusive<i16>> {
         ApiKey::ListPartitionReassignments => list_partition_reassignments::VERSIONS,
         ApiKey::AlterReplicaLogDirs => alter_replica_log_dirs::VERSIONS,
         ApiKey::UnregisterBroker => unregister_broker::VERSIONS,
+        ApiKey::UnregisterController => unregister_controller::VERSIONS,
         ApiKey::DescribeAcls => describe_acls::VERSIONS,
         ApiKey::CreateAcls => create_acls::VERSIONS,
         ApiKey::DeleteAcls => delete_acls::VERSIONS,
@@ -284,6 +286,7 @@ pub fn route(context: RequestContext, input: Decoder) -> protocol::wire::Result<
         ApiKey::ListPartitionReassignments => context.answer(input, list_partition_reassignments::handle),
         ApiKey::AlterReplicaLogDirs => context.answer_from_disk(input, alter_replica_log_dirs::handle),
         ApiKey::UnregisterBroker => unregister_broker::handle(context, input),
+        ApiKey::UnregisterController => unregister_controller::handle(context, input),
         ApiKey::DescribeAcls => describe_acls::handle(&context, input),
         ApiKey::CreateAcls => create_acls::handle(context, input),
         ApiKey::DeleteAcls => delete_acls::handle(context, input),

@@ -7,6 +7,7 @@ mod listening;
 mod obstacles;
 mod opened;
 mod own_name;
+mod quorum_probe;
 mod runtimes;
 mod stopping;
 mod systemd;
@@ -14,8 +15,9 @@ mod taking_over;
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
-use controller::ControllerError;
+use controller::{Controller, ControllerError};
 use network::{memory, task};
 use storage::log_manager::LogManagerError;
 use tokio::runtime::Handle;
@@ -34,6 +36,7 @@ use joining::join;
 use listening::{Bound, accept_brokers, accept_controllers, bind_all};
 pub use obstacles::{Inspection, inspect};
 use opened::{Opened, open};
+pub use quorum_probe::active_controller;
 use runtimes::Runtimes;
 use stopping::{CLOSE_MAX, shut_down, stop_signal};
 
@@ -92,6 +95,7 @@ async fn serve(config: Config, control: &Handle) -> Result<(), StartError> {
     let gatekeeper = opened.gatekeeper.clone();
     let broker = tokio::select! {
         broker = join(opened.clone(), &brokers) => broker?,
+        reason = controller_failure(&opened.controller) => return Err(StartError::Failed(reason)),
         () = gatekeeper.clone().renew_meanwhile() => return Ok(()),
         () = &mut stop => {
             opened.shutdown.cancel();
@@ -128,6 +132,17 @@ async fn serve(config: Config, control: &Handle) -> Result<(), StartError> {
     };
     shut_down(&broker, &connections).await;
     failure.map_or(Ok(()), |reason| Err(StartError::Failed(reason)))
+}
+
+/// Waits until the controller cannot continue. For the time before registration, when no other task checks.
+async fn controller_failure(controller: &Controller) -> String {
+    const INTERVAL: Duration = Duration::from_millis(100);
+    loop {
+        if let Some(reason) = controller.failure() {
+            return reason;
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
 }
 
 /// Starts the tasks that keep this node in the cluster, on the control runtime.

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use config::Config;
-use controller::{Voter, write_first_voters};
+use config::{CONTROLLER, Config};
+use controller::{Voter, write_first_voters, write_join_marker};
 use metadata::METADATA_VERSION;
 use model::{BrokerId, Uuid};
 use server::clock;
@@ -46,6 +46,10 @@ pub(crate) fn format(config: &Config, wish: &Wish) -> Result<Vec<String>, String
     let node_id = BrokerId(config.node_id());
     if empty.contains(&metadata_dir) {
         levels.store(&*fs, &metadata_dir, &users)?;
+        if config.has_role(CONTROLLER) && !wish.infer_origin && joins(&beginning, node_id) {
+            write_join_marker(&*fs, &metadata_dir)
+                .map_err(|error| format!("{}: {error}", metadata_dir.display()))?;
+        }
     }
     if empty.contains(&metadata_dir)
         && let Beginning::With(voters) = &beginning
@@ -69,6 +73,15 @@ pub(crate) fn format(config: &Config, wish: &Wish) -> Result<Vec<String>, String
         format!("Formatting {kind} {} with {METADATA_VERSION} {}.", dir.display(), levels.metadata_version())
     };
     Ok(empty.iter().map(line).collect())
+}
+
+/// Returns whether other controllers found the quorum.
+fn joins(beginning: &Beginning, node_id: BrokerId) -> bool {
+    match beginning {
+        Beginning::With(voters) => voters.iter().all(|voter| voter.id != node_id),
+        Beginning::Elsewhere => true,
+        Beginning::ByConfiguration => false,
+    }
 }
 
 /// The log comes first: a directory that has an identity is complete.

@@ -44,7 +44,7 @@ pub(super) fn beginning(config: &Config, wish: &Wish, directory_id: Uuid) -> Res
             return Err("You can only use --standalone on a controller.".to_owned());
         }
         Beginning::With(vec![alone(config, directory_id)?])
-    } else if wish.no_initial_controllers && !has_static_voters {
+    } else if (wish.no_initial_controllers || wish.infer_origin) && !has_static_voters {
         Beginning::Elsewhere
     } else {
         let names_others = !config.get_list(keys::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).is_empty();

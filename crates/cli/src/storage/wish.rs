@@ -11,5 +11,7 @@ pub(crate) struct Wish {
     pub(crate) standalone: bool,
     pub(crate) initial_controllers: Option<String>,
     pub(crate) no_initial_controllers: bool,
+    /// Leave it to the first start, and the bootstrap servers, whether this node founds a quorum or joins one.
+    pub(crate) infer_origin: bool,
     pub(crate) scram: Vec<String>,
 }

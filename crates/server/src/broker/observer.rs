@@ -18,7 +18,7 @@ use protocol::messages::fetch_snapshot::{
 };
 
 use super::peers::Peers;
-use super::quorum::other_bootstrap_servers;
+use super::quorum::{alternatives, other_bootstrap_servers};
 use crate::config::{Config, keys};
 use crate::peer::{PeerClient, PeerOptions, PeerSecurity};
 
@@ -51,7 +51,11 @@ pub(crate) async fn discover(config: &Config, security: &PeerSecurity) -> Discov
         voters.iter().map(|(_, host, port)| (host.clone(), *port)).collect();
     addresses.extend(other_bootstrap_servers(config));
     for round in 1u32.. {
+        let mut candidates = addresses.clone();
         for (host, port) in &addresses {
+            candidates.extend(alternatives(host, *port, security).await);
+        }
+        for (host, port) in &candidates {
             let security = security.clone();
             let client =
                 PeerClient::new(PeerOptions { security, ..PeerOptions::new(host, *port, &client_id) });

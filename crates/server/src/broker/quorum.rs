@@ -1,12 +1,11 @@
 //! How this node and the controllers of its cluster find each other, and the name of a cluster that is new.
 
-use std::net::{IpAddr, ToSocketAddrs as _, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
 use controller::{
-    BoxFuture, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport, QuorumUnreachable,
-    VoterListener,
+    BoxFuture, JOIN_MARKER, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport,
+    QuorumUnreachable, VoterListener,
 };
 use metadata::Endpoint;
 use model::{BrokerId, Uuid};
@@ -14,10 +13,11 @@ use protocol::quorum::{QuorumRequest, QuorumResponse};
 use storage::fs::Fs;
 use storage::meta_properties::{META_PROPERTIES, MetaProperties};
 
+use super::own_address::is_this_node;
 use super::peers::Peers;
 use crate::config::listeners::split_address;
 use crate::config::{CONTROLLER, Config, Voter, keys};
-use crate::peer::{PeerClient, PeerOptions, is_refused};
+use crate::peer::{PeerClient, PeerOptions, PeerSecurity, is_refused};
 
 const VERSION: i16 = 0;
 
@@ -40,6 +40,10 @@ impl QuorumTransport for Transport {
 
     fn is_refused<'a>(&'a self, host: &'a str, port: u16) -> BoxFuture<'a, bool> {
         Box::pin(is_refused(host, port))
+    }
+
+    fn alternatives<'a>(&'a self, host: &'a str, port: u16) -> BoxFuture<'a, Vec<(String, u16)>> {
+        Box::pin(alternatives(host, port, &self.peers.controllers))
     }
 }
 
@@ -68,7 +72,12 @@ pub(crate) fn quorum_options(config: &Config, listeners: &[Endpoint], peers: Pee
     QuorumOptions {
         origin: origin(config),
         listeners: listeners.iter().map(listener).collect(),
-        bootstrap_servers: other_bootstrap_servers(config),
+        // A name that resolves only to this node now may lead to the others later.
+        bootstrap_servers: if is_joiner(config) {
+            bootstrap_servers(config)
+        } else {
+            other_bootstrap_servers(config)
+        },
         transport: Arc::new(Transport { client_id: format!("controller-{me}"), peers }),
         fetch_timeout: millis(keys::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS),
         request_timeout: millis(keys::CONTROLLER_QUORUM_REQUEST_TIMEOUT_MS).max(Duration::from_millis(1)),
@@ -91,7 +100,13 @@ fn origin(config: &Config) -> QuorumOrigin {
             voters.into_iter().map(|voter| (voter.id, voter.host, voter.port)).collect(),
         );
     }
-    if other_bootstrap_servers(config).is_empty() { QuorumOrigin::Alone } else { QuorumOrigin::Elsewhere }
+    let is_alone = !is_joiner(config) && other_bootstrap_servers(config).is_empty();
+    if is_alone { QuorumOrigin::Alone } else { QuorumOrigin::Elsewhere }
+}
+
+/// Returns whether this node was formatted to join a quorum.
+fn is_joiner(config: &Config) -> bool {
+    config.metadata_log_dir().join(JOIN_MARKER).exists()
 }
 
 /// Whether this controller belongs to a quorum that others begin, or have begun: it waits for them.
@@ -109,17 +124,16 @@ fn bootstrap_servers(config: &Config) -> Vec<(String, u16)> {
     servers.iter().filter_map(|address| split_address(address)).collect()
 }
 
-fn is_this_node(config: &Config, (host, port): &(String, u16)) -> bool {
-    let own = if config.has_role(CONTROLLER) { config.controller_listeners() } else { Vec::new() };
-    let mut own = own.iter().filter(|listener| listener.port == *port);
-    own.any(|listener| listener.host == *host || is_of_this_machine(host))
-}
-
-/// Only an address of this machine can be bound.
-fn is_of_this_machine(host: &str) -> bool {
-    let addresses = (host, 0).to_socket_addrs();
-    let is_local = |address: IpAddr| UdpSocket::bind((address, 0)).is_ok();
-    addresses.is_ok_and(|mut addresses| addresses.any(|address| is_local(address.ip())))
+/// Returns each address of `host` if it has several in one IP family. A client that connects by name may reach the same controller
+/// every time, possibly this one. Returns none with TLS, where the certificate is checked against the name.
+pub(crate) async fn alternatives(host: &str, port: u16, security: &PeerSecurity) -> Vec<(String, u16)> {
+    if security.tls.is_some() {
+        return Vec::new();
+    }
+    let resolved = tokio::net::lookup_host((host, port)).await.into_iter().flatten();
+    let (v4, v6): (Vec<_>, Vec<_>) = resolved.map(|address| address.ip()).partition(|ip| ip.is_ipv4());
+    let shared = [v4, v6].into_iter().filter(|family| family.len() > 1).flatten();
+    shared.map(|ip| (ip.to_string(), port)).collect()
 }
 
 /// The id that a new cluster of several voters gets, if none of the directories has one: every node makes the same of

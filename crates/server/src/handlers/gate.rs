@@ -33,9 +33,9 @@ use protocol::messages::{
     streams_group_heartbeat::StreamsGroupHeartbeatRequest,
     streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest,
     sync_group::SyncGroupRequest, txn_offset_commit::TxnOffsetCommitRequest,
-    unregister_broker::UnregisterBrokerRequest, update_features::UpdateFeaturesRequest,
-    update_raft_voter::UpdateRaftVoterRequest, write_share_group_state::WriteShareGroupStateRequest,
-    write_txn_markers::WriteTxnMarkersRequest,
+    unregister_broker::UnregisterBrokerRequest, unregister_controller::UnregisterControllerRequest,
+    update_features::UpdateFeaturesRequest, update_raft_voter::UpdateRaftVoterRequest,
+    write_share_group_state::WriteShareGroupStateRequest, write_txn_markers::WriteTxnMarkersRequest,
 };
 use protocol::{ApiKey, Decoder};
 use security::acl::{Operation, ResourceType};
@@ -110,6 +110,7 @@ gate! {
     SyncGroup => SyncGroupRequest;
     TxnOffsetCommit => TxnOffsetCommitRequest;
     UnregisterBroker => UnregisterBrokerRequest;
+    UnregisterController => UnregisterControllerRequest;
     UpdateFeatures => UpdateFeaturesRequest;
     UpdateRaftVoter => UpdateRaftVoterRequest;
     WriteShareGroupState => WriteShareGroupStateRequest;

@@ -36,6 +36,7 @@ const APIS: &[ApiKey] = &[
     ApiKey::UnregisterBroker,
     ApiKey::AddRaftVoter,
     ApiKey::RemoveRaftVoter,
+    ApiKey::UnregisterController,
 ];
 
 /// What a broker, or another controller, says to the active controller; no broker's listener serves it.
@@ -72,6 +73,7 @@ const FORWARDED: &[ApiKey] = &[
     ApiKey::UnregisterBroker,
     ApiKey::AddRaftVoter,
     ApiKey::RemoveRaftVoter,
+    ApiKey::UnregisterController,
 ];
 
 /// Whether the active controller answers the API.

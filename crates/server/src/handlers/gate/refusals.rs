@@ -13,8 +13,8 @@ use protocol::messages::{
     elect_leaders::*, end_txn::*, envelope::*, fetch::*, fetch_snapshot::*, heartbeat::*,
     init_producer_id::*, join_group::*, leave_group::*, list_config_resources::*,
     list_partition_reassignments::*, offset_commit::*, offset_delete::*, remove_raft_voter::*,
-    share_group_heartbeat::*, sync_group::*, txn_offset_commit::*, unregister_broker::*, update_features::*,
-    update_raft_voter::*, write_txn_markers::*,
+    share_group_heartbeat::*, sync_group::*, txn_offset_commit::*, unregister_broker::*,
+    unregister_controller::*, update_features::*, update_raft_voter::*, write_txn_markers::*,
 };
 use protocol::{ApiKey, Request, Str};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
@@ -94,6 +94,7 @@ one_error! {
     RemoveRaftVoterRequest => RemoveRaftVoterResponse { error_message };
     SyncGroupRequest (Group group_id) => SyncGroupResponse {};
     UnregisterBrokerRequest => UnregisterBrokerResponse { error_message };
+    UnregisterControllerRequest => UnregisterControllerResponse { error_message };
     UpdateFeaturesRequest => UpdateFeaturesResponse { error_message };
     UpdateRaftVoterRequest => UpdateRaftVoterResponse {};
 }

@@ -35,6 +35,10 @@ metrics! {
     LAST_APPLIED_RECORD = Gauge "kafka_server_brokermetadatametrics_last_applied_record_offset" [];
     /// Id of the active controller, as this node knows it; -1 if it knows none.
     RAFT_LEADER = Gauge "kafka_server_raftmetrics_current_leader" [];
+    /// Controllers that are in this controller's `controller.quorum.voters` but do not vote, or vote but are not in it.
+    VOTERS_MISMATCHED = Gauge "ottla_quorum_voters_mismatched" [];
+    /// Committed metadata entries that the only voter found missing from its log when it started.
+    METADATA_ENTRIES_LOST = Gauge "ottla_metadata_entries_lost" [];
     /// Epoch of the metadata quorum's leader.
     RAFT_EPOCH = Gauge "kafka_server_raftmetrics_current_epoch" [];
     /// Offset behind the last metadata record that is committed.

@@ -98,6 +98,10 @@ fn collect_quorum(broker: &Broker, memory: &mut Memory, now: Monotonic, families
         });
         let lag_ms = memory.behind.map_or(0, |(_, since)| now.0.saturating_sub(since.0).max(0));
         families.set(catalog::METADATA_LAG_MS, &[], lag_ms);
+        let mismatched =
+            controller.voter_mismatch().map_or(0, |ids| ids.not_voting.len() + ids.not_configured.len());
+        families.set(catalog::VOTERS_MISMATCHED, &[], mismatched);
+        families.set(catalog::METADATA_ENTRIES_LOST, &[], controller.lost_metadata_entries());
     }
 }
 

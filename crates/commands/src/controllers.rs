@@ -1,0 +1,163 @@
+//! `ottla cluster add-controller` and `remove-controller`: change the voters of a quorum with `kraft.version` 1.
+
+use std::process::ExitCode;
+
+use clap::Args;
+use client::ClientError;
+use client::admin::quorum;
+use config::listeners::split_address;
+use model::Uuid;
+use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
+use protocol::messages::describe_quorum::{Node, ReplicaState, ResponsePartitionData};
+use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
+use serde_json::json;
+
+use super::common::{Common, Session};
+use super::ui::{Answer, Failure};
+
+/// Time for the new controller to catch up; below the default of `--timeout`.
+const CATCH_UP_TIMEOUT_MS: i32 = 25_000;
+
+#[derive(Args, Debug)]
+pub(crate) struct AddArgs {
+    /// The node.id of a running controller
+    id: i32,
+    /// Its controller listener [default: that of the voter with the same id, whose disk it replaces]
+    #[arg(long, value_name = "HOST:PORT", value_parser = address)]
+    address: Option<(String, u16)>,
+    #[command(flatten)]
+    common: Common,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct RemoveArgs {
+    /// The node.id of a voter
+    id: i32,
+    #[command(flatten)]
+    common: Common,
+}
+
+fn address(text: &str) -> Result<(String, u16), String> {
+    let address = split_address(text).filter(|(host, _)| !host.is_empty());
+    address.ok_or_else(|| "write HOST:PORT, such as host-4:9093".to_owned())
+}
+
+pub(crate) fn run_add(args: &AddArgs) -> ExitCode {
+    args.common.clone().run("cluster add-controller", async |session| add(session, args).await)
+}
+
+pub(crate) fn run_remove(args: &RemoveArgs) -> ExitCode {
+    args.common.clone().run("cluster remove-controller", async |session| remove(session, args.id).await)
+}
+
+async fn add(session: &Session, args: &AddArgs) -> Result<Answer, Failure> {
+    let id = args.id;
+    let (state, nodes) = describe_dynamic(session).await?;
+    let old = state.current_voters.iter().find(|voter| voter.replica_id == id);
+    // Earlier disks of the same node stay listed for a few minutes; the running one was heard from last.
+    let observers = state.observers.iter().filter(|observer| observer.replica_id == id);
+    let new = observers.max_by_key(|observer| observer.last_fetch_timestamp);
+    let new = new.filter(|new| new.last_fetch_timestamp > old.map_or(-1, |old| old.last_fetch_timestamp));
+    let Some(new) = new else {
+        return Err(if old.is_some() {
+            Failure::new("DUPLICATE_VOTER", format!("controller {id} is already a voter"))
+        } else {
+            let message = format!("controller {id} does not follow the metadata log");
+            Failure::new("NOT_FOUND", message)
+                .with_hint("start it, and wait until `ottla cluster quorum` lists it as an observer")
+        });
+    };
+    let listener = listener(&nodes, args)?;
+    let proceed = match old {
+        Some(old) => session.may_destroy(&format!(
+            "Replace voter {id}, directory {}, with the controller that has directory {}?",
+            old.replica_directory_id, new.replica_directory_id
+        ))?,
+        None => !session.common.dry_run,
+    };
+    if proceed {
+        if let Some(old) = old {
+            remove_voter(session, old).await?;
+        }
+        let request = AddRaftVoterRequest {
+            timeout_ms: CATCH_UP_TIMEOUT_MS,
+            voter_id: id,
+            voter_directory_id: new.replica_directory_id,
+            listeners: vec![listener],
+            cluster_id: None,
+            ..AddRaftVoterRequest::default()
+        };
+        let response = session.cluster.send_to_controller(&request).await?;
+        ClientError::check(response.error_code, response.error_message.as_deref(), || {
+            format!("controller {id}")
+        })?;
+    }
+    let mut answer = Answer::default();
+    let verb = if proceed { "is now" } else { "would become" };
+    let item =
+        json!({ "controller": id, "directory": new.replica_directory_id.to_string(), "added": proceed });
+    answer.done(&format!("controller {id} {verb} a voter"), item);
+    Ok(answer)
+}
+
+/// Returns the new voter's endpoint, under the listener name that the other voters use.
+fn listener(nodes: &[Node], args: &AddArgs) -> Result<Listener, Failure> {
+    let old = nodes.iter().find(|node| node.node_id == args.id).and_then(|node| node.listeners.first());
+    let address = args.address.clone().or_else(|| old.map(|old| (old.host.to_string(), old.port)));
+    let Some((host, port)) = address else {
+        return Err(Failure::usage(format!(
+            "pass --address HOST:PORT, the controller listener of node {}",
+            args.id
+        )));
+    };
+    let name = nodes.iter().find_map(|node| node.listeners.first()).map(|listener| listener.name.clone());
+    Ok(Listener {
+        name: name.unwrap_or_else(|| "CONTROLLER".into()),
+        host: host.into(),
+        port,
+        ..Listener::default()
+    })
+}
+
+async fn remove(session: &Session, id: i32) -> Result<Answer, Failure> {
+    let (state, _) = describe_dynamic(session).await?;
+    let Some(voter) = state.current_voters.iter().find(|voter| voter.replica_id == id) else {
+        let failure = Failure::new("VOTER_NOT_FOUND", format!("controller {id} is not a voter"));
+        return Err(failure.with_hint("`ottla cluster quorum` lists the voters"));
+    };
+    let remaining = state.current_voters.len() - 1;
+    let proceed =
+        session.may_destroy(&format!("Remove voter {id} from the metadata quorum, leaving {remaining}?"))?;
+    if proceed {
+        remove_voter(session, voter).await?;
+    }
+    let mut answer = Answer::default();
+    let verb = if proceed { "is no longer" } else { "would no longer be" };
+    answer.done(&format!("controller {id} {verb} a voter"), json!({ "controller": id, "removed": proceed }));
+    Ok(answer)
+}
+
+async fn remove_voter(session: &Session, voter: &ReplicaState) -> Result<(), ClientError> {
+    let request = RemoveRaftVoterRequest {
+        voter_id: voter.replica_id,
+        voter_directory_id: voter.replica_directory_id,
+        cluster_id: None,
+        ..RemoveRaftVoterRequest::default()
+    };
+    let response = session.cluster.send_to_controller(&request).await?;
+    let what = || format!("controller {}", voter.replica_id);
+    ClientError::check(response.error_code, response.error_message.as_deref(), what)
+}
+
+/// Describes the quorum, and refuses one with `kraft.version` 0, whose voters have no directory ids.
+async fn describe_dynamic(session: &Session) -> Result<(ResponsePartitionData, Vec<Node>), Failure> {
+    let (state, nodes) = quorum::describe(&session.cluster).await?;
+    if state.current_voters.iter().all(|voter| voter.replica_directory_id == Uuid::ZERO) {
+        let message = "the voters are set by controller.quorum.voters (kraft.version is 0)".to_owned();
+        return Err(Failure::new("UNSUPPORTED_VERSION", message).with_hint(
+            "change that list on every controller and restart them one at a time, or first run `ottla cluster features --set \
+             kraft.version=1`",
+        ));
+    }
+    Ok((state, nodes))
+}
