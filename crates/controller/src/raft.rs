@@ -33,7 +33,6 @@ mod node;
 mod quorum_state;
 mod recovery;
 mod requests;
-mod restored;
 mod snapshot;
 mod state_machine;
 mod types;

@@ -2,6 +2,7 @@
 
 mod contact;
 mod gone_leader;
+mod restored;
 mod snapshot_keeper;
 mod ticks;
 
@@ -29,13 +30,13 @@ use super::entry_batch::{log_id, term};
 use super::generation::{Generation, check_not_superseded};
 use super::log_store::{LogStore, LogStoreOptions, METADATA_LOG_DIR};
 use super::network::Network;
-use super::restored::{self, StartState};
 use super::snapshot::{Incoming, SnapshotFiles, SnapshotId, SnapshotOptions};
 use super::state_machine::StateMachine;
 use super::types::{Meta, ReplicaKey};
 use crate::published::Published;
 use crate::quorum::QuorumOptions;
 use gone_leader::GoneLeader;
+use restored::StartState;
 use snapshot_keeper::Keeper;
 
 /// Reading back a large log takes its time; an election among one takes none.

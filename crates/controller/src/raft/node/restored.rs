@@ -11,14 +11,14 @@ use std::io;
 
 use model::Uuid;
 
-use super::adopted::write_voter_directory;
-use super::last_state::LastState;
-use super::log_store::LogStore;
-use super::members::key_of;
-use super::node::NodeOptions;
-use super::recovery::write_snapshot;
-use super::snapshot::{SnapshotFiles, SnapshotId, StateSnapshot};
-use super::types::ReplicaKey;
+use super::NodeOptions;
+use crate::raft::adopted::write_voter_directory;
+use crate::raft::last_state::LastState;
+use crate::raft::log_store::LogStore;
+use crate::raft::members::key_of;
+use crate::raft::recovery::write_snapshot;
+use crate::raft::snapshot::{SnapshotFiles, SnapshotId, StateSnapshot};
+use crate::raft::types::ReplicaKey;
 
 /// The state that the node starts from.
 pub(super) struct StartState {
