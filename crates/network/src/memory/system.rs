@@ -52,7 +52,9 @@ pub fn tune_allocator() {
     {
         // Each arena reserves 64 MiB of address space, which a process under `ulimit -v` needs for its requests.
         let arenas = getrlimit(Resource::As).current.map(|_| (libc::M_ARENA_MAX, 1));
-        let thresholds = [(libc::M_MMAP_THRESHOLD, 4 << 20), (libc::M_TRIM_THRESHOLD, 8 << 20)];
+        // `malloc_trim` leaves the free top of a thread's arena alone, so every thread can keep up to the trim threshold. 2 MiB is what
+        // glibc chooses by itself for a program whose largest blocks are 1 MiB batches.
+        let thresholds = [(libc::M_MMAP_THRESHOLD, 4 << 20), (libc::M_TRIM_THRESHOLD, 2 << 20)];
         for (parameter, value) in thresholds.into_iter().chain(arenas) {
             // SAFETY: mallopt takes two integers and only changes the allocator's settings.
             unsafe { libc::mallopt(parameter, value) };
