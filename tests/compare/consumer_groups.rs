@@ -287,7 +287,9 @@ fn classic_requests(pair: &mut Pair) {
         protocol_type: "connect".into(),
         ..group_members::join(COMMITTERS, "")
     });
-    pair.ask("the group", 1, |_| ConsumerGroupDescribeRequest {
+    // That join replaced the empty consumer group. Apache Kafka answers the join before the change is committed, and describes
+    // only committed state.
+    pair.ask_until_alike("the replaced group", 1, |_| ConsumerGroupDescribeRequest {
         group_ids: vec![COMMITTERS.into()],
         ..ConsumerGroupDescribeRequest::default()
     });
