@@ -11,6 +11,8 @@ use protocol::messages::offset_commit::{
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use testkit::{RawBatch, RawClient};
 use tests::broker_process::BrokerProcess;
+use tests::cluster::{Cluster, placed_topic};
+use tests::ports::free_ports;
 use tests::tool::{Tool, end};
 use tests::wait::until;
 
@@ -146,4 +148,40 @@ fn a_group_of_the_newer_protocol_is_told_by_type_and_state() {
     assert_eq!(samples.value("kafka_consumergroup_members", &group[..1]), 1.0);
     assert_eq!(samples.value("kafka_consumergroup_lag", &group), 3.0);
     assert!(samples.value("ottla_group_lag_seconds", &group) > 0.0);
+}
+
+#[test]
+fn a_trailing_transaction_marker_is_no_lag_in_time() {
+    let broker = BrokerProcess::start(&[]);
+    let address = broker.address().to_string();
+    let mut client = RawClient::connect(broker.address(), "metrics-test", Duration::from_secs(60)).unwrap();
+    client.create_topic("orders", 1);
+    let producer = ["-b", &address, "-P", "-t", "orders", "-X", "transactional.id=t"];
+    Tool::new("kcat").args(producer).stdin("x\n").succeeds();
+    commit(&mut client, "billing", "orders", 1);
+    let partition = [("consumergroup", "billing"), ("topic", "orders"), ("partition", "0")];
+    until("the marker is written", || {
+        scrape(&broker).get("kafka_consumergroup_lag", &partition) == Some(1.0)
+    });
+    assert_eq!(scrape(&broker).value("ottla_group_lag_seconds", &partition), 0.0);
+}
+
+#[test]
+fn lag_is_reported_for_partitions_that_the_coordinator_has_no_replica_of() {
+    let port = free_ports(1);
+    let mut cluster = Cluster::start_apart(2, 1, &["offsets.topic.replication.factor=1"]);
+    cluster.stop(1);
+    cluster.set_override(&format!("ottla.metrics.listener=127.0.0.1:{port}"));
+    cluster.restart(1);
+    cluster.create(1, placed_topic("__consumer_offsets", &[&[1]]));
+    cluster.create(2, placed_topic("orders", &[&[2]]));
+    let leader = cluster.address(2).to_string();
+    Tool::new("kcat").args(["-b", &leader, "-P", "-t", "orders"]).stdin("a\nb\nc\n").succeeds();
+    commit(&mut cluster.client(1), "billing", "orders", 1);
+    let partition = [("consumergroup", "billing"), ("topic", "orders"), ("partition", "0")];
+    until("the lag is reported in offsets and in time", || {
+        let samples = Samples::parse(&get(([127, 0, 0, 1], port).into(), "/metrics").body);
+        samples.get("kafka_consumergroup_lag", &partition) == Some(2.0)
+            && samples.value("ottla_group_lag_seconds", &partition) > 0.0
+    });
 }

@@ -4,6 +4,7 @@
 
 mod apache;
 mod ask;
+mod maintenance;
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};

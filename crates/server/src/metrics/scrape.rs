@@ -2,6 +2,7 @@
 
 mod cleaner;
 mod cluster;
+mod end_history;
 mod groups;
 mod jmx;
 mod process;
@@ -62,6 +63,7 @@ struct Memory {
     /// Sizes of logs that are not open, and so do not change.
     closed_sizes: HashMap<TopicPartition, u64>,
     timestamps: groups::Timestamps,
+    remote_ends: end_history::EndHistory,
     took: Duration,
 }
 
@@ -90,7 +92,7 @@ impl Scraper {
             tiered::collect(broker, &mut families);
             // Groups are copied, and the times of records looked up: not for who has no name for them.
             if families.has(catalog::GROUP_MEMBERS) {
-                groups::collect(broker, &mut memory, now.wall, &mut families);
+                groups::collect(broker, runtime, &mut memory, now.wall, &mut families);
                 shares::collect(broker, &mut families);
                 transactions::collect(broker, &mut memory, now, &mut families);
             }

@@ -46,13 +46,12 @@ metrics! {
     GROUP_OFFSET = Gauge "kafka_consumergroup_current_offset" ["consumergroup", "topic", "partition"];
     /// The sum over the partitions of a topic.
     GROUP_OFFSET_SUM = Gauge "kafka_consumergroup_current_offset_sum" ["consumergroup", "topic"];
-    /// Records between the committed offset and the last one that can be read. For partitions that the group's
-    /// coordinator has a replica of.
+    /// Offsets between the committed offset and the high watermark, including transaction markers.
     GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"];
     /// The sum over the partitions of a topic.
     GROUP_LAG_SUM = Gauge "kafka_consumergroup_lag_sum" ["consumergroup", "topic"];
-    /// How long ago the record at the committed offset was written: by the timestamp of the first record of its batch.
-    /// 0 without lag.
+    /// Age of the group's next record, by the first timestamp of its batch; 0 if only transaction markers are left. If the
+    /// coordinator has no replica of the partition, the time since a scrape first saw that offset in use.
     GROUP_LAG_SECONDS = Gauge "ottla_group_lag_seconds" ["consumergroup", "topic", "partition"];
     /// The same in milliseconds.
     GROUP_LAG_MS = Gauge "kafka_consumer_lag_millis" ["consumergroup", "topic", "partition"];

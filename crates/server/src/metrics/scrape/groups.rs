@@ -1,26 +1,40 @@
 //! Consumer groups as `kafka_exporter` tells of them, and how far behind they are in time.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
+use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use coordinator::group::GroupSnapshot;
 use metadata::MetadataImage;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, TimestampType};
-use model::{LeaderEpoch, Millis, Offset};
+use model::{LeaderEpoch, Millis, Offset, TopicPartition};
 use replication::{FetchIsolation, Partition, ReadRequest};
+use tokio::runtime::Handle;
 
 use super::super::catalog::{self, Metric};
 use super::super::families::Families;
 use super::Memory;
+use super::end_history::EndHistory;
 use crate::broker::Broker;
 
 /// Records whose timestamps are looked up in one scrape. What is not seen in this one is seen in one of the next.
 const LOOK_UPS_MAX: usize = 1000;
+/// How long a scrape waits for the end offsets of partitions that have no replica on this broker.
+const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
+/// Consecutive transaction markers that are skipped in search of the next record.
+const MARKERS_MAX: usize = 16;
 
 /// The timestamps of the records that groups have to read next, by group, topic and partition. Known for one offset.
 pub(super) type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), (Offset, i64)>;
 
-pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Millis, families: &mut Families) {
+pub(super) fn collect(
+    broker: &Broker,
+    runtime: &Handle,
+    memory: &mut Memory,
+    now: Millis,
+    families: &mut Families,
+) {
     let groups = broker.groups.snapshot();
     collect_counts(&groups, families);
     collect_types(&groups, families);
@@ -28,7 +42,9 @@ pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Millis, familie
     families.set(catalog::CLASSIC_REBALANCES, &[], rebalances.classic());
     families.set(catalog::CONSUMER_REBALANCES, &[], rebalances.consumer());
     let image = broker.image();
+    memory.remote_ends.update(remote_ends(broker, runtime, &image, &groups), now);
     let mut lookups = Lookups {
+        remote_ends: &memory.remote_ends,
         known: std::mem::take(&mut memory.timestamps),
         next: Timestamps::new(),
         left: LOOK_UPS_MAX,
@@ -42,6 +58,37 @@ pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Millis, familie
         collect_offsets(broker, &image, group, &mut lookups, families);
     }
     memory.timestamps = lookups.next;
+}
+
+fn local_replica(broker: &Broker, image: &MetadataImage, topic: &str, index: i32) -> Option<Arc<Partition>> {
+    let topic = image.topic(topic)?;
+    topic.partition(index).filter(|partition| partition.replicas.contains(&broker.node_id))?;
+    broker.replicas.topic_by_id(topic.id)?.partition(index)
+}
+
+/// Asks the leaders for the end offsets of the partitions that `groups` read and that have no replica here.
+fn remote_ends(
+    broker: &Broker,
+    runtime: &Handle,
+    image: &MetadataImage,
+    groups: &[GroupSnapshot],
+) -> Vec<(TopicPartition, Option<Offset>)> {
+    let offsets = groups.iter().flat_map(|group| &group.offsets);
+    let remote = offsets.filter(|(topic, index, _)| local_replica(broker, image, topic, *index).is_none());
+    let wanted: BTreeSet<TopicPartition> = remote
+        .map(|(topic, index, _)| TopicPartition { topic: Arc::clone(topic), partition: *index })
+        .collect();
+    if wanted.is_empty() {
+        return Vec::new();
+    }
+    let request = broker.end_offsets(wanted.iter().cloned().collect());
+    let ends =
+        runtime.block_on(async { tokio::time::timeout(LEADERS_TIMEOUT, request).await }).unwrap_or_default();
+    let with_end = |id: TopicPartition| {
+        let end = ends.get(&id).and_then(|end| end.ok());
+        (id, end)
+    };
+    wanted.into_iter().map(with_end).collect()
 }
 
 fn collect_counts(groups: &[GroupSnapshot], families: &mut Families) {
@@ -97,7 +144,7 @@ fn collect_offsets(
     broker: &Broker,
     image: &MetadataImage,
     group: &GroupSnapshot,
-    lookups: &mut Lookups,
+    lookups: &mut Lookups<'_>,
     families: &mut Families,
 ) {
     let mut sums: HashMap<&Arc<str>, OfTopic> = HashMap::new();
@@ -108,20 +155,15 @@ fn collect_offsets(
         let sum = sums.entry(topic).or_default();
         // Clients may commit any number.
         sum.offsets = sum.offsets.saturating_add(committed.0);
-        let found = image.topic(topic).and_then(|topic| broker.replicas.topic_by_id(topic.id));
-        let Some(partition) = found.and_then(|topic| topic.partition(*index)) else { continue };
-        let Some(status) = partition.status() else { continue };
-        let lag = status.high_watermark.0.saturating_sub(committed.0).max(0);
+        let Some((end, seconds)) =
+            lookups.position(broker, image, &group.group_id, (topic, *index), *committed)
+        else {
+            continue;
+        };
+        let lag = end.0.saturating_sub(committed.0).max(0);
         sum.lag = Some(sum.lag.unwrap_or(0).saturating_add(lag));
         families.set(catalog::GROUP_LAG, &labels, lag);
-        if lag == 0 {
-            families.set(catalog::GROUP_LAG_SECONDS, &labels, 0);
-            families.set(catalog::GROUP_LAG_MS, &labels, 0);
-            continue;
-        }
-        let key = (Arc::clone(&group.group_id), Arc::clone(topic), *index);
-        if let Some(seconds) = lookups.lag_seconds(key, &partition, (*committed).max(status.log_start_offset))
-        {
+        if let Some(seconds) = seconds {
             families.set(catalog::GROUP_LAG_SECONDS, &labels, seconds);
             families.set(catalog::GROUP_LAG_MS, &labels, seconds * 1e3);
         }
@@ -137,32 +179,85 @@ fn collect_offsets(
 }
 
 /// Timestamps of this scrape, from the last one where the offset is still the same.
-struct Lookups {
+struct Lookups<'a> {
+    remote_ends: &'a EndHistory,
     known: Timestamps,
     next: Timestamps,
     left: usize,
     now: Millis,
 }
 
-impl Lookups {
-    /// How long ago the record at `offset` was written, as its timestamp says.
+impl Lookups<'_> {
+    /// Returns a partition's end offset and, if it is known, the age in seconds of the group's next record.
+    fn position(
+        &mut self,
+        broker: &Broker,
+        image: &MetadataImage,
+        group: &Arc<str>,
+        (topic, index): (&Arc<str>, i32),
+        committed: Offset,
+    ) -> Option<(Offset, Option<f64>)> {
+        let Some(partition) = local_replica(broker, image, topic, index) else {
+            let id = TopicPartition { topic: Arc::clone(topic), partition: index };
+            let (end, since) = self.remote_ends.position(&id, committed)?;
+            return Some((end, since.map_or(Some(0.0), |since| seconds_since(since.0, self.now))));
+        };
+        let status = partition.status()?;
+        let unread = committed.max(status.log_start_offset)..status.high_watermark;
+        let key = (Arc::clone(group), Arc::clone(topic), index);
+        let seconds = if unread.is_empty() { Some(0.0) } else { self.lag_seconds(key, &partition, unread) };
+        Some((status.high_watermark, seconds))
+    }
+
+    /// Returns the age of the first record in `unread`, or 0 if the range holds only transaction markers.
     fn lag_seconds(
         &mut self,
         key: (Arc<str>, Arc<str>, i32),
         partition: &Partition,
-        offset: Offset,
+        unread: Range<Offset>,
     ) -> Option<f64> {
-        let known = self.known.get(&key).filter(|(of, _)| *of == offset).map(|(_, timestamp)| *timestamp);
+        let known =
+            self.known.get(&key).filter(|(of, _)| *of == unread.start).map(|(_, timestamp)| *timestamp);
         let timestamp = match known {
             Some(timestamp) => timestamp,
             None => {
                 self.left = self.left.checked_sub(1)?;
-                timestamp_at(partition, offset, self.now)?
+                match next_batch(partition, unread.clone(), self.now)? {
+                    NextBatch::Records { timestamp } => timestamp,
+                    NextBatch::OnlyMarkers => return Some(0.0),
+                }
             }
         };
-        self.next.insert(key, (offset, timestamp));
+        self.next.insert(key, (unread.start, timestamp));
         seconds_since(timestamp, self.now)
     }
+}
+
+enum NextBatch {
+    /// The timestamp of the batch's first record, or its append time.
+    Records {
+        timestamp: i64,
+    },
+    OnlyMarkers,
+}
+
+/// Finds the first batch of records in `unread`. Many clients never commit past a trailing marker, which must not count as lag in time.
+fn next_batch(partition: &Partition, mut unread: Range<Offset>, now: Millis) -> Option<NextBatch> {
+    for _ in 0..MARKERS_MAX {
+        let header = header_at(partition, unread.start, now)?;
+        if !header.attributes.is_control() {
+            let timestamp = match header.attributes.timestamp_type() {
+                TimestampType::LogAppendTime => header.max_timestamp,
+                TimestampType::CreateTime => header.base_timestamp,
+            };
+            return Some(NextBatch::Records { timestamp });
+        }
+        unread.start = header.next_offset();
+        if unread.is_empty() {
+            return Some(NextBatch::OnlyMarkers);
+        }
+    }
+    None
 }
 
 /// Producers' clocks may be ahead. A record without a timestamp tells nothing.
@@ -171,9 +266,8 @@ fn seconds_since(timestamp: i64, now: Millis) -> Option<f64> {
     (timestamp >= 0).then(|| now.0.saturating_sub(timestamp).max(0) as f64 / 1e3)
 }
 
-/// Of the batch that holds `offset`: its first record's timestamp, or the time at which it was appended. Only its
-/// header is read, without the partition's lock.
-fn timestamp_at(partition: &Partition, offset: Offset, now: Millis) -> Option<i64> {
+/// Reads the header of the batch that holds `offset`, without holding the partition's lock.
+fn header_at(partition: &Partition, offset: Offset, now: Millis) -> Option<BatchHeader> {
     let request = ReadRequest {
         offset,
         max_bytes: 1,
@@ -186,11 +280,7 @@ fn timestamp_at(partition: &Partition, offset: Offset, now: Millis) -> Option<i6
     let slice = partition.read(request, now).ok()?.slice?;
     let mut header = [0; BATCH_HEADER_LEN];
     let read = rustix::io::pread(slice.descriptor()?, &mut header, slice.position()).ok()?;
-    let header = BatchHeader::parse(header.get(..read)?).ok()?;
-    Some(match header.attributes.timestamp_type() {
-        TimestampType::LogAppendTime => header.max_timestamp,
-        TimestampType::CreateTime => header.base_timestamp,
-    })
+    BatchHeader::parse(header.get(..read)?).ok()
 }
 
 #[cfg(test)]
