@@ -2,6 +2,7 @@
 
 mod answers;
 mod encodings;
+mod doctor;
 mod groups;
 mod guesses;
 mod import;

@@ -95,7 +95,8 @@ fn every_page_is_json_for_programs_and_its_command_runs_in_a_terminal() {
     }
     commands.sort();
     commands.dedup();
-    let path = format!("{}:/usr/bin:/bin", kafka_home().join("bin").display());
+    let own_bin = tests::broker_process::binary().parent().unwrap().display().to_string();
+    let path = format!("{}:{own_bin}:/usr/bin:/bin", kafka_home().join("bin").display());
     for command in commands {
         // ACLs are off here, which the tool calls an error.
         if command.starts_with("kafka-acls.sh") {

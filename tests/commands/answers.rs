@@ -44,22 +44,6 @@ fn nothing_is_destroyed_without_a_yes() {
 }
 
 #[test]
-fn the_doctor_names_what_is_wrong_and_the_command_that_mends_it() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "starved", "--set", "min.insync.replicas=2"]);
-    let (answer, code) = setting.json(&["doctor"]);
-    assert_eq!(code, Some(1), "{answer}");
-    let findings = answer["items"].as_array().unwrap();
-    let found = findings.iter().find(|finding| finding["subject"] == "starved");
-    let found = found.unwrap_or_else(|| panic!("{answer}"));
-    assert_eq!(found["severity"], "wrong");
-    let remedy = found["remedy"].as_str().unwrap().split("or ottla ").nth(1).unwrap();
-    setting.tool(&remedy.split(' ').collect::<Vec<_>>()).succeeds();
-    let (answer, _) = setting.json(&["doctor"]);
-    assert!(!answer.to_string().contains("starved"), "{answer}");
-}
-
-#[test]
 fn settings_of_a_cluster_are_read_set_and_compared() {
     let setting = Setting::new(&[]);
     setting.says(&["topic", "create", "a", "b"]);

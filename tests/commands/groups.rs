@@ -36,20 +36,6 @@ fn a_group_is_as_far_behind_as_its_next_record_is_old() {
 }
 
 #[test]
-fn the_doctor_finds_groups_that_nobody_reads_for() {
-    let setting = Setting::new(&[]);
-    setting.says(&["topic", "create", "orders"]);
-    setting.says(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
-    setting.says(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
-    let (doctor, _) = setting.json(&["doctor"]);
-    let findings = doctor["items"].as_array().unwrap();
-    let found = findings.iter().find(|finding| finding["subject"] == "group billing");
-    let found = found.unwrap_or_else(|| panic!("{doctor}"));
-    assert_eq!(found["finding"], "1 record and 3h behind, and nobody reads");
-    assert!(found["remedy"].as_str().unwrap().contains("ottla group delete billing"), "{found}");
-}
-
-#[test]
 fn a_group_is_moved_copied_and_deleted() {
     let setting = Setting::new(&[]);
     setting.fill("orders", "1", "a:1\nb:2\nc:3\n");

@@ -83,7 +83,7 @@ fn a_client_properties_of_java_leads_through_tls_and_the_doctor_sees_the_certifi
     let file = file.to_str().unwrap();
     assert!(setting.says(&["cluster", "info", "--config", file]).contains("1 broker"));
     let (doctor, _) = setting.json(&["doctor", "--config", file]);
-    assert!(doctor.to_string().contains("its certificate is over in"), "{doctor}");
+    assert!(doctor.to_string().contains("The certificate of broker 1 expires in"), "{doctor}");
     let refused = setting.fails(&["topic", "list", "-X", "security.protocol=SSL"], 1);
     assert!(refused.stderr.contains("ssl.ca.location"), "{refused}");
 

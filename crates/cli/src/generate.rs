@@ -1,6 +1,5 @@
 //! `ottla generate`: what Prometheus and Grafana need to watch a cluster, on stdout.
 
-mod alerts;
 mod grafana;
 mod prometheus;
 
@@ -61,6 +60,6 @@ pub(super) fn run(verb: &GenerateVerb) -> ExitCode {
                 ExitCode::from(EXIT_FAILED)
             }
         },
-        GenerateVerb::Alerts => answer(alerts::RULES),
+        GenerateVerb::Alerts => answer(&health::alert_rules()),
     }
 }

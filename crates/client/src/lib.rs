@@ -18,6 +18,7 @@ mod cluster;
 mod consumer_protocol;
 mod error;
 pub mod group;
+pub mod lag;
 mod login;
 mod metadata;
 mod options;
@@ -26,6 +27,7 @@ mod properties;
 mod reader;
 mod record;
 mod schema_registry;
+pub mod text;
 mod tls;
 
 pub use certificate::certificate;

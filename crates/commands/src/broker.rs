@@ -15,7 +15,7 @@ use super::words::size;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum BrokerVerb {
-    /// Show the brokers, and how many partitions each leads
+    /// List the registered brokers, up or down, with their leaders and replicas
     #[command(visible_alias = "ls")]
     List(PlainArgs),
     /// Show where brokers keep their data, and how much room is left
@@ -75,11 +75,22 @@ const BROKERS: &[Column] = &[
     col("LEADS", "leads"),
     col("REPLICAS", "replicas"),
     col("NOT-IN-SYNC", "not_in_sync"),
+    col("STATE", "state"),
 ];
 
 async fn list(session: &Session) -> Result<Answer, Failure> {
     let metadata = session.cluster.metadata(Topics::All).await?;
     let partitions = || metadata.topics.iter().flat_map(|topic| &topic.partitions);
+    let mut brokers = metadata.brokers.clone();
+    let fenced = health::fenced_brokers(&session.cluster).await?.into_iter();
+    let fenced = fenced.filter(|broker| metadata.broker(BrokerId(broker.broker_id)).is_none());
+    brokers.extend(fenced.map(|broker| client::Broker {
+        id: BrokerId(broker.broker_id),
+        host: broker.host,
+        port: u16::try_from(broker.port).unwrap_or(0),
+        rack: broker.rack,
+    }));
+    brokers.sort_by_key(|broker| broker.id);
     let item = |broker: &client::Broker| {
         let (id, has) = (broker.id, |ids: &[BrokerId]| ids.contains(&broker.id));
         json!({
@@ -90,9 +101,10 @@ async fn list(session: &Session) -> Result<Answer, Failure> {
             "leads": partitions().filter(|partition| partition.leader == Some(id)).count(),
             "replicas": partitions().filter(|partition| has(&partition.replicas)).count(),
             "not_in_sync": partitions().filter(|p| has(&p.replicas) && !has(&p.isr)).count(),
+            "state": if metadata.broker(id).is_some() { "up" } else { "down" },
         })
     };
-    Ok(Answer::table(BROKERS, metadata.brokers.iter().map(item).collect()))
+    Ok(Answer::table(BROKERS, brokers.iter().map(item).collect()))
 }
 
 const DISKS: &[Column] = &[

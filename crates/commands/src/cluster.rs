@@ -4,13 +4,13 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use client::Topics;
 use client::admin::quorum;
-use client::{Metadata, Topics};
 use serde_json::{Value, json};
-use tokio::time::Instant;
 
 use super::common::{Common, Session};
 use super::controllers;
+use super::doctor::cluster_health;
 use super::ui::{Answer, Column, Failure, col, escape};
 use super::words::{iso, parse_span, plural};
 
@@ -18,7 +18,7 @@ use super::words::{iso, parse_span, plural};
 pub(crate) enum ClusterVerb {
     /// Show what the cluster is made of
     Info(PlainArgs),
-    /// Say whether every partition has its leader and all replicas: exit code 0 or 1
+    /// Check that all controllers, brokers, replicas and disks work: exit code 0 or 1
     #[command(
         after_help = "Examples:\n  ottla cluster health\n  ottla cluster health --wait 2m      after a restart"
     )]
@@ -48,7 +48,7 @@ pub(crate) struct PlainArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct HealthArgs {
-    /// Wait until it is well, at most so long
+    /// Wait up to this long for the cluster to become healthy
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     wait: Option<Duration>,
     #[command(flatten)]
@@ -72,7 +72,7 @@ pub(crate) fn run(verb: ClusterVerb) -> ExitCode {
     match verb {
         ClusterVerb::Info(args) => args.common.run("cluster info", info),
         ClusterVerb::Health(args) => {
-            args.common.clone().run("cluster health", async |s| health(s, args.wait).await)
+            args.common.clone().run("cluster health", async |s| cluster_health(s, args.wait).await)
         }
         ClusterVerb::Quorum(args) => args.common.run("cluster quorum", quorum),
         ClusterVerb::AddController(args) => controllers::run_add(&args),
@@ -107,61 +107,6 @@ async fn info(session: &Session) -> Result<Answer, Failure> {
         "partitions": partitions,
     });
     Ok(Answer::table(INFO, vec![item]).text(text))
-}
-
-/// Partitions without leader, and with fewer replicas in sync than they have.
-pub(crate) fn ailing(metadata: &Metadata) -> (Vec<String>, Vec<String>) {
-    let (mut leaderless, mut behind) = (Vec::new(), Vec::new());
-    for topic in &metadata.topics {
-        for partition in &topic.partitions {
-            let name = format!("{}-{}", topic.name, partition.index);
-            if partition.leader.is_none() {
-                leaderless.push(name);
-            } else if partition.isr.len() < partition.replicas.len() {
-                behind.push(name);
-            }
-        }
-    }
-    (leaderless, behind)
-}
-
-const HEALTH: &[Column] = &[col("HEALTHY", "healthy")];
-
-async fn health(session: &Session, wait: Option<Duration>) -> Result<Answer, Failure> {
-    const PAUSE: Duration = Duration::from_millis(500);
-    let deadline = wait.map(|wait| Instant::now() + wait);
-    let is_over = || deadline.is_none_or(|deadline| Instant::now() > deadline);
-    loop {
-        let metadata = match session.cluster.metadata(Topics::All).await {
-            Err(_) if !is_over() => {
-                tokio::time::sleep(PAUSE).await;
-                continue;
-            }
-            metadata => metadata?,
-        };
-        let (leaderless, behind) = ailing(&metadata);
-        let is_well = leaderless.is_empty() && behind.is_empty();
-        if !is_well && !is_over() {
-            tokio::time::sleep(PAUSE).await;
-            continue;
-        }
-        let mut text = if is_well { "healthy: ".to_owned() } else { "not healthy: ".to_owned() };
-        text.push_str(&plural(metadata.brokers.len(), "broker"));
-        for (names, what) in [(&leaderless, "without a leader"), (&behind, "with replicas missing")] {
-            if !names.is_empty() {
-                let shown = names.iter().take(5).map(String::as_str).collect::<Vec<_>>().join(", ");
-                text.push_str(&format!("; {} {what}: {shown}", plural(names.len(), "partition")));
-            }
-        }
-        text.push('\n');
-        let item = json!({
-            "healthy": is_well,
-            "brokers": metadata.brokers.len(),
-            "without_leader": leaderless,
-            "under_replicated": behind,
-        });
-        return Ok(Answer::table(HEALTH, vec![item]).text(text).bad_if(!is_well));
-    }
 }
 
 const QUORUM: &[Column] = &[

@@ -1,35 +1,33 @@
-//! `ottla doctor`: what is wrong with a cluster or about to be, and the command that mends it.
-
-mod disks;
-mod finding;
-mod groups;
-mod reach;
-mod replicas;
+//! `ottla doctor` and `ottla cluster health`: the checks of the `health` crate on the command line.
 
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::Args;
-use client::Topics;
-use serde_json::Value;
+use client::{ClientError, Cluster};
+use health::{Finding, Snapshot};
+use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use super::common::{Common, Session};
 use super::ui::{Answer, Column, Failure, col, escape};
 use super::words::plural;
-use finding::{Finding, Severity};
 
-const HELP: &str = "It looks at: listeners that clients are told of, certificates, disks, partitions without leader or with\n\
-    replicas missing, min.insync.replicas, Kafka's own topics, the controllers, groups that stand still, transactions that hang.\n\n\
-    Exit code 1 if something is wrong; what is only about to be does not count.";
+const HELP: &str = "Checks controllers, brokers, partitions, disks, listeners, certificates, topic settings, groups and transactions.\n\n\
+    The exit code is 1 if something has failed. Warnings do not change it.";
+/// A node that takes longer to answer a small request is reported as unresponsive.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Args, Debug)]
-#[command(about = "Say what is wrong with a cluster or about to be, and what mends it", after_help = HELP)]
+#[command(about = "Find problems in a cluster, and show how to fix them", after_help = HELP)]
 pub(crate) struct DoctorArgs {
     #[command(flatten)]
     common: Common,
 }
 
 pub(crate) fn run(args: &DoctorArgs) -> ExitCode {
-    args.common.clone().run("doctor", examine)
+    args.common.clone().run("doctor", doctor)
 }
 
 const COLUMNS: &[Column] = &[
@@ -38,36 +36,74 @@ const COLUMNS: &[Column] = &[
     col("FINDING", "finding"),
     col("REMEDY", "remedy"),
 ];
+const HEALTH: &[Column] = &[col("HEALTHY", "healthy")];
 
-async fn examine(session: &Session) -> Result<Answer, Failure> {
-    let metadata = session.cluster.metadata(Topics::All).await?;
-    let mut findings = reach::examine(session, &metadata).await;
-    findings.extend(disks::examine(session).await);
-    findings.extend(replicas::examine(session, &metadata).await);
-    findings.extend(groups::examine(session).await);
-    findings.sort_by_key(|finding| finding.severity);
-    let is_wrong = findings.iter().any(|finding| finding.severity == Severity::Wrong);
-    let mut text = String::new();
-    for finding in &findings {
-        text.push_str(&format!(
-            "{}  {}: {}\n",
-            finding.severity.mark(),
-            escape(&finding.subject),
-            escape(&finding.what)
-        ));
-        if !finding.remedy.is_empty() {
-            text.push_str(&format!("         {}\n", escape(&finding.remedy)));
+async fn doctor(session: &Session) -> Result<Answer, Failure> {
+    let snapshot = collect(session).await?;
+    let findings = health::inspect(&session.cluster, &snapshot, PROBE_TIMEOUT).await;
+    let mut text: String = findings.iter().map(lines).collect();
+    let verdict = match findings.len() {
+        0 => "All is well".to_owned(),
+        count => plural(count, "finding"),
+    };
+    let brokers = plural(snapshot.metadata.brokers.len(), "broker");
+    let topics = plural(snapshot.metadata.topics.len(), "topic");
+    text.push_str(&format!("{verdict}: checked {brokers} and {topics}.\n"));
+    let has_failed = findings.iter().any(Finding::is_failure);
+    Ok(Answer::table(COLUMNS, findings.iter().map(item).collect()).text(text).bad_if(has_failed))
+}
+
+/// Runs the quick checks, again and again for up to `wait`, until none has failed.
+pub(crate) async fn cluster_health(session: &Session, wait: Option<Duration>) -> Result<Answer, Failure> {
+    let started = Instant::now();
+    loop {
+        let verdict = collect(session).await.map(|snapshot| {
+            let failures = health::evaluate(&snapshot).into_iter().filter(Finding::is_failure);
+            (failures.collect::<Vec<_>>(), snapshot)
+        });
+        let is_healthy = verdict.as_ref().is_ok_and(|(failures, _)| failures.is_empty());
+        if is_healthy || wait.is_none_or(|wait| started.elapsed() > wait) {
+            let (failures, snapshot) = verdict?;
+            return Ok(health_answer(&snapshot, &failures));
         }
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
-    let looked_at = format!(
-        "{} and {} looked at",
-        plural(metadata.brokers.len(), "broker"),
-        plural(metadata.topics.len(), "topic")
-    );
-    text.push_str(&match findings.len() {
-        0 => format!("All is well: {looked_at}.\n"),
-        count => format!("{}: {looked_at}.\n", plural(count, "finding")),
+}
+
+fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Answer {
+    let brokers = snapshot.metadata.brokers.len();
+    let verdict = if failures.is_empty() { "healthy" } else { "not healthy" };
+    let details: String = failures.iter().map(lines).collect();
+    let row = json!({
+        "healthy": failures.is_empty(),
+        "brokers": brokers,
+        "without_leader": health::offline_partitions(snapshot),
+        "under_replicated": health::under_replicated_partitions(snapshot),
+        "findings": failures.iter().map(item).collect::<Value>(),
     });
-    let items: Vec<Value> = findings.iter().map(Finding::item).collect();
-    Ok(Answer::table(COLUMNS, items).text(text).bad_if(is_wrong))
+    let text = format!("{verdict}: {}\n{details}", plural(brokers, "broker"));
+    Answer::table(HEALTH, vec![row]).text(text).bad_if(!failures.is_empty())
+}
+
+async fn collect(session: &Session) -> Result<Snapshot, ClientError> {
+    let controllers = Cluster::new(session.cluster.options().clone());
+    Snapshot::collect(&session.cluster, &controllers, PROBE_TIMEOUT).await
+}
+
+fn severity(finding: &Finding) -> &'static str {
+    if finding.is_failure() { "wrong" } else { "warning" }
+}
+
+fn lines(finding: &Finding) -> String {
+    format!("{:7}  {}\n         {}\n", severity(finding), escape(&finding.message), escape(&finding.remedy))
+}
+
+fn item(finding: &Finding) -> Value {
+    json!({
+        "check": finding.check,
+        "severity": severity(finding),
+        "subject": finding.subject,
+        "finding": finding.message,
+        "remedy": finding.remedy,
+    })
 }

@@ -60,5 +60,3 @@ pub(crate) fn run(verb: GroupVerb) -> ExitCode {
         }
     }
 }
-
-pub(crate) use lag::measure;

@@ -43,11 +43,6 @@ impl Missing {
         self.gaps.iter().any(|(known, _)| known == what)
     }
 
-    /// Returns those of `brokers` that did not respond.
-    pub(crate) fn silent(&self, brokers: &[BrokerId]) -> impl Iterator<Item = BrokerId> {
-        brokers.iter().copied().filter(|broker| self.has(&name(*broker)))
-    }
-
     pub(crate) fn is_empty(&self) -> bool {
         self.gaps.is_empty()
     }

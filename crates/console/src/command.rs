@@ -1,5 +1,7 @@
 //! Builds the shell command that is equivalent to a page.
 
+use client::text::shell_quote;
+
 /// A command line that is safe to paste into a shell, whatever names users have chosen.
 #[derive(Debug)]
 pub(crate) struct Command(String);
@@ -9,13 +11,13 @@ impl Command {
     /// file.
     pub(crate) fn new(tool: &str, bootstrap: &str, needs_login: bool) -> Self {
         let login = if needs_login { " --command-config client.properties" } else { "" };
-        Self(format!("{tool} --bootstrap-server {}{login}", quoted(bootstrap)))
+        Self(format!("{tool} --bootstrap-server {}{login}", shell_quote(bootstrap)))
     }
 
     /// Starts an `ottla` command, for tasks that Kafka's tools handle less well.
     pub(crate) fn of_ottla(verb: &str, bootstrap: &str, needs_login: bool) -> Self {
         let login = if needs_login { " --config client.properties" } else { "" };
-        Self(format!("ottla {verb} --brokers {}{login}", quoted(bootstrap)))
+        Self(format!("ottla {verb} --brokers {}{login}", shell_quote(bootstrap)))
     }
 
     /// Appends trusted text without quoting.
@@ -29,12 +31,12 @@ impl Command {
     /// dash.
     pub(crate) fn argument(self, value: &str) -> Self {
         let separator = if value.starts_with('-') { "-- " } else { "" };
-        self.with(&format!("{separator}{}", quoted(value)))
+        self.with(&format!("{separator}{}", shell_quote(value)))
     }
 
     /// Appends an option with an untrusted value.
     pub(crate) fn option(mut self, name: &str, value: &str) -> Self {
-        self.0.push_str(&format!(" {name} {}", quoted(value)));
+        self.0.push_str(&format!(" {name} {}", shell_quote(value)));
         self
     }
 }
@@ -45,47 +47,12 @@ impl From<Command> for String {
     }
 }
 
-/// Quotes one shell word. Control characters are escaped, because a pasted line feed would run the command.
-pub(crate) fn quoted(word: &str) -> String {
-    let is_plain = |sign: char| sign.is_ascii_alphanumeric() || "._-:/,=@%+".contains(sign);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    if !word.chars().any(char::is_control) {
-        return format!("'{}'", word.replace('\'', r"'\''"));
-    }
-    let mut text = String::from("$'");
-    for sign in word.chars() {
-        match sign {
-            '\'' | '\\' => text.extend(['\\', sign]),
-            sign if sign.is_control() => {
-                let mut buffer = [0; 4];
-                sign.encode_utf8(&mut buffer)
-                    .bytes()
-                    .for_each(|byte| text.push_str(&format!("\\x{byte:02x}")));
-            }
-            sign => text.push(sign),
-        }
-    }
-    text + "'"
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn a_pasted_name_is_one_word_and_runs_nothing() {
-        for (word, expected) in [
-            ("orders", "orders"),
-            ("", "''"),
-            ("a b;$(id)", "'a b;$(id)'"),
-            ("it's", r"'it'\''s'"),
-            ("x\nrm -rf ~\n'", r"$'x\x0arm -rf ~\x0a\''"),
-            ("\u{9b}1m", r"$'\xc2\x9b1m'"),
-        ] {
-            assert_eq!(quoted(word), expected);
-        }
         let command = Command::new("kafka-topics.sh", "localhost:9092", true)
             .with("--describe")
             .option("--topic", "a b");

@@ -5,7 +5,6 @@ pub(crate) mod brokers;
 pub(crate) mod configs;
 pub(crate) mod create;
 pub(crate) mod groups;
-pub(crate) mod health;
 pub(crate) mod log_dirs;
 pub(crate) mod messages;
 pub(crate) mod overview;

@@ -12,7 +12,6 @@ use crate::user::User;
 
 #[derive(Debug, Default)]
 pub(crate) struct Topology {
-    pub(crate) cluster_id: String,
     /// Those that are alive, as far as the one knows that was asked.
     pub(crate) brokers: Vec<BrokerId>,
     pub(crate) topics: BTreeMap<String, Topic>,
@@ -61,7 +60,6 @@ impl Topology {
 
     pub(crate) fn from_response(response: MetadataResponse) -> Self {
         let mut topology = Self {
-            cluster_id: response.cluster_id.map(|id| id.to_string()).unwrap_or_default(),
             brokers: response.brokers.iter().map(|broker| BrokerId(broker.node_id)).collect(),
             ..Self::default()
         };

@@ -29,6 +29,7 @@ mod log_dirs;
 pub(crate) mod log_life;
 pub mod markers;
 pub(crate) mod memory;
+mod node_report;
 pub(crate) mod observer;
 mod own_address;
 pub mod peers;

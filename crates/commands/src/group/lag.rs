@@ -4,14 +4,11 @@
 //! two looks: what it reads in that time, less what is written.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use client::admin::groups;
-use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::{ClientError, Cluster, Reader, ReaderOptions, now_ms};
-use model::ErrorCode;
+use client::lag::{GroupLag, PartitionLag, measure};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
@@ -62,86 +59,6 @@ const PARTITIONS: &[Column] = &[
     col("LAG", "lag"),
     col("BEHIND", "behind"),
 ];
-
-/// One partition, as a group has read it.
-#[derive(Clone, Debug)]
-pub(crate) struct PartitionLag {
-    topic: String,
-    partition: i32,
-    committed: i64,
-    end: i64,
-    /// How old the next record to read is.
-    behind_ms: i64,
-}
-
-#[derive(Clone, Debug, Default)]
-pub(crate) struct GroupLag {
-    partitions: Vec<PartitionLag>,
-}
-
-impl PartitionLag {
-    fn lag(&self) -> i64 {
-        (self.end - self.committed).max(0)
-    }
-}
-
-impl GroupLag {
-    pub(crate) fn records(&self) -> i64 {
-        self.partitions.iter().map(PartitionLag::lag).sum()
-    }
-
-    pub(crate) fn seconds(&self) -> u64 {
-        let behind = self.partitions.iter().map(|partition| partition.behind_ms).max().unwrap_or(0);
-        behind.unsigned_abs() / 1_000
-    }
-
-    fn sum(&self, of: fn(&PartitionLag) -> i64) -> i64 {
-        self.partitions.iter().map(of).sum()
-    }
-}
-
-/// Where the group stands now.
-pub(crate) async fn measure(cluster: &Arc<Cluster>, group: &str) -> Result<GroupLag, ClientError> {
-    let committed = groups::offsets(cluster, group).await?;
-    let wanted = committed.iter().map(|found| Wanted::new(&found.topic, found.partition, OffsetSpec::Latest));
-    let listed = offsets::list(cluster, &wanted.collect::<Vec<_>>(), false).await?;
-    let mut partitions = Vec::new();
-    for (found, (_, end)) in committed.into_iter().zip(listed) {
-        // Topics that are gone leave their offsets behind for a while.
-        if end.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::UnknownTopicOrPartition)) {
-            continue;
-        }
-        let end = end?;
-        let (topic, partition, committed) = (found.topic, found.partition, found.offset);
-        partitions.push(PartitionLag { topic, partition, committed, end: end.offset, behind_ms: 0 });
-    }
-    let ages = ages(cluster, &partitions).await?;
-    for partition in &mut partitions {
-        partition.behind_ms = ages.get(&(partition.topic.clone(), partition.partition)).copied().unwrap_or(0);
-    }
-    Ok(GroupLag { partitions })
-}
-
-/// How old the first record is that comes next in each partition.
-async fn ages(
-    cluster: &Arc<Cluster>,
-    partitions: &[PartitionLag],
-) -> Result<BTreeMap<(String, i32), i64>, ClientError> {
-    let options = ReaderOptions { partition_bytes_max: 1, ..ReaderOptions::default() };
-    let mut reader = Reader::new(Arc::clone(cluster), options);
-    for partition in partitions.iter().filter(|partition| partition.lag() > 0) {
-        reader.add(&partition.topic, partition.partition, partition.committed, Some(partition.end));
-    }
-    let (now, mut ages) = (now_ms(), BTreeMap::new());
-    while !reader.is_done() {
-        for record in reader.next().await? {
-            reader.remove(&record.topic, record.partition);
-            let age = if record.timestamp < 0 { 0 } else { (now - record.timestamp).max(0) };
-            ages.entry((record.topic.to_string(), record.partition)).or_insert(age);
-        }
-    }
-    Ok(ages)
-}
 
 pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Answer, Failure> {
     let cluster = &session.cluster;

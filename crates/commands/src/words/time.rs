@@ -118,20 +118,6 @@ pub(crate) fn iso(ms: i64) -> String {
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z")
 }
 
-/// `45s`, `3m20s`, `2h5m`, `3d4h`.
-pub(crate) fn span(seconds: u64) -> String {
-    let two = |big: u64, unit: &str, small: u64, small_unit: &str| match small {
-        0 => format!("{big}{unit}"),
-        small => format!("{big}{unit}{small}{small_unit}"),
-    };
-    match seconds {
-        0..60 => format!("{seconds}s"),
-        60..3_600 => two(seconds / 60, "m", seconds % 60, "s"),
-        3_600..86_400 => two(seconds / 3_600, "h", seconds / 60 % 60, "m"),
-        _ => two(seconds / 86_400, "d", seconds / 3_600 % 24, "h"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -171,6 +157,5 @@ mod tests {
         for text in ["", "s", "5y", "-5m", "99999999999999w"] {
             assert!(parse_span(text).is_err(), "{text}");
         }
-        assert_eq!([span(59), span(200), span(7_500), span(273_600)], ["59s", "3m20s", "2h5m", "3d4h"]);
     }
 }

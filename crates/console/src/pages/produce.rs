@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use client::producer::partition_of;
+use client::text::shell_quote;
 use model::{BatchBuilder, ErrorCode};
 use protocol::Records;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
@@ -10,7 +11,6 @@ use serde_json::json;
 
 use crate::answer::{Failure, Page, refused};
 use crate::ask::Missing;
-use crate::command::quoted;
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -99,7 +99,7 @@ fn command(user: &User, topic: &str, draft: &Draft) -> String {
         None => (value.to_owned(), tool),
     };
     let tool = if draft.value.is_none() { tool.with("--reader-property null.marker=NULL") } else { tool };
-    format!("printf '%s\\n' {} | {}", quoted(&line), String::from(tool))
+    format!("printf '%s\\n' {} | {}", shell_quote(&line), String::from(tool))
 }
 
 #[cfg(test)]

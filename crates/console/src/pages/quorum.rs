@@ -36,11 +36,6 @@ pub(crate) async fn quorum(user: &User) -> Result<(ResponsePartitionData, Vec<No
     Ok((partition, response.nodes))
 }
 
-/// Returns each voter's ID and the milliseconds since it was last caught up with the leader.
-pub(crate) fn voters(quorum: &ResponsePartitionData, now: i64) -> Vec<(i32, i64)> {
-    quorum.current_voters.iter().map(|voter| (voter.replica_id, behind_ms(quorum, voter, now))).collect()
-}
-
 /// Returns a replica's lag in milliseconds, which is 0 for the leader. A replica that the current leader has
 /// never heard from has no timestamp, and counts as far behind.
 fn behind_ms(quorum: &ResponsePartitionData, replica: &ReplicaState, now: i64) -> i64 {

@@ -2,11 +2,14 @@
 //!
 //! Version 3 added a top-level error, 4 (KIP-827) total and usable bytes of the volume, 5 (KIP-1066) whether the
 //! directory is cordoned. The copy of a log that moves is marked, with how far it is behind. A directory that failed is reported with KAFKA_STORAGE_ERROR.
+//!
+//! A private tagged field asks for the broker's own health findings as well.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
+use health::NODE_REPORT_TAG;
 use indexmap::IndexSet;
 use model::{ErrorCode, Millis, Offset};
 use protocol::messages::describe_log_dirs::{
@@ -37,7 +40,12 @@ pub(super) fn handle(context: &RequestContext, request: DescribeLogDirsRequest) 
         let topics = placed.remove(dir.path()).unwrap_or_default();
         describe(dir, topics)
     });
-    DescribeLogDirsResponse { results: results.collect(), ..DescribeLogDirsResponse::default() }
+    let mut response =
+        DescribeLogDirsResponse { results: results.collect(), ..DescribeLogDirsResponse::default() };
+    if request.unknown_tags.get(NODE_REPORT_TAG).is_some() {
+        response.unknown_tags.push(NODE_REPORT_TAG, context.broker.node_report().encode());
+    }
+    response
 }
 
 /// Distinct partition indexes by topic name, in the order of the request.

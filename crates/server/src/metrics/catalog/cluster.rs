@@ -45,6 +45,8 @@ metrics! {
     RAFT_HIGH_WATERMARK = Gauge "kafka_server_raftmetrics_high_watermark" [];
     /// Offset behind the last metadata record that is written.
     RAFT_LOG_END = Gauge "kafka_server_raftmetrics_log_end_offset" [];
+    /// Voters that the active controller has not heard from for 10 seconds. 0 on other nodes.
+    UNAVAILABLE_VOTERS = Gauge "ottla_quorum_unavailable_voters" [];
     /// Always 1, with what this node is in the metadata quorum.
     RAFT_STATE = Gauge "kafka_server_raftmetrics_current_state" ["current_state"];
     /// Whom this node has voted for, or follows; -1 for nobody.

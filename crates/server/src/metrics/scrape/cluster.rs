@@ -70,7 +70,12 @@ fn collect_quorum(broker: &Broker, memory: &mut Memory, now: Monotonic, families
     if let Some((_, epoch)) = leader {
         families.set(catalog::RAFT_EPOCH, &[], epoch.0);
     }
-    let is_leader = controller.describe_quorum().is_some();
+    let quorum = controller.describe_quorum();
+    let is_leader = quorum.is_some();
+    let voters = quorum.iter().flat_map(|quorum| &quorum.voters);
+    let silent =
+        voters.filter(|voter| now.0.saturating_sub(voter.last_fetch.0) > health::VOTER_SILENCE_MAX_MS);
+    families.set(catalog::UNAVAILABLE_VOTERS, &[], silent.count());
     families.set(catalog::RAFT_STATE, &[if is_leader { "leader" } else { "follower" }], 1);
     // What this node has applied is committed.
     let applied = Offset(broker.image().offset().0 + 1);

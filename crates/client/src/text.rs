@@ -1,0 +1,106 @@
+//! Formats numbers, sizes, durations and shell words for messages.
+
+/// Formats a number with thousands separators: `12,345`.
+#[must_use]
+pub fn count(number: u64) -> String {
+    let digits = number.to_string();
+    let mut text = String::new();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// Formats a size in binary units: `1.5 MiB`.
+#[must_use]
+pub fn size(bytes: u64) -> String {
+    const UNITS: [&str; 5] = ["KiB", "MiB", "GiB", "TiB", "PiB"];
+    if bytes < 1024 {
+        return format!("{bytes} B");
+    }
+    let mut value = bytes as f64 / 1024.0;
+    let mut unit = 0;
+    while value >= 1024.0 && unit + 1 < UNITS.len() {
+        value /= 1024.0;
+        unit += 1;
+    }
+    format!("{value:.1} {}", UNITS[unit])
+}
+
+/// Formats a count with a regular noun: `1 topic`, `2 topics`.
+#[must_use]
+pub fn plural(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Formats a duration in its two largest units: `45s`, `3m20s`, `2h5m`, `3d4h`.
+#[must_use]
+pub fn span(seconds: u64) -> String {
+    let two = |big: u64, unit: &str, small: u64, small_unit: &str| match small {
+        0 => format!("{big}{unit}"),
+        small => format!("{big}{unit}{small}{small_unit}"),
+    };
+    match seconds {
+        0..60 => format!("{seconds}s"),
+        60..3_600 => two(seconds / 60, "m", seconds % 60, "s"),
+        3_600..86_400 => two(seconds / 3_600, "h", seconds / 60 % 60, "m"),
+        _ => two(seconds / 86_400, "d", seconds / 3_600 % 24, "h"),
+    }
+}
+
+/// Quotes `word` as one shell word. Control characters are escaped, because a pasted line feed would run the command.
+#[must_use]
+pub fn shell_quote(word: &str) -> String {
+    let is_plain = |character: char| character.is_ascii_alphanumeric() || "._-:/,=@%+".contains(character);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        return word.to_owned();
+    }
+    if !word.chars().any(char::is_control) {
+        return format!("'{}'", word.replace('\'', r"'\''"));
+    }
+    let mut text = String::from("$'");
+    for character in word.chars() {
+        match character {
+            '\'' | '\\' => text.extend(['\\', character]),
+            character if character.is_control() => {
+                let mut buffer = [0; 4];
+                character
+                    .encode_utf8(&mut buffer)
+                    .bytes()
+                    .for_each(|byte| text.push_str(&format!("\\x{byte:02x}")));
+            }
+            character => text.push(character),
+        }
+    }
+    text + "'"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_formatted_for_people() {
+        assert_eq!([count(7), count(1_234), count(1_234_567)], ["7", "1,234", "1,234,567"]);
+        assert_eq!([size(1_023), size(1_536), size(5 << 30)], ["1023 B", "1.5 KiB", "5.0 GiB"]);
+        assert_eq!([plural(1, "topic"), plural(0, "topic")], ["1 topic", "0 topics"]);
+        assert_eq!([span(59), span(200), span(7_500), span(273_600)], ["59s", "3m20s", "2h5m", "3d4h"]);
+    }
+
+    #[test]
+    fn a_quoted_name_is_one_word_and_runs_nothing() {
+        for (word, expected) in [
+            ("orders", "orders"),
+            ("", "''"),
+            ("a b;$(id)", "'a b;$(id)'"),
+            ("it's", r"'it'\''s'"),
+            ("x\nrm -rf ~\n'", r"$'x\x0arm -rf ~\x0a\''"),
+            ("\u{9b}1m", r"$'\xc2\x9b1m'"),
+        ] {
+            assert_eq!(shell_quote(word), expected);
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! The table of all checks. Upper-case words in a remedy are placeholders that a finding fills where it can.
+
+use crate::finding::{Alert, Area, Check, Severity};
+
+/// Declares checks: `CONSTANT = "Name", Severity, Area, "remedy"`, then optionally `alert("PromQL", "pending", "summary")`.
+macro_rules! checks {
+    ($($constant:ident = $name:literal, $severity:ident, $area:ident, $remedy:literal
+       $(, alert($expression:literal, $pending:literal, $summary:literal))?;)*) => {
+        $(pub const $constant: &Check = &Check {
+            name: $name,
+            severity: Severity::$severity,
+            area: Area::$area,
+            remedy: $remedy,
+            alert: checks!(@alert $($expression, $pending, $summary)?),
+        };)*
+        /// Every check, in the order of the documentation.
+        pub const ALL: &[&Check] = &[$($constant),*];
+    };
+    (@alert) => { None };
+    (@alert $expression:literal, $pending:literal, $summary:literal) => {
+        Some(Alert { expression: $expression, pending: $pending, summary: $summary })
+    };
+}
+
+checks! {
+    NO_ACTIVE_CONTROLLER = "KafkaNoActiveController", Critical, Controllers,
+        "Start controllers until a majority runs. If a majority has lost its disks, run `ottla storage recover-quorum` on a survivor.",
+        alert(
+            "sum by (kafka_cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1",
+            "1m",
+            "Cluster {{ $labels.kafka_cluster }} has {{ $value }} active controllers"
+        );
+    CONTROLLER_DOWN = "KafkaControllerDown", Degraded, Controllers,
+        "Start the controller; `ottla cluster quorum` shows its progress. If it is gone for good, run `ottla cluster remove-controller ID`.",
+        alert(
+            "sum by (kafka_cluster) (ottla_quorum_unavailable_voters) > 0",
+            "5m",
+            "{{ $value }} controllers of cluster {{ $labels.kafka_cluster }} do not follow the active one"
+        );
+    SPLIT_CLUSTER = "KafkaSplitCluster", Critical, Controllers,
+        "Correct the bootstrap list. If these nodes were meant to form one cluster, keep the one with your data and add the others to it with empty disks.";
+
+    BROKER_DOWN = "KafkaBrokerFenced", Degraded, Brokers,
+        "Start the broker. If it is gone for good, run `ottla broker drain ID --wait` and `ottla broker forget ID`.",
+        alert(
+            "sum by (kafka_cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0",
+            "5m",
+            "{{ $value }} registered brokers are down"
+        );
+    BROKER_UNREACHABLE = "KafkaNotScraped", Critical, Brokers,
+        "Start the node if it is down. If it runs, check the network and its advertised.listeners.",
+        alert("up{job=~\"kafka.*\"} == 0", "3m", "{{ $labels.instance }} does not respond");
+    WRONG_ADDRESS = "KafkaWrongAddress", Critical, Brokers,
+        "Correct the DNS record or the broker's advertised.listeners.";
+    LOOPBACK_ADDRESS = "KafkaLoopbackAddress", Warning, Brokers,
+        "Set the broker's advertised.listeners to an address that its clients can reach.";
+    CLOCK_SKEW = "KafkaClockSkew", Warning, Brokers,
+        "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them.";
+
+    PARTITIONS_OFFLINE = "KafkaPartitionsOffline", Critical, Partitions,
+        "Start the brokers that `ottla partition list --ailing` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records.",
+        alert(
+            "sum by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0",
+            "1m",
+            "{{ $value }} partitions have no leader"
+        );
+    UNDER_MIN_ISR = "KafkaWritesRefused", Critical, Partitions,
+        "Start the missing brokers, or accept fewer replicas with `ottla config set topic:TOPIC min.insync.replicas=COUNT`.",
+        alert(
+            "kafka_server_replicamanager_underminisrpartitioncount > 0",
+            "1m",
+            "{{ $value }} partitions of {{ $labels.instance }} are below min.insync.replicas and refuse acks=all"
+        );
+    UNDER_REPLICATED = "KafkaUnderReplicated", Degraded, Partitions,
+        "Look for a broker that is down, slow or out of disk space; `ottla partition list --ailing` names the replicas.",
+        alert(
+            "kafka_server_replicamanager_underreplicatedpartitions > 0",
+            "10m",
+            "{{ $value }} partitions of {{ $labels.instance }} are under-replicated"
+        );
+    UNCLEAN_ELECTION = "KafkaRecordsMayBeLost", Critical, Partitions,
+        "Have producers resend their recent records to the partitions that the controller's log names, and set unclean.leader.election.enable=false.",
+        alert(
+            "increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0",
+            "0m",
+            "An out-of-sync replica was elected leader"
+        );
+    ISR_FLAPPING = "KafkaInSyncReplicasFlap", Warning, Partitions,
+        "Check the network, disks and load of the followers that the leader's log names.",
+        alert(
+            "changes(kafka_server_replicamanager_isrshrinks_total[30m]) > 10",
+            "0m",
+            "Replicas repeatedly leave the ISRs of {{ $labels.instance }}"
+        );
+    RACK_VIOLATION = "KafkaRackViolation", Warning, Partitions,
+        "Move a replica to an unused rack with `ottla partition move`.";
+    MIN_ISR_TOO_HIGH = "KafkaMinIsrTooHigh", Warning, Partitions,
+        "Add a replica with `ottla partition move`, or run `ottla config set topic:TOPIC min.insync.replicas=COUNT`.";
+    INTERNAL_TOPIC_REPLICAS = "KafkaInternalTopicReplicas", Warning, Partitions,
+        "Add replicas with `ottla partition move TOPIC --to BROKERS`.";
+
+    LOG_DIR_OFFLINE = "KafkaLogDirectoryOffline", Critical, Disks,
+        "Find the disk error in the broker's log, repair or replace the disk, and restart the broker.",
+        alert(
+            "kafka_log_logmanager_offlinelogdirectorycount > 0",
+            "0m",
+            "{{ $value }} log directories of {{ $labels.instance }} are offline"
+        );
+    DISK_FULL = "KafkaDiskRefusesRecords", Critical, Disks,
+        "Enlarge the volume, or free space with `ottla topic trim TOPIC --before '7d ago'`. Writes resume without a restart.",
+        alert(
+            "ottla_log_dir_refuses_records > 0",
+            "0m",
+            "{{ $labels.log_dir }} of {{ $labels.instance }} is full or read-only"
+        );
+    DISK_SPACE_LOW = "KafkaDiskFillsUp", Warning, Disks,
+        "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`.",
+        alert(
+            "ottla_log_dir_free_bytes / ottla_log_dir_size_bytes < 0.1 or (ottla_log_dir_free_bytes / ottla_log_dir_size_bytes < 0.4 and predict_linear(ottla_log_dir_free_bytes[6h], 24 * 3600) < 0)",
+            "30m",
+            "{{ $labels.log_dir }} of {{ $labels.instance }} is almost full, or will be within a day"
+        );
+    COMPACTION_FAILED = "KafkaLogsNotCompacted", Warning, Disks,
+        "Search the broker's log for `not compacted`, remove the cause, and restart the broker.",
+        alert(
+            "sum by (instance) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0",
+            "15m",
+            "{{ $value }} logs of {{ $labels.instance }} cannot be compacted and keep growing"
+        );
+
+    GROUP_BEHIND = "KafkaGroupFarBehind", Warning, Clients,
+        "Add consumers, or find what slows them down; `ottla group lag GROUP --partitions --sample 10s` shows their rate.",
+        alert(
+            "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds) > 600",
+            "10m",
+            "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
+        );
+    GROUP_STALLED = "KafkaGroupStandsStill", Degraded, Clients,
+        "Look for a record that its consumers fail on; `ottla group describe GROUP` shows who reads each partition.",
+        alert(
+            "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0",
+            "15m",
+            "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }} and commits nothing"
+        );
+    GROUP_ABANDONED = "KafkaGroupAbandoned", Warning, Clients,
+        "Start its consumers, or run `ottla group delete GROUP` if it is no longer needed.";
+    TRANSACTION_HANGING = "KafkaTransactionOpen", Degraded, Clients,
+        "If its producer is gone, run `ottla txn abort TOPIC --producer ID`; `ottla txn list` shows open transactions.",
+        alert(
+            "kafka_server_transaction_coordinator_metrics_active_transaction_total_time_max > 900000",
+            "5m",
+            "A transaction has been open for over 15 minutes and blocks read_committed consumers"
+        );
+    AUTHENTICATION_FAILURES = "KafkaLoginsFail", Warning, Clients,
+        "The broker's log names each client and the reason.",
+        alert(
+            "rate(kafka_server_socket_server_metrics_failed_authentication_total[10m]) > 0.1",
+            "10m",
+            "Clients fail to authenticate on listener {{ $labels.listener }} of {{ $labels.instance }}"
+        );
+    CERTIFICATE_EXPIRING = "KafkaCertificateEnds", Warning, Clients,
+        "Replace the file that ssl.keystore.location names. Ottla reloads it without a restart.",
+        alert(
+            "ottla_certificate_expiry_timestamp_seconds - time() < 30 * 24 * 3600",
+            "1h",
+            "The certificate of listener {{ $labels.listener }} expires in {{ $value | humanizeDuration }}"
+        );
+
+    BROKER_BUSY = "KafkaBrokerBusy", Warning, Load,
+        "Add brokers, and run `ottla partition balance`.",
+        alert(
+            "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.1",
+            "15m",
+            "The threads of {{ $labels.instance }} are over 90 % busy"
+        );
+    FILE_DESCRIPTORS_LOW = "KafkaFilesRunOut", Warning, Load,
+        "Raise the limit (LimitNOFILE in systemd, or ulimit -n), or reduce the broker's partitions and connections.",
+        alert(
+            "process_open_fds{job=~\"kafka.*\"} / process_max_fds > 0.85",
+            "10m",
+            "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+        );
+    CHECK_SKIPPED = "KafkaCheckSkipped", Warning, Load,
+        "Fix the other findings first. A complete check needs the Describe permission on the cluster.";
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::ALL;
+
+    #[test]
+    fn every_check_has_a_unique_name_and_is_documented() {
+        let page = include_str!("../../../docs/health.md");
+        assert_eq!(ALL.iter().map(|check| check.name).collect::<BTreeSet<_>>().len(), ALL.len());
+        for check in ALL {
+            let severity = format!("{:?}", check.severity).to_lowercase();
+            let row = format!("| `{}` | {severity} |", check.name);
+            assert!(page.contains(&row), "docs/health.md lacks the row {row}");
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! A check, and a finding that it produces.
+
+use serde::{Deserialize, Serialize};
+
+/// How urgent a finding is. Sorts the most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Severity {
+    /// Clients or administrators get errors now.
+    Critical,
+    /// A component has failed, and the cluster works with less redundancy.
+    Degraded,
+    /// Nothing has failed, but something needs attention.
+    Warning,
+}
+
+/// The part of a cluster that a check is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Area {
+    Controllers,
+    Brokers,
+    Partitions,
+    Disks,
+    Clients,
+    Load,
+}
+
+/// One condition that an operator must know about.
+#[derive(Debug)]
+pub struct Check {
+    /// Identifier in JSON output, and the name of the alert.
+    pub name: &'static str,
+    pub severity: Severity,
+    pub area: Area,
+    pub remedy: &'static str,
+    /// `None` if no metric shows the condition.
+    pub(crate) alert: Option<Alert>,
+}
+
+/// How Prometheus detects a check's condition.
+#[derive(Debug)]
+pub(crate) struct Alert {
+    pub(crate) expression: &'static str,
+    /// How long the expression must hold before the alert fires.
+    pub(crate) pending: &'static str,
+    pub(crate) summary: &'static str,
+}
+
+/// A failed check. It is self-contained, so that a client can show the findings of a newer broker.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    pub check: String,
+    pub severity: Severity,
+    pub area: Area,
+    /// The affected resource, such as `broker 3` or a topic name.
+    pub subject: String,
+    /// A sentence that can be read without the subject. It may contain names that clients chose.
+    pub message: String,
+    pub remedy: String,
+}
+
+impl Check {
+    /// Creates a finding with this check's severity and remedy.
+    #[must_use]
+    pub fn finding(&self, subject: impl Into<String>, message: impl Into<String>) -> Finding {
+        Finding {
+            check: self.name.to_owned(),
+            severity: self.severity,
+            area: self.area,
+            subject: subject.into(),
+            message: message.into(),
+            remedy: self.remedy.to_owned(),
+        }
+    }
+}
+
+impl Finding {
+    /// Returns whether the finding makes the cluster unhealthy. A warning does not.
+    #[must_use]
+    pub fn is_failure(&self) -> bool {
+        self.severity != Severity::Warning
+    }
+
+    /// Fills a placeholder of the remedy's command, such as `TOPIC`. The value is quoted for a shell.
+    #[must_use]
+    pub fn with(mut self, placeholder: &str, value: impl std::fmt::Display) -> Self {
+        self.remedy = self.remedy.replace(placeholder, &client::text::shell_quote(&value.to_string()));
+        self
+    }
+}

@@ -1,0 +1,26 @@
+//! Turns a [`Snapshot`] into findings. Pure.
+
+mod nodes;
+mod partitions;
+#[cfg(test)]
+mod tests;
+
+pub use nodes::VOTER_SILENCE_MAX_MS;
+pub(crate) use partitions::topic_settings;
+pub use partitions::{offline_partitions, under_replicated_partitions};
+
+use crate::finding::Finding;
+use crate::snapshot::Snapshot;
+
+/// Returns the findings about controllers, brokers, partitions and disks, the most urgent first.
+#[must_use]
+pub fn evaluate(snapshot: &Snapshot) -> Vec<Finding> {
+    let mut findings = nodes::controllers(snapshot);
+    findings.extend(nodes::brokers(snapshot));
+    findings.extend(partitions::availability(snapshot));
+    findings.extend(partitions::racks(snapshot));
+    findings.extend(nodes::disks(snapshot));
+    findings.extend(nodes::clock_skew(snapshot));
+    findings.sort_by_key(|finding| finding.severity);
+    findings
+}

@@ -1,0 +1,113 @@
+//! Rules about controllers, brokers and their disks.
+
+use std::collections::BTreeSet;
+
+use client::text::{size, span};
+use model::BrokerId;
+use protocol::messages::describe_log_dirs::DescribeLogDirsResult;
+use protocol::messages::describe_quorum::ReplicaState;
+
+use crate::checks;
+use crate::finding::Finding;
+use crate::snapshot::{Quorum, Snapshot};
+
+/// A voter that the leader has not heard from for this long counts as down.
+pub const VOTER_SILENCE_MAX_MS: i64 = 10_000;
+const VOTER_LAG_MAX: i64 = 10_000;
+const FREE_PERCENT_MIN: i64 = 10;
+/// Below this, a disk counts as full on a broker that does not report whether it refuses records.
+const FREE_BYTES_MIN: i64 = 1 << 20;
+const CLOCK_SKEW_MAX_MS: i64 = 60_000;
+
+pub(super) fn controllers(snapshot: &Snapshot) -> Vec<Finding> {
+    let state = match &snapshot.quorum {
+        Quorum::Unknown => return Vec::new(),
+        Quorum::Active(state) => state,
+        Quorum::Leaderless => {
+            let message =
+                "There is no active controller: leaders cannot be elected, and topics cannot be changed";
+            return vec![checks::NO_ACTIVE_CONTROLLER.finding("controllers", message)];
+        }
+    };
+    // The leader's own entry carries its current time, so our clock plays no part.
+    let now_ms = state.current_voters.iter().map(|voter| voter.last_fetch_timestamp).max().unwrap_or(-1);
+    let problem = |voter: &ReplicaState| {
+        let lag = state.high_watermark.saturating_sub(voter.log_end_offset);
+        let silence_ms = now_ms.saturating_sub(voter.last_fetch_timestamp);
+        if voter.log_end_offset < 0 || silence_ms > VOTER_SILENCE_MAX_MS {
+            Some("does not respond to the active controller".to_owned())
+        } else {
+            (lag > VOTER_LAG_MAX).then(|| format!("is {lag} metadata records behind"))
+        }
+    };
+    let followers = state.current_voters.iter().filter(|voter| voter.replica_id != state.leader_id);
+    followers
+        .filter_map(|voter| {
+            let message = format!("Controller {} {}", voter.replica_id, problem(voter)?);
+            Some(checks::CONTROLLER_DOWN.finding("controllers", message).with("ID", voter.replica_id))
+        })
+        .collect()
+}
+
+pub(super) fn brokers(snapshot: &Snapshot) -> Vec<Finding> {
+    let metadata = &snapshot.metadata;
+    let alive: BTreeSet<BrokerId> = metadata.brokers.iter().map(|broker| broker.id).collect();
+    // Replica lists also reveal a broker that was unregistered, and work where fenced brokers cannot be listed.
+    let replicas = metadata.topics.iter().flat_map(|topic| &topic.partitions).flat_map(|p| &p.replicas);
+    let down: BTreeSet<&BrokerId> =
+        replicas.chain(&snapshot.fenced).filter(|id| !alive.contains(id)).collect();
+    let mut findings = Vec::new();
+    for id in down {
+        findings
+            .push(checks::BROKER_DOWN.finding(subject(*id), format!("Broker {id} is down")).with("ID", id));
+    }
+    for (id, error) in &snapshot.unreachable {
+        let message = format!("Broker {id} does not respond: {error}");
+        findings.push(checks::BROKER_UNREACHABLE.finding(subject(*id), message));
+    }
+    for (id, report) in snapshot.brokers.iter().filter_map(|(id, state)| Some((*id, state.report.as_ref()?)))
+    {
+        if report.node_id == id.0 {
+            findings.extend(report.findings.iter().cloned());
+        } else {
+            let message = format!("The advertised address of broker {id} leads to broker {}", report.node_id);
+            findings.push(checks::WRONG_ADDRESS.finding(subject(id), message));
+        }
+    }
+    findings
+}
+
+pub(super) fn disks(snapshot: &Snapshot) -> Vec<Finding> {
+    let dirs = snapshot.brokers.iter().flat_map(|(id, state)| {
+        state.log_dirs.iter().filter_map(|dir| disk(*id, dir, state.report.is_some()))
+    });
+    dirs.collect()
+}
+
+fn disk(id: BrokerId, dir: &DescribeLogDirsResult, has_report: bool) -> Option<Finding> {
+    let name = format!("Log directory {} of broker {id}", dir.log_dir);
+    if dir.error_code != 0 {
+        return Some(checks::LOG_DIR_OFFLINE.finding(subject(id), format!("{name} is offline")));
+    }
+    if dir.total_bytes <= 0 || dir.usable_bytes < 0 {
+        return None;
+    }
+    let percent = dir.usable_bytes.saturating_mul(100) / dir.total_bytes;
+    let is_full = !has_report && dir.usable_bytes < FREE_BYTES_MIN;
+    let check = if is_full { checks::DISK_FULL } else { checks::DISK_SPACE_LOW };
+    let message = format!("{name} has {} free ({percent} %)", size(dir.usable_bytes.unsigned_abs()));
+    (percent < FREE_PERCENT_MIN).then(|| check.finding(subject(id), message))
+}
+
+pub(super) fn clock_skew(snapshot: &Snapshot) -> Option<Finding> {
+    let offsets = || snapshot.brokers.iter().filter_map(|(id, state)| Some((state.clock_offset_ms?, *id)));
+    let ((earliest, behind), (latest, ahead)) = (offsets().min()?, offsets().max()?);
+    let skew_ms = latest.saturating_sub(earliest);
+    let skew = span(skew_ms.unsigned_abs() / 1000);
+    let message = format!("The clock of broker {ahead} is {skew} ahead of the clock of broker {behind}");
+    (skew_ms > CLOCK_SKEW_MAX_MS).then(|| checks::CLOCK_SKEW.finding("brokers", message))
+}
+
+fn subject(id: BrokerId) -> String {
+    format!("broker {id}")
+}

@@ -1,0 +1,47 @@
+//! The health checks that need a broker's internal state. Clients get the result through DescribeLogDirs.
+
+use health::{Finding, NodeReport, checks};
+use rustix::process::{Resource, getrlimit};
+
+use super::Broker;
+use crate::clock;
+
+const DESCRIPTOR_PERCENT_MAX: u64 = 85;
+
+impl Broker {
+    /// Runs the local checks. Reads `/proc`, so it must not run on a thread that serves connections.
+    pub(crate) fn node_report(&self) -> NodeReport {
+        let mut findings = self.log_dir_findings();
+        findings.extend(self.descriptor_finding());
+        NodeReport { node_id: self.node_id.0, time_ms: clock::now().0, findings }
+    }
+
+    fn log_dir_findings(&self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for dir in self.log_manager.dirs().iter().filter(|dir| !dir.is_offline()) {
+            let name = format!("Log directory {} of broker {}", dir.path().display(), self.node_id);
+            if dir.refuses_records() {
+                findings
+                    .push(checks::DISK_FULL.finding(self.subject(), format!("{name} is full or read-only")));
+            }
+            let logs = self.log_cleaning.uncleanable(dir.path()).partitions;
+            if logs > 0 {
+                let message = format!("{name} has logs that cannot be compacted ({logs})");
+                findings.push(checks::COMPACTION_FAILED.finding(self.subject(), message));
+            }
+        }
+        findings
+    }
+
+    fn descriptor_finding(&self) -> Option<Finding> {
+        let limit = getrlimit(Resource::Nofile).current?;
+        let open = std::fs::read_dir("/proc/self/fd").ok()?.count() as u64;
+        let message = format!("Broker {} uses {open} of its {limit} file descriptors", self.node_id);
+        (open * 100 > limit.saturating_mul(DESCRIPTOR_PERCENT_MAX))
+            .then(|| checks::FILE_DESCRIPTORS_LOW.finding(self.subject(), message))
+    }
+
+    fn subject(&self) -> String {
+        format!("broker {}", self.node_id)
+    }
+}

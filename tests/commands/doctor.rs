@@ -1,0 +1,98 @@
+//! `ottla doctor` and `ottla cluster health`: real findings, working remedies, and no false alarms.
+
+use serde_json::Value;
+use tests::cluster::Cluster;
+use tests::tool::end;
+use tests::wait::until;
+
+use super::{Setting, command};
+
+fn doctor(brokers: &str) -> (Vec<Value>, Option<i32>) {
+    let finished = command(brokers, &["doctor", "-o", "json"]).run();
+    let answer: Value = serde_json::from_str(&finished.stdout).unwrap_or_else(|_| panic!("{finished}"));
+    let mut findings = answer["items"].as_array().unwrap().clone();
+    // The test machine's disk may really be almost full.
+    findings.retain(|finding| finding["check"] != "KafkaDiskFillsUp");
+    (findings, finished.code)
+}
+
+/// Waits until the doctor reports `check`, and returns the finding and the exit code.
+fn await_finding(brokers: &str, check: &str) -> (Value, Option<i32>) {
+    let mut found = None;
+    until(check, || {
+        let (findings, code) = doctor(brokers);
+        found = findings.into_iter().find(|finding| finding["check"] == check).map(|finding| (finding, code));
+        found.is_some()
+    });
+    found.unwrap()
+}
+
+/// Runs the last command that a finding's remedy names.
+fn apply_remedy(brokers: &str, finding: &Value) {
+    let line = finding["remedy"].as_str().unwrap().rsplit('`').nth(1).unwrap();
+    let arguments: Vec<&str> = line.split(' ').skip(1).chain(["--yes"]).collect();
+    command(brokers, &arguments).succeeds();
+}
+
+#[test]
+fn a_dead_broker_is_named_and_the_remedy_restores_writes() {
+    let mut cluster =
+        Cluster::start(3, &["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300"]);
+    let brokers = cluster.address(1).to_string();
+    let ottla = |arguments: &[&str]| command(&brokers, arguments);
+    ottla(&["topic", "create", "orders", "-r", "3", "--set", "min.insync.replicas=3"]).succeeds();
+    ottla(&["cluster", "health", "--wait", "60s"]).succeeds();
+    await_finding(&brokers, "KafkaMinIsrTooHigh");
+
+    cluster.kill(3);
+    assert_eq!(ottla(&["cluster", "health"]).run().code, Some(1));
+    let (down, code) = await_finding(&brokers, "KafkaBrokerFenced");
+    assert_eq!((&down["finding"], code), (&"Broker 3 is down".into(), Some(1)));
+    let listed: Value = serde_json::from_str(&ottla(&["broker", "list", "-o", "json"]).stdout()).unwrap();
+    assert_eq!((&listed["items"][2]["broker"], &listed["items"][2]["state"]), (&3.into(), &"down".into()));
+    apply_remedy(&brokers, &await_finding(&brokers, "KafkaWritesRefused").0);
+    until("writes succeed", || ottla(&["produce", "orders", "--value", "1"]).run().code == Some(0));
+
+    cluster.restart(3);
+    until("no finding is left", || doctor(&brokers) == (Vec::new(), Some(0)));
+}
+
+#[test]
+fn min_isr_above_the_replication_factor_raises_no_alarm() {
+    let setting = Setting::new(&[]);
+    setting.says(&["topic", "create", "orders", "--set", "min.insync.replicas=2"]);
+    setting.says(&["produce", "orders", "--value", "1"]);
+    assert_eq!(doctor(&setting.address()), (Vec::new(), Some(0)));
+}
+
+#[test]
+fn a_group_without_members_is_a_warning() {
+    let setting = Setting::new(&[]);
+    setting.says(&["topic", "create", "orders"]);
+    setting.says(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
+    setting.says(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
+    let (found, code) = await_finding(&setting.address(), "KafkaGroupAbandoned");
+    assert_eq!(found["subject"], "group billing");
+    assert_eq!(found["finding"], "Group billing is 1 record and 3h behind and has no members");
+    assert_eq!(code, Some(0));
+    apply_remedy(&setting.address(), &found);
+    assert_eq!(doctor(&setting.address()), (Vec::new(), Some(0)));
+}
+
+#[test]
+fn a_group_with_members_that_commits_nothing_has_failed() {
+    let setting = Setting::new(&[]);
+    setting.says(&["topic", "create", "orders", "other"]);
+    setting.says(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
+    setting.says(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
+    let member = setting.tool(&["consume", "other", "--group", "billing", "--follow"]).spawn();
+    assert_eq!(await_finding(&setting.address(), "KafkaGroupStandsStill").1, Some(1));
+    end(member);
+}
+
+#[test]
+fn bootstrap_servers_of_two_clusters_are_reported() {
+    let (one, other) = (Setting::new(&[]), Setting::new(&[]));
+    let (findings, code) = doctor(&format!("{},{}", one.address(), other.address()));
+    assert_eq!((&findings[0]["check"], code), (&"KafkaSplitCluster".into(), Some(1)));
+}
