@@ -1,8 +1,11 @@
 """Produces to partition 0 until its input ends, while brokers come and go, and says of each acknowledged record where it is.
 
 ledger.py BOOTSTRAP TOPIC KEY=VALUE...      prints "OFFSET NUMBER" for each acknowledgement, at once
+
+LEDGER_PAUSE_MS in the environment sets the pause between two records.
 """
 
+import os
 import select
 import sys
 import time
@@ -15,6 +18,7 @@ producer = Producer({
     "enable.idempotence": True, "message.timeout.ms": 300000,
 } | dict(s.split("=", 1) for s in settings))
 outstanding = number = 0
+pause_s = float(os.environ.get("LEDGER_PAUSE_MS", "0.5")) / 1000
 
 
 def delivered(number):
@@ -35,5 +39,5 @@ while not select.select([sys.stdin], [], [], 0)[0]:
         number += 1
         outstanding += 1
     producer.poll(0)
-    time.sleep(0.0005 if outstanding < 500 else 0.01)
+    time.sleep(pause_s if outstanding < 500 else 0.01)
 producer.flush(300)

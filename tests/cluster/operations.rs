@@ -1,0 +1,47 @@
+//! Routine maintenance in a random order, under load. After every step no acknowledged record is lost, full redundancy is back, and
+//! the health checks are silent; during the step they must report the problem.
+//!
+//! By default each operation runs once. A seed decides the order and the nodes:
+//!
+//! ```text
+//! OTTLA_OPERATIONS_SEED=7 OTTLA_OPERATIONS_STEPS=300 cargo test -p tests --test all -- cluster::operations --nocapture
+//! ```
+
+mod ledger;
+mod site;
+mod steps;
+
+use std::time::Instant;
+
+use tests::chance::Chance;
+
+use site::Site;
+use steps::{OPERATIONS, Operation};
+
+const DEFAULT_SEED: u64 = 0x5eed;
+
+#[test]
+#[allow(clippy::disallowed_methods)] // The time is only printed.
+fn routine_operations_lose_nothing_and_health_checks_tell_the_truth() {
+    let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
+    let seed = number("OTTLA_OPERATIONS_SEED").unwrap_or(DEFAULT_SEED);
+    let steps = number("OTTLA_OPERATIONS_STEPS").unwrap_or(OPERATIONS.len() as u64);
+    println!("OTTLA_OPERATIONS_SEED={seed} OTTLA_OPERATIONS_STEPS={steps}");
+    let mut chance = Chance(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
+    let mut site = Site::start();
+    let mut remaining: Vec<Operation> = Vec::new();
+    for step in 1..=steps {
+        if remaining.is_empty() {
+            remaining.extend(OPERATIONS);
+        }
+        let operation = remaining.swap_remove(chance.index(remaining.len()));
+        let mut nodes = [1, 2, 3];
+        nodes.rotate_left(chance.index(3));
+        println!("step {step}: {operation:?} on node {}", nodes[0]);
+        let started = Instant::now();
+        operation.run(&mut site, nodes, &mut chance);
+        site.await_recovery();
+        let records = site.ledger.verify(&site.cluster.bootstrap());
+        println!("step {step}: {records} acknowledged records, none lost, after {:.1?}", started.elapsed());
+    }
+}
