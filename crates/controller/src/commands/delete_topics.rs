@@ -21,6 +21,7 @@ pub(crate) fn decide(
     let mut records: Vec<MetadataRecord> = Vec::new();
     let mut answer = Vec::with_capacity(topics.len());
     let mut seen = BTreeSet::new();
+    let mut kept = image.deleted_topic_count();
     for id in topics {
         let Some(topic) = image.topic_by_id(*id) else {
             answer.push(Err(ErrorCode::UnknownTopicId.into()));
@@ -35,8 +36,8 @@ pub(crate) fn decide(
             continue;
         }
         let delay_ms = rules.topic_rules(image, &topic.name).file_delete_delay_ms;
-        let has_room = image.deleted_topic_count() + records.len() < KEPT_MAX;
-        let until = (delay_ms > 0 && has_room).then(|| Millis(now.0.saturating_add(delay_ms)));
+        let until = (delay_ms > 0 && kept < KEPT_MAX).then(|| Millis(now.0.saturating_add(delay_ms)));
+        kept += usize::from(until.is_some());
         // First: what is configured is kept with the topic.
         records.push(remove_topic(*id, until));
         records.extend(alter_configs::remove_all(image, &ConfigResource::topic(&*topic.name)));

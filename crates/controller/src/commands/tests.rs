@@ -279,6 +279,16 @@ fn deleted_topics_are_gone_and_unknown_ids_are_told() {
 }
 
 #[test]
+fn the_settings_of_deleted_topics_do_not_count_against_the_number_kept() {
+    let mut world = World::with_brokers(&[None]);
+    let configs: Vec<_> = (0..100).map(|key| (format!("k{key}"), Some("1".to_owned()))).collect();
+    let create = |number| NewTopic { configs: configs.clone(), ..topic(&format!("kept{number}"), 1, 1) };
+    let ids: Vec<Uuid> = (0..101).map(|number| world.create(create(number)).unwrap().id).collect();
+    world.run(|image| delete_topics::decide(image, &TestRules, NOW, &ids));
+    assert_eq!(world.image.deleted_topic_count(), 101);
+}
+
+#[test]
 fn a_deleted_topic_comes_back_as_it_was_until_its_time_is_over() {
     let mut world = World::with_brokers(&[None, None]);
     let configs = vec![("k".to_owned(), Some("1".to_owned()))];
