@@ -171,7 +171,7 @@ impl StoreOptions {
 impl fmt::Debug for StoreOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // An address that is refused may have a password in it.
-        let url = self.url.split(['?', '@']).next();
+        let url = self.url.rsplit('@').next().and_then(|rest| rest.split('?').next());
         f.debug_struct("StoreOptions")
             .field("url", &url)
             .field("cluster_id", &self.cluster_id)

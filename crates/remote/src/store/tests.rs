@@ -296,3 +296,9 @@ async fn calls_may_be_spawned() {
     is_send(&store.find_by_timestamp(&partition, &log, 0, Offset(0)));
     is_send(&store.remove_orphans(&partition, |_| true, Millis(0)));
 }
+
+#[test]
+fn debug_output_hides_a_password_in_the_address() {
+    let text = format!("{:?}", StoreOptions::new("s3://user:hunter2@bucket/path?token=hunter2", "cluster"));
+    assert!(text.contains("bucket/path") && !text.contains("hunter2"), "{text}");
+}
