@@ -61,8 +61,8 @@ impl GroupPartition {
             let Some(read) = without_waiting(|| self.read(&range, asked)) else { return Acquired::Cold };
             match read {
                 Ok(Err(error)) => {
-                    let (group, partition) = (&self.group.id, self.partition.id());
-                    tracing::error!(%group, %partition, %error, "records for a share group cannot be read");
+                    let (group, partition) = (&*self.group.id, self.partition.id());
+                    tracing::error!(group, %partition, %error, "failed to read records for a share group");
                     return Acquired::Failed(ErrorCode::KafkaStorageError);
                 }
                 Ok(Ok(Some(found))) => {

@@ -26,8 +26,8 @@ impl GroupPartition {
         let (state_epoch, core, effects) = match loaded {
             Ok(loaded) => loaded,
             Err(error) => {
-                let (group, partition) = (&self.group.id, self.partition.id());
-                tracing::warn!(%group, %partition, %error, "the state of a share group was not read");
+                let (group, partition) = (&*self.group.id, self.partition.id());
+                tracing::warn!(group, %partition, %error, "failed to read share group state");
                 // A client would take the coordinator's troubles for its end. Its next fetch tries again.
                 let is_told = error.code != ErrorCode::CoordinatorNotAvailable;
                 return self.close(is_told.then_some(error.code));

@@ -50,8 +50,8 @@ impl GroupPartition {
         while let Some((queued, write)) = self.next_write() {
             let written = self.host.states.write(&self.key, &write).await.map_err(as_told);
             if let Err(error) = &written {
-                let (group, partition) = (&self.group.id, self.partition.id());
-                tracing::warn!(%group, %partition, %error, "the state of a share group was not written");
+                let (group, partition) = (&*self.group.id, self.partition.id());
+                tracing::warn!(group, %partition, %error, "failed to write share group state");
             }
             self.written(queued, &written);
             if let Err(error) = written
