@@ -6,6 +6,7 @@ mod dev;
 mod metadata_quorum;
 mod moves;
 mod quorum_operations;
+mod operations;
 mod racks;
 mod roles;
 mod rolling;
