@@ -1,6 +1,7 @@
 //! Dead letters as `docs/queues.md` sets them up, and the metrics that report a broken setup.
 
-use tests::broker_process::BrokerProcess;
+use tests::broker_process::{BrokerProcess, binary};
+use tests::tool::Tool;
 use tests::wait::until;
 
 use super::member::{Member, REJECT};
@@ -52,6 +53,12 @@ fn metrics_report_a_misconfigured_topic_and_every_dropped_letter() {
     assert_eq!(member.fetch(&[]), [(0, 3, 1)]);
     assert_eq!(member.acknowledge(&[(0, 1, REJECT)]), Ok(()));
     wait_for(&broker, DROPPED, 2.0);
+    let doctor =
+        Tool::new(binary()).args(["doctor", "-o", "json", "-b", &broker.address().to_string()]).fails();
+    for check in ["KafkaDeadLetterTopicMisconfigured", "KafkaDeadLettersDropped"] {
+        assert!(doctor.stdout.contains(check), "{doctor}");
+    }
+    run(&broker, "ottla cluster health");
 
     // The topic accepts dead letters, but is too small for any.
     run(

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::{ClientError, Cluster};
-use health::{Finding, Snapshot};
+use health::{Area, Finding, Snapshot};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -58,7 +58,9 @@ pub(crate) async fn cluster_health(session: &Session, wait: Option<Duration>) ->
     let started = Instant::now();
     loop {
         let verdict = collect(session).await.map(|snapshot| {
-            let failures = health::evaluate(&snapshot).into_iter().filter(Finding::is_failure);
+            let failures = health::evaluate(&snapshot)
+                .into_iter()
+                .filter(|finding| finding.is_failure() && finding.area != Area::Clients);
             (failures.collect::<Vec<_>>(), snapshot)
         });
         let is_healthy = verdict.as_ref().is_ok_and(|(failures, _)| failures.is_empty());

@@ -151,6 +151,20 @@ checks! {
             "5m",
             "A transaction has been open for over 15 minutes and blocks read_committed consumers"
         );
+    DEAD_LETTER_TOPIC = "KafkaDeadLetterTopicMisconfigured", Warning, Clients,
+        "Set up the dead-letter topic as `ottla doctor` and the broker's log describe.",
+        alert(
+            "max by (kafka_cluster, group) (ottla_share_group_dead_letter_topic_misconfigured) > 0",
+            "5m",
+            "Share group {{ $labels.group }} cannot write to its dead-letter topic"
+        );
+    DEAD_LETTERS_DROPPED = "KafkaDeadLettersDropped", Degraded, Clients,
+        "Make the group's dead-letter topic writable. The broker's log gives the cause.",
+        alert(
+            "min by (kafka_cluster, group) (ottla_share_group_dead_letter_last_drop_age_seconds) < 600",
+            "0m",
+            "Share group {{ $labels.group }} has dropped dead letters"
+        );
     AUTHENTICATION_FAILURES = "KafkaLoginsFail", Warning, Clients,
         "The broker's log names each client and the reason.",
         alert(

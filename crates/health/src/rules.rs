@@ -9,6 +9,8 @@ pub use nodes::VOTER_SILENCE_MAX_MS;
 pub(crate) use partitions::topic_settings;
 pub use partitions::{offline_partitions, under_replicated_partitions};
 
+use std::collections::HashSet;
+
 use crate::finding::Finding;
 use crate::snapshot::Snapshot;
 
@@ -21,6 +23,9 @@ pub fn evaluate(snapshot: &Snapshot) -> Vec<Finding> {
     findings.extend(partitions::racks(snapshot));
     findings.extend(nodes::disks(snapshot));
     findings.extend(nodes::clock_skew(snapshot));
+    // Several brokers can report the same problem.
+    let mut messages = HashSet::new();
+    findings.retain(|finding| messages.insert(finding.message.clone()));
     findings.sort_by_key(|finding| finding.severity);
     findings
 }

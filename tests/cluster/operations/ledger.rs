@@ -32,7 +32,9 @@ impl Ledger {
         let count = |producer: &Producer| producer.acknowledged.lock().unwrap().len();
         let before: Vec<usize> = self.producers.iter().map(count).collect();
         for (producer, before) in self.producers.iter().zip(before) {
-            wait::until(&format!("{} accepts records", producer.topic), || count(producer) >= before + records);
+            wait::until(&format!("{} accepts records", producer.topic), || {
+                count(producer) >= before + records
+            });
         }
     }
 
@@ -59,13 +61,37 @@ impl Producer {
 
     fn verify(&self, bootstrap: &str) -> usize {
         let acknowledged = self.acknowledged.lock().unwrap().clone();
-        let read = ["-C", "-q", "-e", "-t", self.topic, "-o", "beginning", "-f", "%o %s\\n", "-X", "check.crcs=true"];
-        let output = Tool::new("kcat").args(["-b", bootstrap, "-X", "fetch.wait.max.ms=10"]).args(read).stdout();
+        let read = [
+            "-C",
+            "-q",
+            "-e",
+            "-t",
+            self.topic,
+            "-o",
+            "beginning",
+            "-f",
+            "%o %s\\n",
+            "-X",
+            "check.crcs=true",
+        ];
+        let output =
+            Tool::new("kcat").args(["-b", bootstrap, "-X", "fetch.wait.max.ms=10"]).args(read).stdout();
         let log: Vec<(u64, u64)> = output.lines().map(offset_and_number).collect();
-        assert!(log.is_sorted_by(|one, next| one.1 < next.1), "{}: a duplicate or a reordered record", self.topic);
+        assert!(
+            log.is_sorted_by(|one, next| one.1 < next.1),
+            "{}: a duplicate or a reordered record",
+            self.topic
+        );
         let log: HashMap<u64, u64> = log.into_iter().collect();
-        let lost: Vec<_> = acknowledged.iter().filter(|(offset, number)| log.get(offset) != Some(number)).collect();
-        assert!(lost.is_empty(), "{}: {} acknowledged records lost, first {:?}", self.topic, lost.len(), lost[0]);
+        let lost: Vec<_> =
+            acknowledged.iter().filter(|(offset, number)| log.get(offset) != Some(number)).collect();
+        assert!(
+            lost.is_empty(),
+            "{}: {} acknowledged records lost, first {:?}",
+            self.topic,
+            lost.len(),
+            lost[0]
+        );
         acknowledged.len()
     }
 }

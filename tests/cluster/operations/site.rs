@@ -39,7 +39,8 @@ impl Site {
         // One more clock than nodes, for the broker that is added.
         let clocks = FakeClocks::new(4);
         let environment = clocks.environment();
-        let environment: Vec<(&str, &str)> = environment.iter().map(|(name, value)| (&**name, &**value)).collect();
+        let environment: Vec<(&str, &str)> =
+            environment.iter().map(|(name, value)| (&**name, &**value)).collect();
         let mut disks = BTreeMap::new();
         let mount = |id, data_dir: &Path| disks.extend(SmallDisk::mount(data_dir).map(|disk| (id, disk)));
         let cluster = Cluster::start_subject(3, &SETTINGS, &environment, mount);
@@ -64,7 +65,8 @@ impl Site {
 
     /// Waits until the doctor reports `check` with a message that contains `text`.
     pub(super) fn await_finding(&self, check: &str, text: &str) {
-        let is_it = |finding: &Value| finding["check"] == check && finding["finding"].to_string().contains(text);
+        let is_it =
+            |finding: &Value| finding["check"] == check && finding["finding"].to_string().contains(text);
         self.await_findings(check, |findings| findings.iter().any(is_it));
     }
 
@@ -78,7 +80,8 @@ impl Site {
     fn await_findings(&self, what: &str, is_expected: impl Fn(&[Value]) -> bool) {
         let mut last = String::new();
         wait::within(POLLS, what, || {
-            let answer: Value = serde_json::from_str(&self.ottla(&["doctor", "-o", "json"]).run().stdout).unwrap();
+            let answer: Value =
+                serde_json::from_str(&self.ottla(&["doctor", "-o", "json"]).run().stdout).unwrap();
             let mut findings = answer["items"].as_array().cloned().unwrap_or_default();
             // Without disks of its own, the cluster shares the machine's, which may really be almost full.
             findings.retain(|finding| finding["check"] != "KafkaDiskFillsUp" || !self.disks.is_empty());
@@ -95,7 +98,8 @@ impl Site {
         let cluster = &self.cluster;
         let is_in_sync = |id, topic| cluster.partitions(id, topic).iter().any(|p| p.isr_nodes.len() == 3);
         let quorum = cluster.quorum(cluster.active_controller());
-        let voters = quorum.current_voters.iter().filter(|voter| voter.log_end_offset >= quorum.high_watermark);
+        let voters =
+            quorum.current_voters.iter().filter(|voter| voter.log_end_offset >= quorum.high_watermark);
         voters.count() == 3 && cluster.ids().all(|id| TOPICS.iter().all(|topic| is_in_sync(id, topic)))
     }
 }

@@ -57,7 +57,11 @@ impl Operation {
 
 /// Kills or stops a node. Half of the time, the repair follows before the cluster has noticed.
 fn take_down(site: &mut Site, node: i32, chance: &mut Chance) {
-    if chance.is(50) { site.cluster.kill(node) } else { site.cluster.stop(node) }
+    if chance.is(50) {
+        site.cluster.kill(node)
+    } else {
+        site.cluster.stop(node)
+    }
     if chance.is(50) {
         site.assert_unhealthy();
         site.await_finding("KafkaBrokerFenced", &format!("Broker {node} "));
@@ -76,7 +80,9 @@ fn step_clock(site: &Site, node: i32, chance: &mut Chance) {
 }
 
 fn fill_disk(site: &Site, node: i32) {
-    let Some(disk) = site.disks.get(&node) else { return println!("SKIPPED: mounting a small disk needs root") };
+    let Some(disk) = site.disks.get(&node) else {
+        return println!("SKIPPED: mounting a small disk needs root");
+    };
     disk.fill();
     site.await_finding("KafkaDiskRefusesRecords", &format!("broker {node} "));
     site.ledger.await_progress(5);

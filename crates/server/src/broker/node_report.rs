@@ -1,5 +1,7 @@
 //! The health checks that need a broker's internal state. Clients get the result through DescribeLogDirs.
 
+use std::time::Duration;
+
 use health::{Finding, NodeReport, checks};
 use rustix::process::{Resource, getrlimit};
 
@@ -7,12 +9,15 @@ use super::Broker;
 use crate::clock;
 
 const DESCRIPTOR_PERCENT_MAX: u64 = 85;
+/// How long a past event stays in the report.
+const RECENT: Duration = Duration::from_secs(600);
 
 impl Broker {
     /// Runs the local checks. Reads `/proc`, so it must not run on a thread that serves connections.
     pub(crate) fn node_report(&self) -> NodeReport {
         let mut findings = self.log_dir_findings();
         findings.extend(self.descriptor_finding());
+        findings.extend(self.dead_letter_findings());
         NodeReport { node_id: self.node_id.0, time_ms: clock::now().0, findings }
     }
 
@@ -39,6 +44,24 @@ impl Broker {
         let message = format!("Broker {} uses {open} of its {limit} file descriptors", self.node_id);
         (open * 100 > limit.saturating_mul(DESCRIPTOR_PERCENT_MAX))
             .then(|| checks::FILE_DESCRIPTORS_LOW.finding(self.subject(), message))
+    }
+
+    fn dead_letter_findings(&self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for status in self.dead_letters.status() {
+            let (group, subject) = (&status.group_id, format!("group {}", status.group_id));
+            if let Some(problem) = &status.problem {
+                let message = format!("Share group {group} cannot write dead letters: {problem}");
+                findings.push(checks::DEAD_LETTER_TOPIC.finding(&subject, message));
+            }
+            if status.since_last_drop.is_some_and(|age| age < RECENT) {
+                let (dropped, node) = (status.dropped, self.node_id);
+                let message =
+                    format!("Share group {group} has dropped dead letters on broker {node} ({dropped})");
+                findings.push(checks::DEAD_LETTERS_DROPPED.finding(&subject, message));
+            }
+        }
+        findings
     }
 
     fn subject(&self) -> String {

@@ -72,9 +72,10 @@ fn collect_quorum(broker: &Broker, memory: &mut Memory, now: Monotonic, families
     }
     let quorum = controller.describe_quorum();
     let is_leader = quorum.is_some();
-    let voters = quorum.iter().flat_map(|quorum| &quorum.voters);
-    let silent =
-        voters.filter(|voter| now.0.saturating_sub(voter.last_fetch.0) > health::VOTER_SILENCE_MAX_MS);
+    let last_fetches = || quorum.iter().flat_map(|quorum| &quorum.voters).map(|voter| voter.last_fetch.0);
+    // The leader's own entry carries the current time.
+    let silent_before = last_fetches().max().unwrap_or(0).saturating_sub(health::VOTER_SILENCE_MAX_MS);
+    let silent = last_fetches().filter(|last_fetch| *last_fetch < silent_before);
     families.set(catalog::UNAVAILABLE_VOTERS, &[], silent.count());
     families.set(catalog::RAFT_STATE, &[if is_leader { "leader" } else { "follower" }], 1);
     // What this node has applied is committed.
