@@ -58,9 +58,9 @@ impl Operation {
 /// Kills or stops a node. Half of the time, the repair follows before the cluster has noticed.
 fn take_down(site: &mut Site, node: i32, chance: &mut Chance) {
     if chance.is(50) {
-        site.cluster.kill(node)
+        site.cluster.kill(node);
     } else {
-        site.cluster.stop(node)
+        site.cluster.stop(node);
     }
     if chance.is(50) {
         site.assert_unhealthy();
@@ -96,7 +96,8 @@ fn add_and_drain_broker(site: &mut Site, [node, second, third]: [i32; 3]) {
     let topic = TOPICS[usize::try_from(node - 1).unwrap()];
     site.ottla(&["partition", "move", topic, "--to", &replicas, "--wait", "--yes"]).succeeds();
     site.await_recovery();
-    site.ottla(&["broker", "forget", &id, "--yes"]).fails();
+    let refused = site.ottla(&["broker", "forget", &id, "--yes"]).fails();
+    assert!(refused.stderr.contains("drain"), "{refused}");
     site.ottla(&["broker", "drain", &id, "--wait", "--yes"]).succeeds();
     site.cluster.stop(added);
     site.await_finding("KafkaBrokerFenced", &format!("Broker {id} "));
