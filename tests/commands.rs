@@ -1,8 +1,8 @@
 //! The commands that act on a cluster, as people and programs call them.
 
 mod answers;
-mod encodings;
 mod doctor;
+mod encodings;
 mod groups;
 mod guesses;
 mod import;

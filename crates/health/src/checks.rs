@@ -37,6 +37,22 @@ checks! {
             "5m",
             "{{ $value }} controllers of cluster {{ $labels.kafka_cluster }} do not follow the active one"
         );
+    CONTROLLER_NOT_VOTING = "KafkaControllerNotVoting", Degraded, Controllers,
+        "With controller.quorum.voters, wait until it has caught up. Otherwise run `ottla cluster add-controller ID`.";
+    VOTER_LIST_DIFFERS = "KafkaVoterListDiffers", Warning, Controllers,
+        "Give every controller the same controller.quorum.voters. The controller's log names the missing step.",
+        alert(
+            "ottla_quorum_voters_mismatched > 0",
+            "15m",
+            "controller.quorum.voters of {{ $labels.instance }} differs from the voters"
+        );
+    METADATA_LOST = "KafkaMetadataLost", Warning, Controllers,
+        "Repeat the changes to topics, settings and ACLs that were made during the backup. A restart clears this finding.",
+        alert(
+            "ottla_metadata_entries_lost > 0",
+            "0m",
+            "{{ $labels.instance }} started without {{ $value }} committed metadata entries"
+        );
     SPLIT_CLUSTER = "KafkaSplitCluster", Critical, Controllers,
         "Correct the bootstrap list. If these nodes were meant to form one cluster, keep the one with your data and add the others to it with empty disks.";
 

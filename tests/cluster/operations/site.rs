@@ -100,6 +100,8 @@ impl Site {
         let quorum = cluster.quorum(cluster.active_controller());
         let voters =
             quorum.current_voters.iter().filter(|voter| voter.log_end_offset >= quorum.high_watermark);
-        voters.count() == 3 && cluster.ids().all(|id| TOPICS.iter().all(|topic| is_in_sync(id, topic)))
+        voters.count() == 3
+            && quorum.observers.iter().all(|observer| observer.replica_id > 3)
+            && cluster.ids().all(|id| TOPICS.iter().all(|topic| is_in_sync(id, topic)))
     }
 }

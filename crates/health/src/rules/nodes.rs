@@ -41,12 +41,20 @@ pub(super) fn controllers(snapshot: &Snapshot) -> Vec<Finding> {
         }
     };
     let followers = state.current_voters.iter().filter(|voter| voter.replica_id != state.leader_id);
-    followers
-        .filter_map(|voter| {
-            let message = format!("Controller {} {}", voter.replica_id, problem(voter)?);
-            Some(checks::CONTROLLER_DOWN.finding("controllers", message).with("ID", voter.replica_id))
-        })
-        .collect()
+    let finding = |voter: &ReplicaState| {
+        let id = voter.replica_id;
+        // After a disk replacement the node follows as an observer, while its old directory still holds the vote.
+        let is_replaced = state.observers.iter().any(|observer| {
+            observer.replica_id == id && observer.last_fetch_timestamp > voter.last_fetch_timestamp
+        });
+        let (check, problem) = if is_replaced {
+            (checks::CONTROLLER_NOT_VOTING, "has a new disk and does not vote yet".to_owned())
+        } else {
+            (checks::CONTROLLER_DOWN, problem(voter)?)
+        };
+        Some(check.finding("controllers", format!("Controller {id} {problem}")).with("ID", id))
+    };
+    followers.filter_map(finding).collect()
 }
 
 pub(super) fn brokers(snapshot: &Snapshot) -> Vec<Finding> {

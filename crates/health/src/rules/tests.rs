@@ -122,6 +122,13 @@ fn a_silent_voter_is_down_even_if_its_log_is_complete() {
             "Controller 4 is 19900 metadata records behind"
         ]
     );
+    snapshot.quorum = Quorum::Active(ResponsePartitionData {
+        leader_id: 1,
+        current_voters: vec![voter(1, 0, 60_000), voter(2, 0, 59_000), voter(3, 0, 59_000)],
+        observers: vec![voter(2, 0, 60_000), voter(3, 0, 1_000)],
+        ..ResponsePartitionData::default()
+    });
+    assert_eq!(messages(&snapshot), ["Controller 2 has a new disk and does not vote yet"]);
     snapshot.quorum = Quorum::Leaderless;
     assert_eq!(failed_checks(&snapshot), [checks::NO_ACTIVE_CONTROLLER.name]);
 }

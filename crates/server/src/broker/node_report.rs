@@ -16,6 +16,7 @@ impl Broker {
     /// Runs the local checks. Reads `/proc`, so it must not run on a thread that serves connections.
     pub(crate) fn node_report(&self) -> NodeReport {
         let mut findings = self.log_dir_findings();
+        findings.extend(self.controller_findings());
         findings.extend(self.descriptor_finding());
         findings.extend(self.dead_letter_findings());
         NodeReport { node_id: self.node_id.0, time_ms: clock::now().0, findings }
@@ -36,6 +37,18 @@ impl Broker {
             }
         }
         findings
+    }
+
+    fn controller_findings(&self) -> Vec<Finding> {
+        let (id, lost) = (self.node_id, self.controller.lost_metadata_entries());
+        let mismatch = self.controller.voter_mismatch().map(|mismatch| {
+            checks::VOTER_LIST_DIFFERS.finding("controllers", format!("On controller {id}, {mismatch}"))
+        });
+        let lost = (lost > 0).then(|| {
+            let message = format!("Controller {id} started without some committed metadata entries ({lost})");
+            checks::METADATA_LOST.finding("controllers", message)
+        });
+        mismatch.into_iter().chain(lost).collect()
     }
 
     fn descriptor_finding(&self) -> Option<Finding> {
