@@ -13,11 +13,13 @@ mod connection;
 mod identity;
 mod options;
 mod pool;
+mod verification;
 
 pub use client::{Encode, Exchanged, PeerClient};
 pub use identity::{BearerLogin, PeerLogin, PeerSecurity, TokenSource};
-pub use options::PeerOptions;
+pub use options::{ExpectedNode, PeerOptions};
 pub use pool::PeerPool;
+pub use verification::{NODE_SOFTWARE_NAME, misdirected_connections};
 
 use std::io;
 use std::time::Duration;

@@ -174,6 +174,15 @@ impl PeerClient {
         Ok(frame)
     }
 
+    /// Closes a connection that has reached the wrong node, so that the next request resolves the name again. A connection
+    /// that was just opened is kept for now, which limits the rate of reconnects.
+    pub fn reconnect(&self) {
+        let old = self.state.lock().connection.take_if(|connection| connection.age() >= BACKOFF_MAX);
+        if let Some(connection) = old {
+            connection.close("it has reached another node");
+        }
+    }
+
     fn unreachable(&self, reason: String) -> PeerError {
         PeerError::Unreachable { address: self.address.clone(), reason }
     }

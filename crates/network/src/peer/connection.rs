@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::options::PeerOptions;
+use super::verification::verify;
 use crate::frame::{FrameLens, FrameReader};
 use crate::stream::Stream;
 
@@ -67,7 +68,8 @@ impl Connection {
         let socket = TcpStream::connect((&*options.host, options.port)).await?;
         socket.set_nodelay(true)?;
         let entered = options.security.enter(socket, &options.host, &options.client_id).await?;
-        let (stream, reader, session) = entered;
+        let (stream, mut reader, session) = entered;
+        verify(options, &stream, &mut reader).await?;
         let connection = Arc::new(Self {
             stream,
             writing: Semaphore::new(1),
@@ -82,6 +84,10 @@ impl Connection {
         });
         tokio::spawn(Arc::clone(&connection).read(reader, options.response_bytes_max));
         Ok(connection)
+    }
+
+    pub(super) fn age(&self) -> Duration {
+        self.opened.elapsed()
     }
 
     pub(super) fn is_closed(&self) -> bool {

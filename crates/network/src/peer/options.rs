@@ -3,6 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use metadata::MetadataImage;
+use model::BrokerId;
+
 use super::identity::PeerSecurity;
 use crate::counters::peers::PeerTraffic;
 
@@ -11,6 +14,8 @@ use crate::counters::peers::PeerTraffic;
 pub struct PeerOptions {
     pub host: String,
     pub port: u16,
+    /// The node that must answer at this address; `None` accepts any.
+    pub expected: Option<ExpectedNode>,
     /// What the node shows as client id in its log.
     pub client_id: String,
     /// How long a node may be silent that was asked for something.
@@ -32,6 +37,7 @@ impl PeerOptions {
         Self {
             host: host.to_owned(),
             port,
+            expected: None,
             client_id: client_id.to_owned(),
             request_timeout: Duration::from_secs(30),
             in_flight_max: 128,
@@ -39,5 +45,20 @@ impl PeerOptions {
             security: PeerSecurity::default(),
             traffic: None,
         }
+    }
+}
+
+/// The node that a connection must reach.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExpectedNode {
+    pub cluster_id: Arc<str>,
+    pub node_id: BrokerId,
+}
+
+impl ExpectedNode {
+    /// Names a node of the cluster that `image` describes.
+    #[must_use]
+    pub fn new(image: &MetadataImage, node_id: BrokerId) -> Self {
+        Self { cluster_id: Arc::clone(image.cluster_id()), node_id }
     }
 }

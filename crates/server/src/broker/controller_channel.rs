@@ -20,7 +20,7 @@ use protocol::{ApiKey, Message as _, Request, Wire as _};
 use security::Principal;
 use tokio::time::Instant;
 
-use crate::peer::{PeerClient, PeerOptions, PeerSecurity};
+use crate::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 
 /// Between two looks for an active controller.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -67,8 +67,8 @@ impl Purpose {
     }
 }
 
-/// Host and port of a controller, and the connection's purpose.
-type Route = ((String, u16), Purpose);
+/// Host and port of a controller, its id, and the connection's purpose.
+type Route = ((String, u16), BrokerId, Purpose);
 
 /// The way to the active controller, whichever node it is.
 #[derive(Debug)]
@@ -169,7 +169,7 @@ impl ControllerChannel {
         let Some(place) = self.controller.address_of(leader) else {
             return Err(Failed(format!("controller {leader} is active, and its address is not known")));
         };
-        let route = (place, purpose);
+        let route = (place, leader, purpose);
         let mut clients = self.clients.lock();
         if let Some(client) = clients.get(&route) {
             return Ok(Arc::clone(client));
@@ -178,6 +178,7 @@ impl ControllerChannel {
             clients.clear();
         }
         let options = PeerOptions {
+            expected: Some(ExpectedNode::new(&self.controller.image(), leader)),
             security: self.security.clone(),
             ..PeerOptions::new(&route.0.0, route.0.1, &format!("broker-{}", self.node_id))
         };

@@ -20,7 +20,7 @@ use protocol::messages::fetch_snapshot::{
 use super::peers::Peers;
 use super::quorum::{alternatives, other_bootstrap_servers};
 use crate::config::{Config, keys};
-use crate::peer::{PeerClient, PeerOptions, PeerSecurity};
+use crate::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 
 /// With topic ids.
 const FETCH_VERSION: i16 = 17;
@@ -134,33 +134,36 @@ impl MetadataFetcher {
             if let Err(error) = self.fetch().await {
                 tracing::debug!(%error, "metadata not fetched");
                 self.controller.leader_told(None);
+                // The address may have led to another node: the next connection resolves it again.
+                self.client = None;
                 self.next = self.next.wrapping_add(1);
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
         }
     }
 
-    /// The leader; while nobody knows it, one controller after the other.
-    fn whom_to_ask(&self) -> Option<(String, u16)> {
-        let leader = self.controller.leader().and_then(|(leader, _)| self.controller.address_of(leader));
+    /// Returns the leader's address or, while the leader is unknown, that of each controller in turn. A bootstrap server has no id.
+    fn whom_to_ask(&self) -> Option<((String, u16), Option<BrokerId>)> {
+        let known = |id: BrokerId| Some((self.controller.address_of(id)?, Some(id)));
+        let leader = self.controller.leader().and_then(|(leader, _)| known(leader));
         leader.or_else(|| {
             let voters = self.controller.voters();
-            let mut places: Vec<_> =
-                voters.iter().filter_map(|voter| self.controller.address_of(voter.id)).collect();
-            places.extend(self.bootstrap_servers.iter().cloned());
+            let mut places: Vec<_> = voters.iter().filter_map(|voter| known(voter.id)).collect();
+            places.extend(self.bootstrap_servers.iter().map(|place| (place.clone(), None)));
             places.get(self.next % places.len().max(1)).cloned()
         })
     }
 
     async fn fetch(&mut self) -> io::Result<()> {
-        let place = self.whom_to_ask().ok_or_else(|| io::Error::other("no controller is known"))?;
+        let (place, id) = self.whom_to_ask().ok_or_else(|| io::Error::other("no controller is known"))?;
         let request = request(self.node_id, self.directory_id, &self.controller);
         let known = self.client.take().filter(|(known, _)| *known == place);
         let (_, client) = self.client.insert(known.unwrap_or_else(|| {
             let client_id = format!("broker-{}-metadata", self.node_id);
             let Peers { controllers: security, quorum_traffic, .. } = self.peers.clone();
             let new = PeerOptions::new(&place.0, place.1, &client_id);
-            let options = PeerOptions { security, traffic: Some(quorum_traffic), ..new };
+            let expected = id.map(|id| ExpectedNode::new(&self.controller.image(), id));
+            let options = PeerOptions { expected, security, traffic: Some(quorum_traffic), ..new };
             (place.clone(), PeerClient::new(options))
         }));
         let answer = client.send_within(FETCH_TIMEOUT, FETCH_VERSION, &request).await;

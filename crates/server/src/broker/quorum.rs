@@ -55,7 +55,14 @@ impl QuorumConnection for Connection {
     ) -> BoxFuture<'_, Result<QuorumResponse, QuorumUnreachable>> {
         Box::pin(async move {
             let sent = self.0.send_within(timeout, VERSION, &request).await;
-            sent.map_err(|error| QuorumUnreachable(error.to_string()))
+            let response = sent.map_err(|error| QuorumUnreachable(error.to_string()))?;
+            // Every message names its cluster and recipient, so these connections need no check with ApiVersions, which a
+            // controller does not serve until the quorum works.
+            let code = model::ErrorCode::from_code(response.error_code);
+            if matches!(code, model::ErrorCode::InconsistentClusterId | model::ErrorCode::InvalidVoterKey) {
+                self.0.reconnect();
+            }
+            Ok(response)
         })
     }
 }

@@ -4,7 +4,8 @@
 //! - 3 (KIP-584): supported and finalised features. Before 4, features whose lowest level is 0 are left out, since old
 //!   clients cannot read them.
 //! - 5 (KIP-1242): the client says which broker of which cluster it means. Where an address has gone to another one, it is
-//!   told to begin again from its bootstrap addresses. A controller does not check this, as in Kafka.
+//!   told to begin again from its bootstrap addresses. As in Kafka, a controller does not check this for clients; it does for
+//!   other nodes.
 //! - An unknown version is answered in version 0 with UNSUPPORTED_VERSION and the range of ApiVersions alone.
 //!
 //! The response header has version 0 always.
@@ -21,6 +22,7 @@ use protocol::{ApiKey, Decoder, UnknownTags};
 use super::versions_served;
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
+use crate::peer::NODE_SOFTWARE_NAME;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 /// Old librdkafka switches features off where Produce does not begin at 0 (KAFKA-18659), though 0 to 2 are refused.
@@ -49,10 +51,12 @@ pub(super) fn handle(context: &RequestContext, input: Decoder) -> Reply {
 fn respond(context: &RequestContext, request: &ApiVersionsRequest) -> ApiVersionsResponse {
     let image = context.broker.image();
     let here = (&**image.cluster_id(), context.broker.node_id.0);
-    if let Err(error) = check(request, context.api_version, (!context.on_controller).then_some(here)) {
+    let is_node = *request.client_software_name == *NODE_SOFTWARE_NAME;
+    let is_checked = is_node || !context.on_controller;
+    if let Err(error) = check(request, context.api_version, is_checked.then_some(here)) {
         return ApiVersionsResponse { error_code: error.code(), ..Default::default() };
     }
-    if context.api_version >= SOFTWARE_NAMES_SINCE {
+    if context.api_version >= SOFTWARE_NAMES_SINCE && !is_node {
         let (name, version) = (&request.client_software_name, &request.client_software_version);
         let software = &context.broker.metrics.software;
         // Whatever it says the next time, it is the same client.

@@ -17,7 +17,7 @@ use super::DURABLE_END_TAG;
 use crate::broker::live_configs::LiveConfigs;
 use crate::config::{Config, keys};
 use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
-use crate::peer::{PeerClient, PeerOptions};
+use crate::peer::{ExpectedNode, PeerClient, PeerOptions};
 
 /// The first version with the epoch of the follower's broker in it, and topics by id.
 const VERSION: i16 = 17;
@@ -107,6 +107,7 @@ impl PeerEndpoint {
             let client_id = format!("broker-{}-fetcher-{number}", self.replica.0);
             self.client = Some(PeerClient::new(PeerOptions {
                 request_timeout: self.settings.timeout,
+                expected: Some(ExpectedNode::new(&image, leader)),
                 in_flight_max: 1,
                 security: self.live.peers.brokers.clone(),
                 response_bytes_max: max_bytes.saturating_add(RESPONSE_SLACK_BYTES),

@@ -65,6 +65,8 @@ metrics! {
     RAFT_REQUESTS = Counter "kafka_server_raftchannelmetrics_request_total" [];
     /// Responses from them.
     RAFT_RESPONSES = Counter "kafka_server_raftchannelmetrics_response_total" [];
+    /// Connections to other nodes that were dropped because the address led to another node or cluster.
+    MISDIRECTED_CONNECTIONS = Counter "ottla_peer_misdirected_connections_total" [];
     /// Bytes of the newest snapshot of the metadata that this controller has; 0 without one.
     SNAPSHOT_BYTES = Gauge "kafka_server_snapshotemitter_latestsnapshotgeneratedbytes" [];
     /// Milliseconds since it was written; not told without one.

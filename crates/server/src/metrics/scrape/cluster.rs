@@ -88,6 +88,7 @@ fn collect_quorum(broker: &Broker, memory: &mut Memory, now: Monotonic, families
         [&mut memory.appended, &mut memory.fetched].map(|meter| meter.look(now, written));
     families.set(catalog::RAFT_APPEND_RATE, &[], if is_leader { appended.minute } else { 0.0 });
     families.set(catalog::RAFT_FETCH_RATE, &[], if is_leader { 0.0 } else { fetched.minute });
+    families.set(catalog::MISDIRECTED_CONNECTIONS, &[], crate::peer::misdirected_connections());
     let traffic = &broker.live.peers.quorum_traffic;
     for (metric, count) in [
         (catalog::RAFT_BYTES_IN, &traffic.bytes_in),
