@@ -8,6 +8,7 @@ mod moves;
 mod operations;
 mod quorum_operations;
 mod racks;
+mod replacement;
 mod roles;
 mod rolling;
 mod snapshots;

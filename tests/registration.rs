@@ -68,6 +68,7 @@ impl Cluster {
             ("group.version", 0, 1),
             ("share.version", 0, 2),
             ("streams.version", 0, 1),
+            ("eligible.leader.replicas.version", 0, 1),
         ];
         BrokerRegistrationRequest {
             broker_id: played.id,
@@ -206,7 +207,7 @@ fn brokers_register_live_stop_and_fall_silent() {
     cluster.create("alone", &[2]);
     until("fenced", || cluster.brokers() == [1, -2]);
     assert_eq!(cluster.partition("silent"), (1, vec![1]));
-    assert_eq!(cluster.partition("alone"), (-1, vec![2]));
+    assert_eq!(cluster.partition("alone"), (-1, vec![]), "it is an eligible leader replica now");
     assert!(!cluster.heartbeat(&two, i64::MAX, false).is_fenced, "it was only cut off");
     assert_eq!(cluster.partition("alone"), (2, vec![2]));
 }

@@ -20,16 +20,11 @@ const CONFIG: [&str; 8] = [
 ];
 
 /// What Apache Kafka shows, what stands there instead, and why.
-const DIFFERENCES: [(&str, &str); 3] = [
+const DIFFERENCES: [(&str, &str); 2] = [
     // Acknowledged records are fsynced.
     (
         "flush.messages=9223372036854775807 DEFAULT_CONFIG LONG; log.flush.interval.messages=9223372036854775807",
         "flush.messages=1 DEFAULT_CONFIG LONG; log.flush.interval.messages=1",
-    ),
-    // Apache Kafka's formatter makes it a setting of the cluster as well.
-    (
-        "min.insync.replicas=1 DYNAMIC_DEFAULT_BROKER_CONFIG INT; min.insync.replicas=1 DYNAMIC_DEFAULT_BROKER_CONFIG; ",
-        "min.insync.replicas=1 STATIC_BROKER_CONFIG INT; ",
     ),
     // The tests' server.properties of Apache Kafka has it.
     (

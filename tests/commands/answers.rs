@@ -49,12 +49,14 @@ fn settings_of_a_cluster_are_read_set_and_compared() {
     setting.says(&["topic", "create", "a", "b"]);
     assert_eq!(setting.says(&["config", "set", "topic:a", "retention.ms=5000"]), "retention.ms is 5000\n");
     let read = setting.says(&["config", "get", "topic:a"]);
-    assert_eq!(read, "KEY           VALUE  SOURCE\nretention.ms  5000   topic\n");
+    // A new cluster stores its min.insync.replicas as a default for all brokers.
+    let inherited = "KEY                  VALUE  SOURCE\nmin.insync.replicas  1      all-brokers\n";
+    assert_eq!(read, format!("{inherited}retention.ms         5000   topic\n"));
     assert!(
         setting.says(&["config", "diff", "topic:a", "topic:b"]).contains("retention.ms  5000   604800000")
     );
     setting.says(&["config", "unset", "topic:a", "retention.ms"]);
-    assert_eq!(setting.says(&["config", "get", "topic:a"]), "");
+    assert_eq!(setting.says(&["config", "get", "topic:a"]), inherited);
     let refused = setting.fails(&["config", "get", "topic:a", "retention.mss"], 1);
     assert!(refused.stderr.contains("did you mean retention.ms?"), "{refused}");
     setting.fails(&["config", "set", "topic:a", "retention.ms=soon"], 1);

@@ -122,15 +122,6 @@ pub(super) const ON_PURPOSE: &[(&str, &str, &str, &str)] = &[
     ("CreateTopics", "", "topics.configs(flush.messages).value", "as above"),
     ("DescribeConfigs", "", "results.configs(log.flush.interval.messages).value", "as above"),
     (
-        "DescribeConfigs",
-        "",
-        "results.configs(min.insync.replicas).config_source",
-        "Kafka's eligible leader replicas set it for the cluster",
-    ),
-    ("DescribeConfigs", "", "results.configs(min.insync.replicas).synonyms", "as above"),
-    ("CreateTopics", "", "topics.configs(min.insync.replicas).config_source", "as above"),
-    ("IncrementalAlterConfigs", "broker \"1\" min.insync.replicas", "", "as above"),
-    (
         "DescribeQuorum",
         "",
         "topics.partitions.leader_epoch",

@@ -114,6 +114,17 @@ impl Cluster {
         }
     }
 
+    /// Sends new connections that are meant for node `id` to node `to`, as a stale DNS entry would. Needs a cluster with links.
+    ///
+    /// # Panics
+    /// When there is no such node.
+    pub fn redirect(&self, id: i32, to: i32) {
+        if let (Some(proxies), Some(target)) = (&self.node(id).proxies, &self.node(to).proxies) {
+            proxies.of_internal.lead_to(target.internal);
+            proxies.of_controller.lead_to(self.node(to).controller);
+        }
+    }
+
     /// All links are as they should be.
     pub fn mend_links(&self) {
         for proxies in self.nodes.iter().filter_map(|node| node.proxies.as_ref()) {

@@ -57,6 +57,40 @@ enum Broker {
     OttlaCluster(Cluster),
 }
 
+/// Gives a new Ottla cluster the state that [`FORMAT_ARGS`] gives Kafka.
+fn disable_eligible_leader_replicas(address: std::net::SocketAddr) {
+    use protocol::messages::incremental_alter_configs::{
+        AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+    };
+    use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+    const SAFE_DOWNGRADE: i8 = 2;
+    const DELETE: i8 = 1;
+    const BROKER: i8 = 4;
+
+    let mut client =
+        testkit::RawClient::connect(address, "tools", std::time::Duration::from_secs(60)).expect("connect");
+    let update = FeatureUpdateKey {
+        feature: "eligible.leader.replicas.version".into(),
+        max_version_level: 0,
+        upgrade_type: SAFE_DOWNGRADE,
+        ..FeatureUpdateKey::default()
+    };
+    let request = UpdateFeaturesRequest { feature_updates: vec![update], ..UpdateFeaturesRequest::default() };
+    assert_eq!(client.answer(&request, 2).error_code, 0);
+    let config = AlterableConfig {
+        name: "min.insync.replicas".into(),
+        config_operation: DELETE,
+        ..AlterableConfig::default()
+    };
+    let resource = AlterConfigsResource {
+        resource_type: BROKER,
+        configs: vec![config],
+        ..AlterConfigsResource::default()
+    };
+    let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
+    assert_eq!(client.answer(&request, 1).responses[0].error_code, 0);
+}
+
 impl Side {
     /// Apache Kafka; the script that starts it sets the same but for the first.
     pub(super) fn kafka(file: &File) -> Self {
@@ -68,15 +102,20 @@ impl Side {
     pub(super) fn ottla(file: &File) -> Self {
         if file.nodes > 1 {
             return Self::new(&CLUSTER_CONFIG, file, |config| {
-                Broker::OttlaCluster(Cluster::start(file.nodes, config))
+                let cluster = Cluster::start(file.nodes, config);
+                // Each node waits until it has applied what it forwarded.
+                cluster.ids().for_each(|id| disable_eligible_leader_replicas(cluster.address(id)));
+                Broker::OttlaCluster(cluster)
             });
         }
         Self::new(&CONFIG, file, |config| {
             let dirs = config.iter().find_map(|line| line.strip_prefix("log.dirs="));
-            Broker::Ottla(match dirs {
+            let process = match dirs {
                 Some(dirs) => BrokerProcess::start_on(Path::new(dirs), config),
                 None => BrokerProcess::start(config),
-            })
+            };
+            disable_eligible_leader_replicas(process.address());
+            Broker::Ottla(process)
         })
     }
 

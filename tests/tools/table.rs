@@ -14,7 +14,7 @@ Every command line below is run against Apache Kafka 4.4.0 and against Ottla, wi
 output and standard error stream are compared, after ids, times, ports and paths were replaced. `tests/tools` does it and
 writes this page (`UPDATE=1 cargo test -p tests tools::`).
 
-Apache Kafka runs without its feature `eligible.leader.replicas.version`, which a new cluster of Ottla begins without: with it, Kafka writes
+Both run without the feature `eligible.leader.replicas.version`, which is on in a new cluster: with it, they write
 `min.insync.replicas` into the cluster's default configuration, and every description of a topic names it.
 
 **equal**: the same exit code and the same text. **differs**: on purpose, or not worth it, and why. **not yet**: Ottla lacks it.

@@ -1,15 +1,16 @@
 //! `ottla broker`
 
+mod removal;
+
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use client::Topics;
-use client::admin::{log_dirs, quorum};
+use client::admin::log_dirs;
 use model::BrokerId;
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::partition;
 use super::ui::{Answer, Column, Failure, col};
 use super::words::size;
 
@@ -21,11 +22,14 @@ pub(crate) enum BrokerVerb {
     /// Show where brokers keep their data, and how much room is left
     #[command(visible_alias = "logdirs")]
     Disks(PlainArgs),
-    /// Move everything that a broker has to the others, before it is taken away
+    /// Move all replicas off a broker and keep new ones away, before it is removed
     #[command(
         after_help = "Examples:\n  ottla broker drain 4 --dry-run\n  ottla broker drain 4 --wait && ottla broker forget 4"
     )]
     Drain(DrainArgs),
+    /// Let a drained broker receive replicas again
+    #[command(after_help = "Examples:\n  ottla broker undrain 4 && ottla partition balance --wait")]
+    Undrain(UndrainArgs),
     /// Have the cluster forget a broker that will not come back
     #[command(visible_alias = "unregister", after_help = "Examples:\n  ottla broker forget 4")]
     Forget(ForgetArgs),
@@ -49,9 +53,20 @@ pub(crate) struct DrainArgs {
 }
 
 #[derive(Args, Debug)]
+pub(crate) struct UndrainArgs {
+    /// Its node.id
+    id: i32,
+    #[command(flatten)]
+    common: Common,
+}
+
+#[derive(Args, Debug)]
 pub(crate) struct ForgetArgs {
     /// Its node.id
     id: i32,
+    /// Forget it even if it still has replicas; they stay offline until they are reassigned
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     common: Common,
 }
@@ -60,9 +75,14 @@ pub(crate) fn run(verb: BrokerVerb) -> ExitCode {
     match verb {
         BrokerVerb::List(args) => args.common.run("broker list", list),
         BrokerVerb::Disks(args) => args.common.run("broker disks", disks),
-        BrokerVerb::Drain(args) => args.common.clone().run("broker drain", async |s| drain(s, &args).await),
+        BrokerVerb::Drain(args) => {
+            args.common.clone().run("broker drain", async |s| removal::drain(s, args.id, args.wait).await)
+        }
+        BrokerVerb::Undrain(args) => {
+            args.common.clone().run("broker undrain", async |s| removal::undrain(s, args.id).await)
+        }
         BrokerVerb::Forget(args) => {
-            args.common.clone().run("broker forget", async |s| forget(s, args.id).await)
+            args.common.clone().run("broker forget", async |s| removal::forget(s, args.id, args.force).await)
         }
     }
 }
@@ -146,27 +166,4 @@ async fn disks(session: &Session) -> Result<Answer, Failure> {
         }
     }
     Ok(failures.into_iter().fold(Answer::table(DISKS, items), Answer::failed))
-}
-
-async fn drain(session: &Session, args: &DrainArgs) -> Result<Answer, Failure> {
-    let (all, brokers) = partition::placed(session).await?;
-    let (moved, stuck) = partition::plan::drain(&all, &brokers, args.id);
-    let answer = partition::carry_out(session, &moved, args.wait).await?;
-    Ok(stuck.iter().fold(answer, |answer, placed| {
-        let message = format!("{}-{}: every other broker has it already", placed.topic, placed.index);
-        answer
-            .failed(Failure::new("NO_BROKER", message).with_hint("add a broker, or have the topic on fewer"))
-    }))
-}
-
-async fn forget(session: &Session, id: i32) -> Result<Answer, Failure> {
-    let question = format!("Have the cluster forget broker {id}?");
-    let may = session.may_destroy(&question)?;
-    if may {
-        quorum::unregister(&session.cluster, BrokerId(id)).await?;
-    }
-    let mut answer = Answer::default();
-    let verb = if may { "is" } else { "would be" };
-    answer.done(&format!("broker {id} {verb} forgotten"), json!({ "broker": id, "forgotten": may }));
-    Ok(answer)
 }

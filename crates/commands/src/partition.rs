@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::Topics;
-use client::admin::partitions;
+use client::admin::{log_dirs, partitions};
 use model::BrokerId;
 use serde_json::json;
 
@@ -181,8 +181,9 @@ async fn balance(session: &Session, waits: bool) -> Result<Answer, Failure> {
     carry_out(session, &plan::balance(&all, &brokers), waits).await
 }
 
-/// All partitions, and the brokers that there are.
+/// Returns all partitions, and the live brokers that accept new replicas.
 pub(crate) async fn placed(session: &Session) -> Result<(Vec<Placed>, plan::Brokers), Failure> {
+    let cordoned = log_dirs::cordoned_brokers(&session.cluster).await?;
     let metadata = session.cluster.metadata(Topics::All).await?;
     let all = metadata.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|partition| Placed {
@@ -196,19 +197,31 @@ pub(crate) async fn placed(session: &Session) -> Result<(Vec<Placed>, plan::Brok
         metadata
             .brokers
             .iter()
+            .filter(|broker| !cordoned.contains(&broker.id))
             .map(|broker| (broker.id.0, broker.rack.as_deref().map(str::to_owned)))
             .collect(),
     ))
 }
 
 /// Has partitions be where the plan wants them.
-pub(crate) async fn carry_out(session: &Session, plan: &[Placed], waits: bool) -> Result<Answer, Failure> {
+async fn carry_out(session: &Session, plan: &[Placed], waits: bool) -> Result<Answer, Failure> {
+    let may =
+        !plan.is_empty() && session.may_destroy(&format!("Move {}?", plural(plan.len(), "partition")))?;
+    reassign(session, plan, may, waits).await
+}
+
+/// Starts the planned moves, or only lists them if `may` is false.
+pub(crate) async fn reassign(
+    session: &Session,
+    plan: &[Placed],
+    may: bool,
+    waits: bool,
+) -> Result<Answer, Failure> {
     let mut answer = Answer::default();
     if plan.is_empty() {
         answer.done("nothing is to be moved", json!({ "moved": false }));
         return Ok(answer);
     }
-    let may = session.may_destroy(&format!("Move {}?", plural(plan.len(), "partition")))?;
     let verb = if may { "moves" } else { "would move" };
     let wanted: Vec<_> = plan
         .iter()

@@ -136,6 +136,7 @@ mod tests {
             level_record(GROUP_VERSION, 1),
             level_record(SHARE_VERSION, 2),
             level_record(STREAMS_VERSION, 1),
+            level_record(metadata::ELIGIBLE_LEADER_REPLICAS_VERSION, 1),
         ];
         assert_eq!(first(FeatureLevels::Final), newest);
         let told = [(METADATA_VERSION, 34), (SHARE_VERSION, 1), (TRANSACTION_VERSION, 1)];

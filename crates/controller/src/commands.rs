@@ -20,6 +20,7 @@ pub(crate) mod delete_topics;
 pub(crate) mod elect_leaders;
 pub(crate) mod elect_uncleanly;
 pub(crate) mod fence_brokers;
+pub(crate) mod full_log_dirs;
 pub(crate) mod log_dirs_offline;
 pub(crate) mod raise_internal_topics;
 pub(crate) mod reassign_partitions;

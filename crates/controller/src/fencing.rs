@@ -29,6 +29,8 @@ pub struct BrokerHeartbeat {
     pub offline_log_dirs: Vec<Uuid>,
     /// Those that are to get no new partitions; `None`: it does not say.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
+    /// Directories whose disk is full or read-only.
+    pub full_log_dirs: Vec<Uuid>,
 }
 
 /// What follows from a heartbeat.
@@ -58,6 +60,8 @@ struct Session {
     metadata_offset: Offset,
     /// Of the metadata in which others lead what it led. All brokers must know of it before it stops.
     shutdown_offset: Option<Offset>,
+    /// Whether the last heartbeat reported no offline log directory.
+    has_all_dirs_online: bool,
 }
 
 impl Sessions {
@@ -82,6 +86,17 @@ impl Sessions {
             .or_insert_with(|| Session::new(heartbeat.epoch, now));
         session.last_contact = session.last_contact.max(now);
         session.metadata_offset = session.metadata_offset.max(heartbeat.metadata_offset);
+        session.has_all_dirs_online = heartbeat.offline_log_dirs.is_empty();
+    }
+
+    /// Returns the brokers that report no offline log directory. A directory that such a broker has not registered was replaced or
+    /// removed, and has not just failed.
+    pub(crate) fn with_all_dirs_online(&self, image: &MetadataImage) -> Vec<BrokerId> {
+        let is_intact = |broker: &BrokerImage| {
+            let session = self.brokers.get(&broker.id);
+            session.is_some_and(|session| session.epoch == broker.epoch && session.has_all_dirs_online)
+        };
+        image.brokers().filter(|broker| is_intact(broker)).map(|broker| broker.id).collect()
     }
 
     /// Whether a broker has sent a heartbeat in its session.
@@ -160,7 +175,13 @@ impl Sessions {
 
 impl Session {
     fn new(epoch: BrokerEpoch, now: Monotonic) -> Self {
-        Self { epoch, last_contact: now, metadata_offset: Offset::NONE, shutdown_offset: None }
+        Self {
+            epoch,
+            last_contact: now,
+            metadata_offset: Offset::NONE,
+            shutdown_offset: None,
+            has_all_dirs_online: false,
+        }
     }
 }
 

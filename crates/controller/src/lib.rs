@@ -41,6 +41,7 @@ pub use commands::create_partitions::MorePartitions;
 pub use commands::create_topics::{CreatedTopic, NewTopic};
 pub use commands::delete_acls::DeletedAcls;
 pub use commands::elect_leaders::ElectionType;
+pub use commands::raise_internal_topics::InternalTopic;
 pub use commands::reassign_partitions::Reassignment;
 pub use commands::register_broker::BrokerRegistration;
 pub use commands::update_features::{FeatureUpdate, UpgradeType};

@@ -53,6 +53,8 @@ pub(crate) struct PartitionChange<'a> {
     elr: Vec<BrokerId>,
     recovery: LeaderRecoveryState,
     is_placed_by_operator: bool,
+    /// Brokers that an unclean election may choose although their replica's directory is gone.
+    may_start_empty: &'a [BrokerId],
 }
 
 impl<'a> PartitionChange<'a> {
@@ -79,6 +81,7 @@ impl<'a> PartitionChange<'a> {
             elr: before.elr.clone(),
             recovery: before.leader_recovery_state,
             is_placed_by_operator: false,
+            may_start_empty: &[],
         }
     }
 
@@ -93,6 +96,14 @@ impl<'a> PartitionChange<'a> {
     #[must_use]
     pub(crate) fn election(mut self, election: Election) -> Self {
         self.election = election;
+        self
+    }
+
+    /// Lets an unclean election choose one of `brokers` as a last resort, even if the disk with its replica was replaced. Only an
+    /// operator may ask for this: the other replicas will truncate their logs to that of the empty leader.
+    #[must_use]
+    pub(crate) fn may_start_empty(mut self, brokers: &'a [BrokerId]) -> Self {
+        self.may_start_empty = brokers;
         self
     }
 
@@ -185,6 +196,12 @@ impl<'a> PartitionChange<'a> {
         }
         self.note_last_leader(&mut record, leader);
         self.note_replicas(&mut record);
+        if let Some(empty) = leader.filter(|leader| !self.is_there(*leader)) {
+            let directory = |id: &BrokerId| {
+                if *id == empty { default_directory(self.image, empty) } else { self.directory(*id) }
+            };
+            record.directories = Some(self.replicas.iter().map(directory).collect());
+        }
         if self.is_placed_by_operator && record != unchanged {
             record.unknown_tags.push(PLACED_BY_OPERATOR_TAG, Bytes::new());
         }
@@ -228,7 +245,7 @@ impl<'a> PartitionChange<'a> {
     /// One that was not in the ISR is its only member from now on.
     fn elect(&mut self) -> (Option<BrokerId>, bool) {
         let (leader, is_unclean) = self.elected();
-        if let Some(leader) = leader.filter(|leader| !self.isr.contains(leader)) {
+        if let Some(leader) = leader.filter(|leader| is_unclean || !self.isr.contains(leader)) {
             self.isr = vec![leader];
             self.elr.retain(|id| *id != leader);
         }
@@ -252,27 +269,35 @@ impl<'a> PartitionChange<'a> {
             (self.isr.contains(id) || is_eligible) && self.is_there(*id)
         };
         let first = self.replicas.first().copied().filter(|_| self.election == Election::Preferred);
+        let has_space = |id: &BrokerId| !self.image.is_replica_full(self.before, *id);
         let clean = first
             .filter(has_everything)
+            .filter(has_space)
             .or_else(|| self.before.leader.filter(has_everything))
+            .or_else(|| self.replicas.iter().copied().filter(has_everything).find(has_space))
             .or_else(|| self.replicas.iter().copied().find(has_everything));
         if clean.is_some() {
             return (clean, false);
         }
         let last_known = self.last_known_leader();
-        let any = || self.replicas.iter().copied().find(|id| self.is_there(*id));
+        let any = || {
+            let with_log = self.replicas.iter().copied().find(|id| self.is_there(*id));
+            with_log.or_else(|| self.replicas.iter().copied().find(|id| self.can_start_empty(*id)))
+        };
         let may_lose = self.election == Election::Unclean && !self.may_find_everything();
         let unclean = last_known.or_else(|| any().filter(|_| may_lose));
         (unclean, unclean.is_some())
     }
 
     fn last_known_leader(&self) -> Option<BrokerId> {
-        match self.before.last_known_elr.as_slice() {
-            [last] if self.keeps_eligible && self.isr.is_empty() && self.elr.is_empty() => {
-                Some(*last).filter(|last| self.replicas.contains(last) && self.is_there(*last))
-            }
+        let recorded = match self.before.last_known_elr.as_slice() {
+            [last] => Some(*last),
             _ => None,
-        }
+        };
+        // A leader that is distrusted by this very change is not recorded yet.
+        let last = self.before.leader.or(recorded)?;
+        let is_last_resort = self.keeps_eligible && self.isr.is_empty() && self.elr.is_empty();
+        (is_last_resort && self.replicas.contains(&last) && self.is_there(last)).then_some(last)
     }
 
     /// Whether one that had everything when the topic was deleted is about to find its files.
@@ -286,6 +311,12 @@ impl<'a> PartitionChange<'a> {
     fn is_there(&self, id: BrokerId) -> bool {
         let directory = self.before.directory(id).unwrap_or(Uuid::UNASSIGNED_DIR);
         self.image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
+    }
+
+    fn can_start_empty(&self, id: BrokerId) -> bool {
+        self.may_start_empty.contains(&id)
+            && self.image.broker(id).is_some_and(|broker| broker.is_active())
+            && is_directory_missing(self.image, self.before, id)
     }
 
     fn note_last_leader(&self, record: &mut PartitionChangeRecord, leader: Option<BrokerId>) {
@@ -321,6 +352,13 @@ impl<'a> PartitionChange<'a> {
 /// Whether the broker still looks for the log of a deleted topic that comes back.
 pub(crate) fn is_searched(partition: &PartitionImage, id: BrokerId) -> bool {
     partition.directory(id) == Some(Uuid::DELETED_DIR)
+}
+
+/// Returns whether the replica is assigned to a log directory that its broker has not registered: one that has failed, or was
+/// replaced.
+pub(crate) fn is_directory_missing(image: &MetadataImage, partition: &PartitionImage, id: BrokerId) -> bool {
+    let directory = partition.directory(id).filter(|directory| !directory.is_reserved());
+    directory.zip(image.broker(id)).is_some_and(|(directory, broker)| !broker.has_online(directory))
 }
 
 /// The changes of all partitions that are meant.

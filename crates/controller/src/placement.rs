@@ -65,6 +65,20 @@ impl Ring {
     }
 }
 
+/// Refuses a manual assignment of new replicas to a broker whose log directories are all cordoned.
+pub(crate) fn check_not_cordoned<'a>(
+    image: &MetadataImage,
+    new_replicas: impl IntoIterator<Item = &'a BrokerId>,
+) -> Result<(), ApiError> {
+    let is_cordoned = |id: &&BrokerId| image.broker(**id).is_some_and(|broker| broker.is_fully_cordoned());
+    let Some(id) = new_replicas.into_iter().find(is_cordoned) else { return Ok(()) };
+    let message = format!(
+        "The manual partition assignment includes broker {id}, but all its log directories are cordoned. To lift the cordon, \
+         run `ottla broker undrain {id}`."
+    );
+    Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message))
+}
+
 /// One broker of each rack, and again.
 fn alternating<'a>(brokers: impl Iterator<Item = &'a std::sync::Arc<BrokerImage>>) -> Vec<BrokerId> {
     let mut racks: BTreeMap<Option<&str>, Vec<BrokerId>> = BTreeMap::new();

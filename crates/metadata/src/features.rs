@@ -77,13 +77,13 @@ pub const FEATURES: &[Feature] = &[
         initial_level: |metadata_version| if metadata_version < 29 { 0 } else { 1 },
         needs_metadata_version: 0,
     },
-    // Off at first: with durable acknowledgements the members of the ISR are trusted after a crash as they are.
+    // ELRV_0 and ELRV_1 (KIP-966); from 4.1-IV0 on.
     Feature {
         name: ELIGIBLE_LEADER_REPLICAS_VERSION,
         min_level: 0,
         max_final_level: 1,
         max_unstable_level: 1,
-        initial_level: |_| 0,
+        initial_level: |metadata_version| if metadata_version < 26 { 0 } else { 1 },
         // 4.0-IV1
         needs_metadata_version: 23,
     },

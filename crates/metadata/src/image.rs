@@ -9,6 +9,7 @@ pub(crate) mod client_quota;
 pub(crate) mod config;
 pub(crate) mod delegation_token;
 pub(crate) mod deleted_topic;
+pub(crate) mod full_log_dirs;
 pub(crate) mod records;
 pub(crate) mod scram;
 pub(crate) mod topic;

@@ -49,6 +49,8 @@ const VERSIONS: &[MetadataVersion] = &[
 impl MetadataVersion {
     pub(crate) const OLDEST: i16 = VERSIONS[0].level;
     pub(crate) const NEWEST: i16 = 33;
+    /// The first level with cordoned log directories (KIP-1066), 4.3-IV0.
+    pub const CORDONED_LOG_DIRS: i16 = 30;
     /// The newest that tests may use.
     pub(crate) const NEWEST_UNSTABLE: i16 = VERSIONS[VERSIONS.len() - 1].level;
 

@@ -83,6 +83,11 @@ pub trait TopicConfigs: Send + Sync + fmt::Debug {
 pub trait Brokers: Send + Sync + fmt::Debug {
     /// Whether it may be in an ISR: registered with this epoch (−1: whichever), neither fenced nor about to stop.
     fn is_eligible(&self, id: BrokerId, epoch: BrokerEpoch) -> bool;
+
+    /// Returns whether a full disk keeps the replica on broker `id` out of the partition's ISR.
+    fn excludes_full_replica(&self, _partition: &PartitionImage, _id: BrokerId, _min_isr: usize) -> bool {
+        false
+    }
 }
 
 /// A partition of the cluster. This broker leads it, follows its leader, or has no replica of it.

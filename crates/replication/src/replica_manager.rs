@@ -12,6 +12,9 @@ use storage::log::LogConfig;
 use crate::counters::Traffic;
 use crate::partition::{Host, Partition};
 
+/// The topic that lists the segments in remote storage.
+const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
+
 /// The partitions of this broker.
 #[derive(Debug)]
 pub struct ReplicaManager {
@@ -100,7 +103,8 @@ impl ReplicaManager {
 
     /// Takes over a whole image at the start. Logs that it does not know are set aside, their files kept. A partition whose
     /// log was in a directory that does not work is offline: it must not begin anew in another. If all directories work and
-    /// its own is not among them, its disk was replaced: it begins anew, unless it counts as in sync. Returns as [`Self::apply`].
+    /// its own is not among them, its disk was replaced: it refetches from the leader, or restarts empty if it is the only
+    /// replica. Returns as [`Self::apply`].
     pub fn load(&self, image: &MetadataImage) -> bool {
         self.update_throttled_rates();
         let has_deleted = self.delete_missed(image);
@@ -145,22 +149,37 @@ impl ReplicaManager {
 
     fn close_lost(&self, image: &TopicImage, found: &HashSet<TopicPartition>) {
         let Some(topic) = self.topic_by_id(image.id) else { return };
-        let all_online = !self.host.log_manager.dirs().iter().any(|dir| dir.is_offline());
+        let log_manager = &self.host.log_manager;
+        let all_online = !log_manager.dirs().iter().any(|dir| dir.is_offline());
         for (partition, image) in topic.partitions().iter().zip(&image.partitions) {
             let dir = image.directory(self.host.node_id);
             if dir == Some(Uuid::LOST_DIR) {
-                self.host.log_manager.was_unreadable(partition.id(), topic.id);
+                log_manager.was_unreadable(partition.id(), topic.id);
             }
-            let dir = dir.filter(|dir| !dir.is_reserved());
-            // A replica that nobody counts on may begin anew, on the disk that took the place of its old one.
-            let is_replaceable = all_online && !image.isr.contains(&self.host.node_id);
-            if let Some(dir) = dir
-                && !is_replaceable
-                && !self.host.log_manager.is_online(dir)
-                && !found.contains(partition.id())
-            {
-                tracing::error!(topic = %topic.name, partition = partition.id().partition, log_dir = %dir, "log is in a directory that is offline");
+            let Some(dir) = dir.filter(|dir| !dir.is_reserved() && !log_manager.is_online(*dir)) else {
+                continue;
+            };
+            let id = partition.id();
+            // Remote storage, or the topics that depend on its metadata, may hold records that an empty leader would discard.
+            let is_only_copy = image.replicas.len() == 1
+                && topic.config().tiered.is_none()
+                && *topic.name != *REMOTE_LOG_METADATA;
+            if found.contains(id) {
+                // The log was moved by hand, or its disk is back. Opening it reports its directory to the controller.
+                log_manager.was_unreadable(id, topic.id);
+            } else if !all_online {
+                tracing::error!(topic = %topic.name, partition = id.partition, log_dir = %dir, "log is in a directory that is offline");
                 partition.close_offline();
+            } else if is_only_copy {
+                tracing::error!(partition = %id, log_dir = %dir, "the only replica was on a replaced disk: its records are lost, and it restarts empty");
+                log_manager.was_unreadable(id, topic.id);
+            } else if image.leader.is_none() {
+                tracing::error!(
+                    partition = %id,
+                    log_dir = %dir,
+                    "the replica was on a replaced disk and the partition has no leader; start its other replicas, or accept \
+                     data loss with `ottla partition elect --unclean`"
+                );
             }
         }
     }

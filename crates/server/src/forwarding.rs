@@ -56,7 +56,12 @@ pub(crate) fn forward(context: RequestContext, input: Decoder, frame: Bytes, pee
                 break;
             }
             match context.broker.controller_channel.forward(&frame, &address, &context.principal).await {
-                Forwarded::Answered(answer) => return response(&context, &answer),
+                Forwarded::Answered(answer) => {
+                    if context.api_key == ApiKey::IncrementalAlterConfigs {
+                        context.broker.cordons_recorded().await;
+                    }
+                    return response(&context, &answer);
+                }
                 Forwarded::Malformed => break,
                 Forwarded::Failed => {}
             }

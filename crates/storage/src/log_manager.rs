@@ -289,6 +289,12 @@ impl LogManager {
         logs.iter().filter(|(_, entry)| entry.dir.is_offline()).map(|(id, _)| id.clone()).collect()
     }
 
+    /// Returns whether the partition has a log, opened or not.
+    #[must_use]
+    pub fn has_log(&self, partition: &TopicPartition) -> bool {
+        self.logs.lock().contains_key(partition)
+    }
+
     /// Every partition that has a log, opened or not, in no order.
     #[must_use]
     pub fn partitions(&self) -> Vec<TopicPartition> {

@@ -124,7 +124,8 @@ mod tests {
                 (TRANSACTION_VERSION, 2),
                 (GROUP_VERSION, 1),
                 (SHARE_VERSION, 2),
-                (STREAMS_VERSION, 1)
+                (STREAMS_VERSION, 1),
+                (ELIGIBLE_LEADER_REPLICAS_VERSION, 1)
             ])
         );
         assert_eq!(levels(Some("3.9"), &[]), Ok(vec![(METADATA_VERSION, 21)]));
@@ -133,7 +134,7 @@ mod tests {
             Ok(vec![(METADATA_VERSION, 15), (TRANSACTION_VERSION, 1)])
         );
         assert_eq!(
-            levels(None, &["transaction.version=0"]),
+            levels(None, &["transaction.version=0", "eligible.leader.replicas.version=0"]),
             Ok(vec![(METADATA_VERSION, 33), (GROUP_VERSION, 1), (SHARE_VERSION, 2), (STREAMS_VERSION, 1)])
         );
         assert_eq!(

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{
-    ConfigResource, ConfigResourceKind, ELIGIBLE_LEADER_REPLICAS_VERSION, MetadataImage, MetadataRecord,
+    ConfigResource, ConfigResourceKind, ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION, MetadataImage,
+    MetadataRecord, MetadataVersion,
 };
 use model::{ApiError, BrokerId, ErrorCode};
 use protocol::records::metadata::config_record::ConfigRecord;
@@ -184,12 +185,30 @@ fn finish(
     let list: Vec<(&str, &str)> = current.map(|(name, value)| (name.as_str(), value.as_str())).collect();
     rules.validate_together(image, resource, &list)?;
     check_min_insync_replicas(image, resource, old, new)?;
+    check_cordons(image, resource, old, new)?;
     let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| record(resource, name, None));
     let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
     Ok(removed.chain(set.map(|(name, value)| record(resource, name, Some(value)))).collect())
 }
 
-const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
+pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
+pub(super) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+
+/// Refuses to set cordons while `metadata.version` has no records for them.
+fn check_cordons(
+    image: &MetadataImage,
+    resource: &ConfigResource,
+    old: &Settings,
+    new: &Settings,
+) -> Result<(), ApiError> {
+    let is_set = new.get(CORDONED_LOG_DIRS).is_some_and(|value| old.get(CORDONED_LOG_DIRS) != Some(value));
+    let is_supported = image.feature_level(METADATA_VERSION) >= MetadataVersion::CORDONED_LOG_DIRS;
+    if resource.kind != ConfigResourceKind::Broker || !is_set || is_supported {
+        return Ok(());
+    }
+    let message = "cordoned.log.dirs requires metadata.version 4.3-IV0 or later; raise it with kafka-features.sh upgrade.";
+    Err(ApiError::new(ErrorCode::InvalidConfig, message))
+}
 
 /// Eligible leader replicas rest on one minimum that holds for the whole cluster.
 fn check_min_insync_replicas(
@@ -249,7 +268,7 @@ pub(crate) fn eligible_after(
     change_all(&after, rules, |partition| !partition.elr.is_empty(), |change| change)
 }
 
-fn record(resource: &ConfigResource, name: &str, value: Option<&str>) -> MetadataRecord {
+pub(super) fn record(resource: &ConfigResource, name: &str, value: Option<&str>) -> MetadataRecord {
     let record = ConfigRecord {
         resource_type: resource.kind.id(),
         resource_name: (&*resource.name).into(),

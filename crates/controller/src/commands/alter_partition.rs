@@ -50,6 +50,7 @@ pub(crate) fn decide(
     let mut records = Vec::new();
     let answer = changes.iter().map(|change| {
         let partition = check(image, id, change)?;
+        check_space(image, rules, change, partition)?;
         let record = alter(image, rules, change, partition);
         let mut after = partition.clone();
         if let Some(MetadataRecord::PartitionChange(record)) = &record {
@@ -127,6 +128,30 @@ fn check<'a>(
             Err(ApiError::new(ErrorCode::IneligibleReplica, message))
         }
         None => Ok(partition),
+    }
+}
+
+/// Refuses a new member that its full disk excludes from the ISR.
+fn check_space(
+    image: &MetadataImage,
+    rules: &dyn ConfigRules,
+    change: &IsrChange,
+    partition: &PartitionImage,
+) -> Result<(), ApiError> {
+    let Some(topic) = image.topic_by_id(change.topic_id) else { return Ok(()) };
+    let is_excluded = |id: &BrokerId| {
+        image.is_replica_full(partition, *id)
+            && image.excludes_full_replica(
+                partition,
+                *id,
+                rules.topic_rules(image, &topic.name).min_insync_replicas,
+            )
+    };
+    match change.isr.iter().map(|(id, _)| *id).filter(|id| !partition.isr.contains(id)).find(is_excluded) {
+        Some(id) => {
+            Err(ApiError::new(ErrorCode::IneligibleReplica, format!("The disk of broker {id} is full.")))
+        }
+        None => Ok(()),
     }
 }
 

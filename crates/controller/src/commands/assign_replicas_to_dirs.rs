@@ -6,7 +6,7 @@ use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::{PartitionChange, image_with, is_searched};
+use crate::partition_change::{PartitionChange, image_with, is_directory_missing, is_searched};
 
 /// The log directory of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,8 +32,11 @@ pub(crate) fn decide(
         let partition = topic.partition(assignment.partition)?;
         let works = after.broker(id).is_some_and(|broker| broker.has_online(assignment.directory));
         let is_lost = !works && partition.isr.contains(&id);
+        let is_suspect = partition.replicas.len() > 1
+            && partition.elr.contains(&id)
+            && was_missing(image, id, *assignment);
         // A partition without a leader waited for a directory that works.
-        if !is_lost && partition.leader.is_some() {
+        if !is_lost && !is_suspect && partition.leader.is_some() {
             return None;
         }
         let topic_rules = rules.topic_rules(&after, &topic.name);
@@ -41,7 +44,7 @@ pub(crate) fn decide(
         let change = PartitionChange::of(&after, topic_rules, place, partition);
         // Without its files it begins anew, and must not be taken for one that has everything, if there may be such a one.
         let has_others = partition.isr.iter().chain(&partition.elr).any(|other| *other != id);
-        let change = if !works && has_others && was_searched(image, id, *assignment) {
+        let change = if is_suspect || !works && has_others && was_searched(image, id, *assignment) {
             change.distrust(id)
         } else if is_lost {
             change.without(id)
@@ -61,7 +64,19 @@ fn was_searched(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssign
     partition.is_some_and(|partition| is_searched(partition, id))
 }
 
-fn assigned(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> Option<MetadataRecord> {
+/// Returns whether the replica's previous directory is gone. Its new log may be empty, so it is no eligible leader.
+fn was_missing(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> bool {
+    let topic = image.topic_by_id(assignment.topic_id);
+    let partition = topic.and_then(|topic| topic.partition(assignment.partition));
+    partition.is_some_and(|partition| is_directory_missing(image, partition, id))
+}
+
+/// Returns the record that moves a replica to a directory, unless it is there already or does not exist.
+pub(super) fn assigned(
+    image: &MetadataImage,
+    id: BrokerId,
+    assignment: DirectoryAssignment,
+) -> Option<MetadataRecord> {
     let DirectoryAssignment { topic_id, partition: partition_id, directory } = assignment;
     let partition = image.topic_by_id(topic_id)?.partition(partition_id)?;
     let index = partition.replicas.iter().position(|replica| *replica == id)?;

@@ -8,7 +8,7 @@ use super::create_topics::{
 };
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::placement::Ring;
+use crate::placement::{Ring, check_not_cordoned};
 
 /// How many partitions a topic shall have.
 #[derive(Clone, Debug)]
@@ -82,6 +82,7 @@ fn grow(
             }
             for (index, assignment) in added.clone().zip(assignments) {
                 check_assignment(image, assignment, Some(replication_factor))?;
+                check_not_cordoned(image, assignment)?;
                 check_anyone_is_up(image, index, assignment)?;
             }
             assignments.clone()

@@ -13,7 +13,7 @@ use protocol::records::metadata::topic_record::TopicRecord;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::default_directory;
-use crate::placement::Ring;
+use crate::placement::{Ring, check_not_cordoned};
 
 /// A topic that shall be. Its name was checked.
 #[derive(Clone, Debug)]
@@ -215,6 +215,7 @@ impl Maker<'_> {
                 return refuse(ErrorCode::InvalidReplicaAssignment, &message);
             }
             check_assignment(self.image, replicas, factor)?;
+            check_not_cordoned(self.image, replicas)?;
             check_anyone_is_up(self.image, *partition, replicas)?;
             factor = Some(replicas.len());
             assignments.insert(*partition, replicas);

@@ -1,7 +1,7 @@
 //! Gives partitions their preferred leader back (KIP-460), or one that may have lost records.
 
 use metadata::{MetadataImage, MetadataRecord, PartitionImage};
-use model::{ApiError, ErrorCode, Uuid};
+use model::{ApiError, BrokerId, ErrorCode, Uuid};
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
@@ -16,12 +16,14 @@ pub enum ElectionType {
     Unclean,
 }
 
-/// One result for each partition that was asked for.
+/// Returns one result for each partition. `intact` are the brokers without an offline log directory: if no replica with a log is
+/// available, an unclean election may choose one of them whose disk was replaced.
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
     election: ElectionType,
     partitions: &[(String, i32)],
+    intact: &[BrokerId],
 ) -> Decision<Vec<Result<(), ApiError>>> {
     let mut records = Vec::new();
     let elected = partitions.iter().map(|(name, index)| {
@@ -30,7 +32,7 @@ pub(crate) fn decide(
         let partition = topic.partition(*index);
         let partition = partition.ok_or_else(|| unknown(format!("No such partition as {name}-{index}")))?;
         let topic_rules = rules.topic_rules(image, name);
-        records.push(elect(image, topic_rules, election, ((topic.id, *index), partition))?);
+        records.push(elect(image, topic_rules, election, ((topic.id, *index), partition), intact)?);
         Ok(())
     });
     let answer = elected.collect();
@@ -42,6 +44,7 @@ fn elect(
     rules: TopicRules,
     election: ElectionType,
     (id, partition): ((Uuid, i32), &PartitionImage),
+    intact: &[BrokerId],
 ) -> Result<MetadataRecord, ApiError> {
     let is_needed = match election {
         ElectionType::Preferred => partition.leader != partition.replicas.first().copied(),
@@ -55,8 +58,11 @@ fn elect(
         ElectionType::Preferred => Election::Preferred,
         ElectionType::Unclean => Election::Unclean,
     };
-    let change = PartitionChange::of(image, rules, id, partition).election(wanted).build();
-    change.ok_or_else(|| match election {
+    let change =
+        PartitionChange::of(image, rules, id, partition).election(wanted).may_start_empty(intact).build();
+    // A failed election must change nothing; in particular, it must not clear the eligible leader replicas.
+    let elects = |record: &MetadataRecord| matches!(record, MetadataRecord::PartitionChange(change) if change.leader >= 0);
+    change.filter(elects).ok_or_else(|| match election {
         ElectionType::Preferred => {
             let message = "The preferred leader was not available.";
             ApiError::new(ErrorCode::PreferredLeaderNotAvailable, message)

@@ -1,24 +1,34 @@
-//! Gives internal topics the replicas that they could not have when they were created: there were fewer brokers. What an
-//! operator has moved stays as it is.
+//! Gives internal topics the replicas and the `min.insync.replicas` that they could not have when they were created, because
+//! there were too few brokers. Partitions that an operator has reassigned stay as they are.
 
-use metadata::{MetadataImage, MetadataRecord, PartitionImage};
+use metadata::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, TopicImage};
 use model::BrokerId;
 
+use super::alter_configs::{self, MIN_INSYNC_REPLICAS};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::PartitionChange;
+use crate::partition_change::{PartitionChange, image_with};
 use crate::placement::Ring;
 
-/// `wanted` are names of topics and the replicas that they shall have. Answers how many partitions get more.
+/// The configured replication of an internal topic.
+#[derive(Clone, Copy, Debug)]
+pub struct InternalTopic {
+    pub name: &'static str,
+    pub replication_factor: i16,
+    /// `None` for a topic whose minimum was not limited to its replication factor at creation.
+    pub min_insync_replicas: Option<usize>,
+}
+
+/// Starts to add the missing replicas. Returns the number of partitions that get more.
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
-    wanted: &[(&'static str, i16)],
+    wanted: &[InternalTopic],
     random: fn() -> u128,
 ) -> Decision<usize> {
     let mut records: Vec<MetadataRecord> = Vec::new();
-    let active = image.brokers().filter(|broker| broker.is_active()).count();
-    for (name, factor) in wanted {
+    let active = image.brokers().filter(|broker| broker.is_active() && !broker.is_fully_cordoned()).count();
+    for InternalTopic { name, replication_factor: factor, .. } in wanted {
         let Some(topic) = image.topic(name) else { continue };
         let factor = usize::try_from(*factor).unwrap_or(1).min(active);
         let lacks = |partition: &PartitionImage| {
@@ -41,4 +51,34 @@ pub(crate) fn decide(
     }
     let answer = records.len();
     Decision { records, answer }
+}
+
+/// Returns the records that raise `min.insync.replicas` of the topics whose last added replicas join the ISR with `changes`.
+///
+/// Raising it any earlier would block writes while the new replicas catch up. A value other than the previous replication factor
+/// was set by an operator, and is kept.
+pub(crate) fn raise_min_isr(
+    image: &MetadataImage,
+    wanted: &[InternalTopic],
+    changes: &[MetadataRecord],
+) -> Vec<MetadataRecord> {
+    let raise = |internal: &InternalTopic| {
+        let (configured, topic) = (internal.min_insync_replicas?, image.topic(internal.name)?);
+        let resource = ConfigResource::topic(internal.name);
+        let current: usize = image.configs(&resource)?.get(MIN_INSYNC_REPLICAS)?.parse().ok()?;
+        let ends_move = |record: &MetadataRecord| matches!(record, MetadataRecord::PartitionChange(change) if change.topic_id == topic.id && change.adding_replicas.is_some());
+        if current >= configured || !changes.iter().any(ends_move) || replication_factor(topic)? != current {
+            return None;
+        }
+        let raised = replication_factor(image_with(image, changes).topic(internal.name)?)?.min(configured);
+        (raised > current)
+            .then(|| alter_configs::record(&resource, MIN_INSYNC_REPLICAS, Some(&raised.to_string())))
+    };
+    wanted.iter().filter_map(raise).collect()
+}
+
+/// Returns the smallest number of replicas of any partition that the cluster manages, without those still being added.
+fn replication_factor(topic: &TopicImage) -> Option<usize> {
+    let managed = topic.partitions.iter().filter(|partition| !partition.is_placed_by_operator);
+    managed.map(|partition| partition.replicas.len().saturating_sub(partition.adding.len())).min()
 }

@@ -10,6 +10,7 @@ use super::create_topics::check_assignment;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::PartitionChange;
+use crate::placement::check_not_cordoned;
 
 /// Where a partition shall be; `None` takes a running move back.
 #[derive(Clone, Debug)]
@@ -52,6 +53,7 @@ fn reassign(
         None => cancel(change, name, index),
         Some(target) => {
             check_assignment(image, target, None)?;
+            check_not_cordoned(image, target.iter().filter(|id| !partition.replicas.contains(id)))?;
             let (old, new) = (size(partition), target.len());
             if !allow_replication_factor_change && old != new {
                 let message = format!("The replication factor is changed from {old} to {new}");

@@ -17,6 +17,7 @@ use protocol::records::metadata::register_broker_record::{
     BrokerEndpoint, BrokerFeature, RegisterBrokerRecord,
 };
 
+use super::assign_replicas_to_dirs::{DirectoryAssignment, assigned};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{PartitionChange, change_all, image_with};
@@ -54,6 +55,7 @@ pub(crate) fn decide(
         return Decision { records: Vec::new(), answer: Err(error) };
     }
     let mut records = vec![registration(broker, next_offset)];
+    records.extend(pin_to_replaced_disk(image, broker));
     let after = image_with(image, &records);
     let id = broker.id;
     let is_concerned = |partition: &PartitionImage| {
@@ -64,6 +66,25 @@ pub(crate) fn decide(
     records
         .extend(change_all(&after, rules, is_concerned, |change| hand_over(change, broker, stopped_cleanly)));
     Decision { records, answer: Ok(BrokerEpoch(next_offset.0)) }
+}
+
+/// If all disks of the broker are new, assigns its replicas without a known directory to one of the old directories. They would
+/// otherwise count as present on the new disks, and an empty replica could be elected.
+fn pin_to_replaced_disk(image: &MetadataImage, broker: &BrokerRegistration) -> Vec<MetadataRecord> {
+    let old = image.broker(broker.id).map(|known| known.log_dirs.as_slice()).unwrap_or_default();
+    let is_replaced = !broker.log_dirs.is_empty() && !old.iter().any(|dir| broker.log_dirs.contains(dir));
+    let Some(directory) = old.first().copied().filter(|_| is_replaced) else { return Vec::new() };
+    let is_unknown = |dir: Uuid| dir.is_reserved() && dir != Uuid::DELETED_DIR;
+    let mut records = Vec::new();
+    for topic in image.topics() {
+        for (partition, state) in (0..).zip(&topic.partitions) {
+            if state.directory(broker.id).is_some_and(is_unknown) {
+                let assignment = DirectoryAssignment { topic_id: topic.id, partition, directory };
+                records.extend(assigned(image, broker.id, assignment));
+            }
+        }
+    }
+    records
 }
 
 /// What the old process of the broker leaves to the new one, or to others.

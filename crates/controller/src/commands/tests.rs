@@ -1,5 +1,6 @@
 mod acls;
 mod brokers;
+mod disks;
 mod random;
 mod replicas;
 

@@ -1,9 +1,10 @@
 //! Forgets a broker that is gone for good (KIP-588).
 
-use metadata::{MetadataImage, MetadataRecord};
+use metadata::{ConfigResource, MetadataImage, MetadataRecord};
 use model::{ApiError, BrokerId, ErrorCode};
 use protocol::records::metadata::unregister_broker_record::UnregisterBrokerRecord;
 
+use super::alter_configs::{self, CORDONED_LOG_DIRS};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{change_all, image_with};
@@ -24,6 +25,11 @@ pub(crate) fn decide(
         ..UnregisterBrokerRecord::default()
     };
     let mut records: Vec<MetadataRecord> = vec![record.into()];
+    // A new broker that reuses the id must not start out drained.
+    let resource = ConfigResource::broker(id);
+    if image.configs(&resource).is_some_and(|configs| configs.get(CORDONED_LOG_DIRS).is_some()) {
+        records.push(alter_configs::record(&resource, CORDONED_LOG_DIRS, None));
+    }
     let without = image_with(image, &records);
     let changes = change_all(
         &without,

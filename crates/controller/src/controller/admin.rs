@@ -57,7 +57,11 @@ impl Controller {
         partitions: &[(String, i32)],
     ) -> Vec<Result<(), ApiError>> {
         self.in_batches(partitions, |image, batch| {
-            elect_leaders::decide(image, self.rules(), election, batch)
+            let intact = self.node.term().map_or_else(
+                |_| Vec::new(),
+                |term| self.with_sessions(term, image, |sessions| sessions.with_all_dirs_online(image)),
+            );
+            elect_leaders::decide(image, self.rules(), election, batch, &intact)
         })
         .await
     }

@@ -6,7 +6,9 @@ use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use super::{Controller, not_done};
 use crate::commands::alter_partition::{self, IsrChange, IsrChanged};
 use crate::commands::register_broker::{self, BrokerRegistration};
-use crate::commands::{controlled_shutdown, cordon_log_dirs, fence_brokers, unfence_broker};
+use crate::commands::{
+    controlled_shutdown, cordon_log_dirs, fence_brokers, full_log_dirs, raise_internal_topics, unfence_broker,
+};
 use crate::fencing::{BrokerHeartbeat, Sessions, Transition};
 use crate::limits::check_node_lists;
 
@@ -43,7 +45,14 @@ impl Controller {
         broker: (BrokerId, BrokerEpoch),
         changes: Vec<IsrChange>,
     ) -> Result<Vec<Result<IsrChanged, ApiError>>, ApiError> {
-        self.urgent_command(|image| alter_partition::decide(image, self.rules(), broker, &changes)).await?
+        let decide = |image: &MetadataImage| {
+            let mut decision = alter_partition::decide(image, self.rules(), broker, &changes);
+            let internal = &self.options.duties.internal_topics;
+            let raised = raise_internal_topics::raise_min_isr(image, internal, &decision.records);
+            decision.records.extend(raised);
+            decision
+        };
+        self.urgent_command(decide).await?
     }
 
     /// Brokers are known to be gone, though their sessions have not ended. Those of other epochs are passed over.
@@ -64,6 +73,7 @@ impl Controller {
         check_node_lists(&[
             heartbeat.offline_log_dirs.len(),
             heartbeat.cordoned_log_dirs.as_ref().map_or(0, Vec::len),
+            heartbeat.full_log_dirs.len(),
         ])?;
         let BrokerHeartbeat { id, epoch, .. } = *heartbeat;
         let Some(broker) = image.broker(id) else {
@@ -88,6 +98,14 @@ impl Controller {
             self.urgent_command(|image| cordon_log_dirs::decide(image, (id, epoch), cordoned)).await?;
         }
         let rules = self.rules();
+        let full = &heartbeat.full_log_dirs;
+        if !full.is_empty() || !broker.full_log_dirs.is_empty() {
+            let partitions =
+                self.urgent_command(|image| full_log_dirs::decide(image, rules, (id, epoch), full)).await?;
+            if partitions > 0 {
+                tracing::warn!(broker = %id, partitions, "removed a broker from ISRs because its disk is full");
+            }
+        }
         match transition {
             Transition::Stay => {}
             Transition::Unfence => {

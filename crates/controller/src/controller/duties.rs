@@ -22,7 +22,7 @@ pub struct DutyOptions {
     /// `delegation.token.expiry.check.interval.ms`
     pub expired_tokens_check_interval: Duration,
     /// Replicas that internal topics shall have, once there are brokers enough.
-    pub internal_topics: Vec<(&'static str, i16)>,
+    pub internal_topics: Vec<raise_internal_topics::InternalTopic>,
 }
 
 /// A broker is noticed to be silent this much later than its time-out, at most a tenth of it.

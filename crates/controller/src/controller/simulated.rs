@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use metadata::MetadataImage;
+use metadata::{ELIGIBLE_LEADER_REPLICAS_VERSION, MetadataImage, MetadataRecord};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -28,8 +28,13 @@ impl Controller {
         let voter =
             SimVoter { id: options.node_id, quorum: quorum.clone(), published: Arc::clone(&published) };
         // There is no file to read, and so nothing that cannot be read.
-        let first_records = first_records(&*options.fs, &options.metadata_log_dir, options.feature_levels)
-            .unwrap_or_default();
+        let mut first_records =
+            first_records(&*options.fs, &options.metadata_log_dir, options.feature_levels)
+                .unwrap_or_default();
+        // Clusters run with and without this feature, so the simulation enables it by seed.
+        first_records.retain(|record| {
+            !matches!(record, MetadataRecord::FeatureLevel(level) if level.name == ELIGIBLE_LEADER_REPLICAS_VERSION)
+        });
         Arc::new(Self {
             node: Node::Simulated(voter),
             published,

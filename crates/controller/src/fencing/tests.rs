@@ -27,6 +27,7 @@ fn heartbeat(id: i32, metadata_offset: i64) -> BrokerHeartbeat {
         wants_shut_down: false,
         offline_log_dirs: Vec::new(),
         cordoned_log_dirs: None,
+        full_log_dirs: Vec::new(),
     }
 }
 

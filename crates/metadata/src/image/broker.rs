@@ -6,6 +6,8 @@ use model::{BrokerEpoch, BrokerId, Uuid};
 use protocol::records::metadata::broker_registration_change_record::BrokerRegistrationChangeRecord;
 use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
 
+use super::full_log_dirs::read_full_log_dirs;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerImage {
     pub id: BrokerId,
@@ -22,6 +24,8 @@ pub struct BrokerImage {
     pub log_dirs: Vec<Uuid>,
     /// Directories that get no new partitions; `None` until a heartbeat reports them.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
+    /// Directories whose disk is full or read-only. A broker that is alone in its cluster does not report them.
+    pub full_log_dirs: Vec<Uuid>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,6 +96,7 @@ impl BrokerImage {
             in_controlled_shutdown: record.in_controlled_shutdown,
             log_dirs: record.log_dirs.clone(),
             cordoned_log_dirs: record.cordoned_log_dirs.clone(),
+            full_log_dirs: read_full_log_dirs(&record.unknown_tags).unwrap_or_default(),
         }
     }
 
@@ -109,6 +114,9 @@ impl BrokerImage {
         }
         if record.cordoned_log_dirs.is_some() {
             self.cordoned_log_dirs.clone_from(&record.cordoned_log_dirs);
+        }
+        if let Some(full) = read_full_log_dirs(&record.unknown_tags) {
+            self.full_log_dirs = full;
         }
     }
 }

@@ -91,6 +91,7 @@ fn broker_record(broker: &BrokerImage) -> MetadataRecord {
         in_controlled_shutdown,
         log_dirs,
         cordoned_log_dirs,
+        full_log_dirs,
     } = broker;
     let endpoint = |endpoint: &super::broker::Endpoint| BrokerEndpoint {
         name: (&*endpoint.listener_name).into(),
@@ -105,7 +106,7 @@ fn broker_record(broker: &BrokerImage) -> MetadataRecord {
         max_supported_version: feature.max_supported_version,
         ..BrokerFeature::default()
     };
-    let record = RegisterBrokerRecord {
+    let mut record = RegisterBrokerRecord {
         broker_id: id.0,
         is_migrating_zk_broker: false,
         incarnation_id: *incarnation_id,
@@ -119,6 +120,9 @@ fn broker_record(broker: &BrokerImage) -> MetadataRecord {
         cordoned_log_dirs: cordoned_log_dirs.clone(),
         ..RegisterBrokerRecord::default()
     };
+    if !full_log_dirs.is_empty() {
+        super::full_log_dirs::write_full_log_dirs(&mut record.unknown_tags, full_log_dirs);
+    }
     record.into()
 }
 

@@ -105,7 +105,22 @@ impl Partition {
         }
     }
 
+    /// Returns whether the replica's disk was replaced and it must not start an empty log yet.
+    ///
+    /// A new log is reported to the controller, which may then elect it. So it is created only while another broker leads and
+    /// this one is out of the ISR. Until then the metadata keeps naming the old disk, which may still come back.
+    fn awaits_lost_log(&self, state: &State) -> bool {
+        let (me, log_manager) = (self.host.node_id, &self.host.log_manager);
+        let is_lost =
+            state.image.directory(me).is_some_and(|dir| !dir.is_reserved() && !log_manager.is_online(dir));
+        let can_refetch = state.image.leader.is_some() && !state.image.isr.contains(&me);
+        is_lost && !can_refetch && !log_manager.has_log(&self.id)
+    }
+
     pub(super) fn open_log(&self, state: &State, now: Millis) -> Result<OpenPartition, PartitionError> {
+        if self.awaits_lost_log(state) {
+            return Err(PartitionError::Offline);
+        }
         let config = LogConfig::clone(&state.config);
         let leader_config = self.leader_config(&config);
         let log_manager = &self.host.log_manager;

@@ -58,6 +58,9 @@ impl Partition {
         now: Millis,
     ) -> Result<PartitionRead, PartitionError> {
         let mut state = self.leading(request.current_leader_epoch, now)?;
+        let min_isr = self.leader_config(&state.config).min_insync_replicas;
+        let is_excluded = !state.image.isr.contains(&replica.id)
+            && self.host.brokers.excludes_full_replica(&state.image, replica.id, min_isr);
         let open = self.open_mut(&mut state)?;
         let leader = open.leader().ok_or(PartitionError::Deleted)?;
         let known = leader.follower_epoch(replica.id).ok_or(PartitionError::NotReplica(replica.id))?;
@@ -77,7 +80,8 @@ impl Partition {
             durable_end: replica.durable_end.min(request.offset),
             log_start_offset: replica.log_start_offset,
             broker_epoch: replica.broker_epoch,
-            is_eligible: is_member || self.host.brokers.is_eligible(replica.id, replica.broker_epoch),
+            is_eligible: is_member
+                || !is_excluded && self.host.brokers.is_eligible(replica.id, replica.broker_epoch),
             now: (self.host.monotonic_clock)(),
         };
         let effects = open.step(Event::FollowerFetched(fetch));

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use controller::{BrokerHeartbeat, HeartbeatAnswer};
 use metadata::{MetadataDelta, MetadataImage};
-use model::{ApiError, BrokerId, ErrorCode};
+use model::{ApiError, BrokerId, ErrorCode, Uuid};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use tokio::sync::{Notify, watch};
 
@@ -23,8 +23,10 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const UNFENCED_LOOK: Duration = Duration::from_millis(5);
 /// How long a heartbeat may take, while there may be no active controller.
 const HEARTBEAT_MAX: Duration = Duration::from_secs(2);
-/// Of the request; 2 has cordoned directories, which no broker has.
-const HEARTBEAT_VERSION: i16 = 1;
+/// The first version of the request with cordoned directories.
+const HEARTBEAT_VERSION: i16 = 2;
+/// How often a configuration change checks whether the controller has recorded its cordons.
+const CORDON_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A broker that may not stop for this long stops all the same: what it leads is led by others once its session ends.
 const CONTROLLED_SHUTDOWN_MAX: Duration = Duration::from_secs(30);
 /// The same without any answer: there is no active controller.
@@ -111,7 +113,6 @@ impl Broker {
     async fn heartbeat(&self, wants_shut_down: bool) -> Result<HeartbeatAnswer, ApiError> {
         let dirs = self.log_manager.dirs();
         let offline = dirs.iter().filter(|dir| dir.is_offline());
-        let cordoned = dirs.iter().filter(|dir| dir.is_cordoned() && !dir.is_offline());
         let heartbeat = BrokerHeartbeat {
             id: self.node_id,
             epoch: self.broker_epoch,
@@ -119,20 +120,25 @@ impl Broker {
             wants_fence: false,
             wants_shut_down,
             offline_log_dirs: offline.map(|dir| dir.id()).collect(),
-            cordoned_log_dirs: Some(cordoned.map(|dir| dir.id()).collect()),
+            cordoned_log_dirs: Some(self.cordoned_log_dirs()),
+            full_log_dirs: self.full_log_dirs(),
         };
         if self.controller.is_active() {
             return self.controller.broker_heartbeat(&heartbeat).await;
         }
-        let request = BrokerHeartbeatRequest {
+        let mut request = BrokerHeartbeatRequest {
             broker_id: heartbeat.id.0,
             broker_epoch: heartbeat.epoch.0,
             current_metadata_offset: heartbeat.metadata_offset.0,
             want_fence: heartbeat.wants_fence,
             want_shut_down: heartbeat.wants_shut_down,
             offline_log_dirs: heartbeat.offline_log_dirs,
+            cordoned_log_dirs: heartbeat.cordoned_log_dirs,
             ..BrokerHeartbeatRequest::default()
         };
+        if !heartbeat.full_log_dirs.is_empty() {
+            metadata::write_full_log_dirs(&mut request.unknown_tags, &heartbeat.full_log_dirs);
+        }
         let response = self.controller_channel.send(HEARTBEAT_MAX, HEARTBEAT_VERSION, &request).await?;
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => Ok(HeartbeatAnswer {
@@ -142,6 +148,37 @@ impl Broker {
             }),
             code => Err(code.into()),
         }
+    }
+
+    fn cordoned_log_dirs(&self) -> Vec<Uuid> {
+        let dirs = self.log_manager.dirs().iter();
+        dirs.filter(|dir| dir.is_cordoned() && !dir.is_offline()).map(|dir| dir.id()).collect()
+    }
+
+    /// Returns the full log directories to report. A broker that is alone reports none: nobody could take over, and the metadata
+    /// record would use up reserved space.
+    pub(super) fn full_log_dirs(&self) -> Vec<Uuid> {
+        if self.image().brokers().all(|broker| broker.id == self.node_id) {
+            return Vec::new();
+        }
+        let dirs = self.log_manager.dirs().iter();
+        dirs.filter(|dir| dir.refuses_records() && !dir.is_offline()).map(|dir| dir.id()).collect()
+    }
+
+    /// Waits, for the time of one heartbeat at most, until the controller has recorded this broker's cordons. A client that changes
+    /// `cordoned.log.dirs` and then creates a topic expects the change to apply.
+    pub(crate) async fn cordons_recorded(&self) {
+        let is_pending = || {
+            self.image().broker(self.node_id).is_some_and(|broker| {
+                broker.cordoned_log_dirs.as_deref().unwrap_or_default() != self.cordoned_log_dirs()
+            })
+        };
+        let recorded = async {
+            while is_pending() {
+                tokio::time::sleep(CORDON_POLL_INTERVAL).await;
+            }
+        };
+        let _timed_out = tokio::time::timeout(HEARTBEAT_MAX, recorded).await;
     }
 
     /// Returns when this broker may lead partitions.

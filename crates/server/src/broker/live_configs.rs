@@ -6,7 +6,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use config::keys::topic;
 use config::{Config, DynamicBrokerConfigs, TopicConfig, Value, broker_value, keys, topic_log_config};
-use metadata::{ConfigImage, ConfigResource, MetadataImage};
+use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage};
 use model::{BrokerEpoch, BrokerId};
 use parking_lot::Mutex;
 use replication::{Brokers, ThrottledReplicas, TopicConfigs, TopicThrottles};
@@ -134,5 +134,9 @@ impl Brokers for LiveConfigs {
         let image = self.image.load();
         let is_current = |registered: BrokerEpoch| epoch.0 < 0 || epoch == registered;
         image.broker(id).is_some_and(|broker| broker.is_active() && is_current(broker.epoch))
+    }
+
+    fn excludes_full_replica(&self, partition: &PartitionImage, id: BrokerId, min_isr: usize) -> bool {
+        self.image.load().excludes_full_replica(partition, id, min_isr)
     }
 }

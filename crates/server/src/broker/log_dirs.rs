@@ -22,6 +22,7 @@ use crate::clock;
 #[derive(Debug, Default)]
 pub(super) struct LogDirWatch {
     offline: BTreeSet<PathBuf>,
+    full: Vec<Uuid>,
     /// Logs whose place it was not told of yet.
     placed: Vec<Placed>,
 }
@@ -50,6 +51,11 @@ impl Broker {
             dirs.filter(|dir| dir.is_offline()).map(|dir| dir.path().to_owned()).collect();
         if offline != watch.offline && self.tell_offline().await {
             watch.offline = offline;
+        }
+        let full = self.full_log_dirs();
+        if full != watch.full {
+            watch.full = full;
+            self.lifecycle.ask();
         }
         if self.log_manager.has_unreadable() {
             let (log_manager, replicas) = (Arc::clone(&self.log_manager), Arc::clone(&self.replicas));

@@ -5,7 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use controller::ImagePublisher;
-use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage, TopicImage};
+use metadata::{
+    ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, TopicImage,
+};
 use model::BrokerId;
 use network::{file_work, task};
 use replication::ReplicaManager;
@@ -22,7 +24,7 @@ use super::share_coordinator::ShareCoordinator;
 use super::share_partitions::SharePartitions;
 use super::topic_events;
 use super::transaction_coordinator::TransactionCoordinator;
-use crate::config::{CordonedLogDirs, DynamicBrokerConfigs};
+use crate::config::{CordonedLogDirs, DynamicBrokerConfigs, keys};
 use crate::net::limits::ConnectionRegistry;
 
 /// Carries each new image to the configuration and to the partitions, before the command that made it is answered.
@@ -68,6 +70,7 @@ impl BrokerPublisher {
             self.live.telemetry.update(image);
             self.update_connection_limits(image);
             self.update_cordons(image);
+            self.warn_of_overridden_min_isr(image);
             return;
         }
         topic_events::log(&before, image, delta);
@@ -87,6 +90,9 @@ impl BrokerPublisher {
         self.transactions.apply(delta);
         self.share_coordinator.apply(delta);
         self.share_partitions.apply(delta);
+        if delta.features_changed {
+            self.update_cordons(image);
+        }
         if delta.client_quotas_changed {
             self.live.client_quotas.update(image);
             self.update_connection_limits(image);
@@ -120,12 +126,32 @@ impl BrokerPublisher {
         let config = &self.live.config;
         let dynamic = DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));
         let cordoned = CordonedLogDirs::of(config, &dynamic);
+        let is_supported = image.feature_level(METADATA_VERSION) >= MetadataVersion::CORDONED_LOG_DIRS;
         let mut has_changed = false;
         for dir in self.log_manager.dirs() {
-            has_changed |= dir.set_cordoned(cordoned.contains(dir.path()));
+            has_changed |= dir.set_cordoned(is_supported && cordoned.contains(dir.path()));
         }
         if has_changed {
             self.lifecycle.ask();
+        }
+    }
+
+    /// A cluster with eligible leader replicas stores `min.insync.replicas` at its first start, so later edits of the file are ignored.
+    fn warn_of_overridden_min_isr(&self, image: &MetadataImage) {
+        let config = &self.live.config;
+        let configured = i64::from(config.get_int(keys::MIN_INSYNC_REPLICAS));
+        let effective = self.live.broker_number(keys::MIN_INSYNC_REPLICAS).unwrap_or(configured);
+        let is_set = config.static_value(keys::MIN_INSYNC_REPLICAS).is_some();
+        if is_set
+            && configured != effective
+            && image.feature_level(metadata::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0
+        {
+            tracing::warn!(
+                configured,
+                effective,
+                "min.insync.replicas of this node is overridden by the cluster-wide value; change that with \
+                 `ottla config set brokers min.insync.replicas={configured}`"
+            );
         }
     }
 

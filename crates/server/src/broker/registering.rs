@@ -13,11 +13,13 @@ use crate::config::{Config, keys};
 
 const VERSION: i16 = 4;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// Between attempts while the previous broker with this id still has a session. The controller logs each refusal.
+const DUPLICATE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// A round is said to wait after so long.
 const NOTICE_AFTER: Duration = Duration::from_secs(5);
 
 /// Registers, and returns when the metadata of this node has caught up with the registration. An error says why the
-/// controller refuses this broker.
+/// controller refuses this broker. A replacement with new disks is refused until its predecessor's session expires, and waits for that.
 pub(crate) async fn register(
     config: &Config,
     controller: &Controller,
@@ -29,10 +31,16 @@ pub(crate) async fn register(
     let id = registration.id;
     let mut notice = Instant::now() + NOTICE_AFTER;
     let epoch = loop {
+        let mut pause = RETRY_INTERVAL;
         let failed = if controller.is_active() {
             match controller.register_broker(registration.clone()).await {
                 Ok(epoch) => break epoch,
                 Err(error) if error.code == ErrorCode::NotController => error.to_string(),
+                Err(error) if error.code == ErrorCode::DuplicateBrokerRegistration => {
+                    // Sessions do not expire while the active controller's own node is starting, so waiting would never end.
+                    let predecessor = controller.image().broker(id).map(|broker| (id, broker.epoch));
+                    controller.fence_brokers(predecessor.as_slice()).await.err().unwrap_or(error).to_string()
+                }
                 Err(error) => return Err(error.to_string()),
             }
         } else {
@@ -41,6 +49,10 @@ pub(crate) async fn register(
             match channel.send(rest.min(RETRY_INTERVAL * 20), VERSION, &request).await {
                 Ok(response) => match ErrorCode::from_code(response.error_code) {
                     ErrorCode::None => break BrokerEpoch(response.broker_epoch),
+                    code @ ErrorCode::DuplicateBrokerRegistration => {
+                        pause = DUPLICATE_RETRY_INTERVAL;
+                        refusal(code)
+                    }
                     code => return Err(refusal(code)),
                 },
                 Err(error) => error.to_string(),
@@ -53,7 +65,7 @@ pub(crate) async fn register(
             tracing::warn!(reason = failed, "waiting for the controllers");
             notice = Instant::now() + NOTICE_AFTER;
         }
-        tokio::time::sleep(RETRY_INTERVAL).await;
+        tokio::time::sleep(pause).await;
     };
     controller.applied(Offset(epoch.0)).await;
     while controller.image().broker(id).is_none_or(|broker| broker.epoch != epoch) {
@@ -65,7 +77,9 @@ pub(crate) async fn register(
 fn refusal(code: ErrorCode) -> String {
     let hint = match code {
         ErrorCode::InconsistentClusterId => ": it belongs to another cluster, as its meta.properties says",
-        ErrorCode::DuplicateBrokerRegistration => ": another process runs with the same node.id",
+        ErrorCode::DuplicateBrokerRegistration => {
+            ": another process runs with the same node.id, or its session (broker.session.timeout.ms) has not expired yet"
+        }
         _ => "",
     };
     format!("{}{hint}", code.name())

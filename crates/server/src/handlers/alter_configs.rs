@@ -11,7 +11,7 @@ use protocol::messages::alter_configs::{
 };
 use protocol::{Decoder, UnknownTags};
 
-use super::changed_configs::{Key, carry_out, check_names, target};
+use super::changed_configs::{Key, carry_out, check_direct_cordons, check_names, target};
 use super::entries::occurrences;
 use super::{config_rights, switching_on};
 use crate::context::RequestContext;
@@ -44,6 +44,7 @@ async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterCo
             return Err(error);
         }
         let (target, settings) = (target(&context, &counts, key)?, settings(resource)?);
+        check_direct_cordons(&context, &target, &settings)?;
         judge(&context, &target, &settings)?;
         Ok(Some((target, settings)))
     });

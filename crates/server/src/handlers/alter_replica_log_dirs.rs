@@ -1,6 +1,6 @@
 //! AlterReplicaLogDirs, versions 1 and 2 (KIP-113): where on this broker a partition lies.
 //!
-//! The answer says that a move has begun; DescribeLogDirs shows how far it is.
+//! The answer says that a move has begun; DescribeLogDirs shows how far it is. A cordoned directory is refused as a target.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -54,7 +54,10 @@ fn find<'a>(context: &'a RequestContext, path: &str) -> Result<&'a Arc<LogDir>, 
         absolute.is_ok_and(|absolute| absolute.as_os_str() == Path::new(path).as_os_str())
     };
     let dir = context.broker.log_manager.dirs().iter().find(is_meant).ok_or(ErrorCode::LogDirNotFound)?;
-    if dir.is_offline() { Err(ErrorCode::KafkaStorageError) } else { Ok(dir) }
+    if dir.is_offline() {
+        return Err(ErrorCode::KafkaStorageError);
+    }
+    if dir.is_cordoned() { Err(ErrorCode::InvalidReplicaAssignment) } else { Ok(dir) }
 }
 
 fn place(context: &RequestContext, topic: &str, index: i32, target: &Arc<LogDir>) -> Result<(), ErrorCode> {

@@ -3,6 +3,7 @@
 //!
 //! - 1 (KIP-858): log directories that have failed; their partitions get other leaders.
 //! - 2 (KIP-1066): cordoned log directories, which get no new partitions.
+//! - A tagged field that Kafka does not have lists the log directories whose disk is full.
 
 use std::ops::RangeInclusive;
 
@@ -29,6 +30,7 @@ async fn heartbeat(context: RequestContext, request: BrokerHeartbeatRequest) -> 
         wants_shut_down: request.want_shut_down,
         offline_log_dirs: request.offline_log_dirs,
         cordoned_log_dirs: request.cordoned_log_dirs,
+        full_log_dirs: metadata::read_full_log_dirs(&request.unknown_tags).unwrap_or_default(),
     };
     match context.broker.controller.broker_heartbeat(&heartbeat).await {
         Ok(answer) => BrokerHeartbeatResponse {

@@ -3,12 +3,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use controller::ConfigChange;
+use controller::{ConfigChange, ConfigOperation};
 use metadata::{ConfigResource, ConfigResourceKind};
 use model::{ApiError, BrokerId, ErrorCode};
 use protocol::Str;
 
 use crate::broker::topics::validate_topic_name;
+use crate::config::keys;
 use crate::context::RequestContext;
 
 /// A type of resources and a name, as on the wire.
@@ -69,6 +70,30 @@ pub(super) fn target(
         _ => {}
     }
     Ok(ConfigResource::new(kind, &**name))
+}
+
+/// Lets a request that comes directly to a controller lift cordons, but not add any: only the broker can check the paths.
+pub(super) fn check_direct_cordons(
+    context: &RequestContext,
+    target: &ConfigResource,
+    changes: &[ConfigChange],
+) -> Result<(), ApiError> {
+    let adds = |change: &&ConfigChange| {
+        change.name == keys::CORDONED_LOG_DIRS
+            && matches!(change.operation, ConfigOperation::Set | ConfigOperation::Append)
+    };
+    let is_direct =
+        context.on_controller && !context.is_forwarded && target.kind == ConfigResourceKind::Broker;
+    let Some(change) = changes.iter().find(adds).filter(|_| is_direct) else { return Ok(()) };
+    let image = context.broker.controller.image();
+    let current = image.configs(target).and_then(|configs| configs.get(keys::CORDONED_LOG_DIRS));
+    let current: HashSet<&str> = current.unwrap_or_default().split(',').map(str::trim).collect();
+    let mut new = change.value.as_deref().unwrap_or_default().split(',').map(str::trim);
+    if new.all(|dir| dir.is_empty() || current.contains(dir)) {
+        return Ok(());
+    }
+    let message = "A controller can only remove entries from cordoned.log.dirs. To add one, send the request to the broker.";
+    Err(ApiError::new(ErrorCode::InvalidConfig, message))
 }
 
 /// Kafka words it in two ways.

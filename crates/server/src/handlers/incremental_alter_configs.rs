@@ -14,7 +14,7 @@ use protocol::messages::incremental_alter_configs::{
 use protocol::{Decoder, UnknownTags};
 
 use super::broker_loggers;
-use super::changed_configs::{Key, carry_out, check_names, target};
+use super::changed_configs::{Key, carry_out, check_direct_cordons, check_names, target};
 use super::entries::occurrences;
 use super::{config_rights, switching_on};
 use crate::context::RequestContext;
@@ -50,12 +50,14 @@ async fn alter(
             return Ok(None);
         }
         let changes = changes(resource)?;
+        check_direct_cordons(&context, &target, &changes)?;
         judge(&context, &target, &changes)?;
         Ok(Some((target, changes)))
     });
     let alter =
         async |changes| broker.controller.incremental_alter_configs(changes, request.validate_only).await;
     let answers = carry_out(wanted.collect(), alter).await;
+    broker.cordons_recorded().await;
     let responses = keys.into_iter().zip(answers).map(|((resource_type, resource_name), answer)| {
         let (error_code, error_message) = answer;
         let unknown_tags = UnknownTags::default();

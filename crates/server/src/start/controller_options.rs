@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use controller::{ControllerOptions, DutyOptions, QuorumOptions, SnapshotOptions, TokenLifetimes};
+use controller::{
+    ControllerOptions, DutyOptions, InternalTopic, QuorumOptions, SnapshotOptions, TokenLifetimes,
+};
 use model::BrokerId;
 use storage::log_manager::LogManager;
 
@@ -65,15 +67,32 @@ fn snapshot_options(config: &Config) -> SnapshotOptions {
     }
 }
 
-fn internal_topics(config: &Config) -> Vec<(&'static str, i16)> {
-    let factor = |key| i16::try_from(config.get_int(key)).unwrap_or(1);
+fn internal_topics(config: &Config) -> Vec<InternalTopic> {
+    let topic = |name, factor, min_isr: Option<&'static str>| InternalTopic {
+        name,
+        replication_factor: i16::try_from(config.get_int(factor)).unwrap_or(1),
+        min_insync_replicas: min_isr.and_then(|key| usize::try_from(config.get_int(key)).ok()),
+    };
     let mut wanted = vec![
-        (topics::CONSUMER_OFFSETS, factor(keys::OFFSETS_TOPIC_REPLICATION_FACTOR)),
-        (topics::TRANSACTION_STATE, factor(keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR)),
-        (topics::SHARE_GROUP_STATE, factor(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR)),
+        topic(topics::CONSUMER_OFFSETS, keys::OFFSETS_TOPIC_REPLICATION_FACTOR, None),
+        topic(
+            topics::TRANSACTION_STATE,
+            keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
+            Some(keys::TRANSACTION_STATE_LOG_MIN_ISR),
+        ),
+        topic(
+            topics::SHARE_GROUP_STATE,
+            keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR,
+            Some(keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR),
+        ),
     ];
     if config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
-        wanted.push((topics::REMOTE_LOG_METADATA, metadata_topic::replication_factor(config)));
+        let replication_factor = metadata_topic::replication_factor(config);
+        wanted.push(InternalTopic {
+            name: topics::REMOTE_LOG_METADATA,
+            replication_factor,
+            min_insync_replicas: None,
+        });
     }
     wanted
 }

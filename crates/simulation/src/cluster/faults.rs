@@ -152,6 +152,7 @@ impl World {
             partition.is_none_or(|partition| partition.isr.iter().any(|member| *member != id))
         };
         if !self.settings.keeps_eligible
+            || (self.settings.flush_messages, self.settings.min_insync_replicas) != (1, 2)
             || self.replaced.is_some()
             || !self.oracle.keys().into_iter().all(has_another)
         {

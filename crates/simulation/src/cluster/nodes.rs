@@ -194,6 +194,7 @@ impl World {
             wants_shut_down: process.stopping_since.is_some(),
             offline_log_dirs: dirs.filter(|dir| dir.is_offline()).map(|dir| dir.id()).collect(),
             cordoned_log_dirs: None,
+            full_log_dirs: Vec::new(),
         };
         let is_eager = heartbeat.wants_shut_down
             || process.live.image().broker(heartbeat.id).is_none_or(|broker| broker.fenced);

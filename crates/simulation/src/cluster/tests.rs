@@ -33,7 +33,7 @@ fn settings(seed: u64) -> Settings {
         1 => (1, 1),
         _ => (1, 2),
     };
-    let keeps_eligible = (flush_messages, min_insync_replicas) == (1, 2) && seed.is_multiple_of(2);
+    let keeps_eligible = seed.is_multiple_of(2);
     Settings { flush_messages, min_insync_replicas, keeps_eligible }
 }
 

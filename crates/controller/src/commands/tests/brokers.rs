@@ -20,7 +20,7 @@ use crate::test_rules::TestRules;
 
 impl World {
     /// Three brokers and the topic `name`, whose one partition is on these.
-    fn of(name: &str, replicas: &[i32]) -> Self {
+    pub(super) fn of(name: &str, replicas: &[i32]) -> Self {
         let mut world = Self::with_brokers(&[None, None, None]);
         let replicas = replicas.iter().copied().map(BrokerId).collect();
         let assignments = vec![(0, replicas)];
@@ -29,7 +29,7 @@ impl World {
     }
 
     /// The same, in a cluster with the feature of KIP-966.
-    fn with_elr(name: &str, replicas: &[i32]) -> Self {
+    pub(super) fn with_elr(name: &str, replicas: &[i32]) -> Self {
         let mut world = Self::of(name, replicas);
         world.eligible_leader_replicas(1);
         world
@@ -204,6 +204,10 @@ fn the_last_member_of_an_isr_leads_on_whatever_it_may_have_lost() {
     // It has the controller in it, and so is not fenced first.
     world.register(&broker(1, 99, None)).unwrap();
     assert_eq!(world.image.topic("cached").unwrap().partitions[0].leader, Some(BrokerId(1)));
+    let mut world = World::with_elr("cached", &[1, 2]);
+    world.silent(&[2]);
+    world.register(&broker(1, 99, None)).unwrap();
+    assert_eq!(world.state(), "1!/1 isr 1 elr  last ");
 }
 
 #[test]
@@ -245,7 +249,7 @@ fn leadership_returns_to_who_is_preferred() {
 
 impl World {
     /// The leader has found these to be in sync.
-    fn joins(&mut self, isr: &[i32]) {
+    pub(super) fn joins(&mut self, isr: &[i32]) {
         use crate::ConfigRules as _;
         let topic = self.image.topics().next().unwrap();
         let rules = TestRules.topic_rules(&self.image, &topic.name);
@@ -332,13 +336,17 @@ fn who_is_forgotten_leaves_no_trace() {
     assert_eq!(world.state(), "1/0 isr 1 elr  last ");
 }
 
+pub(super) fn internal(name: &'static str) -> crate::InternalTopic {
+    crate::InternalTopic { name, replication_factor: 3, min_insync_replicas: Some(2) }
+}
+
 #[test]
 fn internal_topics_grow_with_the_cluster() {
     let mut world = World::with_brokers(&[None]);
     world.create(topic("t", 3, 1)).unwrap();
     let raise = |world: &mut World| {
         world.run(|image| {
-            raise_internal_topics::decide(image, &TestRules, &[("t", 3), ("none", 3)], rand::random)
+            raise_internal_topics::decide(image, &TestRules, &[internal("t"), internal("none")], rand::random)
         })
     };
     assert_eq!(raise(&mut world), 0);
@@ -358,7 +366,7 @@ fn internal_topics_grow_with_the_cluster() {
 fn internal_topics_stay_where_an_operator_has_moved_them() {
     let mut world = World::of("t", &[1, 2, 3]);
     let raise = |world: &mut World| {
-        world.run(|image| raise_internal_topics::decide(image, &TestRules, &[("t", 3)], rand::random))
+        world.run(|image| raise_internal_topics::decide(image, &TestRules, &[internal("t")], rand::random))
     };
     let moved = Reassignment { topic: "t".into(), partition: 0, replicas: Some(vec![BrokerId(2)]) };
     world.run(|image| reassign_partitions::decide(image, &TestRules, &[moved], true)).remove(0).unwrap();

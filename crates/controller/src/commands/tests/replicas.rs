@@ -38,7 +38,7 @@ impl World {
 
     fn elect(&mut self, election: ElectionType) -> Result<(), ErrorCode> {
         let elected =
-            self.run(|image| elect_leaders::decide(image, &TestRules, election, &[("t".into(), 0)]));
+            self.run(|image| elect_leaders::decide(image, &TestRules, election, &[("t".into(), 0)], &[]));
         elected.into_iter().next().unwrap().map_err(|error| error.code)
     }
 

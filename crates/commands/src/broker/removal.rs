@@ -1,0 +1,115 @@
+//! `ottla broker drain`, `undrain` and `forget`.
+//!
+//! A drain cordons all log directories of the broker (KIP-1066), so that the controller places no new replicas on it.
+
+use client::admin::configs::{self, Change, Resource, ResourceKind};
+use client::admin::quorum;
+use client::{ClientError, Topics};
+use model::BrokerId;
+use serde_json::json;
+
+use crate::common::Session;
+use crate::partition;
+use crate::ui::{Answer, Failure, say};
+use crate::words::plural;
+
+const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+/// Number of partitions that a refusal names.
+const EXAMPLES_MAX: usize = 3;
+
+pub(super) async fn drain(session: &Session, id: i32, waits: bool) -> Result<Answer, Failure> {
+    let plan = async || {
+        let (all, brokers) = partition::placed(session).await?;
+        Ok::<_, Failure>(partition::plan::drain(&all, &brokers, id))
+    };
+    let (mut moved, mut stuck) = plan().await?;
+    let may = if moved.is_empty() {
+        !session.common.dry_run
+    } else {
+        session.may_destroy(&format!("Move {}?", plural(moved.len(), "partition")))?
+    };
+    if may {
+        cordon(session, id).await?;
+        // Topics may have been created before the cordon took effect.
+        (moved, stuck) = plan().await?;
+    }
+    let answer = partition::reassign(session, &moved, may, waits).await?;
+    Ok(stuck.iter().fold(answer, |answer, placed| {
+        let message = format!("{}-{}: every other broker has it already", placed.topic, placed.index);
+        answer
+            .failed(Failure::new("NO_BROKER", message).with_hint("add a broker, or have the topic on fewer"))
+    }))
+}
+
+/// Cordons a running broker. A failure only prints a warning: the replicas can be moved without the cordon, which older clusters
+/// do not support.
+async fn cordon(session: &Session, id: i32) -> Result<(), Failure> {
+    let brokers = session.cluster.metadata(Topics::None).await?.brokers;
+    if !brokers.iter().any(|broker| broker.id.0 == id) {
+        return Ok(());
+    }
+    match alter_cordon(session, id, Change::Set, Some("*")).await {
+        Ok(()) if session.common.quiet => {}
+        Ok(()) => say(&format!(
+            "broker {id} receives no new replicas; to undo this, run `ottla broker undrain {id}`"
+        )),
+        Err(error) => {
+            say(&format!("warning: failed to cordon broker {id}, so it may receive new replicas: {error}"));
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn undrain(session: &Session, id: i32) -> Result<Answer, Failure> {
+    alter_cordon(session, id, Change::Delete, None).await?;
+    let is_done = !session.common.dry_run;
+    let verb = if is_done { "accepts" } else { "would accept" };
+    let mut answer = Answer::default();
+    answer.done(&format!("broker {id} {verb} new replicas"), json!({ "broker": id, "undrained": is_done }));
+    Ok(answer)
+}
+
+async fn alter_cordon(
+    session: &Session,
+    id: i32,
+    change: Change,
+    value: Option<&str>,
+) -> Result<(), ClientError> {
+    let resource = Resource::new(ResourceKind::Broker, &id.to_string());
+    let changes = [(resource, vec![(CORDONED_LOG_DIRS.to_owned(), change, value.map(str::to_owned))])];
+    let answers = configs::alter(&session.cluster, &changes, session.common.dry_run).await;
+    answers.into_iter().try_for_each(|(_, answer)| answer)
+}
+
+pub(super) async fn forget(session: &Session, id: i32, is_forced: bool) -> Result<Answer, Failure> {
+    if !is_forced {
+        check_has_no_replicas(session, BrokerId(id)).await?;
+    }
+    let question = format!("Have the cluster forget broker {id}?");
+    let may = session.may_destroy(&question)?;
+    if may {
+        quorum::unregister(&session.cluster, BrokerId(id)).await?;
+    }
+    let mut answer = Answer::default();
+    let verb = if may { "is" } else { "would be" };
+    answer.done(&format!("broker {id} {verb} forgotten"), json!({ "broker": id, "forgotten": may }));
+    Ok(answer)
+}
+
+async fn check_has_no_replicas(session: &Session, id: BrokerId) -> Result<(), Failure> {
+    let metadata = session.cluster.metadata(Topics::All).await?;
+    let mut names = Vec::new();
+    for topic in &metadata.topics {
+        let hosted = topic.partitions.iter().filter(|partition| partition.replicas.contains(&id));
+        names.extend(hosted.map(|partition| format!("{}-{}", topic.name, partition.index)));
+    }
+    if names.is_empty() {
+        return Ok(());
+    }
+    let count = plural(names.len(), "replica");
+    names.truncate(EXAMPLES_MAX);
+    let message = format!("broker {id} still has {count}, including {}", names.join(", "));
+    Err(Failure::new("BROKER_HAS_REPLICAS", message).with_hint(
+        "move them first with `ottla broker drain ID --wait`, or pass --force to leave them offline",
+    ))
+}

@@ -1,0 +1,207 @@
+//! The procedures of `docs/replacement.md`: addresses change hands, disks are replaced or fill up, brokers are added and removed.
+
+use std::time::Duration;
+
+use model::ErrorCode;
+use protocol::Records;
+use protocol::messages::api_versions::ApiVersionsRequest;
+use protocol::messages::describe_cluster::DescribeClusterRequest;
+use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use testkit::{RawBatch, RawClient};
+use tests::broker_process::binary;
+use tests::cluster::{Cluster, placed_topic, topic};
+use tests::disk::SmallDisk;
+use tests::tool::Tool;
+use tests::wait::until;
+
+fn ottla(cluster: &Cluster, by: i32, args: &[&str]) -> Tool {
+    let address = cluster.address(by).to_string();
+    Tool::new(binary()).args(args).env("OTTLA_BROKERS", &address).env("HOME", "/no/home")
+}
+
+/// Writes one record to partition 0 with `acks=all`, and returns whether it was acknowledged.
+fn produce(cluster: &Cluster, to: i32, topic: &str, value: &str) -> bool {
+    let records = Records::Bytes(RawBatch::of(&[value], 1_000).encode());
+    let partition_data = vec![PartitionProduceData { records, ..PartitionProduceData::default() }];
+    let topic_data = vec![TopicProduceData { name: topic.into(), partition_data, ..Default::default() }];
+    let request = ProduceRequest { acks: -1, timeout_ms: 10_000, topic_data, ..ProduceRequest::default() };
+    cluster.client(to).answer(&request, 7).responses[0].partition_responses[0].error_code == 0
+}
+
+/// Returns the leader and the sorted ISR of partition 0, as node `by` knows them.
+fn state(cluster: &Cluster, by: i32, topic: &str) -> (i32, Vec<i32>) {
+    let Some(mut partition) = cluster.partitions(by, topic).into_iter().next() else {
+        return (-1, Vec::new());
+    };
+    partition.isr_nodes.sort_unstable();
+    (partition.leader_id, partition.isr_nodes)
+}
+
+fn hosts(cluster: &Cluster, by: i32, topic: &str, id: i32) -> bool {
+    until("the topic is known", || cluster.knows(by, topic));
+    cluster.partitions(by, topic).iter().any(|partition| partition.replica_nodes.contains(&id))
+}
+
+/// Records of these tests have old timestamps.
+const KEEP_RECORDS: &str = "log.retention.ms=-1";
+
+#[test]
+fn connections_that_reach_the_wrong_node_are_dropped() {
+    let mut cluster =
+        Cluster::start_subject(3, &[KEEP_RECORDS, "replica.lag.time.max.ms=600000"], &[], |_, _| {});
+    let active = cluster.active_controller();
+    let others: Vec<i32> = cluster.ids().filter(|id| *id != active).collect();
+    let (moved, other) = (others[0], others[1]);
+
+    cluster.redirect(moved, other);
+    cluster.create(active, placed_topic("t", &[&[moved, active]]));
+    until("the follower notices", || cluster.log(active).contains("leads to another node"));
+    cluster.redirect(moved, moved);
+    until("the follower replicates", || produce(&cluster, moved, "t", "a"));
+
+    cluster.redirect(moved, other);
+    cluster.kill(moved);
+    until("the quorum notices", || {
+        cluster.ids().any(|id| cluster.log(id).contains("the message is for controller"))
+    });
+    cluster.redirect(moved, moved);
+    cluster.restart(moved);
+
+    // Heartbeats and forwarded requests rely on the same check of the controller's listener.
+    let cluster_id = cluster.client(other).answer(&DescribeClusterRequest::default(), 0).cluster_id;
+    let check = |node_id| {
+        let request = ApiVersionsRequest {
+            client_software_name: "ottla-node".into(),
+            client_software_version: "1".into(),
+            cluster_id: Some(cluster_id.clone()),
+            node_id,
+            ..ApiVersionsRequest::default()
+        };
+        let mut client =
+            RawClient::connect(cluster.controller_address(other), "test", Duration::from_secs(30)).unwrap();
+        ErrorCode::from_code(client.answer(&request, 5).error_code)
+    };
+    assert_eq!([check(other), check(moved)], [ErrorCode::None, ErrorCode::RebootstrapRequired]);
+}
+
+#[test]
+fn a_replacement_waits_for_the_session_of_its_predecessor() {
+    // The proxies keep accepting connections, so the controller learns of the kill only when the session expires.
+    let settings = [KEEP_RECORDS, "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=300"];
+    let mut cluster = Cluster::start_subject(3, &settings, &[], |_, _| {});
+    let active = cluster.active_controller();
+    let replaced = cluster.ids().find(|id| *id != active).unwrap();
+    cluster.create(active, placed_topic("t", &[&[active, replaced]]));
+    cluster.kill(replaced);
+    std::fs::remove_dir_all(cluster.data_dir(replaced)).unwrap();
+    cluster.restart(replaced);
+    until("the new disk is in sync", || state(&cluster, active, "t").1.len() == 2);
+}
+
+#[test]
+fn an_empty_replica_leads_only_where_no_other_may_have_records() {
+    let mut cluster = Cluster::start_apart(2, 1, &[KEEP_RECORDS]);
+    cluster.create(1, placed_topic("single", &[&[1]]));
+    cluster.create(1, placed_topic("kept", &[&[1, 2]]));
+    cluster.create(1, placed_topic("abandoned", &[&[1, 2]]));
+    until("a record is replicated", || produce(&cluster, 1, "kept", "precious"));
+    cluster.stop(2);
+    cluster.stop(1);
+    std::fs::remove_dir_all(cluster.data_dir(1)).unwrap();
+    cluster.restart(1);
+
+    until("the single replica takes records", || produce(&cluster, 1, "single", "a"));
+    // This opens every log that may be opened.
+    ottla(&cluster, 1, &["broker", "disks"]).succeeds();
+    assert!(!cluster.data_dir(1).join("kept-0").exists());
+    assert_eq!(state(&cluster, 1, "kept").0, -1);
+
+    ottla(&cluster, 1, &["partition", "elect", "abandoned", "--unclean", "--yes"]).succeeds();
+    until("the forced leader takes records", || produce(&cluster, 1, "abandoned", "a"));
+
+    cluster.restart(2);
+    ottla(&cluster, 1, &["partition", "elect", "kept", "--unclean", "--yes"]).succeeds();
+    until("the new disk is in sync", || state(&cluster, 1, "kept") == (2, vec![1, 2]));
+    assert_eq!(ottla(&cluster, 1, &["consume", "kept"]).stdout(), "precious\n");
+}
+
+#[test]
+fn a_leader_with_a_full_disk_hands_over_until_it_has_space() {
+    let mut disk = None;
+    let settings = [KEEP_RECORDS, "min.insync.replicas=2", "replica.lag.time.max.ms=600000"];
+    let cluster = Cluster::start_subject(3, &settings, &[], |id, dir| {
+        if id == 1 {
+            disk = SmallDisk::mount(dir);
+        }
+    });
+    let Some(disk) = &disk else {
+        eprintln!("skipped: only root can mount a small disk");
+        return;
+    };
+    cluster.create(1, placed_topic("busy", &[&[1, 2, 3]]));
+    cluster.create(1, placed_topic("idle", &[&[1, 2, 3]]));
+    until("a record is replicated", || produce(&cluster, 1, "idle", "a"));
+    disk.fill();
+    let value = "x".repeat(500_000);
+    until("the disk is full", || !produce(&cluster, 1, "busy", &value));
+    until("another broker takes the records", || produce(&cluster, 2, "busy", &value));
+
+    // The full broker has all records of the idle topic, and still does not get it back.
+    assert_eq!(ottla(&cluster, 2, &["partition", "elect", "idle"]).run().code, Some(1));
+    assert_eq!(state(&cluster, 2, "idle"), (2, vec![2, 3]));
+
+    disk.free();
+    until("it is in sync", || ["busy", "idle"].iter().all(|topic| state(&cluster, 2, topic).1 == [1, 2, 3]));
+    ottla(&cluster, 2, &["partition", "elect"]).succeeds();
+    until("it leads again", || produce(&cluster, 1, "busy", "a"));
+}
+
+#[test]
+fn a_drained_broker_gets_no_replicas_and_only_an_empty_one_is_forgotten() {
+    let mut cluster = Cluster::start_apart(3, 1, &[]);
+    let run = |cluster: &Cluster, args: &[&str]| ottla(cluster, 1, args).arg("--yes");
+    cluster.create(1, topic("before", 3, 2));
+    let refused = run(&cluster, &["broker", "forget", "3"]).fails();
+    assert!(refused.stderr.contains("broker 3 still has 2 replicas"), "{}", refused.stderr);
+
+    run(&cluster, &["broker", "drain", "3", "--wait"]).succeeds();
+    cluster.stop(3);
+    cluster.restart(3);
+    cluster.create(1, topic("after", 3, 2));
+    run(&cluster, &["partition", "balance", "--wait"]).succeeds();
+    let refused = run(&cluster, &["partition", "move", "after:0", "--to", "1,3"]).fails();
+    assert!(refused.stderr.contains("cordoned"), "{}", refused.stderr);
+    assert!(!hosts(&cluster, 1, "before", 3) && !hosts(&cluster, 1, "after", 3));
+
+    run(&cluster, &["broker", "undrain", "3"]).succeeds();
+    cluster.create(1, topic("undrained", 3, 2));
+    assert!(hosts(&cluster, 1, "undrained", 3));
+
+    run(&cluster, &["broker", "drain", "3", "--wait"]).succeeds();
+    cluster.stop(3);
+    until("it is fenced", || cluster.live_brokers(1) == 2);
+    run(&cluster, &["broker", "forget", "3"]).succeeds();
+}
+
+#[test]
+fn the_min_isr_of_the_transaction_log_rises_when_a_broker_is_added() {
+    let mut cluster = Cluster::start_standalone(2, &["transaction.state.log.num.partitions=2"]);
+    let find = FindCoordinatorRequest { key: "id".into(), key_type: 1, ..FindCoordinatorRequest::default() };
+    until("the topic exists", || cluster.client(1).answer(&find, 2).error_code == 0);
+    let min_isr = |cluster: &Cluster| {
+        let resource = DescribeConfigsResource {
+            resource_type: 2,
+            resource_name: "__transaction_state".into(),
+            configuration_keys: Some(vec!["min.insync.replicas".into()]),
+            ..DescribeConfigsResource::default()
+        };
+        let request =
+            DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
+        cluster.client(1).answer(&request, 4).results[0].configs[0].value.as_deref().unwrap().to_owned()
+    };
+    assert_eq!(min_isr(&cluster), "1");
+    cluster.restart(2);
+    until("the minimum is raised", || min_isr(&cluster) == "2");
+}
