@@ -114,7 +114,10 @@ impl Side {
                 Some(dirs) => BrokerProcess::start_on(Path::new(dirs), config),
                 None => BrokerProcess::start(config),
             };
-            disable_eligible_leader_replicas(process.address());
+            // The raw client cannot authenticate, and the cases with SASL show neither features nor configurations.
+            if !config.iter().any(|line| line.starts_with("sasl.")) {
+                disable_eligible_leader_replicas(process.address());
+            }
             Broker::Ottla(process)
         })
     }
