@@ -116,6 +116,11 @@ pub trait Fs: Send + Sync + Debug {
     /// # Errors
     /// As the system says.
     fn modified(&self, path: &Path) -> io::Result<Millis>;
+    /// Returns a value that a file keeps across renames and reboots, and that its copies do not share. `None` if the file is missing
+    /// or there is no such value.
+    fn file_identity(&self, _path: &Path) -> Option<String> {
+        None
+    }
     /// Runs a round of flushes. For whoever wants to know how long that takes: storage reads no clock.
     ///
     /// # Errors

@@ -31,8 +31,8 @@ pub mod wakeups;
 
 pub use fault::Fault;
 pub use log::{
-    AppendError, AppendInfo, Log, LogConfig, LogRead, LogSlice, OpenHint, RecoveryReport, StorageError,
-    TimestampOffset, first_record_at,
+    AppendError, AppendInfo, Log, LogConfig, LogRead, LogSlice, MissingRecords, OpenHint, RecoveryReport,
+    StorageError, TimestampOffset, first_record_at,
 };
 pub use log_manager::{LogListener, LogManager, ManagedLog};
 pub use txn_index::AbortedTxn;

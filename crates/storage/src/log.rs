@@ -45,8 +45,8 @@ use crate::epoch_cache::LeaderEpochCache;
 use crate::fs::Fs;
 use crate::producer_state::ProducerState;
 pub use crate::reader::{LogRead, LogSlice};
-pub use crate::recovery::RecoveryReport;
-use crate::recovery::{Loaded, Trust, load};
+use crate::recovery::{Loaded, Origin, Trust, load};
+pub use crate::recovery::{MissingRecords, RecoveryReport};
 pub use ahead::Preparation;
 pub use append::AppendInfo;
 pub(crate) use cleaning::{Changed as CleaningChanged, CleaningPlan, SealedFile};
@@ -111,7 +111,8 @@ pub struct OpenHint {
 
 impl Log {
     /// Opens what is in `dir`, or an empty log if there is no such directory. After an unclean stop, batches behind
-    /// the recovery point are checked, and the log ends before the first one that is not whole.
+    /// the recovery point are checked, and the log ends before the first one that is not whole. A log that ends before its
+    /// recovery point opens too: the caller must check [`RecoveryReport::missing`].
     ///
     /// # Errors
     /// `Corrupt` if a batch below the recovery point is damaged; `Io`.
@@ -126,7 +127,7 @@ impl Log {
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
         let trust = if hint.clean_shutdown { Trust::Closed } else { Trust::Flushed };
-        Self::open_with(Place::new(fs, dir), (partition, topic_id), config, (hint, trust), now)
+        Self::open_with(Place::new(fs, dir), (partition, topic_id), config, (hint, trust, Origin::Own), now)
     }
 
     /// As `open`, when the process ended but the system did not: all that it wrote is there, durable or not, except
@@ -145,7 +146,7 @@ impl Log {
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
         let trust = if hint.clean_shutdown { Trust::Closed } else { Trust::Written };
-        Self::open_with(Place::new(fs, dir), (partition, topic_id), config, (hint, trust), now)
+        Self::open_with(Place::new(fs, dir), (partition, topic_id), config, (hint, trust, Origin::Own), now)
     }
 
     /// As `open`, for the copy of a log that moves: what recovery takes out of it is not kept.
@@ -159,14 +160,15 @@ impl Log {
         hint: OpenHint,
         now: Millis,
     ) -> Result<Self, StorageError> {
-        Self::open_with(Place::of_copy(fs, dir), id, config, (hint, Trust::Flushed), now).map(|(log, _)| log)
+        Self::open_with(Place::of_copy(fs, dir), id, config, (hint, Trust::Flushed, Origin::Own), now)
+            .map(|(log, _)| log)
     }
 
-    fn open_with(
+    pub(crate) fn open_with(
         place: Place,
         (partition, topic_id): (TopicPartition, Uuid),
         config: LogConfig,
-        (hint, trust): (OpenHint, Trust),
+        (hint, trust, origin): (OpenHint, Trust, Origin),
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
         let place = Arc::new(place);
@@ -179,7 +181,7 @@ impl Log {
             producers,
             stored,
             report,
-        } = load(&place, &config, (hint, trust), now)?;
+        } = load(&place, &config, (hint, trust, origin), now)?;
         let tiered = config.tiered.map(|_| Tiered::beginning_at(hint.log_start_offset.unwrap_or(Offset(0))));
         let log = Self {
             place,

@@ -20,6 +20,7 @@ mod managed_log;
 mod old_files;
 mod recover;
 mod retention;
+mod short_logs;
 mod stopped_dir;
 mod tiered;
 mod undeleted;
@@ -38,17 +39,18 @@ use timebase::Monotonic;
 use crate::checkpoint::TextFileError;
 use crate::fs::Fs;
 use crate::journal;
-use crate::log::StorageError;
+use crate::log::{MissingRecords, StorageError};
 use crate::reserve::{ReservedFs, User};
 pub use closed::ClosedLog;
 use deletions::Deletions;
 pub use future_log::FutureLog;
-pub(crate) use log_dir::BOOT_ID;
-pub use log_dir::{CLEAN_SHUTDOWN, LOCK_FILE, LogDir, is_of_kafka};
+pub(crate) use log_dir::{BOOT_ID, IDENTITY};
+pub use log_dir::{CLEAN_SHUTDOWN, LOCK_FILE, LogDir, RESTORED, is_of_kafka};
 pub use managed_log::{LogGone, LogListener, ManagedLog};
 use old_files::OldFiles;
 use retention::ClosedLook;
 pub use retention::RetentionPass;
+pub use short_logs::Redundancy;
 pub use stopped_dir::{StoppedDir, StoppedDirError};
 use undeleted::Kept;
 use unreadable::Unreadable;
@@ -103,6 +105,8 @@ pub enum LogManagerError {
     TextFile(#[from] TextFileError),
     #[error("{partition:?}: {source}")]
     Log { partition: TopicPartition, source: StorageError },
+    #[error("the log of in-sync replica {partition} ends at offset {}, but was flushed up to {}", missing.from, missing.to)]
+    Short { partition: TopicPartition, missing: MissingRecords },
     /// The log could not be opened, and will not be until somebody sees to its files.
     #[error("{reason}")]
     Unreadable { reason: String },
@@ -132,6 +136,8 @@ pub struct LogManager {
     /// Deleted topics that may come back: of these the directories stay.
     kept: Mutex<Kept>,
     unreadable: Unreadable,
+    /// Logs that are served although they have lost records.
+    missing: Mutex<BTreeMap<TopicPartition, MissingRecords>>,
     /// Files with the suffix `.deleted`.
     old_files: OldFiles,
     /// Held by who has the checkpoints know of new logs.
@@ -158,6 +164,7 @@ struct Entry {
     state: Mutex<State>,
     /// What retention has seen of the log's files, as long as it is not open.
     look: Mutex<Option<ClosedLook>>,
+    redundancy: Mutex<Redundancy>,
 }
 
 #[derive(Debug)]
@@ -236,6 +243,7 @@ impl LogManager {
             deleted,
             kept: Mutex::default(),
             unreadable: Unreadable::default(),
+            missing: Mutex::default(),
             old_files,
             noting: Mutex::default(),
             has_flush_times,
@@ -355,7 +363,8 @@ impl LogManager {
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
             dir.flusher().resume();
             let logs: Vec<_> = open.extract_if(.., |log| Arc::ptr_eq(log.dir(), dir)).collect();
-            if let Err(error) = dir.write_checkpoints(&*self.fs, &logs) {
+            let written = dir.write_checkpoints(&*self.fs, &logs);
+            if let Err(error) = written.and_then(|()| dir.mark_verified(&*self.fs, &logs)) {
                 dir.failed(&error.into());
                 continue;
             }
@@ -457,7 +466,7 @@ impl LogManager {
 
 impl Entry {
     fn new(dir: Arc<LogDir>, state: State) -> Self {
-        Self { dir, state: Mutex::new(state), look: Mutex::new(None) }
+        Self { dir, state: Mutex::new(state), look: Mutex::new(None), redundancy: Mutex::default() }
     }
 }
 

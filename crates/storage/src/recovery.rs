@@ -12,6 +12,9 @@
 //! and the indexes are completed from their last entries on. That the system has not forgotten anything since is a matter
 //! of each file, see [`File::keep_in_mind`](crate::fs::File::keep_in_mind).
 //!
+//! A copy of a running node mixes files of different ages, so neither its recovery point nor its indexes are trusted: see [`Origin`].
+//! A log that ends before its recovery point is recovered in the same way, and the report says what is missing (`short.rs`).
+//!
 //! What is taken out of the log is kept beside it, see `set_aside.rs`.
 
 mod beginning;
@@ -19,6 +22,7 @@ mod check;
 mod files;
 mod producers;
 mod set_aside;
+mod short;
 
 use std::sync::Arc;
 
@@ -35,6 +39,8 @@ use beginning::{is_in_mind, lost_its_beginning, remove_all, remove_deleted};
 use check::{Check, Window};
 use files::Files;
 use set_aside::{has_batch, set_aside, set_tail_aside};
+pub use short::MissingRecords;
+use short::is_cut_short;
 
 /// What opening a log took.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -49,6 +55,29 @@ pub struct RecoveryReport {
     pub segments_removed: usize,
     /// Where the log ends.
     pub log_end_offset: Offset,
+    /// The offsets between the end of the log and the recovery point of the hint, if the log ends before it.
+    pub missing: Option<MissingRecords>,
+    /// The first gap between two segments of a copy: either compaction left it, or a segment was not copied.
+    pub hole: Option<MissingRecords>,
+}
+
+/// The last writer of a log's files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// This broker, which checkpoints a recovery point above every gap before it acknowledges later records.
+    Own,
+    /// Apache Kafka, whose followers have gaps above the recovery point.
+    Kafka,
+    /// A backup tool. Every batch is verified and every index is rebuilt.
+    Copy,
+    /// Like `Copy`, but the log ends at the first gap between two segments, because the leader can supply the rest.
+    RefetchableCopy,
+}
+
+impl Origin {
+    fn is_copy(self) -> bool {
+        matches!(self, Self::Copy | Self::RefetchableCopy)
+    }
 }
 
 /// What of a log is as it was written.
@@ -75,11 +104,33 @@ pub(crate) struct Loaded {
     pub(crate) report: RecoveryReport,
 }
 
-/// Reads what is in the directory of `place`.
+/// Recovers the log in the directory of `place`.
 pub(crate) fn load(
     place: &Arc<Place>,
     config: &LogConfig,
-    (hint, trust): (OpenHint, Trust),
+    (hint, trust, origin): (OpenHint, Trust, Origin),
+    now: Millis,
+) -> Result<Loaded, StorageError> {
+    let missing = |loaded: &Loaded| MissingRecords::between(loaded.log_end_offset, hint.recovery_point);
+    if !origin.is_copy() {
+        match recover(place, config, (hint, trust, origin), now) {
+            Ok(loaded) if missing(&loaded).is_none() => return Ok(loaded),
+            Err(error) if !is_cut_short(place, &error)? => return Err(error),
+            // The indexes and snapshots of a short log may describe records that it lacks.
+            Ok(_) | Err(_) => {}
+        }
+    }
+    let untrusted = OpenHint { recovery_point: None, clean_shutdown: false, ..hint };
+    let origin = if origin.is_copy() { origin } else { Origin::Copy };
+    let mut loaded = recover(place, config, (untrusted, Trust::Flushed, origin), now)?;
+    loaded.report.missing = missing(&loaded);
+    Ok(loaded)
+}
+
+fn recover(
+    place: &Arc<Place>,
+    config: &LogConfig,
+    (hint, trust, origin): (OpenHint, Trust, Origin),
     now: Millis,
 ) -> Result<Loaded, StorageError> {
     let files = Files::list(place)?;
@@ -88,13 +139,13 @@ pub(crate) fn load(
     let trust = if trust == Trust::Written && !is_in_mind(&segments, hint)? { Trust::Flushed } else { trust };
     // A power cut may take the names of all logs and leave what was known of the producers.
     let lost_all = segments.is_empty() && !files.snapshots.is_empty();
-    if lost_all || trust == Trust::Flushed && lost_its_beginning(&segments, hint) {
+    if lost_all || trust == Trust::Flushed && origin == Origin::Own && lost_its_beginning(&segments, hint) {
         remove_all(place, &mut segments, &files, "what came before was never flushed, and is lost")?;
     }
-    if segments.is_empty() {
-        return Ok(Loaded::empty(hint, RecoveryReport::default()));
-    }
-    let recovery_point = hint.recovery_point.unwrap_or(Offset(0));
+    let Some(first) = segments.first() else { return Ok(Loaded::empty(hint, RecoveryReport::default())) };
+    // A copy keeps the producer snapshot and the leader epochs from before its first segment: its batches cannot restore them.
+    let recovery_point =
+        if origin.is_copy() { first.base_offset } else { hint.recovery_point.unwrap_or(Offset(0)) };
     let mut recovery = Recovery {
         now,
         producer_id_expiration_ms: config.producer_id_expiration_ms,
@@ -104,6 +155,7 @@ pub(crate) fn load(
         trusted_below: if trust == Trust::Flushed { recovery_point } else { Offset(i64::MAX) },
         recovery_point,
         trust,
+        origin,
         hint,
         report: RecoveryReport::default(),
         stored_epochs: LeaderEpochCache::default(),
@@ -187,6 +239,7 @@ struct Recovery {
     is_tiered: bool,
     hint: OpenHint,
     trust: Trust,
+    origin: Origin,
     trusted_below: Offset,
     /// Of the hint, or 0.
     recovery_point: Offset,
@@ -215,8 +268,16 @@ impl Recovery {
         let mut end = segments.first().map_or(Offset(0), |first| first.base_offset);
         let mut index = 0;
         while let Some(segment) = segments.get(index) {
-            // A gap before a segment: compaction leaves them, but below the recovery point only. This log's end was lost.
-            let is_gap = segment.base_offset > end && !self.has_gaps_at(segment.base_offset);
+            if self.origin.is_copy() && segment.base_offset < end {
+                // Compaction merged it into the previous segment while the directory was being copied.
+                set_aside(&self.place, &segments.remove(index), "the previous segment covers its offsets")?;
+                continue;
+            }
+            if self.origin == Origin::Copy {
+                self.report.hole =
+                    self.report.hole.or(MissingRecords::between(end, Some(segment.base_offset)));
+            }
+            let is_gap = segment.base_offset > end && !self.may_follow_gap(segment.base_offset);
             if segment.base_offset < end || is_gap {
                 self.remove_from(segments, index, end)?;
                 break;
@@ -225,7 +286,7 @@ impl Recovery {
             let next_base = next.map(|next| next.base_offset);
             // The process may have died when it had begun to roll.
             let is_sealed = self.trust != Trust::Written || next.is_some_and(|next| next.size > 0);
-            let has_indexes = files.has_indexes(segment);
+            let has_indexes = files.has_indexes(segment) && !self.origin.is_copy();
             index += 1;
             match next_base.filter(|next| *next < self.trusted_below && has_indexes && is_sealed) {
                 Some(next_base) => end = next_base,
@@ -248,7 +309,12 @@ impl Recovery {
 
     /// Whether offsets may be missing before `offset` without a loss.
     fn has_gaps_at(&self, offset: Offset) -> bool {
-        self.hint.recovery_point.is_none() || offset < self.trusted_below
+        self.hint.recovery_point.is_none() || self.origin == Origin::Kafka || offset < self.trusted_below
+    }
+
+    /// Returns whether a gap before the segment at `base_offset` can be due to compaction. Otherwise the log's tail was lost there.
+    fn may_follow_gap(&self, base_offset: Offset) -> bool {
+        self.origin != Origin::RefetchableCopy && self.has_gaps_at(Offset(base_offset.0 - 1))
     }
 
     fn remove_from(
@@ -300,7 +366,7 @@ impl Recovery {
         // Where the batch before ended, if it was looked at.
         let mut before = (position == 0).then_some(start);
         while let Some(header) = check.next(segment.size)? {
-            if let Some(before) = before.filter(|_| self.trust != Trust::Closed) {
+            if let Some(before) = before.filter(|_| self.trust == Trust::Flushed) {
                 Gaps::add(&mut self.gaps, before.max(self.recovery_point), &header);
             }
             before = Some(header.next_offset());
@@ -396,8 +462,11 @@ impl Recovery {
         let sealed = segments.len().saturating_sub(1);
         let bases = segments.iter().map(|segment| segment.base_offset);
         let ends: Vec<Offset> = bases.skip(1).chain([log_end_offset]).collect();
-        if self.trust == Trust::Flushed {
-            self.write_again(&segments, &ends)?;
+        match self.trust {
+            Trust::Flushed if !self.origin.is_copy() => self.write_again(&segments, &ends)?,
+            // The walk skipped everything before the last index entry.
+            Trust::Written => self.gaps = Gaps::find(&segments, self.recovery_point)?,
+            Trust::Flushed | Trust::Closed => {}
         }
         for (index, segment) in (0..).zip(&mut segments) {
             let is_unflushed = ends.get(index).is_some_and(|end| *end >= self.recovery_point);

@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -197,6 +197,16 @@ impl Fs for RealFs {
         let modified = fs::metadata(path)?.modified()?;
         let since_epoch = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
         Ok(Millis(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX)))
+    }
+
+    fn file_identity(&self, path: &Path) -> Option<String> {
+        refuse("file_identity");
+        let metadata = fs::metadata(path).ok()?;
+        // Inode numbers are the second choice: they are reused, and some file systems assign new ones at every mount.
+        Some(match metadata.created().ok().and_then(|created| created.duration_since(UNIX_EPOCH).ok()) {
+            Some(created) if !created.is_zero() => format!("created {}", created.as_nanos()),
+            _ => format!("inode {}", metadata.ino()),
+        })
     }
 
     fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {

@@ -11,7 +11,8 @@
 use model::Offset;
 use model::batch::BatchHeader;
 
-use super::Log;
+use super::{Log, StorageError};
+use crate::segment::Segment;
 
 /// The part of a log with gaps that the checkpoint does not know of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,12 +25,47 @@ impl Gaps {
     /// Takes note of a batch that comes where the log ended at `end`.
     pub(crate) fn add(gaps: &mut Option<Self>, end: Offset, batch: &BatchHeader) {
         if batch.base_offset > end {
-            *gaps = Some(Self { from: gaps.map_or(end, |gaps| gaps.from), to: batch.next_offset() });
+            Self::extend(gaps, end, batch.next_offset());
         }
+    }
+
+    fn extend(gaps: &mut Option<Self>, from: Offset, to: Offset) {
+        *gaps = Some(Self { from: gaps.map_or(from, |gaps| gaps.from), to });
+    }
+
+    /// Finds the gaps above `recovery_point` by reading the batch headers from there on.
+    pub(crate) fn find(segments: &[Segment], recovery_point: Offset) -> Result<Option<Self>, StorageError> {
+        let first =
+            segments.partition_point(|segment| segment.base_offset <= recovery_point).saturating_sub(1);
+        let segments = segments.get(first..).unwrap_or_default();
+        let mut end = segments.first().map_or(recovery_point, |first| first.base_offset.max(recovery_point));
+        let mut gaps = None;
+        for segment in segments {
+            let Some(start) = segment.find(end)? else {
+                // A roll after a gap, killed before its first batch was written.
+                if segment.base_offset > end {
+                    Self::extend(&mut gaps, end, segment.base_offset);
+                    end = segment.base_offset;
+                }
+                continue;
+            };
+            let (file, path) = (segment.file()?, segment.path());
+            let mut scan = segment.scan(&*file, &path, start.position, segment.size);
+            while let Some((_, header)) = scan.next()? {
+                Self::add(&mut gaps, end, &header);
+                end = header.next_offset();
+            }
+        }
+        Ok(gaps)
     }
 }
 
 impl Log {
+    /// Returns whether the log has gaps above the recovery point in the checkpoint.
+    pub(crate) fn has_gaps(&self) -> bool {
+        self.gaps.is_some()
+    }
+
     /// The recovery point that the checkpoint needs for all that is synced to be durable; `None` if it needs no other.
     pub(crate) fn checkpoint_for_gaps(&self) -> Option<Offset> {
         let gaps = self.gaps.filter(|gaps| gaps.from < self.recovery_point)?;

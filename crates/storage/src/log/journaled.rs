@@ -74,7 +74,7 @@ impl Log {
     }
 
     /// Makes everything durable in the log's own files. Slow: not for a log in use.
-    fn sync(&mut self) -> Result<(), StorageError> {
+    pub(crate) fn sync(&mut self) -> Result<(), StorageError> {
         self.catch_up()?;
         if let Some(stored) = self.stored.as_mut().filter(|stored| stored.held.is_none()) {
             // Opened here, where an error is heard: a handle without the file promises nothing, and the journal would go.

@@ -20,8 +20,8 @@ use super::log_dir::LogDir;
 use super::logs::FILE_NAME_BYTES_MAX;
 use super::managed_log::LogOffsets;
 use super::{
-    DELETE_SUFFIX, Entry, FUTURE_SUFFIX, LogGone, LogManager, LogManagerError, ManagedLog, Placed, State,
-    dir_name, parse_dir_name,
+    DELETE_SUFFIX, Entry, FUTURE_SUFFIX, LogGone, LogManager, LogManagerError, ManagedLog, Placed,
+    STRAY_SUFFIX, State, dir_name, parse_dir_name,
 };
 use crate::fs::Fs;
 use crate::log::{Log, LogConfig, OpenHint, StorageError};
@@ -395,7 +395,8 @@ impl LogManager {
         renamed.map_err(|error| offline(&future.dir, future.path.clone(), &error))
     }
 
-    /// What the start finds. A copy without a log is of no use; if that log may be in a directory that is offline, it is left alone.
+    /// Resumes the moves that the start finds. A future log without its log is left alone if a directory is offline. Otherwise it
+    /// becomes a stray: it may be the only copy, as after a disk replacement or a restore.
     pub(super) fn find_futures(&self) {
         let is_whole = self.dirs.iter().all(|dir| !dir.is_offline());
         for dir in self.dirs.iter().filter(|dir| !dir.is_offline()) {
@@ -405,7 +406,10 @@ impl LogManager {
                 let current = self.logs.lock().get(&partition).map(|entry| Arc::clone(&entry.dir));
                 let is_of_use = current.as_ref().is_some_and(|current| !Arc::ptr_eq(current, dir))
                     && !self.futures.lock().contains_key(&partition);
-                if current.is_none() && !is_whole {
+                if current.is_none() {
+                    if is_whole {
+                        self.set_future_aside(dir, &partition, &path);
+                    }
                     continue;
                 }
                 dir.add_log();
@@ -415,6 +419,16 @@ impl LogManager {
                     self.discard_future(&partition);
                 }
             }
+        }
+    }
+
+    fn set_future_aside(&self, dir: &LogDir, partition: &TopicPartition, path: &Path) {
+        let kept_as = self.free_name(dir.path(), &dir_name(partition), Uuid::ZERO, STRAY_SUFFIX);
+        match rename_dir(&*self.fs, path, &kept_as) {
+            Ok(()) => {
+                tracing::warn!(%partition, kept_as = %kept_as.display(), "future log has no current log; keeping it as a stray");
+            }
+            Err(error) => tracing::warn!(path = %path.display(), %error, "failed to rename a future log"),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod checkpoints;
 mod lock;
+mod provenance;
 mod room;
 
 use std::collections::BTreeSet;
@@ -14,6 +15,7 @@ use model::{BrokerId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
 use super::future_log::finish_moves;
+use super::managed_log::ManagedLog;
 use super::{LogManagerError, LogManagerOptions, Random, TakeOver, dir_name, parse_dir_name};
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, Offsets, RECOVERY_POINT_CHECKPOINT,
@@ -25,10 +27,14 @@ use crate::journal::{self, JournaledTail, LeftBehind};
 use crate::log::StorageError;
 use crate::log::place::remove_if_exists;
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
+use crate::recovery::Origin;
 use checkpoints::Checkpoints;
 pub use lock::is_of_kafka;
 pub(super) use lock::take as take_lock;
 use lock::{Locked, lock, lock_existing};
+pub(crate) use provenance::IDENTITY;
+use provenance::Provenance;
+pub use provenance::RESTORED;
 use room::Room;
 
 /// Locked for as long as a process uses the directory.
@@ -61,6 +67,7 @@ pub struct LogDir {
     /// What the last run left in the journal, of logs that were not opened since.
     journaled: Mutex<LeftBehind>,
     room: Room,
+    provenance: Provenance,
     /// Holds the lock.
     _lock: Option<Arc<dyn File>>,
 }
@@ -215,8 +222,9 @@ impl LogDir {
     /// recovery and is no reason to stop.
     fn read(fs: &Arc<dyn Fs>, dir: Locked, id: Uuid) -> Result<Self, (PathBuf, io::Error)> {
         let Locked { path, lock, .. } = dir;
-        let room = match Room::of(fs, &path) {
-            Ok(room) => room,
+        let provenance = Provenance::detect(&**fs, &path);
+        let (provenance, room) = match provenance.and_then(|it| Ok((it, Room::of(fs, &path)?))) {
+            Ok(both) => both,
             Err(error) => return Err((path, error)),
         };
         let read = || -> io::Result<(Option<i64>, Vec<String>, LeftBehind)> {
@@ -253,7 +261,7 @@ impl LogDir {
         let is_same_boot = boot_id(&**fs).is_some_and(|boot| load_boot_id(&**fs, &path) == Some(boot));
         let mut opened = Self::new(fs, path, id);
         (opened.clean, opened.names, opened._lock) = (clean, names, Some(lock));
-        (opened.is_same_boot, opened.room) = (is_same_boot, room);
+        (opened.is_same_boot, opened.room, opened.provenance) = (is_same_boot, room, provenance);
         opened.checkpoints = Mutex::new(checkpoints);
         if journaled.is_empty() {
             opened.flusher.begin_journal();
@@ -276,6 +284,7 @@ impl LogDir {
             writing: Mutex::default(),
             journaled: Mutex::default(),
             room: Room::without_reserve(fs),
+            provenance: Provenance::default(),
             _lock: None,
         }
     }
@@ -327,6 +336,26 @@ impl LogDir {
     #[must_use]
     pub fn was_clean(&self) -> bool {
         self.clean.is_some()
+    }
+
+    /// Returns whether this directory is a copy, such as a restored backup. See [`super::LogManager::clear_restored`].
+    #[must_use]
+    pub fn is_restored(&self) -> bool {
+        self.provenance.is_restored()
+    }
+
+    pub(super) fn clear_restored(&self, fs: &dyn Fs) -> io::Result<()> {
+        self.provenance.clear_restored(fs, &self.path)
+    }
+
+    pub(super) fn origin(&self, partition: &TopicPartition) -> Origin {
+        self.provenance.origin(partition)
+    }
+
+    /// Records that the checkpoints, which were just written, describe these logs correctly.
+    pub(super) fn mark_verified(&self, fs: &dyn Fs, logs: &[Arc<ManagedLog>]) -> Result<(), TextFileError> {
+        logs.iter().for_each(|log| self.provenance.forget(log.partition()));
+        self.provenance.store(fs, &self.path)
     }
 
     /// Whether the system has been up since before the last run ended.
@@ -388,6 +417,7 @@ impl LogDir {
     /// Forgets a log, also what the checkpoints say of it, so that a new one of the same name starts afresh.
     pub(super) fn remove_log(&self, partition: &TopicPartition) {
         self.logs.fetch_sub(1, Ordering::Relaxed);
+        self.provenance.forget(partition);
         let _writing = self.writing.lock();
         self.checkpoints.lock().forget(partition);
     }

@@ -1,6 +1,6 @@
 //! One log of the manager at a time: opened, made, deleted, set aside.
 
-use std::io;
+use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -9,14 +9,16 @@ use model::{Millis, TopicPartition, Uuid};
 use super::log_dir::LogDir;
 use super::managed_log::ManagedLog;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, Placed, STRAY_SUFFIX, State, dir_name};
-use crate::fs::serving;
-use crate::log::place::{LOG_SUFFIX, parse_file_name};
-use crate::log::{Log, LogConfig, OpenHint, RecoveryReport};
+use crate::fs::{Open, serving};
+use crate::log::place::{LOG_SUFFIX, parse_file_name, remove_if_exists};
+use crate::log::{LogConfig, RecoveryReport};
 use crate::moved_dir::{UNFINISHED_SUFFIX, rename_dir, take_away};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 use crate::reserve::{User, with_share_of};
 
 pub(super) const FILE_NAME_BYTES_MAX: usize = 255;
+/// The batches that the flush journal held for a stray log.
+const JOURNALED: &str = "journaled.log.stray";
 
 impl LogManager {
     /// The log, if it was opened since the start. Waits if it is being opened.
@@ -35,6 +37,7 @@ impl LogManager {
     ///
     /// # Errors
     /// The log's directory is offline, or opening it fails; `Unreadable` also for a while after it did.
+    #[expect(clippy::needless_pass_by_value, reason = "callers build a configuration for this call")]
     pub fn get_or_create(
         &self,
         partition: &TopicPartition,
@@ -43,7 +46,7 @@ impl LogManager {
         now: Millis,
     ) -> Result<Arc<ManagedLog>, LogManagerError> {
         self.check_readable(partition, topic_id, now)?;
-        let log = self.find_or_open(partition, topic_id, config, now);
+        let log = self.find_or_open(partition, topic_id, &config, now);
         self.note_opening(partition, topic_id, log, now)
     }
 
@@ -51,7 +54,7 @@ impl LogManager {
         &self,
         partition: &TopicPartition,
         topic_id: Uuid,
-        config: LogConfig,
+        config: &LogConfig,
         now: Millis,
     ) -> Result<Arc<ManagedLog>, LogManagerError> {
         loop {
@@ -103,14 +106,14 @@ impl LogManager {
         state: &mut State,
         partition: &TopicPartition,
         topic_id: Uuid,
-        config: LogConfig,
+        config: &LogConfig,
         now: Millis,
     ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
         let dir = &entry.dir;
         let is_new = matches!(state, State::New);
         let nothing_older = if is_new { dir.forget_durably(&*self.fs, partition) } else { Ok(()) };
         let opened = nothing_older.map_err(LogManagerError::from).and_then(|()| {
-            let open = || self.open_log(dir, partition, topic_id, config, now);
+            let open = || self.open_log(entry, partition, topic_id, config, now);
             with_share_of(User::Coordinators, open)
         });
         match &opened {
@@ -132,42 +135,6 @@ impl LogManager {
             }
         }
         opened
-    }
-
-    fn open_log(
-        &self,
-        dir: &Arc<LogDir>,
-        partition: &TopicPartition,
-        topic_id: Uuid,
-        config: LogConfig,
-        now: Millis,
-    ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
-        let was_put_back = dir.was_put_back(partition);
-        let hint = OpenHint {
-            recovery_point: dir.recovery_point(partition),
-            log_start_offset: dir.log_start_offset(partition),
-            clean_shutdown: !was_put_back && dir.was_closed(partition),
-        };
-        let path = dir.path().join(dir_name(partition));
-        let is_all_there = dir.is_same_boot() && !was_put_back;
-        let open = if is_all_there { Log::open_after_kill } else { Log::open };
-        let opened = open(dir.fs_of_log(partition), path, partition.clone(), topic_id, config, hint, now);
-        let failed = |source| LogManagerError::Log { partition: partition.clone(), source };
-        let (mut log, report) = opened.map_err(failed)?;
-        log.set_checkpointed(hint.recovery_point.is_some() && hint.log_start_offset.is_some());
-        let journaled = dir.journaled(partition);
-        if !journaled.is_empty() {
-            let appended = log.append_journaled(&journaled, now).map_err(failed)?;
-            if appended > 0 {
-                tracing::info!(%partition, appended, "batches taken from the flush journal");
-            }
-        }
-        let log = ManagedLog::new(log, partition.clone(), Arc::clone(dir), dir.high_watermark(partition));
-        // Older versions left batches behind gaps to the journal.
-        if !journaled.is_empty() && log.checkpoint_gaps() {
-            dir.settle(&*self.fs, partition);
-        }
-        Ok((Arc::new(log), report))
     }
 
     /// Whether the files of a closed log are those of `topic_id`. Files without an id are from before there were
@@ -266,11 +233,31 @@ impl LogManager {
         } else if suffix == DELETE_SUFFIX {
             take_away(&*self.fs, &from, &to).map(|is_left| is_left.then_some(to))
         } else {
+            self.keep_journaled(&entry.dir, partition, &from);
             rename_dir(&*self.fs, &from, &to).map(|()| Some(to))
         };
         // Only now: another log of that name must not find these files.
         self.forget(entry, state, partition);
         renamed.map_err(failed)
+    }
+
+    /// Saves a stray log's batches from the flush journal, which is about to forget them. After a power cut they may be the only copy.
+    fn keep_journaled(&self, dir: &LogDir, partition: &TopicPartition, log_path: &Path) {
+        let tails = dir.journaled(partition);
+        if tails.is_empty() {
+            return;
+        }
+        let path = log_path.join(JOURNALED);
+        let batches: Vec<u8> = tails.iter().flat_map(|tail| tail.batches.iter().copied()).collect();
+        let kept = remove_if_exists(&*self.fs, &path).and_then(|()| {
+            let file = self.fs.open(&path, Open::CreateNew)?;
+            file.write_at(&[IoSlice::new(&batches)], 0)?;
+            file.sync_data()?;
+            self.fs.sync_dir(log_path)
+        });
+        if let Err(error) = kept {
+            tracing::warn!(path = %path.display(), %error, "failed to save the journaled batches of a stray log");
+        }
     }
 
     fn sync(&self, dir: &LogDir) -> Result<(), LogManagerError> {
@@ -282,6 +269,7 @@ impl LogManager {
         *state = State::Gone;
         entry.dir.remove_log(partition);
         entry.dir.settle(&*self.fs, partition);
+        self.missing.lock().remove(partition);
         let mut logs = self.logs.lock();
         if logs.get(partition).is_some_and(|known| Arc::ptr_eq(known, entry)) {
             logs.remove(partition);

@@ -80,7 +80,7 @@ impl LogManager {
             return Ok(None);
         }
         let opened = self.is_of(&entry.dir, partition, topic_id).and_then(|is_its_own| {
-            let open = || self.open_entry(entry, &mut state, partition, topic_id, config, now);
+            let open = || self.open_entry(entry, &mut state, partition, topic_id, &config, now);
             is_its_own.then(open).transpose()
         });
         Ok(self.note_opening(partition, topic_id, opened, now)?.map(|(_, report)| report))

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use rustix::io::Errno;
 
 use super::log_dir::take_lock;
-use super::{BOOT_ID, CLEAN_SHUTDOWN, LOCK_FILE};
+use super::{BOOT_ID, CLEAN_SHUTDOWN, IDENTITY, LOCK_FILE};
 use crate::checkpoint::TextFileError;
 use crate::fs::{File, Fs, Open};
 use crate::log::place::remove_if_exists;
@@ -79,7 +79,9 @@ impl StoppedDir {
     /// # Errors
     /// As the system says; then some of it is left.
     pub fn remove_own_files(&self, fs: &dyn Fs) -> io::Result<()> {
-        [BOOT_ID, RESERVE_FILE].iter().try_for_each(|name| remove_if_exists(fs, &self.path.join(name)))?;
+        [BOOT_ID, IDENTITY, RESERVE_FILE]
+            .iter()
+            .try_for_each(|name| remove_if_exists(fs, &self.path.join(name)))?;
         fs.sync_dir(&self.path)
     }
 }

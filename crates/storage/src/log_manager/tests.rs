@@ -6,6 +6,7 @@ mod left_behind;
 mod missing_hints;
 mod moving;
 mod opening;
+mod restored;
 mod retention;
 mod rounds;
 mod snapshots;

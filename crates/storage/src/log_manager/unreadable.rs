@@ -15,7 +15,7 @@ use model::{Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
 use super::recover::Known;
-use super::{LogManager, LogManagerError, Placed, dir_name};
+use super::{LogManager, LogManagerError, Placed, RESTORED, dir_name};
 use crate::checkpoint::TextFileError;
 use crate::fault::Fault;
 use crate::log::StorageError;
@@ -153,7 +153,12 @@ impl LogManager {
                 dir.display()
             );
         }
-        format!("put {} back as it was from a backup; it is tried again by itself", dir.display())
+        format!(
+            "it refetches once another replica leads, if need be after `ottla partition elect --unclean`. Otherwise restore {} from a backup, or create the file {} and \
+             restart to keep only the intact prefix",
+            dir.display(),
+            dir.with_file_name(RESTORED).display()
+        )
     }
 
     /// Whether there are logs that could not be opened.
@@ -190,7 +195,8 @@ impl LogManager {
 /// are another matter.
 fn lasts(error: &LogManagerError) -> bool {
     match error {
-        LogManagerError::Log { source: StorageError::Corrupt { .. }, .. }
+        LogManagerError::Short { .. }
+        | LogManagerError::Log { source: StorageError::Corrupt { .. }, .. }
         | LogManagerError::Log { source: StorageError::TextFile(TextFileError::Malformed { .. }), .. }
         | LogManagerError::TextFile(TextFileError::Malformed { .. }) => true,
         error => io_error(error).is_some_and(|error| {

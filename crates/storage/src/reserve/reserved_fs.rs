@@ -92,6 +92,10 @@ impl Fs for ReservedFs {
         self.inner.modified(path)
     }
 
+    fn file_identity(&self, path: &Path) -> Option<String> {
+        self.inner.file_identity(path)
+    }
+
     fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
         self.inner.observe_flush(flush)
     }

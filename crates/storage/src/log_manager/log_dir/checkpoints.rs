@@ -74,6 +74,12 @@ impl LogDir {
         checkpoints.recovery_points.get(partition).map(|point| (*point).max(cleaned_up_to.unwrap_or(*point)))
     }
 
+    /// Returns the offset up to which the log was flushed. Unlike [`Self::recovery_point`], it ignores the cleaner's checkpoint, in which
+    /// Apache Kafka can leave offsets beyond the end of a log.
+    pub(in crate::log_manager) fn flushed_offset(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.checkpoints.lock().recovery_points.get(partition).copied()
+    }
+
     /// Whether the last run ended with this log closed. One that the checkpoint does not have, though it has others, was put
     /// here since.
     pub(in crate::log_manager) fn was_closed(&self, partition: &TopicPartition) -> bool {

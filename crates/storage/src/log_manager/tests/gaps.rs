@@ -171,3 +171,38 @@ fn a_gap_is_not_forgotten_with_the_process() {
     crate::checkpoint::store_text(&killed.fs, boot_id, "second").unwrap();
     killed.assert_durable_up_to(6);
 }
+
+#[test]
+fn a_gap_before_the_last_index_entry_survives_a_kill_and_then_a_power_cut() {
+    let boot_id = Path::new("/proc/sys/kernel/random/boot_id");
+    // Enough batches for the index to be written, or for several segments.
+    for (batches, segment_bytes) in [(600, i32::MAX), (20, 400)] {
+        let fs = SimFs::new();
+        fs.create_dir_all(boot_id.parent().unwrap()).unwrap();
+        crate::checkpoint::store_text(&fs, boot_id, "first").unwrap();
+        let follower = Follower::on(fs);
+        let config =
+            LogConfig { flush_messages: 1, index_interval_bytes: 0, segment_bytes, ..LogConfig::default() };
+        follower.log.lock().unwrap().update_config(config);
+        follower.append(0);
+        follower.flush();
+        follower.logs.write_checkpoints();
+        (5..5 + batches).for_each(|offset| follower.append(offset));
+        let killed = Follower::on(follower.fs.crash_of_process());
+        killed.flush();
+        crate::checkpoint::store_text(&killed.fs, boot_id, "second").unwrap();
+        killed.assert_durable_up_to(5 + batches);
+    }
+}
+
+#[test]
+fn gaps_survive_the_first_checkpoint_of_a_log_that_had_none() {
+    let follower = Follower::new();
+    follower.append(5);
+    follower.flush();
+    let fs = follower.fs.crash(1);
+    fs.remove_file(&Path::new("/a").join(RECOVERY_POINT_CHECKPOINT)).unwrap();
+    let restarted = Follower::on(fs);
+    restarted.logs.write_checkpoints();
+    restarted.assert_durable_up_to(6);
+}

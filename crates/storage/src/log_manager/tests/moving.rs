@@ -137,11 +137,13 @@ fn a_start_goes_on_with_a_copy_and_knows_of_an_older_topic() {
     let logs = open(&fs.crash(1), &["/a", "/b"]);
     let future = logs.open_future(&orders(), id(9), &LogConfig::default(), NOW).unwrap();
     assert_eq!(future.lock().unwrap().size_bytes(), 0);
-    // Without a log, a copy is of no use.
+    // Without its log, the future log may be the only copy.
     let image = fs.crash(1);
     image.rename(Path::new("/a/orders-0"), Path::new("/a/away")).unwrap();
     let logs = open(&image, &["/a", "/b"]);
     assert!(logs.moving().is_empty() && names_like(&image, "/b", "-future").is_empty());
+    logs.remove_deleted();
+    assert_eq!(names_like(&image, "/b", "-stray").len(), 1);
 }
 
 #[test]

@@ -1,0 +1,169 @@
+//! Detects log directories whose checkpoints cannot be trusted: restored copies, and those of a killed Apache Kafka.
+//!
+//! ```text
+//! .identity names another file than itself, or .restored exists ─▶ restored, until the broker has registered as such
+//!     and no clean shutdown ─▶ every log is listed in .unverified-copied
+//! none of Ottla's own files, and no clean shutdown ─▶ every log is listed in .unverified-kafka
+//! ```
+//!
+//! A log leaves its list once it has been recovered and the checkpoints describe it, so a crash in between repeats the recovery.
+
+use std::io::{self, IoSlice};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use model::{Offset, TopicPartition};
+use parking_lot::Mutex;
+
+use super::{BOOT_ID, CLEAN_SHUTDOWN};
+use crate::checkpoint::{
+    CLEANER_OFFSET_CHECKPOINT, Offsets, TextFileError, load_offsets, load_text, store_offsets,
+};
+use crate::fs::{Fs, Open};
+use crate::log::place::remove_if_exists;
+use crate::log_manager::parse_dir_name;
+use crate::meta_properties::META_PROPERTIES;
+use crate::recovery::Origin;
+use crate::reserve::RESERVE_FILE;
+
+/// Contains its own [`Fs::file_identity`], which a copy does not keep.
+pub(crate) const IDENTITY: &str = ".identity";
+/// Created by an operator to declare a directory restored. A volume snapshot keeps file identities, so nothing else reveals it.
+pub const RESTORED: &str = ".restored";
+const UNVERIFIED_COPIED: &str = ".unverified-copied";
+const UNVERIFIED_KAFKA: &str = ".unverified-kafka";
+
+/// The origin of a log directory's files.
+#[derive(Debug, Default)]
+pub(super) struct Provenance {
+    is_restored: AtomicBool,
+    unverified: Mutex<Unverified>,
+}
+
+/// Logs that need more than the usual recovery. Stored as offset checkpoints whose offsets are 0.
+#[derive(Debug, Default)]
+struct Unverified {
+    copied: Offsets,
+    of_kafka: Offsets,
+    /// The files are out of date.
+    is_dirty: bool,
+}
+
+impl Provenance {
+    /// Inspects a locked directory. Must run before the clean shutdown marker is removed or any of Ottla's own files is created.
+    pub(super) fn detect(fs: &dyn Fs, dir: &Path) -> io::Result<Self> {
+        let has = |name| fs.exists(&dir.join(name));
+        let load = |name| match has(name) {
+            true => load_offsets(fs, &dir.join(name)).or_else(|_| all_logs(fs, dir)),
+            false => Ok(Offsets::new()),
+        };
+        let mut unverified = Unverified {
+            copied: load(UNVERIFIED_COPIED)?,
+            of_kafka: load(UNVERIFIED_KAFKA)?,
+            is_dirty: false,
+        };
+        let has_identities = fs.file_identity(&dir.join(META_PROPERTIES)).is_some();
+        if has(RESTORED) {
+            remove_if_exists(fs, &dir.join(CLEAN_SHUTDOWN))?;
+        }
+        let is_restored = has(RESTORED) || has_identities && is_copy(fs, dir);
+        let is_clean = has(CLEAN_SHUTDOWN);
+        if is_restored && !is_clean {
+            tracing::warn!(log_dir = %dir.display(), "log directory was restored from a backup; every log in it will be verified");
+            // It may be newer than the segments. Trusting it could drop a tombstone and keep the value that it deletes.
+            remove_if_exists(fs, &dir.join(CLEANER_OFFSET_CHECKPOINT))?;
+            (unverified.copied, unverified.is_dirty) = (all_logs(fs, dir)?, true);
+        } else if has_identities && !is_clean && ![IDENTITY, BOOT_ID, RESERVE_FILE].into_iter().any(has) {
+            unverified.of_kafka = all_logs(fs, dir)?;
+            unverified.is_dirty = !unverified.of_kafka.is_empty();
+        }
+        // `store` runs again with every checkpoint.
+        let stored = unverified.store(fs, dir).map_err(io::Error::other);
+        let needs_identity = has_identities && !is_restored;
+        if let Err(error) =
+            stored.and_then(|()| if needs_identity { write_identity(fs, dir) } else { Ok(()) })
+        {
+            tracing::warn!(log_dir = %dir.display(), %error, "failed to record the identity of a log directory");
+        }
+        Ok(Self { is_restored: AtomicBool::new(is_restored), unverified: Mutex::new(unverified) })
+    }
+
+    pub(super) fn is_restored(&self) -> bool {
+        self.is_restored.load(Ordering::Relaxed)
+    }
+
+    /// Makes the directory an original again, durably.
+    pub(super) fn clear_restored(&self, fs: &dyn Fs, dir: &Path) -> io::Result<()> {
+        if !self.is_restored() {
+            return Ok(());
+        }
+        self.store(fs, dir).map_err(io::Error::other)?;
+        remove_if_exists(fs, &dir.join(RESTORED))?;
+        write_identity(fs, dir)?;
+        fs.sync_dir(dir)?;
+        self.is_restored.store(false, Ordering::Relaxed);
+        Ok(())
+    }
+
+    pub(super) fn origin(&self, partition: &TopicPartition) -> Origin {
+        let unverified = self.unverified.lock();
+        if unverified.copied.contains_key(partition) {
+            Origin::Copy
+        } else if unverified.of_kafka.contains_key(partition) {
+            Origin::Kafka
+        } else {
+            Origin::Own
+        }
+    }
+
+    /// Takes a log off the lists. [`Self::store`] makes that durable.
+    pub(super) fn forget(&self, partition: &TopicPartition) {
+        let mut unverified = self.unverified.lock();
+        let removed = [unverified.copied.remove(partition), unverified.of_kafka.remove(partition)];
+        unverified.is_dirty |= removed.iter().any(Option::is_some);
+    }
+
+    pub(super) fn store(&self, fs: &dyn Fs, dir: &Path) -> Result<(), TextFileError> {
+        self.unverified.lock().store(fs, dir)
+    }
+}
+
+impl Unverified {
+    fn store(&mut self, fs: &dyn Fs, dir: &Path) -> Result<(), TextFileError> {
+        if !self.is_dirty {
+            return Ok(());
+        }
+        for (name, logs) in [(UNVERIFIED_COPIED, &self.copied), (UNVERIFIED_KAFKA, &self.of_kafka)] {
+            let path = dir.join(name);
+            if logs.is_empty() {
+                remove_if_exists(fs, &path).map_err(|error| TextFileError::io(&path, error))?;
+            } else {
+                store_offsets(fs, &path, logs)?;
+            }
+        }
+        fs.sync_dir(dir).map_err(|error| TextFileError::io(dir, error))?;
+        self.is_dirty = false;
+        Ok(())
+    }
+}
+
+fn all_logs(fs: &dyn Fs, dir: &Path) -> io::Result<Offsets> {
+    let names = fs.read_dir(dir)?;
+    Ok(names.iter().filter_map(|name| Some((parse_dir_name(name)?, Offset(0)))).collect())
+}
+
+/// A missing or incomplete file proves nothing: earlier versions wrote none, and it is not synced.
+fn is_copy(fs: &dyn Fs, dir: &Path) -> bool {
+    let path = dir.join(IDENTITY);
+    let Ok(Some(text)) = load_text(fs, &path) else { return false };
+    text.strip_suffix('\n').zip(fs.file_identity(&path)).is_some_and(|(stored, actual)| stored != actual)
+}
+
+/// Creates a new file each time, so that an earlier run's backup is detected even if it overwrites this file in place.
+fn write_identity(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
+    let path = dir.join(IDENTITY);
+    remove_if_exists(fs, &path)?;
+    let file = fs.open(&path, Open::CreateNew)?;
+    let Some(identity) = fs.file_identity(&path) else { return Ok(()) };
+    file.write_at(&[IoSlice::new(format!("{identity}\n").as_bytes())], 0)
+}

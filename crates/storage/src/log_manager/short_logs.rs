@@ -1,0 +1,152 @@
+//! Opens a log from disk, and decides what happens if it has lost records.
+//!
+//! | replica | the log is shorter than its checkpoint | the log is corrupt |
+//! |---|---|---|
+//! | the only one | serves the intact prefix, and reports the loss | stays offline |
+//! | in sync | stays offline, so that the controller removes it from the ISR | stays offline |
+//! | out of sync | refetches the rest | refetches from the damage on |
+//!
+//! A log in a restored directory always opens: the controller has already left it in the ISR only if no replica is better.
+
+use std::sync::Arc;
+
+use model::{Millis, TopicPartition, Uuid};
+
+use super::log_dir::LogDir;
+use super::managed_log::ManagedLog;
+use super::{Entry, LogManager, LogManagerError, dir_name};
+use crate::log::place::Place;
+use crate::log::{Log, LogConfig, MissingRecords, OpenHint, RecoveryReport, StorageError};
+use crate::recovery::{Origin, Trust};
+
+/// A replica's standing among the other replicas of its partition.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Redundancy {
+    /// There is no other replica.
+    OnlyReplica,
+    /// The cluster counts on this replica to have every committed record.
+    #[default]
+    InSync,
+    /// This replica cannot lead before it has caught up with another.
+    OutOfSync,
+}
+
+impl LogManager {
+    /// Records what the cluster expects of a log on disk. It takes effect when the log is opened.
+    pub fn set_redundancy(&self, partition: &TopicPartition, redundancy: Redundancy) {
+        if let Some(entry) = self.logs.lock().get(partition) {
+            *entry.redundancy.lock() = redundancy;
+        }
+    }
+
+    /// Returns the logs that this process found incomplete and serves anyway, because no other replica could replace them.
+    #[must_use]
+    pub fn logs_missing_records(&self) -> Vec<(TopicPartition, MissingRecords)> {
+        self.missing.lock().iter().map(|(partition, missing)| (partition.clone(), *missing)).collect()
+    }
+
+    /// Returns whether a log directory is a copy, such as a restored backup, that no controller has been told about yet.
+    #[must_use]
+    pub fn is_restored(&self) -> bool {
+        self.dirs.iter().any(|dir| dir.is_restored())
+    }
+
+    /// Marks restored directories as originals again. Call it once the broker has registered. Waits for the disk.
+    pub fn clear_restored(&self) {
+        for dir in self.dirs.iter().chain(&self.metadata_dir) {
+            if let Err(error) = dir.clear_restored(&*self.fs) {
+                tracing::warn!(log_dir = %dir.path().display(), %error, "failed to update a restored log directory; the next start treats it as restored again");
+            }
+        }
+    }
+
+    pub(super) fn open_log(
+        &self,
+        entry: &Entry,
+        partition: &TopicPartition,
+        topic_id: Uuid,
+        config: &LogConfig,
+        now: Millis,
+    ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
+        let (dir, redundancy) = (&entry.dir, *entry.redundancy.lock());
+        let failed = |source| LogManagerError::Log { partition: partition.clone(), source };
+        let can_refetch = redundancy == Redundancy::OutOfSync;
+        let (hint, trust) = hint_and_trust(dir, partition);
+        let open = |origin| {
+            let place = Place::new(dir.fs_of_log(partition), dir.path().join(dir_name(partition)));
+            Log::open_with(place, (partition.clone(), topic_id), config.clone(), (hint, trust, origin), now)
+        };
+        let origin = dir.origin(partition);
+        let is_copy = origin == Origin::Copy;
+        let opened = match open(if is_copy && can_refetch { Origin::RefetchableCopy } else { origin }) {
+            Err(error @ StorageError::Corrupt { .. }) if can_refetch => {
+                tracing::warn!(%partition, %error, "log is corrupt; keeping its intact prefix");
+                open(Origin::RefetchableCopy)
+            }
+            opened => opened,
+        };
+        let (mut log, report) = opened.map_err(failed)?;
+        log.set_checkpointed(hint.recovery_point.is_some() && hint.log_start_offset.is_some());
+        let journaled = dir.journaled(partition);
+        if !journaled.is_empty() {
+            let appended = log.append_journaled(&journaled, now).map_err(failed)?;
+            if appended > 0 {
+                tracing::info!(%partition, appended, "recovered batches from the flush journal");
+            }
+        }
+        // The next checkpoint must cover these gaps: after a power cut, recovery ends a log at the first gap above its recovery point.
+        let has_old_gaps = hint.recovery_point.is_none() && log.has_gaps();
+        if origin != Origin::Own || has_old_gaps {
+            log.sync().map_err(failed)?;
+        }
+        let end = log.log_end_offset();
+        let committed = is_copy.then(|| dir.high_watermark(partition));
+        let tail = MissingRecords::between(end, dir.flushed_offset(partition).max(committed));
+        if let Some(missing) = tail.filter(|_| redundancy == Redundancy::InSync && !is_copy) {
+            return Err(LogManagerError::Short { partition: partition.clone(), missing });
+        }
+        // Gaps between the segments of a compacted log are normal.
+        if let Some(missing) = tail.or(report.hole.filter(|_| !config.cleanup_policy.compact)) {
+            self.report_missing(partition, missing, redundancy);
+        }
+        if !is_copy && hint.recovery_point > Some(end) {
+            dir.lower_offsets_while(&*self.fs, partition, end, || Ok(())).map_err(failed)?;
+        }
+        let log = ManagedLog::new(log, partition.clone(), Arc::clone(dir), dir.high_watermark(partition));
+        // Older versions left batches after gaps to the journal, so it is needed until the checkpoint covers the gaps.
+        if log.checkpoint_gaps() && !journaled.is_empty() {
+            dir.settle(&*self.fs, partition);
+        }
+        Ok((Arc::new(log), report))
+    }
+
+    fn report_missing(&self, partition: &TopicPartition, missing: MissingRecords, redundancy: Redundancy) {
+        let MissingRecords { from, to } = missing;
+        if redundancy == Redundancy::OutOfSync {
+            tracing::warn!(%partition, %from, %to, "log is missing records; refetching them from the leader");
+            return;
+        }
+        tracing::error!(
+            %partition, %from, %to,
+            "log is missing records that no replica can supply; serving the rest, and new records may reuse the lost offsets"
+        );
+        self.missing.lock().insert(partition.clone(), missing);
+    }
+}
+
+fn hint_and_trust(dir: &LogDir, partition: &TopicPartition) -> (OpenHint, Trust) {
+    let was_put_back = dir.was_put_back(partition);
+    let hint = OpenHint {
+        recovery_point: dir.recovery_point(partition),
+        log_start_offset: dir.log_start_offset(partition),
+        clean_shutdown: !was_put_back && dir.was_closed(partition),
+    };
+    let trust = if hint.clean_shutdown {
+        Trust::Closed
+    } else if dir.is_same_boot() && !was_put_back {
+        Trust::Written
+    } else {
+        Trust::Flushed
+    };
+    (hint, trust)
+}

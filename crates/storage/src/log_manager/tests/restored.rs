@@ -1,0 +1,285 @@
+//! Restored backups, logs that are shorter than their checkpoint, and directories of a killed Apache Kafka.
+
+use std::collections::BTreeMap;
+use std::io::IoSlice;
+
+use model::LeaderEpoch;
+use model::batch::Batches;
+
+use super::*;
+use crate::checkpoint::{CLEANER_OFFSET_CHECKPOINT, store_text};
+use crate::fs::{RealFs, read_exact_at};
+use crate::log::MissingRecords;
+use crate::log::tests::batches::{BatchOf, contents, flush};
+use crate::log_manager::{ManagedLog, RESTORED, Redundancy};
+
+const LAST_SEGMENT: &str = "/a/t-0/00000000000000000008.log";
+
+/// The files of the log directory `/a` at one moment.
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+fn batch_bytes() -> u64 {
+    BatchOf::default().bytes().len() as u64
+}
+
+/// Four batches per segment, each with an index entry.
+fn config() -> LogConfig {
+    LogConfig { segment_bytes: 4 * batch_bytes() as i32, index_interval_bytes: 0, ..LogConfig::default() }
+}
+
+fn open_log(logs: &LogManager, redundancy: Redundancy) -> Result<Arc<ManagedLog>, LogManagerError> {
+    logs.set_redundancy(&partition("t", 0), redundancy);
+    logs.get_or_create(&partition("t", 0), id(7), config(), NOW)
+}
+
+/// Appends up to `end`, flushes and writes the checkpoints. A record's timestamp and producer sequence are its offset.
+fn append_until(fs: &SimFs, logs: &LogManager, end: i64) {
+    let managed = open_log(logs, Redundancy::OnlyReplica).unwrap();
+    let mut log = managed.lock().unwrap();
+    for offset in log.log_end_offset().0..end {
+        let producer = Some((4, 0, offset as i32));
+        let batch = BatchOf { first_timestamp: offset, producer, ..BatchOf::default() };
+        log.append_as_leader(&batch.valid(), LeaderEpoch(offset as i32 / 3), NOW).unwrap();
+        flush(fs, &mut log);
+    }
+    drop(log);
+    logs.write_checkpoints();
+}
+
+fn offsets(log: &ManagedLog) -> Vec<i64> {
+    let log = log.lock().unwrap();
+    let bytes = contents(&log, log.log_start_offset(), 1);
+    Batches::new(&bytes).map(|batch| batch.unwrap().0.base_offset.0).collect()
+}
+
+fn missing(logs: &LogManager) -> Vec<(i64, i64)> {
+    let ranges = logs.logs_missing_records().into_iter();
+    ranges.map(|(_, MissingRecords { from, to })| (from.0, to.0)).collect()
+}
+
+fn files(fs: &SimFs) -> Files {
+    let paths = ["/a", "/a/t-0"].into_iter().flat_map(|dir| {
+        fs.read_dir(Path::new(dir)).unwrap().into_iter().map(move |name| Path::new(dir).join(name))
+    });
+    let read = |path: PathBuf| {
+        let file = fs.open(&path, Open::Read).unwrap();
+        let mut bytes = vec![0; file.len().unwrap() as usize];
+        read_exact_at(&*file, &mut bytes, 0).unwrap();
+        (path, bytes)
+    };
+    paths.filter(|path| path != Path::new("/a/t-0")).map(read).collect()
+}
+
+fn restore(files: &Files) -> SimFs {
+    let fs = SimFs::new();
+    fs.create_dir_all(Path::new("/a/t-0")).unwrap();
+    for (path, bytes) in files {
+        fs.open(path, Open::CreateNew).unwrap().write_at(&[IoSlice::new(bytes)], 0).unwrap();
+    }
+    store_text(&fs, &Path::new("/a").join(RESTORED), "").unwrap();
+    fs.sync_all();
+    fs
+}
+
+/// Returns a disk with offsets 0 to 10, all flushed and checkpointed.
+fn eleven_records(is_closed: bool) -> SimFs {
+    let fs = SimFs::new();
+    let logs = open(&fs, &["/a"]);
+    append_until(&fs, &logs, 11);
+    if is_closed {
+        logs.close(1);
+    }
+    fs.sync_all();
+    fs.crash(1)
+}
+
+#[test]
+fn a_copy_whose_files_are_of_any_age_serves_every_batch_that_it_has() {
+    let fs = SimFs::new();
+    let logs = open(&fs, &["/a"]);
+    let moments = [2, 5, 6, 11, 14].map(|end| {
+        append_until(&fs, &logs, end);
+        files(&fs)
+    });
+    let mut state = 1u64;
+    for round in 0..300 {
+        let mut copy = Files::new();
+        for path in moments[4].keys() {
+            state = state.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
+            copy.extend(moments[(state >> 33) as usize % 5].get(path).map(|it| (path.clone(), it.clone())));
+        }
+        let segments = copy.iter().filter(|(path, _)| path.extension().is_some_and(|it| it == "log"));
+        let batches = segments.flat_map(|(_, bytes)| Batches::new(bytes).map_while(Result::ok));
+        let copied: Vec<i64> = batches.map(|(header, _)| header.base_offset.0).collect();
+
+        let logs = open(&restore(&copy), &["/a"]);
+        let log = open_log(&logs, Redundancy::OnlyReplica).unwrap();
+        assert_eq!(offsets(&log), copied, "round {round}");
+        let last = *copied.last().unwrap();
+        assert_eq!(i64::from(log.lock().unwrap().producers()[0].last_sequence()), last, "round {round}");
+        assert_eq!(log.lock().unwrap().latest_epoch(), Some(LeaderEpoch(last as i32 / 3)), "round {round}");
+        assert!(copied.len() as i64 == last + 1 || !missing(&logs).is_empty(), "round {round}");
+
+        let logs = open(&restore(&copy), &["/a"]);
+        let prefix =
+            (0..).zip(&copied).take_while(|(index, offset)| index == *offset).map(|(index, _)| index);
+        assert_eq!(offsets(&open_log(&logs, Redundancy::OutOfSync).unwrap()), prefix.collect::<Vec<i64>>());
+        assert_eq!(missing(&logs), [], "a follower refetches");
+    }
+}
+
+#[test]
+fn a_segment_that_compaction_merged_during_the_copy_does_not_end_the_log() {
+    let mut copy = files(&eleven_records(false));
+    let second = copy[Path::new("/a/t-0/00000000000000000004.log")].clone();
+    let last_batch = &second[3 * batch_bytes() as usize..];
+    copy.get_mut(Path::new("/a/t-0/00000000000000000000.log")).unwrap().extend(last_batch);
+    copy.insert(Path::new("/a").join(CLEANER_OFFSET_CHECKPOINT), b"0\n1\nt 0 8\n".to_vec());
+    let logs = open(&restore(&copy), &["/a"]);
+    let log = open_log(&logs, Redundancy::OnlyReplica).unwrap();
+    assert_eq!(offsets(&log), [0, 1, 2, 3, 7, 8, 9, 10]);
+    assert_eq!(log.dir().cleaned_up_to(log.partition()), None);
+}
+
+#[test]
+fn a_restored_log_is_verified_until_the_checkpoints_describe_it() {
+    let mut copy = files(&eleven_records(false));
+    copy.remove(Path::new(LAST_SEGMENT));
+    let fs = restore(&copy);
+    let logs = open(&fs, &["/a"]);
+    assert!(logs.is_restored());
+    logs.clear_restored();
+
+    let fs = fs.crash(1);
+    let logs = open(&fs, &["/a"]);
+    assert!(!logs.is_restored());
+    assert_eq!(offsets(&open_log(&logs, Redundancy::InSync).unwrap()).len(), 8);
+    assert_eq!(missing(&logs), [(8, 11)]);
+    logs.write_checkpoints();
+    assert_eq!(names_like(&fs, "/a", ".unverified"), Vec::<String>::new());
+
+    let logs = open(&fs.crash(2), &["/a"]);
+    assert_eq!(offsets(&open_log(&logs, Redundancy::InSync).unwrap()).len(), 8);
+    assert_eq!(missing(&logs), []);
+}
+
+#[test]
+fn a_short_log_opens_unless_the_cluster_counts_on_it() {
+    let size = batch_bytes();
+    let ends = [(0, 0), (size, 0), (size + 20, 0), (2 * size - 1, 0), (size, 5_000)];
+    for (is_closed, (len, zeros)) in [false, true].into_iter().flat_map(|it| ends.map(|end| (it, end))) {
+        let cut = || {
+            let fs = eleven_records(is_closed);
+            let file = fs.open(Path::new(LAST_SEGMENT), Open::Write).unwrap();
+            file.set_len(len).and_then(|()| file.set_len(len + zeros)).unwrap();
+            fs
+        };
+        let end = 8 + (len / size) as i64;
+        let logs = open(&cut(), &["/a"]);
+        assert!(matches!(open_log(&logs, Redundancy::InSync), Err(LogManagerError::Unreadable { .. })));
+        assert_eq!(logs.take_placed()[0].dir, Uuid::LOST_DIR);
+        logs.set_redundancy(&partition("t", 0), Redundancy::OutOfSync);
+        let later = logs.get_or_create(&partition("t", 0), id(7), config(), Millis(NOW.0 + 60_000)).unwrap();
+        assert_eq!((offsets(&later).len() as i64, missing(&logs)), (end, vec![]));
+
+        let fs = cut();
+        let logs = open(&fs, &["/a"]);
+        assert_eq!(offsets(&open_log(&logs, Redundancy::OnlyReplica).unwrap()).len() as i64, end);
+        assert_eq!(missing(&logs), [(end, 11)]);
+        let points = load_offsets(&fs, &Path::new("/a").join(RECOVERY_POINT_CHECKPOINT)).unwrap();
+        assert_eq!(points[&partition("t", 0)], Offset(end));
+        append_until(&fs, &logs, 13);
+        assert_eq!(offsets(&open_log(&logs, Redundancy::OnlyReplica).unwrap()), Vec::from_iter(0..13));
+    }
+}
+
+#[test]
+fn a_corrupt_log_is_cut_only_if_it_can_be_refetched() {
+    let corrupt = || {
+        let fs = eleven_records(true);
+        let file = fs.open(Path::new(LAST_SEGMENT), Open::Write).unwrap();
+        file.write_at(&[IoSlice::new(&[7; 61])], 2 * batch_bytes()).unwrap();
+        open(&fs, &["/a"])
+    };
+    assert!(open_log(&corrupt(), Redundancy::OnlyReplica).is_err());
+    assert!(open_log(&corrupt(), Redundancy::InSync).is_err());
+    assert_eq!(offsets(&open_log(&corrupt(), Redundancy::OutOfSync).unwrap()), Vec::from_iter(0..10));
+}
+
+#[test]
+fn a_stray_log_keeps_its_batches_from_the_flush_journal() {
+    let fs = SimFs::new();
+    fs.set_flushes_by_hand(true);
+    let logs = open(&fs, &["/a"]);
+    let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+    let log = logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap();
+    let batches = [0, 1].map(|base_offset| BatchOf { base_offset, ..BatchOf::default() }.bytes());
+    for batch in &batches {
+        log.lock().unwrap().append_as_follower(batch.clone(), NOW).unwrap();
+        log.request_flush();
+        let mut round = log.dir().flusher().begin_round().unwrap();
+        round.sync();
+        round.end();
+    }
+    let fs = fs.crash(1);
+    open(&fs, &["/a"]).set_aside_stray(&partition("t", 0)).unwrap();
+    let kept = Path::new("/a").join(&names_like(&fs, "/a", "-stray")[0]).join("journaled.log.stray");
+    assert_eq!(fs.file_len(&kept).unwrap(), batches[1].len() as u64);
+}
+
+fn open_on_disk(dir: &Path) -> LogManager {
+    let options = LogManagerOptions {
+        log_dirs: vec![dir.to_owned()],
+        metadata_log_dir: None,
+        node_id: BrokerId(1),
+        cluster_id: None,
+        random: &mut Counting(1 << 90),
+    };
+    LogManager::open(Arc::new(RealFs::default()), options).unwrap()
+}
+
+#[test]
+fn a_renamed_directory_is_an_original_and_a_copy_is_restored() {
+    let root = tempfile::tempdir().unwrap();
+    let [first, renamed, copy] = ["first", "renamed", "copy"].map(|name| root.path().join(name));
+    assert!(!open_on_disk(&first).is_restored());
+    std::fs::rename(&first, &renamed).unwrap();
+    assert!(!open_on_disk(&renamed).is_restored());
+    std::fs::create_dir(&copy).unwrap();
+    std::fs::copy(renamed.join(META_PROPERTIES), copy.join(META_PROPERTIES)).unwrap();
+    // File times have the resolution of a clock tick.
+    let identity = |dir: &Path| RealFs::default().file_identity(&dir.join(".identity"));
+    while identity(&copy).is_none_or(|it| Some(it) == identity(&renamed)) {
+        drop(std::fs::remove_file(copy.join(".identity")));
+        std::fs::copy(renamed.join(".identity"), copy.join(".identity")).unwrap();
+    }
+    assert!(open_on_disk(&copy).is_restored());
+    let logs = open_on_disk(&copy);
+    assert!(logs.is_restored(), "until the controller knows");
+    logs.clear_restored();
+    drop(logs);
+    assert!(!open_on_disk(&copy).is_restored());
+}
+
+#[test]
+fn a_killed_kafka_follower_keeps_the_records_after_its_gaps() {
+    let root = tempfile::tempdir().unwrap();
+    let (dir, fs) = (root.path(), RealFs::default());
+    let properties =
+        MetaProperties { cluster_id: "c".into(), node_id: BrokerId(1), directory_id: Some(id(1 << 99)) };
+    properties.store(&fs, &dir.join(META_PROPERTIES)).unwrap();
+    std::fs::write(dir.join(RECOVERY_POINT_CHECKPOINT), "0\n1\nt 0 0\n").unwrap();
+    std::fs::create_dir(dir.join("t-0")).unwrap();
+    for segment in [[0, 5], [20, 30]] {
+        let batches = segment.map(|base_offset| BatchOf { base_offset, ..BatchOf::default() }.bytes());
+        std::fs::write(dir.join(format!("t-0/{:020}.log", segment[0])), batches.concat()).unwrap();
+    }
+    // The first start ends before it opens the log.
+    drop(open_on_disk(dir));
+    let logs = open_on_disk(dir);
+    assert_eq!(offsets(&open_log(&logs, Redundancy::InSync).unwrap()), [0, 5, 20, 30]);
+    logs.write_checkpoints();
+    let points = load_offsets(&fs, &dir.join(RECOVERY_POINT_CHECKPOINT)).unwrap();
+    assert_eq!(points[&partition("t", 0)], Offset(31));
+    assert!(!dir.join(".unverified-kafka").exists());
+}
