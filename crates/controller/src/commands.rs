@@ -25,6 +25,7 @@ pub(crate) mod log_dirs_offline;
 pub(crate) mod raise_internal_topics;
 pub(crate) mod reassign_partitions;
 pub(crate) mod register_broker;
+pub(crate) mod restored_broker;
 #[cfg(test)]
 mod tests;
 pub(crate) mod undelete_topic;

@@ -44,6 +44,7 @@ pub use commands::elect_leaders::ElectionType;
 pub use commands::raise_internal_topics::InternalTopic;
 pub use commands::reassign_partitions::Reassignment;
 pub use commands::register_broker::BrokerRegistration;
+pub use commands::restored_broker::restored_incarnation_id;
 pub use commands::update_features::{FeatureUpdate, UpgradeType};
 pub use config_rules::ConfigRules;
 pub use configured_voters::VoterMismatch;

@@ -46,6 +46,8 @@ pub(crate) struct PartitionChange<'a> {
     is_new_leadership: bool,
     /// Stopped without a clean mark: what it acknowledged last may be lost.
     distrusted: Option<BrokerId>,
+    /// Is known to lack committed records, so only an unclean election may choose it.
+    disqualified: Option<BrokerId>,
     replicas: Vec<BrokerId>,
     adding: Vec<BrokerId>,
     removing: Vec<BrokerId>,
@@ -74,6 +76,7 @@ impl<'a> PartitionChange<'a> {
             election: if rules.unclean_leader_election { Election::Unclean } else { Election::Any },
             is_new_leadership: false,
             distrusted: None,
+            disqualified: None,
             replicas: before.replicas.clone(),
             adding: before.adding.clone(),
             removing: before.removing.clone(),
@@ -135,6 +138,13 @@ impl<'a> PartitionChange<'a> {
         self.without(id)
     }
 
+    /// Like [`Self::distrust`], but also removes the broker as the last member of the ISR and as the last known leader.
+    #[must_use]
+    pub(crate) fn disqualify(mut self, id: BrokerId) -> Self {
+        self.disqualified = Some(id);
+        self.distrust(id)
+    }
+
     /// The leader gets a new epoch even if it stays.
     #[must_use]
     pub(crate) fn new_leadership(mut self) -> Self {
@@ -169,7 +179,7 @@ impl<'a> PartitionChange<'a> {
         self.track_eligible();
         if self.isr.is_empty() && !self.keeps_eligible && self.election != Election::Unclean {
             // The last members stay, and may lead: nobody is known to have more.
-            let stays = |id: &&BrokerId| self.replicas.contains(id);
+            let stays = |id: &&BrokerId| self.replicas.contains(id) && self.disqualified != Some(**id);
             self.isr = self.before.isr.iter().filter(stays).copied().collect();
         }
         let (leader, is_unclean) = self.elect();
@@ -185,7 +195,8 @@ impl<'a> PartitionChange<'a> {
         if is_new {
             record.leader = leader.map_or(NO_LEADER, |leader| leader.0);
         }
-        if self.isr != self.before.isr && (self.keeps_eligible || !self.isr.is_empty()) {
+        let may_be_empty = self.keeps_eligible || self.disqualified.is_some();
+        if self.isr != self.before.isr && (may_be_empty || !self.isr.is_empty()) {
             record.isr = Some(numbers(&self.isr));
         }
         if self.elr != self.before.elr {
@@ -295,7 +306,7 @@ impl<'a> PartitionChange<'a> {
             _ => None,
         };
         // A leader that is distrusted by this very change is not recorded yet.
-        let last = self.before.leader.or(recorded)?;
+        let last = self.before.leader.or(recorded).filter(|last| self.disqualified != Some(*last))?;
         let is_last_resort = self.keeps_eligible && self.isr.is_empty() && self.elr.is_empty();
         (is_last_resort && self.replicas.contains(&last) && self.is_there(last)).then_some(last)
     }
@@ -321,11 +332,12 @@ impl<'a> PartitionChange<'a> {
 
     fn note_last_leader(&self, record: &mut PartitionChangeRecord, leader: Option<BrokerId>) {
         let known = &self.before.last_known_elr;
-        if let (Some([]), Some(last)) = (record.isr.as_deref(), self.before.leader) {
+        let last_leader = self.before.leader.filter(|last| self.disqualified != Some(*last));
+        if let (Some([]), Some(last)) = (record.isr.as_deref(), last_leader) {
             if **known != [last] {
                 record.last_known_elr = Some(vec![last.0]);
             }
-        } else if leader.is_some() && !known.is_empty() {
+        } else if known.iter().any(|last| leader.is_some() || self.disqualified == Some(*last)) {
             record.last_known_elr = Some(Vec::new());
         }
     }

@@ -54,7 +54,28 @@ pub(crate) fn decide(
         change.build()
     });
     records.extend(elected);
+    records
+        .extend(assignments.iter().filter_map(|it| drop_reopened_from_elr((image, &after), rules, id, *it)));
     Decision { records, answer: () }
+}
+
+/// Removes a replica from the ELR if its log opens again while another broker leads: it may have been truncated to its intact prefix.
+fn drop_reopened_from_elr(
+    (before, after): (&MetadataImage, &MetadataImage),
+    rules: &dyn ConfigRules,
+    id: BrokerId,
+    assignment: DirectoryAssignment,
+) -> Option<MetadataRecord> {
+    let DirectoryAssignment { topic_id, partition: index, directory } = assignment;
+    let was_lost = before.topic_by_id(topic_id)?.partition(index)?.directory(id) == Some(Uuid::LOST_DIR);
+    let topic = after.topic_by_id(topic_id)?;
+    let partition = topic.partition(index).filter(|it| it.leader.is_some() && it.elr.contains(&id))?;
+    if !was_lost || directory == Uuid::LOST_DIR {
+        return None;
+    }
+    PartitionChange::of(after, rules.topic_rules(after, &topic.name), (topic_id, index), partition)
+        .distrust(id)
+        .build()
 }
 
 /// Whether the broker was looking for the log of a deleted topic that comes back.

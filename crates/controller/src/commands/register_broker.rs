@@ -7,7 +7,8 @@
 //!
 //! The partitions that it leads get a new leader epoch: what it wrote last in the old one may be lost, and followers and
 //! consumers find out by the epoch. If it did not stop cleanly, it leaves the ISRs in which acknowledged records may have been
-//! in its page cache alone (KIP-966); with `flush.messages=1` they were on its disk, and it is trusted if it still has it.
+//! in its page cache alone (KIP-966); with `flush.messages=1` they were on its disk, and it is trusted if it still has it. A broker
+//! that was restored from a backup is not: see `restored_broker.rs`.
 
 use std::sync::Arc;
 
@@ -18,6 +19,7 @@ use protocol::records::metadata::register_broker_record::{
 };
 
 use super::assign_replicas_to_dirs::{DirectoryAssignment, assigned};
+use super::restored_broker::{is_last_resort, is_outdated};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{PartitionChange, change_all, image_with};
@@ -58,13 +60,19 @@ pub(crate) fn decide(
     records.extend(pin_to_replaced_disk(image, broker));
     let after = image_with(image, &records);
     let id = broker.id;
+    let is_outdated = is_outdated(image, (id, broker.incarnation_id), broker.previous_epoch);
     let is_concerned = |partition: &PartitionImage| {
         let is_open = !broker.is_fenced && partition.leader.is_none();
-        is_open || partition.isr.contains(&id) || partition.elr.contains(&id)
+        let was_last = is_outdated && partition.last_known_elr.contains(&id);
+        is_open || was_last || partition.isr.contains(&id) || partition.elr.contains(&id)
     };
     let stopped_cleanly = image.broker(id).is_none_or(|known| Some(known.epoch) == broker.previous_epoch);
-    records
-        .extend(change_all(&after, rules, is_concerned, |change| hand_over(change, broker, stopped_cleanly)));
+    records.extend(change_all(&after, rules, is_concerned, |change| {
+        if is_outdated && !is_last_resort(image, change.before(), id) {
+            return change.disqualify(id);
+        }
+        hand_over(change, broker, stopped_cleanly)
+    }));
     Decision { records, answer: Ok(BrokerEpoch(next_offset.0)) }
 }
 

@@ -3,6 +3,7 @@ mod brokers;
 mod disks;
 mod random;
 mod replicas;
+mod restored;
 
 use std::collections::{BTreeMap, BTreeSet};
 

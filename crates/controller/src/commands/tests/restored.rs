@@ -1,0 +1,103 @@
+//! Brokers that were restored from a backup, and replicas whose log could not be opened.
+
+use model::{BrokerEpoch, BrokerId, Uuid};
+
+use super::{World, broker};
+use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
+use crate::commands::create_topics::NewTopic;
+use crate::commands::elect_leaders::{self, ElectionType};
+use crate::commands::register_broker::BrokerRegistration;
+use crate::restored_incarnation_id;
+use crate::test_rules::TestRules;
+
+/// Returns a cluster with one partition on `replicas` and `min.insync.replicas=2`.
+fn world(replicas: &[i32], elr_level: i16) -> World {
+    let mut world = World::with_brokers(&[None, None, None]);
+    let assignments = vec![(0, replicas.iter().copied().map(BrokerId).collect())];
+    world.create(NewTopic { assignments, ..NewTopic::with_defaults("min2".into()) }).unwrap();
+    if elr_level > 0 {
+        world.eligible_leader_replicas(elr_level);
+    }
+    world
+}
+
+fn restored(id: u8) -> BrokerRegistration {
+    BrokerRegistration { incarnation_id: restored_incarnation_id(Uuid([id; 16])), ..broker(id, 0, None) }
+}
+
+/// Returns the leader and the members of the ISR and ELR.
+fn state(world: &World) -> (Option<i32>, Vec<i32>) {
+    let partition = &world.image.topic("min2").unwrap().partitions[0];
+    (partition.leader.map(|id| id.0), partition.isr.iter().chain(&partition.elr).map(|id| id.0).collect())
+}
+
+#[test]
+fn a_restored_leader_hands_over_unless_it_was_copied_after_its_last_clean_shutdown() {
+    assert!(restored(1).incarnation_id.to_string().starts_with("restored"));
+    for elr_level in [0, 1] {
+        let mut running = world(&[1, 2], elr_level);
+        running.register(&restored(1)).unwrap();
+        assert_eq!(state(&running), (Some(2), vec![2]));
+
+        let mut stopped = world(&[1, 2], elr_level);
+        let previous_epoch = Some(stopped.epoch(1));
+        stopped.register(&BrokerRegistration { previous_epoch, ..restored(1) }).unwrap();
+        assert_eq!(state(&stopped), (Some(1), vec![1, 2]));
+        // The same backup again, this time from a volume snapshot that the broker cannot detect.
+        stopped.register(&BrokerRegistration { previous_epoch, ..broker(1, 50, None) }).unwrap();
+        assert_eq!(state(&stopped), (Some(2), vec![2]));
+
+        let mut unknown = world(&[1, 2], elr_level);
+        unknown
+            .register(&BrokerRegistration { previous_epoch: Some(BrokerEpoch(-1)), ..broker(1, 50, None) })
+            .unwrap();
+        assert_eq!(state(&unknown), (Some(1), vec![1, 2]));
+    }
+}
+
+#[test]
+fn a_restored_last_member_leaves_the_choice_of_a_leader_to_the_operator() {
+    for (elr_level, was_fenced) in [(0, false), (0, true), (1, false), (1, true)] {
+        let mut world = world(&[2, 1], elr_level);
+        // A restored broker leaves the ELR too, so broker 1 is the only member.
+        world.register(&restored(2)).unwrap();
+        world.register(&broker(2, 60, None)).unwrap();
+        if was_fenced {
+            world.silent(&[1]);
+        }
+        world.register(&BrokerRegistration { is_fenced: was_fenced, ..restored(1) }).unwrap();
+        world.catches_up(1);
+        world.restarts(1, None);
+        world.catches_up(1);
+        assert_eq!(state(&world), (None, vec![]), "ELR {elr_level}, fenced {was_fenced}");
+        let wanted = [("min2".into(), 0)];
+        world.run(|image| elect_leaders::decide(image, &TestRules, ElectionType::Unclean, &wanted, &[]));
+        assert_eq!(state(&world), (Some(2), vec![2]));
+    }
+}
+
+#[test]
+fn a_partition_whose_replicas_were_all_restored_gets_a_leader() {
+    for (replicas, elr_level) in [(&[1][..], 0), (&[1], 1), (&[1, 2, 3], 0), (&[1, 2, 3], 1)] {
+        let mut world = world(replicas, elr_level);
+        for id in replicas {
+            world
+                .register(&BrokerRegistration { is_fenced: true, ..restored(u8::try_from(*id).unwrap()) })
+                .unwrap();
+            world.catches_up(*id);
+        }
+        let last = *replicas.last().unwrap();
+        assert_eq!(state(&world), (Some(last), vec![last]), "ELR {elr_level}");
+    }
+}
+
+#[test]
+fn a_replica_that_reopens_its_log_under_another_leader_is_no_eligible_leader() {
+    let mut world = world(&[1, 2], 1);
+    let topic_id = world.image.topic("min2").unwrap().id;
+    for directory in [Uuid::LOST_DIR, Uuid([1; 16])] {
+        let assignment = DirectoryAssignment { topic_id, partition: 0, directory };
+        world.run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(1), &[assignment]));
+    }
+    assert_eq!(state(&world), (Some(2), vec![2]));
+}
