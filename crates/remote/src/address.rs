@@ -31,8 +31,9 @@ pub enum AddressError {
     NotEncrypted,
 }
 
-const S3_PARAMETERS: &str = "region, endpoint, allow_http and virtual_hosted_style are";
-const NO_PARAMETERS: &str = "a folder has none";
+const S3_PARAMETERS: &str = "region, endpoint, allow_http, virtual_hosted_style and read_only are";
+const FOLDER_PARAMETERS: &str = "a folder has none but read_only";
+const READ_ONLY: &str = "read_only";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Address {
@@ -58,16 +59,28 @@ impl Address {
         if !url.username().is_empty() || url.password().is_some() {
             return Err(AddressError::Credentials);
         }
+        for (_, value) in url.query_pairs().filter(|(name, _)| name == READ_ONLY) {
+            boolean(READ_ONLY, &value)?;
+        }
         match url.scheme() {
             "s3" => S3Address::parse(&url).map(Self::S3),
             "file" => {
-                if let Some((name, _)) = url.query_pairs().next() {
-                    return Err(AddressError::Parameter { name: name.into_owned(), known: NO_PARAMETERS });
+                if let Some((name, _)) = url.query_pairs().find(|(name, _)| name != READ_ONLY) {
+                    return Err(AddressError::Parameter {
+                        name: name.into_owned(),
+                        known: FOLDER_PARAMETERS,
+                    });
                 }
                 url.to_file_path().map(Self::Folder).map_err(|()| AddressError::Folder)
             }
             other => Err(AddressError::Scheme(other.to_owned())),
         }
+    }
+
+    /// Returns whether a valid address has `read_only=true`.
+    pub(crate) fn is_read_only(text: &str) -> bool {
+        Url::parse(text)
+            .is_ok_and(|url| url.query_pairs().any(|(name, value)| name == READ_ONLY && value == "true"))
     }
 }
 
@@ -85,6 +98,7 @@ impl S3Address {
                 "virtual_hosted_style" => {
                     address.virtual_hosted_style = Some(boolean("virtual_hosted_style", &value)?);
                 }
+                READ_ONLY => {}
                 _ => {
                     return Err(AddressError::Parameter { name: name.into_owned(), known: S3_PARAMETERS });
                 }
@@ -154,6 +168,8 @@ mod tests {
             ("file://dir", "three slashes"),
             ("file:///dir?region=x", "a folder has none"),
             ("s3://logs?regoin=x", "parameter `regoin` is not known: region, endpoint"),
+            ("file:///dir?read_only=1", "expected true or false"),
+            ("s3://logs?readonly=true", "parameter `readonly` is not known"),
             ("s3://logs?allow_http=yes", "expected true or false"),
             ("s3://logs?endpoint=localhost", "expected http://host:port"),
             ("s3://logs?endpoint=http://localhost", "add allow_http=true"),

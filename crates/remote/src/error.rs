@@ -45,6 +45,16 @@ pub enum RemoteError {
 
 /// So much of what a store answers is repeated.
 const REASON_CHARS_MAX: usize = 400;
+/// S3 error codes that come with status 400 although a retry can succeed.
+const TRANSIENT_CODES: [&str; 7] = [
+    "RequestTimeout",
+    "ExpiredToken",
+    "TokenRefreshRequired",
+    "BadDigest",
+    "IncompleteBody",
+    "SHA256Mismatch",
+    "Throttling",
+];
 
 impl RemoteError {
     /// Whether the same may succeed later without anybody doing anything.
@@ -56,11 +66,20 @@ impl RemoteError {
     pub(crate) fn of(action: &'static str, object: &impl fmt::Display, error: &object_store::Error) -> Self {
         use object_store::Error::{InvalidPath, NotFound, PermissionDenied, Unauthenticated};
         let (object, reason) = (object.to_string(), reason(&error.to_string()));
-        match error {
-            _ if reason.contains("NoSuchBucket") => Self::Refused { action, object, reason },
-            NotFound { .. } => Self::Missing { object },
-            PermissionDenied { .. } | Unauthenticated { .. } | InvalidPath { .. } => {
+        let is_transient = TRANSIENT_CODES.iter().any(|code| reason.contains(code));
+        let is_wrong_region = reason.contains("redirect without LOCATION");
+        match (error, http_status(error)) {
+            _ if reason.contains("NoSuchBucket") || is_wrong_region => {
                 Self::Refused { action, object, reason }
+            }
+            // For a write, 404 means that the multipart upload was aborted.
+            (NotFound { .. }, _) if action != "write" => Self::Missing { object },
+            (_, Some(400)) if is_transient => Self::Unavailable { action, object, reason },
+            // The library reports these statuses as `Generic`, and every status of a list request too.
+            (PermissionDenied { .. } | Unauthenticated { .. } | InvalidPath { .. }, _)
+            | (_, Some(300..=403 | 405 | 411 | 413 | 501)) => Self::Refused { action, object, reason },
+            (_, Some(416)) => {
+                Self::Damaged { object, reason: "it is shorter than its metadata says".to_owned() }
             }
             _ => Self::Unavailable { action, object, reason },
         }
@@ -69,6 +88,11 @@ impl RemoteError {
     pub(crate) fn damaged(object: &impl fmt::Display, reason: impl Into<String>) -> Self {
         Self::Damaged { object: object.to_string(), reason: reason.into() }
     }
+}
+
+/// Returns the HTTP status of the response that caused `error`. The library keeps it private, and shows it only in the message.
+pub(crate) fn http_status(error: &object_store::Error) -> Option<u16> {
+    error.to_string().split_once("status code: ")?.1.get(..3)?.parse().ok()
 }
 
 /// The library's text without the body of an answer, of which code and message are kept: an answer to a wrong signature

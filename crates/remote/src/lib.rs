@@ -28,6 +28,7 @@ mod store;
 #[cfg(test)]
 mod testing;
 mod topic_id_partition;
+mod uploads;
 mod walk;
 
 pub use address::AddressError;
@@ -41,7 +42,7 @@ pub use partition::{RemotePartition, ReplayError};
 pub use remote_log::{Expired, Piece, RemoteLog, Retention};
 pub use segment::{RemoteSegment, SegmentState, epochs_between};
 pub use store::{
-    LogState, OpenError, Pace, ReadRequest, RemoteRead, RemoteStore, Removed, SegmentFiles, StoreOptions,
-    StoredObject, StoredTopic,
+    ListedObject, LogState, OpenError, Pace, ReadRequest, RemoteRead, RemoteStore, Removed, SegmentFiles,
+    StoreOptions, StoredObject, StoredTopic,
 };
 pub use topic_id_partition::TopicIdPartition;

@@ -9,7 +9,7 @@ use std::{fmt, io};
 use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt, TryStreamExt};
 use model::Millis;
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{
@@ -19,12 +19,13 @@ use object_store::{
 use tokio::runtime::Handle;
 
 use crate::address::{Address, S3Address};
-use crate::error::RemoteError;
+use crate::error::{RemoteError, http_status};
+use crate::uploads::Uploads;
 
 /// How long a store may take to answer, and between two pieces of an answer: what comes slowly goes on coming.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
-/// A request ends after this time all the same, its body included. Nobody sees how much of an upload has gone; this is enough for as
-/// many parts of 8 MiB as are under way at a time, over one line of 1 Mbit/s. The system gives up a line that is dead after 30 s.
+/// Upper limit for a request including its body: enough for all concurrent parts of 8 MiB over a link of 1 Mbit/s. Uploads start with a
+/// much shorter limit, see `uploads.rs`.
 const REQUEST_MAX: Duration = Duration::from_secs(10 * 60);
 const CONNECT_TIMEOUT: &str = "3s";
 /// With the last request that begins before it ends, a call whose store is silent takes less than
@@ -55,8 +56,9 @@ impl fmt::Debug for Credentials {
 
 pub(crate) struct Objects {
     store: Arc<dyn ObjectStore>,
-    /// The same one, for requests that are long: it may be silent until it has all of them.
-    uploads: Arc<dyn ObjectStore>,
+    /// Clients of the same store without a read timeout: it sends nothing until it has the whole request.
+    uploads: Arc<Uploads>,
+    is_read_only: bool,
     /// Before all names.
     prefix: Path,
     address: String,
@@ -74,10 +76,10 @@ impl Objects {
     /// # Errors
     /// What the library says.
     pub(crate) fn open(address: &Address, credentials: &Credentials) -> Result<Self, String> {
-        let (store, uploads, prefix): (Arc<dyn ObjectStore>, Arc<dyn ObjectStore>, _) = match address {
+        let (store, uploads, prefix): (Arc<dyn ObjectStore>, _, _) = match address {
             Address::S3(s3) => {
                 let (store, uploads) = s3_stores(s3, credentials, SILENCE_MAX)?;
-                (Arc::new(store), Arc::new(uploads), s3.prefix.clone())
+                (Arc::new(store), uploads, s3.prefix.clone())
             }
             Address::Folder(path) => {
                 // One that is made here would be on this machine's own disk, if the right one is not mounted.
@@ -88,20 +90,48 @@ impl Objects {
                     );
                 }
                 let folder = LocalFileSystem::new_with_prefix(path).map_err(|error| error.to_string())?;
-                let folder = Arc::new(folder.with_fsync(true).with_automatic_cleanup(true));
-                (Arc::clone(&folder) as _, folder, Path::default())
+                let folder: Arc<dyn ObjectStore> =
+                    Arc::new(folder.with_fsync(true).with_automatic_cleanup(true));
+                (Arc::clone(&folder), Uploads::new(Arc::clone(&folder), folder, None), Path::default())
             }
         };
         let folder = match address {
             Address::Folder(path) => Some(path.clone()),
             Address::S3(_) => None,
         };
-        Ok(Self { store, uploads, prefix, address: address.to_string(), folder })
+        Ok(Self { store, uploads, is_read_only: false, prefix, address: address.to_string(), folder })
     }
 
     pub(crate) fn over(store: Arc<dyn ObjectStore>) -> Self {
-        let uploads = Arc::clone(&store);
-        Self { address: store.to_string(), store, uploads, prefix: Path::default(), folder: None }
+        let uploads = Uploads::new(Arc::clone(&store), Arc::clone(&store), None);
+        Self {
+            address: store.to_string(),
+            store,
+            uploads,
+            is_read_only: false,
+            prefix: Path::default(),
+            folder: None,
+        }
+    }
+
+    pub(crate) fn read_only(self, is_read_only: bool) -> Self {
+        Self { is_read_only, ..self }
+    }
+
+    pub(crate) fn is_read_only(&self) -> bool {
+        self.is_read_only
+    }
+
+    fn check_writable(&self, action: &'static str, path: &Path) -> Result<(), RemoteError> {
+        if self.is_read_only {
+            let reason = "the address has read_only=true".to_owned();
+            return Err(RemoteError::Refused { action, object: path.to_string(), reason });
+        }
+        Ok(())
+    }
+
+    pub(crate) fn uploads(&self) -> &Arc<Uploads> {
+        &self.uploads
     }
 
     pub(crate) fn address(&self) -> &str {
@@ -143,36 +173,39 @@ impl Objects {
     }
 
     pub(crate) async fn write(&self, path: &Path, bytes: Bytes) -> Result<(), RemoteError> {
-        let written = self.uploads.put(path, bytes.into()).await;
-        written.map(drop).map_err(|error| RemoteError::of("write", path, &error))
+        self.check_writable("write", path)?;
+        let client = self.uploads.client();
+        self.uploads.send(path, bytes.len(), client.put(path, bytes.into())).await.map(drop)
     }
 
     /// False if there is one already.
     pub(crate) async fn write_new(&self, path: &Path, bytes: Bytes) -> Result<bool, RemoteError> {
         let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
-        match self.store.put_opts(path, bytes.clone().into(), options).await {
+        self.check_writable("write", path)?;
+        let client = self.uploads.client();
+        let request = client.put_opts(path, bytes.clone().into(), options);
+        match self.uploads.within_limit(path, bytes.len(), request).await? {
             Ok(_) => Ok(true),
             Err(object_store::Error::AlreadyExists { .. }) => Ok(false),
-            // Older stores know no condition.
-            Err(object_store::Error::NotImplemented { .. } | object_store::Error::NotSupported { .. }) => {
-                self.write(path, bytes).await.map(|()| true)
-            }
+            // Older stores do not support conditional writes.
+            Err(error) if is_not_implemented(&error) => self.write(path, bytes).await.map(|()| true),
             // Nor does every file system know the hard link that it takes.
             Err(_) if self.folder.is_some() => self.write(path, bytes).await.map(|()| true),
-            Err(error) => Err(RemoteError::of("write", path, &error)),
+            Err(error) => Err(self.uploads.failed(path, &error)),
         }
     }
 
     /// Begins an object that is written in parts.
     pub(crate) async fn begin(&self, path: &Path) -> Result<Box<dyn MultipartUpload>, RemoteError> {
-        let begun = if self.folder.is_some() {
-            // The library creates the file on this thread.
-            let (store, path) = (Arc::clone(&self.uploads), path.clone());
-            let begin = move || Handle::current().block_on(store.put_multipart(&path));
-            tokio::task::spawn_blocking(begin).await.unwrap_or_else(|error| Err(error.into()))
-        } else {
-            self.uploads.put_multipart(path).await
-        };
+        self.check_writable("write", path)?;
+        let client = self.uploads.client();
+        if self.folder.is_none() {
+            return self.uploads.send(path, 0, client.put_multipart(path)).await;
+        }
+        // The library creates the file on the calling thread.
+        let owned_path = path.clone();
+        let begin = move || Handle::current().block_on(client.put_multipart(&owned_path));
+        let begun = tokio::task::spawn_blocking(begin).await.unwrap_or_else(|error| Err(error.into()));
         begun.map_err(|error| RemoteError::of("write", path, &error))
     }
 
@@ -183,9 +216,10 @@ impl Objects {
 
     /// An object that is not there is no error.
     pub(crate) async fn delete(&self, path: &Path) -> Result<(), RemoteError> {
-        match self.store.delete(path).await {
-            Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
-            Err(error) => Err(RemoteError::of("delete", path, &error)),
+        self.check_writable("delete", path)?;
+        match self.store.delete(path).await.map_err(|error| RemoteError::of("delete", path, &error)) {
+            Err(RemoteError::Missing { .. }) => Ok(()),
+            deleted => deleted,
         }
     }
 
@@ -203,7 +237,7 @@ impl Objects {
     /// Removes what a process that died has left of objects in `folder`, if it is older than `written_before`. A folder keeps them as
     /// files that are not listed; of an S3-compatible store that is the work of a lifecycle rule.
     pub(crate) async fn remove_unfinished(&self, folder: &Path, written_before: Millis) {
-        let Some(root) = &self.folder else { return };
+        let Some(root) = self.folder.as_ref().filter(|_| !self.is_read_only) else { return };
         let folder = folder.parts().fold(root.clone(), |path, part| path.join(part.as_ref()));
         let removed = tokio::task::spawn_blocking(move || remove_staged(&folder, written_before)).await;
         if let Ok(Err(error)) = removed
@@ -213,14 +247,20 @@ impl Objects {
         }
     }
 
-    /// The names of the folders in that of all objects.
-    pub(crate) async fn folders(&self) -> Result<Vec<String>, RemoteError> {
-        let prefix = Some(&self.prefix).filter(|prefix| !prefix.is_root());
+    /// Returns the names of the folders in `folder`.
+    pub(crate) async fn folders_in(&self, folder: &Path) -> Result<Vec<String>, RemoteError> {
+        let prefix = Some(folder).filter(|prefix| !prefix.is_root());
         let listed = self.store.list_with_delimiter(prefix).await;
-        let listed = listed.map_err(|error| RemoteError::of("list", &self.prefix, &error))?;
+        let listed = listed.map_err(|error| RemoteError::of("list", folder, &error))?;
         let names = listed.common_prefixes.iter().filter_map(|path| path.filename());
         Ok(names.map(str::to_owned).collect())
     }
+}
+
+fn is_not_implemented(error: &object_store::Error) -> bool {
+    matches!(error, object_store::Error::NotImplemented { .. } | object_store::Error::NotSupported { .. })
+        || http_status(error) == Some(501)
+        || error.to_string().contains("<Code>NotImplemented</Code>")
 }
 
 /// The library writes `name` as `name#1` first.
@@ -241,19 +281,25 @@ fn remove_staged(folder: &std::path::Path, written_before: Millis) -> io::Result
     Ok(())
 }
 
-/// One that may not be silent for longer than `silence_max`, and one that may.
+/// Returns a client whose responses may not stall for longer than `silence_max`, and the clients for uploads.
 fn s3_stores(
     address: &S3Address,
     credentials: &Credentials,
     silence_max: Duration,
-) -> Result<(AmazonS3, AmazonS3), String> {
+) -> Result<(AmazonS3, Arc<Uploads>), String> {
     let said = |error: object_store::Error| error.to_string();
     let silence_max = format!("{}ms", silence_max.as_millis());
     let read_timeout = AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout);
     let store = s3_builder(address, credentials).with_config(read_timeout, silence_max).build();
     let store = store.map_err(said)?;
     let uploads = s3_builder(address, credentials).with_credentials(Arc::clone(store.credentials()));
-    Ok((store, uploads.build().map_err(said)?))
+    // Object Lock requires a checksum. SHA-256 costs nothing extra, because the signature needs it anyway.
+    let with_checksums = match uploads.get_config_value(&AmazonS3ConfigKey::Checksum) {
+        Some(_) => uploads.clone(),
+        None => uploads.clone().with_checksum_algorithm(Checksum::SHA256),
+    };
+    let (with_checksums, without) = (with_checksums.build().map_err(said)?, uploads.build().map_err(said)?);
+    Ok((store, Uploads::new(Arc::new(with_checksums), Arc::new(without), Some(SILENCE_MAX))))
 }
 
 fn s3_builder(address: &S3Address, credentials: &Credentials) -> AmazonS3Builder {
@@ -333,6 +379,9 @@ async fn body(path: &Path, found: GetResult) -> Result<Bytes, RemoteError> {
 }
 
 #[cfg(test)]
+mod status_tests;
+
+#[cfg(test)]
 mod tests {
     use std::io::{BufRead, BufReader, Read, Write};
     use std::net::{TcpListener, TcpStream};
@@ -384,7 +433,7 @@ mod tests {
             session_token: None,
         };
         let (store, uploads) = s3_stores(&address, &credentials, SILENCE_MAX).unwrap();
-        let objects = Objects { uploads: Arc::new(uploads), ..Objects::over(Arc::new(store)) };
+        let objects = Objects { uploads, ..Objects::over(Arc::new(store)) };
         objects.write(&Path::from("object"), Bytes::from(vec![0; 100_000])).await.unwrap();
         assert_eq!(objects.read_whole(&Path::from("slow"), 20).await.unwrap(), [b'x'; 20][..]);
         let silent = objects.read_whole(&Path::from("silent"), 20).await.unwrap_err();

@@ -3,6 +3,7 @@
 mod aborted;
 mod clean_up;
 mod copy;
+mod inventory;
 mod marker;
 mod names;
 mod read;
@@ -27,6 +28,7 @@ use crate::cache::LoadingCache;
 use crate::indexes::SegmentIndexes;
 use crate::objects::{Credentials, Objects};
 use aborted::PieceKey;
+pub use inventory::ListedObject;
 
 /// Segments in an object store. Cheap to clone; all clones share connections and caches. Calls need a Tokio runtime, and may be
 /// dropped at any time: what is being read goes on into the cache, so that the next call finds it.
@@ -205,7 +207,7 @@ impl RemoteStore {
         let address = Address::parse(&options.url)?;
         let objects = Objects::open(&address, &options.credentials)
             .map_err(|reason| OpenError::Store { address: address.to_string(), reason })?;
-        Ok(Self::with_objects(objects, options))
+        Ok(Self::with_objects(objects.read_only(Address::is_read_only(&options.url)), options))
     }
 
     /// Uses `store` in place of that of the address: for tests, with a [`crate::FaultyStore`].
@@ -227,6 +229,12 @@ impl RemoteStore {
             reaching_back: LoadingCache::new(REACHING_BACK_BYTES_MAX),
         };
         Self { inner: Arc::new(inner) }
+    }
+
+    /// Returns whether the address has `read_only=true`. Every write and delete is refused then.
+    #[must_use]
+    pub fn is_read_only(&self) -> bool {
+        self.inner.objects.is_read_only()
     }
 
     /// Gives back the memory of what was not read since the last call. To be called from time to time.

@@ -45,6 +45,13 @@ impl RemoteStore {
     /// The store is unavailable.
     pub async fn topics(&self) -> Result<Vec<StoredTopic>, RemoteError> {
         self.check().await?;
-        Ok(self.inner.objects.folders().await?.iter().filter_map(|folder| topic_of(folder)).collect())
+        Ok(self
+            .inner
+            .objects
+            .folders_in(&self.inner.objects.path([]))
+            .await?
+            .iter()
+            .filter_map(|folder| topic_of(folder))
+            .collect())
     }
 }

@@ -9,7 +9,7 @@ use storage::fs::File;
 use storage::fs::mapped_reads::append_to;
 use storage::fs::serving::may_wait;
 use tokio::runtime::Handle;
-use tokio::task::JoinSet;
+use tokio::task::{JoinError, JoinSet};
 
 use super::names::{INDEXES, LOG};
 use super::{Inner, LogState, RemoteStore, SegmentFiles};
@@ -17,6 +17,7 @@ use crate::error::RemoteError;
 use crate::indexes::{IndexEntry, SegmentIndexes};
 use crate::segment::RemoteSegment;
 use crate::topic_id_partition::TopicIdPartition;
+use crate::uploads::Uploads;
 use crate::walk::SegmentWalk;
 
 /// The stores ask for 5 MiB at least. A smaller segment is sent with one request.
@@ -131,7 +132,7 @@ impl Copying<'_> {
         } else {
             let mut upload = Upload(Some(self.inner.objects.begin(self.path).await?));
             let sent = self.send_parts(&mut upload, walk).await;
-            upload.end(self.path, sent).await?
+            upload.end(self.inner.objects.uploads(), self.path, sent).await?
         };
         let stored = self.inner.objects.size(self.path).await?;
         if stored != self.size {
@@ -148,27 +149,29 @@ impl Copying<'_> {
         upload: &mut Upload,
         mut walk: SegmentWalk,
     ) -> Result<Vec<IndexEntry>, RemoteError> {
-        let failed = |error| RemoteError::of("write", self.path, &error);
+        let failed = |error: JoinError| Err(RemoteError::of("write", self.path, &error.into()));
         let mut under_way = JoinSet::new();
         let mut position = 0;
         while position < self.size {
             if under_way.len() >= PARTS_AT_ONCE
                 && let Some(sent) = under_way.join_next().await
             {
-                sent.unwrap_or_else(|error| Err(error.into())).map_err(failed)?;
+                sent.unwrap_or_else(failed)?;
             }
             let permit = Arc::clone(&self.inner.parts).acquire_owned().await;
             let (next, bytes) = self.part(walk, position).await?;
             (walk, position) = (next, position + bytes.len() as u64);
             let Some(upload) = &mut upload.0 else { break };
             let part = upload.put_part(in_pieces(&bytes));
+            let (uploads, path, len) =
+                (Arc::clone(self.inner.objects.uploads()), self.path.clone(), bytes.len());
             under_way.spawn(async move {
                 let _permit = permit;
-                part.await
+                uploads.send(&path, len, part).await
             });
         }
         while let Some(sent) = under_way.join_next().await {
-            sent.unwrap_or_else(|error| Err(error.into())).map_err(failed)?;
+            sent.unwrap_or_else(failed)?;
         }
         walk.finish().map_err(|reason| self.unusable(reason))
     }
@@ -206,17 +209,19 @@ fn in_pieces(bytes: &Bytes) -> PutPayload {
 struct Upload(Option<Box<dyn MultipartUpload>>);
 
 impl Upload {
-    async fn end<T>(mut self, path: &Path, sent: Result<T, RemoteError>) -> Result<T, RemoteError> {
+    async fn end<T>(
+        mut self,
+        uploads: &Uploads,
+        path: &Path,
+        sent: Result<T, RemoteError>,
+    ) -> Result<T, RemoteError> {
         let Some(upload) = &mut self.0 else { return sent };
         let ended = match sent {
-            Ok(sent) => match upload.complete().await {
-                Ok(_) => Ok(sent),
-                Err(error) => Err(RemoteError::of("write", path, &error)),
-            },
+            Ok(sent) => uploads.send(path, 0, upload.complete()).await.map(|_| sent),
             Err(error) => Err(error),
         };
         if ended.is_err()
-            && let Err(error) = upload.abort().await
+            && let Err(error) = uploads.send(path, 0, upload.abort()).await
         {
             tracing::debug!(object = %path, %error, "parts of an object may be left in the store");
         }

@@ -35,7 +35,7 @@ impl Inner {
         self.folder_of_topic(&topic).join(partition.partition.to_string())
     }
 
-    fn folder_of_topic(&self, topic: &StoredTopic) -> Path {
+    pub(super) fn folder_of_topic(&self, topic: &StoredTopic) -> Path {
         self.objects.path([&*format!("{}-{}", topic.topic, topic.topic_id)])
     }
 }
