@@ -28,6 +28,9 @@ pub struct MetadataDelta {
     pub scram_credentials_changed: bool,
     pub delegation_tokens_changed: bool,
     pub features_changed: bool,
+    /// The delta compares two images instead of replaying records. What the newer image lacks may have been deleted, or may never have
+    /// existed in its history.
+    pub is_from_snapshot: bool,
 }
 
 /// A topic that exists in both images, with the ids of its new or changed partitions.

@@ -22,6 +22,7 @@ impl MetadataImage {
             scram_credentials_changed: older.scram_credentials != self.scram_credentials,
             delegation_tokens_changed: older.delegation_tokens != self.delegation_tokens,
             features_changed: older.features != self.features,
+            is_from_snapshot: true,
             ..MetadataDelta::default()
         };
         let is_gone = |topic: &&Arc<TopicImage>| !self.topics_by_id.contains_key(&topic.id);

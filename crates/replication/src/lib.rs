@@ -9,6 +9,7 @@ pub mod isr;
 pub mod leader;
 pub mod partition;
 pub mod replica_manager;
+mod seen_deletions;
 pub mod throttle;
 
 pub use fetcher::{Fetched, Fetcher, LeaderEndpoint, PartitionFetch};

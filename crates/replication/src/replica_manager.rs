@@ -4,13 +4,15 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use metadata::{MetadataDelta, MetadataImage, TopicImage};
-use model::{Millis, TopicPartition, Uuid};
+use metadata::{MetadataDelta, MetadataImage, PartitionImage, TopicImage};
+use model::{BrokerId, Millis, TopicPartition, Uuid};
 use parking_lot::{Mutex, RwLock};
 use storage::log::LogConfig;
+use storage::log_manager::{LogManagerError, Redundancy};
 
 use crate::counters::Traffic;
 use crate::partition::{Host, Partition};
+use crate::seen_deletions::SeenDeletions;
 
 /// The topic that lists the segments in remote storage.
 const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
@@ -22,6 +24,16 @@ pub struct ReplicaManager {
     topics: RwLock<Topics>,
     /// Traffic of topics that are no more: sums over all topics never fall. Locked within `topics`.
     deleted: Mutex<Traffic>,
+    seen_deletions: Mutex<SeenDeletions>,
+}
+
+/// The fate of the log of a replica that the metadata no longer has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Disposal {
+    /// A metadata record removed the replica.
+    Delete,
+    /// The replica is merely absent from a snapshot, which may be of a history that never had it.
+    KeepAsStray,
 }
 
 #[derive(Debug, Default)]
@@ -69,7 +81,7 @@ impl Topic {
 impl ReplicaManager {
     #[must_use]
     pub fn new(host: Arc<Host>) -> Self {
-        Self { host, topics: RwLock::default(), deleted: Mutex::default() }
+        Self { host, topics: RwLock::default(), deleted: Mutex::default(), seen_deletions: Mutex::default() }
     }
 
     #[must_use]
@@ -85,6 +97,12 @@ impl ReplicaManager {
     #[must_use]
     pub fn topic_by_id(&self, id: Uuid) -> Option<Arc<Topic>> {
         self.topics.read().by_id.get(&id).cloned()
+    }
+
+    /// Returns whether this process saw the metadata record the topic's deletion.
+    #[must_use]
+    pub fn has_seen_deletion(&self, topic_id: Uuid) -> bool {
+        self.seen_deletions.lock().contains(topic_id)
     }
 
     /// All topics, in no order.
@@ -110,7 +128,7 @@ impl ReplicaManager {
         let has_deleted = self.delete_missed(image);
         let found: HashSet<TopicPartition> = self.host.log_manager.partitions().into_iter().collect();
         for topic in image.topics() {
-            self.add(topic);
+            self.add(topic, Disposal::KeepAsStray);
             self.close_lost(topic, &found);
         }
         let known: HashSet<(Arc<str>, i32)> = image
@@ -123,13 +141,22 @@ impl ReplicaManager {
             .collect();
         for stray in self.host.log_manager.partitions() {
             if !known.contains(&(Arc::clone(&stray.topic), stray.partition)) {
-                tracing::warn!(topic = %stray.topic, partition = stray.partition, "log of no known topic set aside");
-                if let Err(error) = self.host.log_manager.set_aside_stray(&stray) {
-                    tracing::warn!(topic = %stray.topic, partition = stray.partition, %error, "not set aside");
-                }
+                self.keep_as_stray(&stray);
             }
         }
         has_deleted
+    }
+
+    fn keep_as_stray(&self, stray: &TopicPartition) {
+        match self.host.log_manager.set_aside_stray(stray) {
+            Ok(()) => {
+                tracing::warn!(topic = %stray.topic, partition = stray.partition, "log of no known topic set aside");
+            }
+            Err(LogManagerError::Unknown { .. }) => {}
+            Err(error) => {
+                tracing::warn!(topic = %stray.topic, partition = stray.partition, %error, "failed to rename a stray log");
+            }
+        }
     }
 
     /// Topics that may come back, and were deleted while this broker was away or just before it was killed: their logs are no
@@ -138,6 +165,7 @@ impl ReplicaManager {
         let log_manager = &self.host.log_manager;
         let mut has_deleted = false;
         for topic in image.deleted_topics().map(|deleted| &deleted.topic) {
+            self.seen_deletions.lock().insert(topic.id);
             let (deleted, never_begun) = self.delete_logs(topic, |id| log_manager.has_log_of(id, topic.id));
             if deleted > 0 {
                 log_manager.never_begun(topic.id, never_begun);
@@ -196,13 +224,16 @@ impl ReplicaManager {
     /// Follows a change of the metadata. Returns whether logs were deleted: `LogManager::finish_deletions` is to be called soon.
     pub fn apply(&self, delta: &MetadataDelta) -> bool {
         let mut has_deleted = !delta.topics_deleted.is_empty();
+        let disposal = if delta.is_from_snapshot { Disposal::KeepAsStray } else { Disposal::Delete };
+        let gone: HashSet<Uuid> = delta.topics_gone.iter().map(|topic| topic.id).collect();
         for topic in &delta.topics_deleted {
-            self.remove(topic);
+            // A snapshot records the deletion of a topic that can still be undeleted.
+            self.remove(topic, if gone.contains(&topic.id) { disposal } else { Disposal::Delete });
         }
         for topic in
             delta.topics_created.iter().chain(delta.topics_changed.iter().map(|change| &change.topic))
         {
-            has_deleted |= self.add(topic);
+            has_deleted |= self.add(topic, disposal);
         }
         has_deleted
     }
@@ -246,7 +277,7 @@ impl ReplicaManager {
     }
 
     /// Returns whether a replica of this broker went.
-    fn add(&self, image: &Arc<TopicImage>) -> bool {
+    fn add(&self, image: &Arc<TopicImage>, disposal: Disposal) -> bool {
         let topic = self.topic_by_id(image.id).unwrap_or_else(|| self.insert(image));
         let existing = topic.partitions();
         let mut gone = Vec::new();
@@ -257,6 +288,7 @@ impl ReplicaManager {
             if is_lost && image.leader.is_some() && !image.isr.contains(&me) {
                 self.host.log_manager.begins_anew(partition.id());
             }
+            self.host.log_manager.set_redundancy(partition.id(), redundancy(image, me));
             partition.follow(image);
             if !image.replicas.contains(&self.host.node_id) && partition.give_up() {
                 gone.push(partition.id().clone());
@@ -268,6 +300,7 @@ impl ReplicaManager {
             if image.directory(me) == Some(Uuid::DELETED_DIR) {
                 returning.push(id.clone());
             }
+            self.host.log_manager.set_redundancy(&id, redundancy(image, me));
             let (host, image) = (Arc::clone(&self.host), Arc::clone(image));
             let partition = Partition::new(id, topic.id, host, image, topic.config());
             topic.partitions.write().push(partition);
@@ -277,6 +310,10 @@ impl ReplicaManager {
             self.host.log_manager.comes_back(&returning, topic.id);
         }
         for partition in &gone {
+            if disposal == Disposal::KeepAsStray {
+                self.keep_as_stray(partition);
+                continue;
+            }
             tracing::info!(%partition, "replica moved away, its log is deleted");
             self.host.log_manager.delete_later(partition);
         }
@@ -296,7 +333,7 @@ impl ReplicaManager {
         topic
     }
 
-    fn remove(&self, image: &TopicImage) {
+    fn remove(&self, image: &TopicImage, disposal: Disposal) {
         let topic = {
             let mut topics = self.topics.write();
             let Some(topic) = topics.by_id.remove(&image.id) else { return };
@@ -307,6 +344,11 @@ impl ReplicaManager {
             topic
         };
         topic.partitions().iter().for_each(|partition| partition.close_deleted());
+        if disposal == Disposal::KeepAsStray {
+            topic.partitions().iter().for_each(|partition| self.keep_as_stray(partition.id()));
+            return;
+        }
+        self.seen_deletions.lock().insert(topic.id);
         let (_, never_begun) = self.delete_logs(image, |_| true);
         if !never_begun.is_empty() {
             self.host.log_manager.never_begun(topic.id, never_begun);
@@ -332,5 +374,16 @@ impl ReplicaManager {
             }
         }
         (deleted, never_begun)
+    }
+}
+
+fn redundancy(partition: &PartitionImage, me: BrokerId) -> Redundancy {
+    // An eligible leader replica must open its log to catch up with another leader. The controller then removes it from the ELR.
+    let is_counted_on =
+        partition.isr.contains(&me) || partition.leader.is_none() && partition.elr.contains(&me);
+    match partition.replicas.len() {
+        1 => Redundancy::OnlyReplica,
+        _ if is_counted_on => Redundancy::InSync,
+        _ => Redundancy::OutOfSync,
     }
 }

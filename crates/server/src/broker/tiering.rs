@@ -37,6 +37,7 @@ mod unseen_store;
 
 use std::collections::HashSet;
 use std::pin::pin;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -104,6 +105,8 @@ pub struct Tiering {
     /// A copy that another broker began, which still lives, may be under way for so long: its leader may not know yet that it was
     /// deposed.
     of_others_ms: i64,
+    /// The result of the last complete scan, see `orphans.rs`.
+    unknown_objects: AtomicU64,
     pub counters: Counters,
 }
 
@@ -180,6 +183,7 @@ impl Tiering {
             fetch_quota: Throttle::default(),
             interval: Duration::from_millis(interval.max(1)),
             of_others_ms: i64::from(config.get_int(keys::BROKER_SESSION_TIMEOUT_MS)).saturating_mul(SESSIONS),
+            unknown_objects: AtomicU64::new(0),
             counters: Counters::default(),
         });
         let reader = arrivals::Reader(Arc::clone(&tiering));
@@ -189,7 +193,13 @@ impl Tiering {
         until_shutdown(broker, Arc::clone(&tiering).follow_metadata_log());
         until_shutdown(broker, Arc::clone(&tiering).look_after_store());
         until_shutdown(broker, Arc::clone(&tiering).follow_copies());
-        until_shutdown(broker, Arc::clone(&tiering).look_after_deleted_topics());
+        if tiering.store.is_read_only() {
+            tracing::warn!(
+                "remote storage is read-only: no segment is uploaded, and none is deleted from it"
+            );
+        } else {
+            until_shutdown(broker, Arc::clone(&tiering).look_after_deleted_topics());
+        }
         until_shutdown(broker, Arc::clone(&tiering).look_after_orphans());
         until_shutdown(broker, tiering.look_after_partitions());
         Ok(())

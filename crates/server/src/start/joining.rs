@@ -2,11 +2,12 @@
 
 use std::sync::{Arc, OnceLock};
 
-use controller::BrokerRegistration;
+use controller::{BrokerRegistration, restored_incarnation_id};
 use model::{BrokerEpoch, BrokerId};
 use network::compute::ComputePool;
 use network::file_work;
 use replication::ReplicaManager;
+use storage::fs::serving::elsewhere;
 use storage::log_manager::LogManager;
 use tokio::sync::{Semaphore, watch};
 
@@ -47,6 +48,7 @@ pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Brok
     } else {
         BrokerEpoch(-1)
     };
+    elsewhere(|| log_manager.clear_restored());
     controller.go_live();
     if config.has_role(BROKER) {
         opened.fetchers.start(broker_epoch);
@@ -108,7 +110,11 @@ pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Brok
 fn registration(config: &Config, listeners: &[Bound], log_manager: &LogManager) -> BrokerRegistration {
     BrokerRegistration {
         id: BrokerId(config.node_id()),
-        incarnation_id: random_id(),
+        incarnation_id: if log_manager.is_restored() {
+            restored_incarnation_id(random_id())
+        } else {
+            random_id()
+        },
         endpoints: listeners.iter().map(|bound| bound.endpoint.clone()).collect(),
         features: metadata::supported_features(config.feature_levels()),
         rack: config.get_optional_str(keys::BROKER_RACK).map(Arc::from),

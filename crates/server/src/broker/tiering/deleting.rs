@@ -3,7 +3,8 @@
 //! Whoever leads the partition of `__remote_log_metadata` that has the records of a topic removes what they name: that broker knows of
 //! all of them, whichever broker led the topic, and whether or not that one is still there.
 //!
-//! A deleted topic keeps what it has as long as it can come back.
+//! A deleted topic keeps its segments for as long as it can be undeleted. A topic that the cluster metadata merely lacks keeps them for
+//! good, because that metadata may be older than the topic: `orphans.rs` reports them.
 
 use std::sync::Arc;
 
@@ -14,16 +15,13 @@ use remote::{
     TopicIdPartition,
 };
 
+use super::Tiering;
 use super::failure::Failure;
 use super::newest_image::newest_image;
-use super::{Tiering, ms_ago};
 use crate::broker::Broker;
 use crate::broker::topics::REMOTE_LOG_METADATA;
 use crate::clock;
 use crate::config::{Config, DynamicBrokerConfigs, TopicConfig, Value, keys};
-
-/// A topic that this broker has never heard of may be new: its metadata may be behind the records.
-const UNHEARD_OF_MS: i64 = 10 * 60 * 1000;
 
 impl Tiering {
     pub(super) async fn delete(
@@ -98,19 +96,21 @@ impl Tiering {
     }
 
     async fn delete_what_topics_left(&self, broker: &Arc<Broker>) {
-        let (image, now) = (broker.image(), clock::now());
+        let image = broker.image();
         let is_mine = |id: &TopicIdPartition| leader_of(&image, id) == Some(broker.node_id);
-        for forgotten in self.known.forgotten(|topic_id| is_there(&image, topic_id)) {
-            let is_gone = forgotten.was_alive || ms_ago(now, forgotten.last_event) > UNHEARD_OF_MS;
-            if is_gone && is_mine(&forgotten.id) {
-                told(&forgotten.id, self.delete_partition(broker, &forgotten.id).await);
-            }
-        }
-        for id in self.known.partitions() {
-            if is_mine(&id) && is_switched_off(&broker.config, &image, &id) {
+        for id in self.known.partitions().into_iter().filter(is_mine) {
+            if !is_there(&image, id.topic_id) && self.is_deletion_proven(broker, &id) {
+                told(&id, self.delete_partition(broker, &id).await);
+            } else if is_switched_off(&broker.config, &image, &id) {
                 told(&id, self.delete_switched_off(broker, &id).await);
             }
         }
+    }
+
+    /// Returns whether this broker saw the topic's deletion, or another one that did has started to delete the partition.
+    pub(super) fn is_deletion_proven(&self, broker: &Broker, id: &TopicIdPartition) -> bool {
+        broker.replicas.has_seen_deletion(id.topic_id)
+            || self.known.with((id.topic_id, id.partition), |known| known.deletion().is_some())
     }
 
     /// Of a topic that lives. Its leader may not count on anything that goes here:
@@ -165,7 +165,7 @@ fn told(id: &TopicIdPartition, deleted: Result<(), Failure>) {
 }
 
 /// Whether the topic lives, or was deleted and can come back.
-fn is_there(image: &MetadataImage, topic_id: Uuid) -> bool {
+pub(super) fn is_there(image: &MetadataImage, topic_id: Uuid) -> bool {
     image.topic_by_id(topic_id).is_some() || image.deleted_topic(topic_id).is_some()
 }
 

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{Millis, Uuid};
 use parking_lot::Mutex;
 use remote::{RemoteLog, RemoteMetadataRecord, RemotePartition, TopicIdPartition};
 use storage::epoch_cache::LeaderEpochCache;
@@ -28,36 +27,21 @@ struct Entry {
     partition: RemotePartition,
     /// Made with these epochs, and not changed since.
     log: Option<(LeaderEpochCache, Arc<RemoteLog>)>,
-    last_event: Millis,
-    /// The metadata had the topic once.
-    was_alive: bool,
-}
-
-/// A partition whose topic the metadata does not have.
-#[derive(Debug)]
-pub(super) struct Forgotten {
-    pub(super) id: TopicIdPartition,
-    pub(super) last_event: Millis,
-    /// Certainly deleted, and not one that this broker has not heard of yet.
-    pub(super) was_alive: bool,
 }
 
 impl Known {
-    pub(super) fn replay(&self, record: &RemoteMetadataRecord, at: Millis) {
+    pub(super) fn replay(&self, record: &RemoteMetadataRecord) {
         let key = (record.partition.topic_id, record.partition.partition);
         let mut partitions = self.partitions.lock();
         let entry = partitions.entry(key).or_insert_with(|| Entry {
             id: record.partition.clone(),
             partition: RemotePartition::default(),
             log: None,
-            last_event: at,
-            was_alive: false,
         });
         if let Err(error) = entry.partition.replay(&record.event) {
             tracing::debug!(partition = %record.partition, %error, "record of remote segments passed over");
         }
         entry.log = None;
-        entry.last_event = entry.last_event.max(at);
         drop(partitions);
         self.replayed.send_modify(|count| *count += 1);
     }
@@ -84,8 +68,6 @@ impl Known {
     pub(super) fn log(&self, key: Key, epochs: &LeaderEpochCache) -> Arc<RemoteLog> {
         let mut partitions = self.partitions.lock();
         let Some(entry) = partitions.get_mut(&key) else { return Arc::default() };
-        // There is a log of it here.
-        entry.was_alive = true;
         if let Some((_, log)) = entry.log.as_ref().filter(|(known, _)| known == epochs) {
             return Arc::clone(log);
         }
@@ -107,35 +89,10 @@ impl Known {
         waited.await.is_ok()
     }
 
-    /// Partitions that have segments, though `is_alive` does not know their topic.
-    pub(super) fn forgotten(&self, is_alive: impl Fn(Uuid) -> bool) -> Vec<Forgotten> {
-        let mut partitions = self.partitions.lock();
-        let mut forgotten = Vec::new();
-        for (key, entry) in partitions.iter_mut() {
-            if is_alive(key.0) {
-                entry.was_alive = true;
-            } else if !entry.partition.segments().is_empty() {
-                let (id, last_event, was_alive) = (entry.id.clone(), entry.last_event, entry.was_alive);
-                forgotten.push(Forgotten { id, last_event, was_alive });
-            }
-        }
-        forgotten
-    }
-
     /// All that have segments.
     pub(super) fn partitions(&self) -> Vec<TopicIdPartition> {
         let partitions = self.partitions.lock();
         let with_segments = partitions.values().filter(|entry| !entry.partition.segments().is_empty());
         with_segments.map(|entry| entry.id.clone()).collect()
-    }
-
-    /// Returns the partitions of a topic that the metadata log mentions.
-    pub(super) fn partitions_of(&self, topic_id: Uuid) -> Vec<TopicIdPartition> {
-        let partitions = self.partitions.lock();
-        partitions
-            .values()
-            .filter(|entry| entry.id.topic_id == topic_id)
-            .map(|entry| entry.id.clone())
-            .collect()
     }
 }

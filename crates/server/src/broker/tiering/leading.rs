@@ -127,6 +127,9 @@ impl Leading<'_> {
             return Ok(());
         }
         let view = if self.restore_epochs(&view).await? { self.view().await? } else { view };
+        if self.tiering.store.is_read_only() {
+            return Ok(());
+        }
         // First: a store that is full takes no copies before something has gone.
         let expired = self.delete_expired(&view).await;
         let leftovers = self.delete_leftovers(&view).await;

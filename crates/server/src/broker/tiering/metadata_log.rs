@@ -14,7 +14,7 @@ use metadata::TopicImage;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches};
 use model::compression::{Compression, DECOMPRESSED_BYTES_MAX, decompress};
 use model::record::Records;
-use model::{ApiError, BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Millis, Offset, TopicPartition};
+use model::{ApiError, BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, TopicPartition};
 use network::file_work;
 use protocol::Records as WireRecords;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
@@ -263,9 +263,8 @@ impl Tiering {
         };
         for record in Records::new(block, header.records_count).map_while(Result::ok) {
             let value = bytes::Bytes::copy_from_slice(record.value.unwrap_or_default());
-            let at = Millis(header.base_timestamp.saturating_add(record.timestamp_delta));
             match RemoteMetadataRecord::decode(value) {
-                Ok(record) => self.known.replay(&record, at),
+                Ok(record) => self.known.replay(&record),
                 Err(error) => {
                     tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, offset = %header.base_offset, %error, "record passed over");
                 }

@@ -1,86 +1,121 @@
 //! The daily scan for orphans in remote storage. A broker that was cut off can finish an upload after its successor has deleted the segment.
 //!
-//! An object is removed only if `__remote_log_metadata` records its upload as started and then deleted. Objects that the metadata does not
-//! mention are reported and kept: this node may be a restored backup, and they may be the live cluster's data.
+//! An object is removed only if `__remote_log_metadata` records its upload as started and then deleted. Objects of unknown segments or
+//! topics are counted and kept: this node may be a restored backup, and they may be the live cluster's data. `ottla remote delete-unknown`
+//! removes them.
+//!
+//! Each partition is scanned by the broker that leads its partition of `__remote_log_metadata`.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::Ordering;
 
 use model::Millis;
-use parking_lot::Mutex;
 use remote::{StoredObject, TopicIdPartition};
 
-use super::deleting::leader_of;
+use super::Tiering;
+use super::deleting::{is_there, leader_of};
 use super::failure::Failure;
-use super::{Tiering, id_of, tiered_partitions};
 use crate::broker::Broker;
+use crate::broker::topics::REMOTE_LOG_METADATA;
 use crate::clock;
 
-const FIRST_SCAN_DELAY: Duration = Duration::from_secs(10 * 60);
-const SCAN_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
-/// Younger objects are ignored. No upload takes this long.
+// Delays in multiples of `remote.log.manager.task.interval.ms`, 30 seconds by default.
+/// Before the first scan: ten minutes.
+const FIRST_DELAY: u32 = 20;
+/// After a scan that failed or found unknown objects: an hour.
+const RECHECK_DELAY: u32 = 120;
+/// Otherwise: a day.
+const DELAY: u32 = 2_880;
+/// Younger objects are not removed. No upload takes this long.
 const GRACE_MS: i64 = 24 * 60 * 60 * 1000;
 
 impl Tiering {
-    /// Scans once a day, forever.
+    /// Returns the number of unknown objects that this broker's last scan found.
+    #[must_use]
+    pub fn unknown_objects(&self) -> u64 {
+        self.unknown_objects.load(Ordering::Relaxed)
+    }
+
+    /// Scans periodically, forever.
     pub(super) async fn look_after_orphans(self: Arc<Self>) {
-        tokio::time::sleep(FIRST_SCAN_DELAY).await;
+        let mut delay = FIRST_DELAY;
         loop {
+            tokio::time::sleep(self.interval.saturating_mul(delay)).await;
             let Some(broker) = self.broker.upgrade() else { return };
-            let led =
-                tiered_partitions(&broker).into_iter().filter(|it| it.leader().0 == Some(broker.node_id));
-            let mut partitions: Vec<TopicIdPartition> = led.map(|partition| id_of(&partition)).collect();
-            match self.partitions_of_deleted_topics(&broker).await {
-                Ok(deleted) => partitions.extend(deleted),
-                Err(error) => tracing::warn!(%error, "failed to list the topics in remote storage"),
+            if self.store.id().is_none() || broker.image().topic(REMOTE_LOG_METADATA).is_none() {
+                continue;
             }
-            for id in partitions {
-                if let Err(error) = self.remove_orphans(&broker, &id).await {
-                    tracing::warn!(partition = %id, %error, "failed to scan remote storage for orphans");
+            delay = match self.scan(&broker).await {
+                Ok(unknown) => {
+                    self.unknown_objects.store(unknown, Ordering::Relaxed);
+                    if unknown == 0 { DELAY } else { RECHECK_DELAY }
                 }
-            }
-            drop(broker);
-            tokio::time::sleep(SCAN_INTERVAL).await;
+                Err(error) => {
+                    tracing::warn!(%error, "failed to scan remote storage for orphans");
+                    RECHECK_DELAY
+                }
+            };
         }
     }
 
-    async fn remove_orphans(&self, broker: &Broker, id: &TopicIdPartition) -> Result<(), Failure> {
-        let replayed = self.catch_up(broker, id).await?;
-        let unknown = Mutex::new(Vec::new());
-        let is_orphan = |object: &StoredObject| {
-            let (is_known, is_abandoned) = self.known.with((id.topic_id, id.partition), |known| {
-                (known.is_known(object.segment_id), known.is_abandoned(object.segment_id))
-            });
-            // While the metadata log is being replayed from its start, every segment looks unknown.
-            if !is_known && !is_abandoned && self.position.has_still(replayed) {
-                unknown.lock().push(object.start_offset);
+    /// Returns the number of unknown objects.
+    async fn scan(&self, broker: &Broker) -> Result<u64, Failure> {
+        let mut unknown = 0;
+        for id in self.store.partitions().await? {
+            if leader_of(&broker.image(), &id) != Some(broker.node_id) {
+                continue;
             }
-            is_abandoned
+            unknown += self.report_unknown(broker, &id).await?;
+            // A refused delete must not hide the unknown objects of other partitions.
+            if !self.store.is_read_only()
+                && let Err(error) = self.remove_abandoned(&id).await
+            {
+                tracing::warn!(partition = %id, %error, "failed to remove abandoned uploads from remote storage");
+            }
+        }
+        Ok(unknown)
+    }
+
+    async fn report_unknown(&self, broker: &Broker, id: &TopicIdPartition) -> Result<u64, Failure> {
+        let key = (id.topic_id, id.partition);
+        // Segments that are deleted or uploaded during the listing are known before or after it.
+        self.catch_up(broker, id).await?;
+        let before = self.known.with(key, Clone::clone);
+        let mut objects = self.store.objects(id).await?;
+        let replayed = self.catch_up(broker, id).await?;
+        let has_topic = is_there(&broker.image(), id.topic_id) || self.is_deletion_proven(broker, id);
+        self.known.with(key, |after| {
+            let is_recorded = |id| before.is_known(id) || after.is_known(id) || after.is_abandoned(id);
+            objects.retain(|object| !has_topic || !is_recorded(object.segment.segment_id));
+        });
+        // While the metadata log is being replayed from its start, every segment looks unknown.
+        if !self.position.has_still(replayed) {
+            return Err(Failure::Forgotten);
+        }
+        let start_offsets = objects.iter().map(|object| object.segment.start_offset);
+        if let Some((first, last)) = start_offsets.clone().min().zip(start_offsets.max()) {
+            tracing::warn!(
+                partition = %id,
+                objects = objects.len(),
+                first_start_offset = %first,
+                last_start_offset = %last,
+                "remote storage has segments that this cluster does not know, and they are kept; check whether another cluster uses \
+                 the same prefix, and see `ottla remote list-unknown`"
+            );
+        }
+        Ok(objects.len() as u64)
+    }
+
+    async fn remove_abandoned(&self, id: &TopicIdPartition) -> Result<(), Failure> {
+        let is_abandoned = |object: &StoredObject| {
+            self.known.with((id.topic_id, id.partition), |known| known.is_abandoned(object.segment_id))
         };
         let written_before = Millis(clock::now().0.saturating_sub(GRACE_MS));
-        let removed = self.store.remove_orphans(id, is_orphan, written_before).await?;
+        let removed = self.store.remove_orphans(id, is_abandoned, written_before).await?;
         if removed.objects > 0 {
             let (objects, bytes) = (removed.objects, removed.bytes);
             tracing::info!(partition = %id, objects, bytes, "removed abandoned uploads from remote storage");
         }
-        let unknown = unknown.into_inner();
-        if let (Some(first), Some(last)) = (unknown.iter().min(), unknown.iter().max()) {
-            tracing::warn!(
-                partition = %id,
-                objects = unknown.len(),
-                first_start_offset = %first,
-                last_start_offset = %last,
-                "remote storage has segments that __remote_log_metadata does not mention, and they are kept; check whether another cluster uses the same prefix"
-            );
-        }
         Ok(())
-    }
-
-    /// Returns the partitions of deleted topics that still have objects, and whose metadata partition this broker leads.
-    async fn partitions_of_deleted_topics(&self, broker: &Broker) -> Result<Vec<TopicIdPartition>, Failure> {
-        let (stored, image) = (self.store.topics().await?, broker.image());
-        let deleted = stored.iter().filter(|topic| image.topic_by_id(topic.topic_id).is_none());
-        let partitions = deleted.flat_map(|topic| self.known.partitions_of(topic.topic_id));
-        Ok(partitions.filter(|id| leader_of(&image, id) == Some(broker.node_id)).collect())
     }
 }

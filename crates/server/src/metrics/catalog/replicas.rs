@@ -55,6 +55,9 @@ metrics! {
     BYTES_EXPIRED = Counter "ottla_log_bytes_expired_total" [];
     /// Log segments whose files were deleted, by retention or because DeleteRecords left nothing of them.
     SEGMENTS_DELETED = Counter "ottla_log_segments_deleted_total" [];
+    /// Partitions that this broker has served since its start although records were missing from their logs, as after a restore.
+    /// The broker's log names them and the lost offsets.
+    LOGS_MISSING_RECORDS = Gauge "ottla_logs_missing_records" [];
     /// Milliseconds that a round of flushes takes: quantiles of the last five minutes or so. One round makes all logs
     /// durable that asked for it.
     FLUSH_TIME_MS = Gauge "kafka_log_logflushstats_logflushrateandtimems" ["quantile"];

@@ -25,4 +25,7 @@ metrics! {
     REMOTE_COPY_LAG_BYTES = Gauge "kafka_server_brokertopicmetrics_remotecopylagbytes" [];
     /// The number of these segments.
     REMOTE_COPY_LAG_SEGMENTS = Gauge "kafka_server_brokertopicmetrics_remotecopylagsegments" [];
+    /// Objects in remote storage whose segment or topic the cluster does not know, as of this broker's last daily scan. Sum it over
+    /// all brokers; `ottla remote list-unknown` lists them.
+    REMOTE_UNKNOWN_OBJECTS = Gauge "ottla_remote_unknown_objects" [];
 }

@@ -19,6 +19,7 @@ pub(super) fn collect(broker: &Broker, families: &mut Families) {
     ] {
         families.set(metric, &[], counter.get());
     }
+    families.set(catalog::REMOTE_UNKNOWN_OBJECTS, &[], tiering.unknown_objects());
     let (bytes, segments) = tiering.copy_lag();
     families.set(catalog::REMOTE_COPY_LAG_BYTES, &[], bytes);
     families.set(catalog::REMOTE_COPY_LAG_SEGMENTS, &[], segments);

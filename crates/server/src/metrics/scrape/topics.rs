@@ -75,6 +75,7 @@ fn collect_retention(broker: &Broker, families: &mut Families) {
     families.set(catalog::SEGMENTS_EXPIRED, &["size"], expired.by_size.get());
     families.set(catalog::BYTES_EXPIRED, &[], expired.bytes.get());
     families.set(catalog::SEGMENTS_DELETED, &[], broker.log_manager.segments_deleted());
+    families.set(catalog::LOGS_MISSING_RECORDS, &[], broker.log_manager.logs_missing_records().len());
 }
 
 fn min_insync_replicas(
