@@ -21,7 +21,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("network", &["model", "timebase", "protocol", "storage", "metadata", "security", "config"]),
     ("client", &["model", "protocol", "security", "config", "network"]),
     ("health", &["model", "protocol", "client"]),
-    ("commands", &["model", "protocol", "security", "config", "client", "health"]),
+    ("commands", &["model", "protocol", "security", "config", "client", "health", "remote"]),
     ("telemetry", &["model", "timebase"]),
     ("controller", &["model", "timebase", "protocol", "metadata", "security", "storage"]),
     ("replication", &["model", "timebase", "metadata", "storage"]),
@@ -64,7 +64,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("kafka-tools", &["model", "protocol", "security", "coordinator", "config", "client"]),
-    ("console", &["model", "protocol", "security", "config", "network", "client", "health"]),
+    ("console", &["model", "protocol", "security", "config", "network", "client", "health", "remote"]),
     ("testkit", &["model", "protocol"]),
     ("simulation", &[]),
 ];

@@ -101,6 +101,9 @@ enum Verb {
     /// Show and move partitions, and who leads them
     #[command(alias = "partitions", disable_help_flag = true)]
     Partition(Rest),
+    /// List and delete unknown objects in tiered storage
+    #[command(disable_help_flag = true)]
+    Remote(Rest),
     /// Say what is wrong with a cluster or about to be, and what mends it
     #[command(disable_help_flag = true)]
     Doctor(Rest),
@@ -291,6 +294,7 @@ fn run() -> ExitCode {
         Some(Verb::Cluster(_)) => command("cluster"),
         Some(Verb::Broker(_)) => command("broker"),
         Some(Verb::Partition(_)) => command("partition"),
+        Some(Verb::Remote(_)) => command("remote"),
         Some(Verb::Doctor(_)) => command("doctor"),
         Some(Verb::User(_)) => command("user"),
         Some(Verb::Token(_)) => command("token"),

@@ -24,6 +24,7 @@ mod partition;
 mod produce;
 mod profile;
 mod quota;
+mod remote;
 mod schemas;
 mod share;
 mod streams;
@@ -41,7 +42,7 @@ use clap::{Args, Command, FromArgMatches, Subcommand};
 
 use ui::{Answer, Failure, Output};
 
-const NOUNS: [&str; 19] = [
+const NOUNS: [&str; 20] = [
     "topic",
     "produce",
     "consume",
@@ -55,6 +56,7 @@ const NOUNS: [&str; 19] = [
     "token",
     "quota",
     "partition",
+    "remote",
     "txn",
     "share",
     "streams",
@@ -87,6 +89,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "token" => verbs(noun, &arguments, token::run),
         "quota" => verbs(noun, &arguments, quota::run),
         "partition" => verbs(noun, &arguments, partition::run),
+        "remote" => verbs(noun, &arguments, remote::run),
         "txn" => verbs(noun, &arguments, txn::run),
         "share" => verbs(noun, &arguments, share::run),
         "streams" => verbs(noun, &arguments, streams::run),
@@ -119,6 +122,7 @@ pub fn command(noun: &str) -> Option<Command> {
         "token" => token::TokenVerb::augment_subcommands(command),
         "quota" => quota::QuotaVerb::augment_subcommands(command),
         "partition" => partition::PartitionVerb::augment_subcommands(command),
+        "remote" => remote::RemoteVerb::augment_subcommands(command),
         "txn" => txn::TxnVerb::augment_subcommands(command),
         "share" => share::ShareVerb::augment_subcommands(command),
         "streams" => streams::StreamsVerb::augment_subcommands(command),
