@@ -4,6 +4,7 @@
 mod acls;
 mod adoption;
 mod assignors;
+mod backup;
 mod clients;
 mod cluster;
 mod commands;
