@@ -64,7 +64,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("kafka-tools", &["model", "protocol", "security", "coordinator", "config", "client"]),
-    ("console", &["model", "protocol", "security", "config", "network", "client", "health", "remote"]),
+    ("console", &["model", "protocol", "security", "config", "network", "client", "health"]),
     ("testkit", &["model", "protocol"]),
     ("simulation", &[]),
 ];
