@@ -102,7 +102,9 @@ fn cluster_with(replicas: &[i32]) -> Cluster {
 
 /// Creates the topic on `replicas`, and writes ten records.
 fn with_topic(cluster: Cluster, replicas: &[i32]) -> Cluster {
-    let configs = [("retention.ms", "-1"), ("min.insync.replicas", "1")];
+    // With three replicas, one stays an eligible leader in whichever order the nodes register.
+    let min_isr = if replicas.len() > 2 { "2" } else { "1" };
+    let configs = [("retention.ms", "-1"), ("min.insync.replicas", min_isr)];
     cluster.create(1, with_configs(placed_topic(TOPIC, &[replicas]), &configs));
     produce(&mut cluster.client(replicas[0]), TOPIC, 10);
     cluster
