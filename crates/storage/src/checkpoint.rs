@@ -1,5 +1,5 @@
-//! The text checkpoints of a log directory, in Kafka's format version 0, and how every small text file here is
-//! replaced: whole or not at all.
+//! The text checkpoint files of a log directory, in Kafka's format version 0, and the atomic replacement used
+//! for all small text files.
 //!
 //! ```text
 //! 0                      version
@@ -20,7 +20,7 @@ use crate::fs::{Fs, Open};
 
 /// Offsets up to which data was flushed; recovery after a crash starts there.
 pub const RECOVERY_POINT_CHECKPOINT: &str = "recovery-point-offset-checkpoint";
-/// Log start offsets that records were deleted up to, where they lie inside a segment.
+/// Log start offsets that were advanced by deleting records and lie inside a segment.
 pub const LOG_START_OFFSET_CHECKPOINT: &str = "log-start-offset-checkpoint";
 /// High watermarks.
 pub const REPLICATION_OFFSET_CHECKPOINT: &str = "replication-offset-checkpoint";
@@ -28,14 +28,15 @@ pub const REPLICATION_OFFSET_CHECKPOINT: &str = "replication-offset-checkpoint";
 /// Offsets up to which logs are compacted.
 pub const CLEANER_OFFSET_CHECKPOINT: &str = "cleaner-offset-checkpoint";
 
-/// A checkpoint of a million partitions is about 60 MiB; a longer file is not one of ours.
+/// Size limit for a text file. A checkpoint of a million partitions is about 60 MiB, so a larger file is not
+/// ours.
 const TEXT_BYTES_MAX: usize = 256 << 20;
 const READ_CHUNK_BYTES: usize = 64 << 10;
 
 /// Offsets by partition, in the order in which they are written.
 pub type Offsets = BTreeMap<TopicPartition, Offset>;
 
-/// A small text file of a log directory could not be read, written or understood.
+/// A small text file in a log directory could not be read, written or parsed.
 #[derive(Debug, thiserror::Error)]
 pub enum TextFileError {
     #[error("{}: {source}", path.display())]
@@ -50,7 +51,7 @@ impl TextFileError {
         Self::Io { path: path.to_owned(), source }
     }
 
-    /// What it says of the disk.
+    /// Classifies the error as a disk fault.
     pub(crate) fn fault(&self) -> Fault {
         match self {
             Self::Io { source, .. } => Fault::of(source),
@@ -63,10 +64,10 @@ impl TextFileError {
     }
 }
 
-/// Reads the checkpoint `path`; one that does not exist is empty.
+/// Reads the checkpoint at `path`. A missing file counts as empty.
 ///
 /// # Errors
-/// The file cannot be read, or a line is not what Kafka writes; the error names file and line.
+/// The file cannot be read, or a line is not in Kafka's format. The error names the file and the line.
 pub fn load_offsets(fs: &dyn Fs, path: &Path) -> Result<Offsets, TextFileError> {
     match load_text(fs, path)? {
         Some(text) => parse_offsets(path, &text),
@@ -74,7 +75,7 @@ pub fn load_offsets(fs: &dyn Fs, path: &Path) -> Result<Offsets, TextFileError> 
     }
 }
 
-/// Replaces the checkpoint `path`. When it returns, the new one is durable.
+/// Replaces the checkpoint at `path`. The new checkpoint is durable when this returns.
 ///
 /// # Errors
 /// Any step failed; the old checkpoint is then still in place.
@@ -97,7 +98,7 @@ fn parse_offsets(path: &Path, text: &str) -> Result<Offsets, TextFileError> {
     match lines.next() {
         Some((_, version)) if version.trim() == "0" => {}
         Some((line, version)) => return Err(malformed(line, format!("unknown version `{version}`"))),
-        // Nothing is noted yet; Kafka takes it so too.
+        // An empty file has no entries, as in Kafka.
         None => return Ok(Offsets::new()),
     }
     let (line, count) = lines.next().ok_or_else(|| malformed(2, "expected the number of entries".into()))?;
@@ -126,7 +127,7 @@ fn parse_entry(entry: &str) -> Option<(TopicPartition, Offset)> {
         .then_some((TopicPartition { topic, partition }, Offset(offset)))
 }
 
-/// The text of `path`, or `None` if there is no such file.
+/// Returns the contents of `path`, or `None` if the file does not exist.
 pub(crate) fn load_text(fs: &dyn Fs, path: &Path) -> Result<Option<String>, TextFileError> {
     let file = match fs.open(path, Open::Read) {
         Ok(file) => file,
@@ -146,7 +147,8 @@ pub(crate) fn load_text(fs: &dyn Fs, path: &Path) -> Result<Option<String>, Text
     String::from_utf8(bytes).map(Some).map_err(|_| TextFileError::malformed(path, 0, "the file is not text"))
 }
 
-/// Replaces `path` by `text`: written beside it, made durable, renamed, the rename made durable.
+/// Atomically replaces the file at `path` with `text`: writes and syncs a temporary file, renames it, and
+/// syncs the directory.
 pub fn store_text(fs: &dyn Fs, path: &Path, text: &str) -> Result<(), TextFileError> {
     let temporary = with_suffix(path, ".tmp");
     let failed = |error| TextFileError::io(path, error);
@@ -164,7 +166,7 @@ pub fn store_text(fs: &dyn Fs, path: &Path, text: &str) -> Result<(), TextFileEr
     }
 }
 
-/// `path` with `suffix` behind its file name.
+/// Returns `path` with `suffix` appended to its file name.
 pub(crate) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);

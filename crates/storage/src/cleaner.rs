@@ -1,17 +1,19 @@
-//! Log compaction: of each key, the newest record stays.
+//! Log compaction: keeps the newest record of each key.
 //!
 //! ```text
 //! choose the log with the largest dirty ratio
 //!   ─▶ find the newest record of each key                    newest.rs, in memory of a fixed size
 //!   ─▶ for each group of segments                            groups.rs
-//!        read them, write what stays                         batch_reader.rs, filter.rs, output.rs
+//!        read them, write the retained records               batch_reader.rs, filter.rs, output.rs
 //!        put the new segment in the place of the group       swap.rs
 //!   ─▶ note how far it is clean                              cleaner-offset-checkpoint
 //! ```
 //!
-//! Order and offsets stay; what is not durable, not stable or in the active segment is left alone.
+//! Record order and offsets are preserved. Records that are not durable, not stable or in the active segment
+//! are left alone.
 //!
-//! Appends are never kept waiting: their lock is taken to look and to rename, and nothing is read or written under it.
+//! Compaction does not stall appends: it takes the log's lock only to inspect state and to rename files, and
+//! reads and writes no data under it.
 
 mod batch_reader;
 mod candidate;
@@ -39,7 +41,7 @@ pub(crate) use groups::SegmentShape;
 pub use log_cleaner::{CleanedLog, CleanerOptions, CleanerReport, LogCleaner, Uncleanable};
 pub use run::RunStats;
 
-/// How fast compaction may go, and when it has to end. Given by whoever has a clock.
+/// Throttles and cancels compaction. Implemented by the caller, which owns the clock.
 pub trait Pace {
     /// Returns the wall-clock time, which is compared with record timestamps.
     fn now(&self) -> Millis;
@@ -47,11 +49,11 @@ pub trait Pace {
     fn monotonic(&self) -> Monotonic;
     /// So many bytes were read or written; may wait.
     fn did_io(&self, bytes: u64);
-    /// The broker is stopping.
+    /// Returns whether the broker is shutting down.
     fn is_stopping(&self) -> bool;
 }
 
-/// Why a run ended early. What it had put in place stays.
+/// The reason a compaction run ended early. Segments that it had already swapped in are kept.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CleanError {
     #[error(transparent)]

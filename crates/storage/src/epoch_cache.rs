@@ -1,7 +1,7 @@
-//! Where each leader epoch begins: `leader-epoch-checkpoint`.
+//! The start offset of each leader epoch, stored in `leader-epoch-checkpoint`.
 //!
-//! Epochs ascend strictly, their first offsets ascend. The file is Kafka's and a convenience: each batch carries
-//! its epoch, so what the file lost is found by scanning.
+//! Epochs strictly increase, and their start offsets never decrease. The file has Kafka's format and is only
+//! a cache: each batch carries its epoch, so lost entries can be rebuilt by scanning the log.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -37,8 +37,8 @@ impl LeaderEpochCache {
         self.entries.last().map(|entry| entry.epoch)
     }
 
-    /// `epoch` begins at `start_offset`, unless it is known already. Entries that contradict it go. Returns
-    /// whether anything changed.
+    /// Records that `epoch` begins at `start_offset`, unless it is already known, and removes conflicting
+    /// entries. Returns whether anything changed.
     pub fn assign(&mut self, epoch: LeaderEpoch, start_offset: Offset) -> bool {
         match self.entries.last() {
             Some(last) if last.epoch == epoch && last.start_offset <= start_offset => return false,
@@ -50,8 +50,9 @@ impl LeaderEpochCache {
         true
     }
 
-    /// The largest epoch at or below `epoch`, and where it ends in a log that ends at `log_end_offset`: what
-    /// OffsetForLeaderEpoch answers. (-1, -1) if `epoch` is above all known ones.
+    /// Returns the largest epoch at or below `epoch` and its end offset in a log that ends at
+    /// `log_end_offset`, as needed for OffsetForLeaderEpoch. Returns (-1, -1) if `epoch` is above all known
+    /// epochs.
     #[must_use]
     pub fn end_offset_for(&self, epoch: LeaderEpoch, log_end_offset: Offset) -> (LeaderEpoch, Offset) {
         if epoch == LeaderEpoch::NONE {
@@ -66,22 +67,22 @@ impl LeaderEpochCache {
         (floor.map_or(epoch, |entry| entry.epoch), next.start_offset)
     }
 
-    /// The epoch of the batch at `offset`.
+    /// Returns the epoch of the batch at `offset`.
     #[must_use]
     pub fn epoch_for_offset(&self, offset: Offset) -> Option<LeaderEpoch> {
         let behind = self.entries.partition_point(|entry| entry.start_offset <= offset);
         self.entries.get(behind.checked_sub(1)?).map(|entry| entry.epoch)
     }
 
-    /// Forgets epochs that begin at or behind `end_offset`. Returns whether there were any.
+    /// Removes the epochs that begin at or after `end_offset`. Returns whether there were any.
     pub fn truncate_from_end(&mut self, end_offset: Offset) -> bool {
         let before = self.entries.len();
         self.entries.retain(|entry| entry.start_offset < end_offset);
         before != self.entries.len()
     }
 
-    /// Forgets epochs that end at or before `start_offset`; the one that goes on there begins there. Returns
-    /// whether anything changed.
+    /// Removes the epochs that end at or before `start_offset`, and moves the start of the epoch that
+    /// contains it to `start_offset`. Returns whether anything changed.
     pub fn truncate_from_start(&mut self, start_offset: Offset) -> bool {
         let behind = self.entries.partition_point(|entry| entry.start_offset <= start_offset);
         let Some(current) = behind.checked_sub(1) else { return false };
@@ -98,7 +99,7 @@ impl LeaderEpochCache {
         self.entries.clear();
     }
 
-    /// The text of the checkpoint.
+    /// Returns the contents of the checkpoint file.
     #[must_use]
     pub fn encode(&self) -> String {
         let mut text = format!("0\n{}\n", self.entries.len());
@@ -109,10 +110,10 @@ impl LeaderEpochCache {
         text
     }
 
-    /// Reads the text of a checkpoint.
+    /// Parses the contents of a checkpoint file.
     ///
     /// # Errors
-    /// It is not what Kafka writes; `path` and the line are named.
+    /// The text is not in Kafka's format. The error names `path` and the line.
     pub fn decode(path: &Path, text: &str) -> Result<Self, TextFileError> {
         let malformed = |line, reason: &str| TextFileError::malformed(path, line, reason);
         let mut lines = (1..).zip(text.lines());

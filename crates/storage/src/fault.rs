@@ -1,22 +1,23 @@
-//! What an error of the system means for a log directory: a full disk, or a process without descriptors, is no broken disk.
+//! Classifies I/O errors by their consequence for a log directory. A full disk or a lack of file descriptors
+//! is not a disk failure.
 
 use std::io::{self, ErrorKind};
 
 use rustix::io::Errno;
 
-/// The kind of an error of the file system.
+/// The class of a file system error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// The disk, or what a quota allows of it, is full. It goes on when there is room. Not when a sync says so: then what was
-    /// written is lost, as with every other error of a sync.
+    /// The disk is full or its quota is exhausted. Work resumes once there is space. This does not apply to a
+    /// failed sync: as with any sync error, the written data is then lost.
     NoRoom,
-    /// The file system takes no writes for now. What is there can be read.
+    /// The file system is read-only for now. Existing data can still be read.
     ReadOnly,
-    /// This process, or the system, is short of descriptors, memory or threads. That says nothing of the disk.
+    /// The process or the system is out of file descriptors, memory or threads. The disk is not at fault.
     Process,
-    /// The disk is damaged, or gone. Its directory is of no use any more.
+    /// The disk has failed or disappeared. Its log directory is unusable.
     Broken,
-    /// Something is in the way, or not as it should be: a missing permission, a file where a directory is expected.
+    /// Any other problem, such as a missing permission or a file where a directory is expected.
     Other,
 }
 
@@ -29,12 +30,12 @@ impl Fault {
             Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM | Errno::AGAIN) => Self::Process,
             Some(
                 Errno::IO | Errno::NODEV | Errno::NXIO | Errno::UCLEAN | Errno::REMOTEIO
-                // Of storage that is reached over a network.
+                // Errors of network storage.
                 | Errno::STALE | Errno::NOTCONN | Errno::TIMEDOUT | Errno::CONNABORTED | Errno::CONNRESET
                 | Errno::CONNREFUSED | Errno::HOSTDOWN | Errno::HOSTUNREACH | Errno::SHUTDOWN | Errno::NOLINK,
             ) => Self::Broken,
             Some(_) => Self::Other,
-            // A copy of an error has its kind alone.
+            // A copied error keeps only its kind, not its errno.
             None => match error.kind() {
                 ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Self::NoRoom,
                 ErrorKind::ReadOnlyFilesystem => Self::ReadOnly,
@@ -45,7 +46,7 @@ impl Fault {
         }
     }
 
-    /// Whether the same may work later, with the disk as it is.
+    /// Returns whether the fault is transient: a retry may succeed without repairing the disk.
     #[must_use]
     pub fn passes(self) -> bool {
         matches!(self, Self::NoRoom | Self::ReadOnly | Self::Process)

@@ -1,11 +1,12 @@
 //! Makes logs durable: group commit, one thread per log directory.
 //!
-//! The thread takes every log that asked since the last round, syncs each distinct file once, tells each log, and
-//! looks again. There is no timer: the longer a round takes, the more appends the next one covers.
+//! In each round, the thread takes all logs that requested a flush since the last round, syncs each distinct
+//! file once, and notifies the logs. There is no timer: the longer a round takes, the more appends the next
+//! one covers.
 //!
-//! The files of a round are synced at the same time (`sync_pool.rs`): they share the commits of the file system's journal.
-//! What is only a little at the ends of logs goes into one file instead (`journal.rs`). A second thread syncs their
-//! own files afterwards, one log after the other (`settler.rs`): nobody waits for it.
+//! The files of a round are synced concurrently (`sync_pool.rs`), so that they share commits of the file
+//! system's journal. Small unflushed tails are instead copied into a single file (`journal.rs`). A second
+//! thread later syncs those logs' own files in the background, one log at a time (`settler.rs`).
 //!
 //! A failed sync is never repeated. The kernel reports it once and drops what it could not write, so a second one
 //! would succeed and mean nothing: the log directory is offline for as long as the process lives.
@@ -34,16 +35,16 @@ use crate::wakeups;
 use settler::Settling;
 use sync_pool::SyncPool;
 
-/// What must be synced to make a log durable up to `up_to`. Holds no lock of the log.
+/// The files and directories to sync to make a log durable up to `up_to`. Holds no lock on the log.
 #[derive(Clone, Debug)]
 pub struct FlushHandle {
     /// Files with unsynced bytes below `up_to`.
     pub files: Vec<Arc<dyn File>>,
     /// Directories with unsynced entries for such files.
     pub dirs: Vec<PathBuf>,
-    /// All that is not durable, if it can as well be copied into the journal.
+    /// All non-durable data of the log, if copying it into the journal can replace syncing the files.
     pub tail: Option<Tail>,
-    /// Exclusive.
+    /// Exclusive end offset of the flush.
     pub up_to: Offset,
 }
 
@@ -55,32 +56,33 @@ impl FlushHandle {
 
 /// A log, as the flusher sees it. Called on the flusher's thread, with none of its locks held.
 pub trait FlushTarget: Send + Sync {
-    /// What is to be synced now.
+    /// Returns the files and directories that need a sync now.
     fn flush_handle(&self) -> FlushHandle;
-    /// Everything below `up_to` is durable in the log's own files.
+    /// Reports that all records below `up_to` are durable in the log's own files.
     fn flushed(&self, up_to: Offset);
-    /// After `flushed`, if the journal had no room for a tail: may make the next such flushes shorter, and wait for the disk.
+    /// Called after `flushed` if the journal had no room for the log's tail. May prepare file space to speed
+    /// up later flushes, and may block on disk I/O.
     fn prepare_space(&self) {}
-    /// Everything below `up_to` is durable: the tail is in the journal.
+    /// Reports that all records below `up_to` are durable because the tail is in the journal.
     fn journaled(&self, up_to: Offset);
     /// Called after `journaled` with the length of the tail, once every log of the round was notified. May wait for the disk.
     fn begin_write_back(&self, _tail_len: usize) {}
-    /// As `flush_handle`, for a sync that nobody waits for; one of each may be under way.
+    /// Like `flush_handle`, but for a background sync. One sync of each kind may be in progress at a time.
     fn settling_handle(&self) -> FlushHandle;
-    /// Everything below `up_to` of a `settling_handle` is durable in the log's own files.
+    /// Reports that all records below the `up_to` of a `settling_handle` are durable in the log's own files.
     fn settled(&self, up_to: Offset);
-    /// The log directory is offline; nothing of this log will become durable any more.
+    /// Reports that the log directory is offline, so no more of this log will become durable.
     fn failed(&self, error: &io::Error);
 }
 
-/// Logs that are flushed together, for who flushes by hand (see [`Fs::flushes_by_hand`]).
+/// One group commit, for callers that drive flushes manually (see [`Fs::flushes_by_hand`]).
 pub struct FlushRound {
     shared: Arc<Shared>,
     handles: Handles,
     synced: io::Result<Written>,
 }
 
-/// The logs of a round, and what is to be synced of each.
+/// The logs of a round, each with its flush handle.
 type Handles = Vec<(Arc<dyn FlushTarget>, FlushHandle)>;
 
 /// The flusher of one log directory. Its thread starts with the first request and ends when it is dropped, after
@@ -103,11 +105,11 @@ struct Shared {
     settling: Settling,
 }
 
-/// Never longer than the directory has logs: a target is in it once.
+/// Logs that wait for a flush. Each is queued at most once, so the number of logs bounds the queue.
 #[derive(Default)]
 struct Queue {
     targets: VecDeque<Arc<dyn FlushTarget>>,
-    /// The addresses of `targets`, which live as long as they are queued.
+    /// The addresses of `targets`, which stay valid while they are queued.
     queued: HashSet<usize>,
     stopping: bool,
 }
@@ -130,8 +132,8 @@ impl Flusher {
         Self { shared: Arc::new(shared), thread: Mutex::new(None) }
     }
 
-    /// Asks that everything written to `target` so far be made durable. Does not wait and calls nothing back
-    /// itself; a target that waits already is not queued again.
+    /// Requests a flush of everything written to `target` so far. Does not block or invoke callbacks itself.
+    /// A target that is already queued is not queued again.
     pub fn request(&self, target: Arc<dyn FlushTarget>) {
         let address = address_of(&target);
         let mut queue = self.shared.queue.lock();
@@ -148,7 +150,7 @@ impl Flusher {
         self.start();
     }
 
-    /// Takes the logs that wait, and asks them what is to be synced. `None` if there are none.
+    /// Dequeues the waiting logs and collects their flush handles. Returns `None` if no log is waiting.
     #[must_use]
     pub fn begin_round(&self) -> Option<FlushRound> {
         self.shared.settle_by_hand();
@@ -157,18 +159,18 @@ impl Flusher {
         (!round.handles.is_empty()).then_some(round)
     }
 
-    /// Asks that the target's own files be synced some time soon. For what is durable in the journal, and for what nobody
-    /// waits for.
+    /// Requests a background sync of the target's own files. Use it for data that is already durable in the
+    /// journal, or that no request waits for.
     pub fn request_sync(&self, target: Arc<dyn FlushTarget>) {
         self.shared.settle(vec![target]);
     }
 
-    /// Nothing of an earlier run is in the journal any more.
+    /// Starts using the journal. It must no longer hold data from an earlier process.
     pub(crate) fn begin_journal(&self) {
         self.shared.journal.lock().begin();
     }
 
-    /// Whether a sync has failed, or `take_offline` was called.
+    /// Returns whether a sync has failed or `take_offline` was called.
     #[must_use]
     pub fn is_offline(&self) -> bool {
         self.shared.offline.load(Ordering::Acquire)
@@ -184,13 +186,13 @@ impl Flusher {
         &self.shared.dir
     }
 
-    /// Rounds so far.
+    /// Returns the number of completed flush rounds.
     #[must_use]
     pub fn rounds(&self) -> u64 {
         self.shared.rounds.load(Ordering::Relaxed)
     }
 
-    /// Files synced so far.
+    /// Returns the number of file syncs so far.
     #[must_use]
     pub fn files_synced(&self) -> u64 {
         self.shared.files_synced.load(Ordering::Relaxed)
@@ -211,7 +213,8 @@ impl Flusher {
         }
     }
 
-    /// Sees to it that what was asked for is flushed, if there could be no thread for it then. To be called now and then.
+    /// Starts the flush thread if requests are queued and an earlier attempt to spawn it failed. Call this
+    /// periodically.
     pub(crate) fn resume(&self) {
         if !self.shared.fs.flushes_by_hand() && !self.shared.queue.lock().targets.is_empty() {
             self.start();
@@ -226,19 +229,19 @@ impl Drop for Flusher {
         let threads = self.thread.lock().take().into_iter().chain(self.shared.settling.stop());
         // A target may own the flusher and be dropped by one of its threads.
         for thread in threads.filter(|thread| thread.thread().id() != thread::current().id()) {
-            // Its result says nothing: it catches panics itself.
+            // The result can be ignored: the thread catches its own panics.
             drop(thread.join());
         }
     }
 }
 
 impl FlushRound {
-    /// As the thread does it, without telling anybody yet.
+    /// Syncs the files as the flush thread would, without notifying the logs yet.
     pub fn sync(&mut self) {
         self.synced = self.shared.sync(&self.handles);
     }
 
-    /// Tells the logs.
+    /// Notifies the logs of the result.
     pub fn end(self) {
         self.shared.report(&self.handles, self.synced);
     }
@@ -268,7 +271,7 @@ impl Shared {
         }
     }
 
-    /// Waits for work; `None` when there is none and the flusher is dropped.
+    /// Waits for requests. Returns `None` once the flusher is dropped and the queue is empty.
     fn next_round(&self) -> Option<Vec<Arc<dyn FlushTarget>>> {
         let mut queue = self.queue.lock();
         while queue.targets.is_empty() {
@@ -300,7 +303,7 @@ impl Shared {
         self.report(&handles, synced.map(|()| written));
     }
 
-    /// Tells the logs what became of a round.
+    /// Notifies the logs of the result of a round.
     fn report(self: &Arc<Self>, handles: &Handles, synced: io::Result<Written>) {
         let written = match synced {
             Ok(written) => written,
@@ -312,7 +315,7 @@ impl Shared {
         self.rounds.fetch_add(1, Ordering::Relaxed);
         let journaled = || written.journaled.iter().filter_map(|index| handles.get(*index));
         wakeups::together(|| journaled().for_each(|(target, handle)| target.journaled(handle.up_to)));
-        // These may wait for the disk.
+        // The following callbacks may block on disk I/O.
         let own = || written.not_journaled(handles);
         own().for_each(|(target, handle)| target.flushed(handle.up_to));
         let refused = own().filter(|(_, handle)| handle.tail.as_ref().is_some_and(Tail::is_little));
@@ -355,7 +358,7 @@ impl Shared {
 
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {
         match self.fs.sync_dir(dir) {
-            // The log was deleted since, and its directory has another name: nobody waits for it.
+            // The log has been deleted and its directory renamed, so nothing waits for this sync.
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             synced => synced,
         }
@@ -370,7 +373,7 @@ impl Shared {
         }
     }
 
-    /// Tells each target, whatever the others do.
+    /// Reports the failure to every target, even if one of them panics.
     fn fail(&self, targets: Vec<Arc<dyn FlushTarget>>, error: &io::Error) {
         for target in targets {
             if catch_unwind(AssertUnwindSafe(|| target.failed(error))).is_err() {

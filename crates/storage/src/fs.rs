@@ -1,12 +1,12 @@
-//! The file system as storage sees it: positioned writes and reads, and every way to make them durable.
+//! The file system interface of storage: positioned reads and writes, and the calls that make them durable.
 //!
-//! A trait, because tests replace it by a disk that forgets (`sim_fs`). What the trait says of durability is what
-//! POSIX promises and no more: written bytes are durable after `sync_data` of the file, directory entries (new,
-//! renamed, removed names) after `sync_dir` of their directory.
+//! It is a trait so that tests can substitute a disk that loses unsynced data (`sim_fs`). The trait
+//! guarantees only the durability that POSIX does: written bytes are durable after `sync_data` on the file,
+//! and directory entries (created, renamed or removed) after `sync_dir` on their directory.
 //!
 //! Segments and indexes are read through memory maps: see [`File::view`] and [`mapped_reads`].
 //!
-//! Threads that serve connections are let in for what does not wait for the disk alone, see [`serving`].
+//! Threads that serve connections may only make calls that do not block on the disk; see [`serving`].
 
 mod file_cache;
 pub(crate) mod in_memory;
@@ -34,13 +34,13 @@ pub use file_cache::{FileCache, FileSlot};
 pub use map_cache::MapCache;
 pub use real_fs::{FlushObserver, RealFs};
 
-/// At a time.
+/// Chunk size for copying between files.
 const COPIED_BYTES: usize = 1 << 20;
 
-/// Of the pages of memory, and of the blocks of disks at most: see [`File::bypass_page_cache`].
+/// The size of a memory page, and an upper bound on the disk block size. See [`File::bypass_page_cache`].
 pub(crate) const BLOCK_BYTES: usize = 4096;
 
-/// To be written from, also past the page cache.
+/// A buffer of zeros, aligned so that it can be written with direct I/O.
 #[repr(align(4096))]
 pub(crate) struct Zeros(pub(crate) [u8; 64 << 10]);
 pub(crate) static ZEROS: Zeros = Zeros([0; _]);
@@ -72,49 +72,49 @@ pub enum Viewed {
 /// Files and directories by path.
 pub trait Fs: Send + Sync + Debug {
     /// # Errors
-    /// As the system says; `NotFound` and `AlreadyExists` are told apart.
+    /// The OS error. Callers can distinguish `NotFound` and `AlreadyExists`.
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>>;
-    /// The names in a directory, in no order, without `.` and `..`.
+    /// Lists the names in a directory in arbitrary order, without `.` and `..`.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>>;
     /// # Errors
-    /// As the system says; an existing directory is none.
+    /// The OS error. An existing directory is not an error.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
     /// # Errors
-    /// As the system says. An open file stays readable.
+    /// The OS error. An open file stays readable after it is removed.
     fn remove_file(&self, path: &Path) -> io::Result<()>;
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn remove_dir_all(&self, path: &Path) -> io::Result<()>;
-    /// Replaces `to` if it exists, in one step.
+    /// Renames atomically, replacing `to` if it exists.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
-    /// Gives each of two files or directories the name of the other, in one step.
+    /// Atomically swaps the names of two files or directories.
     ///
     /// # Errors
-    /// As the system says; `Unsupported` or `InvalidInput` where the file system cannot do that.
+    /// The OS error; `Unsupported` or `InvalidInput` if the file system does not support the operation.
     fn exchange(&self, _one: &Path, _other: &Path) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
     }
-    /// Makes the entries of a directory durable, though not what is in the files.
+    /// Makes the entries of a directory durable, but not the contents of its files.
     ///
     /// # Errors
-    /// Nothing is known of the entries then; the call must not be repeated.
+    /// After a failure the state of the entries is unknown, and the call must not be retried.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
     fn exists(&self, path: &Path) -> bool;
-    /// How long a file is, without opening it.
+    /// Returns the length of a file without opening it.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn file_len(&self, path: &Path) -> io::Result<u64>;
-    /// When a file was written last.
+    /// Returns a file's modification time.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn modified(&self, path: &Path) -> io::Result<Millis>;
     /// Returns a value that a file keeps across renames and reboots, and that its copies do not share. `None` if the file is missing
     /// or there is no such value.
@@ -124,102 +124,106 @@ pub trait Fs: Send + Sync + Debug {
     /// Runs a round of flushes. For whoever wants to know how long that takes: storage reads no clock.
     ///
     /// # Errors
-    /// Those of `flush`, which is run once.
+    /// The error of `flush`, which is called once.
     fn observe_flush(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()> {
         flush()
     }
-    /// Whether flushes are carried out by whoever calls [`crate::flush::Flusher::begin_round`], and not by a thread: a
-    /// simulation has one thread, and decides itself what comes between the parts of a flush.
+    /// Returns whether flushes are driven by calls to [`crate::flush::Flusher::begin_round`] instead of a
+    /// thread. A simulation is single-threaded and controls which events interleave with the steps of a
+    /// flush.
     fn flushes_by_hand(&self) -> bool {
         false
     }
-    /// The files that are kept open.
+    /// Returns the cache of open files.
     fn file_cache(&self) -> &FileCache;
-    /// Whether records may be written now. To be asked before each append.
+    /// Checks whether records may be written now. Call this before each append.
     ///
     /// # Errors
-    /// The disk is full or read-only: what there is room for is kept for what makes room.
+    /// The disk is full or read-only. Any remaining space is reserved for operations that free space.
     fn check_takes_records(&self) -> io::Result<()> {
         Ok(())
     }
-    /// How much room a log directory is to keep for a time when there is none; 0: nothing.
+    /// Returns how many bytes a log directory reserves for use when the disk is full, or 0 for none.
     fn reserve_bytes(&self) -> u64 {
         0
     }
 }
 
-/// An open file. Closed when the last reference goes.
+/// An open file. It is closed when the last reference is dropped.
 pub trait File: Send + Sync + Debug {
-    /// Writes all parts, one behind the other, from `at`, extending the file if need be.
+    /// Writes all parts contiguously, starting at `at`, and extends the file if necessary.
     ///
     /// # Errors
     /// Some of the bytes may have been written.
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()>;
-    /// Fills `buffer` from `at` as far as the file reaches; returns how many bytes that are.
+    /// Fills `buffer` from `at`, stopping at the end of the file. Returns the number of bytes read.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize>;
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn len(&self) -> io::Result<u64>;
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
     }
-    /// Cuts the file or extends it by zeros. Unmaps it first.
+    /// Truncates the file or extends it with zeros. Unmaps it first.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     fn set_len(&self, len: u64) -> io::Result<()>;
-    /// Writes zeros from `from` to `to`, so that a later write there changes no metadata and its sync is short.
+    /// Writes zeros from `from` to `to`, so that later writes to that range change no metadata and sync
+    /// quickly.
     ///
     /// # Errors
-    /// As the system says, a full disk above all.
+    /// The OS error, most often a full disk.
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()>;
-    /// Takes up room from `from` to `to`, whatever is in it, extending the file.
+    /// Allocates disk space from `from` to `to`, extending the file. The contents are unspecified.
     ///
     /// # Errors
-    /// As the system says; a part may have been taken.
+    /// The OS error. Part of the range may have been allocated.
     fn allocate(&self, from: u64, to: u64) -> io::Result<()> {
         self.allocate_zeroed(from, to)
     }
     /// Makes everything written, and the length, durable.
     ///
     /// # Errors
-    /// What was written may be lost for good, and a second call would not tell: it must not be repeated.
+    /// Written data may be permanently lost. A second call would not report that, so it must not be retried.
     fn sync_data(&self) -> io::Result<()>;
-    /// Has the system begin to write what lies between `from` and `to` to the disk, so that a later `sync_data` is shorter. Does
-    /// not wait, and promises nothing.
+    /// Starts write-back of the range from `from` to `to`, so that a later `sync_data` is faster. Does not
+    /// wait for completion and guarantees nothing.
     fn begin_write_back(&self, _from: u64, _to: u64) {}
-    /// Has writes go straight to the disk from now on, where the system can, and for as long as they are whole blocks of 4 KiB, in the file and
-    /// in memory. They wait for the disk then, and are durable after `sync_data`, as ever. For a file that is not read.
+    /// Switches to direct I/O where it is supported, for as long as writes are whole 4 KiB blocks, aligned
+    /// both in the file and in memory. Such writes block on the disk, and still need `sync_data` to be
+    /// durable. Meant for a file that is not read.
     fn bypass_page_cache(&self) {}
-    /// Bytes of the pieces in which the page cache is best filled, if it takes larger ones than pages: a power of two, 64 KiB at most.
+    /// Returns the best write size for filling the page cache, if it uses large folios for this file: a power
+    /// of two of at most 64 KiB.
     fn large_page_bytes(&self) -> Option<u64> {
         None
     }
-    /// Has the system remember that it knows this file, for as long as it keeps the file in memory: no longer than the
-    /// file system is mounted. What was written until a process died is there as long as the system remembers. A
-    /// failed sync makes it forget. Where the system cannot remember, it never does.
+    /// Sets a marker on the file's in-memory inode. The marker lasts until the kernel evicts the inode, and
+    /// never survives an unmount. While it is present, everything written to the file is intact, even if the
+    /// writing process died. A failed sync clears it. Without OS support, it is never set.
     fn keep_in_mind(&self);
-    /// Whether `keep_in_mind` was called, by whatever process, and the system has not forgotten.
+    /// Returns whether the marker of `keep_in_mind`, set by any process, is still present.
     fn is_in_mind(&self) -> bool;
-    /// For `sendfile`; `None` in the double.
+    /// Returns the file descriptor for `sendfile`, or `None` in the test double.
     fn as_fd(&self) -> Option<BorrowedFd<'_>>;
-    /// All of it, if it is in memory and is no file of the system's.
+    /// Returns the whole contents if this is an in-memory buffer rather than an OS file.
     fn bytes(&self) -> Option<&Bytes> {
         None
     }
-    /// Whether reading from `from` to `to` would not wait for the disk, as far as the system tells.
+    /// Returns whether the range from `from` to `to` is in the page cache, as far as the OS reports it.
     fn is_cached(&self, from: u64, to: u64) -> bool;
     /// Passes `len` bytes at `at` to `visit` straight from a memory map, if they are in the page cache. Never waits for the
     /// disk. `set_len` waits for `visit`, so it must not block, and it must read the bytes on the calling thread.
     fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed;
 }
 
-/// Copies the bytes of `source` from `from` to `to` to the place `at` in `copy`, which may be the same file.
+/// Copies the range from `from` to `to` of `source` to position `at` in `copy`, which may be the same file.
 ///
 /// # Errors
 /// A part may have been copied. `UnexpectedEof` if `source` ends before `to`.
@@ -242,7 +246,7 @@ pub(crate) fn copy_range(
 /// Fills `buffer` from `at`.
 ///
 /// # Errors
-/// `UnexpectedEof` if the file ends before.
+/// `UnexpectedEof` if the file ends before the buffer is full.
 pub fn read_exact_at(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<()> {
     match file.read_at(buffer, at)? {
         read if read == buffer.len() => Ok(()),

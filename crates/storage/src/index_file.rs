@@ -1,8 +1,8 @@
-//! Entries of one size in ascending order: what offset index and time index have in common.
+//! A file of fixed-size entries in ascending order, shared by the offset index and the time index.
 //!
-//! New entries wait in memory and go to the file many at a time, so that an append writes to one file only. All are
-//! in the file once the segment is sealed. The log can always be scanned to make them anew, so no entry is worth a
-//! sync of its own.
+//! New entries are buffered in memory and written in bulk, so that an append writes to only one file. Sealing
+//! the segment writes all of them. An index can always be rebuilt by scanning the log, so entries are never
+//! synced individually.
 
 use std::io::{self, IoSlice};
 use std::marker::PhantomData;
@@ -16,19 +16,19 @@ use crate::fs::serving::read_elsewhere;
 use crate::fs::{File, FileSlot};
 use crate::log::place::Place;
 
-/// So many entries wait in memory at most.
+/// Maximum number of buffered entries.
 const TAIL_ENTRIES_MAX: usize = 512;
-/// So many entries are read at once when one is looked for.
+/// Number of entries read at a time during a search.
 const BLOCK_ENTRIES: u32 = 256;
-/// `stored` before the file was looked at.
+/// The value of `stored` until the file's length has been read.
 const UNKNOWN: u32 = u32::MAX;
 
-/// An entry as it is in the file.
+/// An entry in its on-disk format.
 pub(crate) trait Entry: Copy {
     const BYTES: usize;
     const SUFFIX: &'static str;
     fn encode(self, into: &mut Vec<u8>);
-    /// From `BYTES` bytes.
+    /// Decodes an entry from `BYTES` bytes.
     fn decode(bytes: &[u8]) -> Option<Self>;
 }
 
@@ -38,22 +38,22 @@ pub(crate) struct IndexFile<E> {
     place: Arc<Place>,
     base_offset: Offset,
     slot: FileSlot,
-    /// Entries in the file; all others are in `tail`.
+    /// Number of entries in the file. The rest are in `tail`.
     stored: AtomicU32,
-    /// Encoded, since they are written as they are.
+    /// Buffered entries, already encoded for writing.
     tail: Vec<u8>,
-    /// Where the last search in the file ended; only a guess where the next one begins.
+    /// Result of the last search in the file, used as a starting guess for the next one.
     last_found: AtomicU32,
     entry: PhantomData<E>,
 }
 
 impl<E: Entry> IndexFile<E> {
-    /// The index of a new segment. A file that is there is of no use.
+    /// Creates the index of a new segment, ignoring the contents of any existing file.
     pub(crate) fn new(place: Arc<Place>, base_offset: Offset) -> Self {
         Self::with(place, base_offset, 0)
     }
 
-    /// The index of a segment that exists; looked at when it is used first.
+    /// Opens the index of an existing segment. The file is not accessed until first use.
     pub(crate) fn existing(place: Arc<Place>, base_offset: Offset) -> Self {
         Self::with(place, base_offset, UNKNOWN)
     }
@@ -112,15 +112,16 @@ impl<E: Entry> IndexFile<E> {
         inspect(&*file, u64::from(from) * E::BYTES as u64, (to - from) as usize * E::BYTES, look)
     }
 
-    /// The last entry that is `below`, which holds for the first entries and none behind them; its number too.
+    /// Returns the last entry that satisfies `below`, with its index. `below` must hold for a prefix of the
+    /// entries and for no others.
     ///
-    /// Readers go through a log step by step, so one read around where the last search ended mostly finds it.
+    /// Readers mostly advance sequentially, so one read near the previous result usually finds the entry.
     pub(crate) fn last_below(&self, below: impl Fn(&E) -> bool) -> io::Result<Option<(u32, E)>> {
         let stored = self.stored()?;
         if let Some((in_tail, entry)) = last_below_in::<E>(&self.tail, &below) {
             return Ok(Some((stored + in_tail, entry)));
         }
-        // Entry `low` is below unless it is the first one; none is from `high` on.
+        // Invariant: entry `low` satisfies `below` unless it is the first, and no entry from `high` on does.
         let (mut low, mut high) = (0, stored);
         let from = self.last_found.load(Ordering::Relaxed).saturating_sub(BLOCK_ENTRIES / 8);
         let from = from.min(stored.saturating_sub(BLOCK_ENTRIES));
@@ -141,7 +142,7 @@ impl<E: Entry> IndexFile<E> {
         self.last_below_between(low, high, &below)
     }
 
-    /// The same among some of the entries in the file, at most [`BLOCK_ENTRIES`].
+    /// Like `last_below`, within the file's entries `from..to`, which number at most [`BLOCK_ENTRIES`].
     fn last_below_between(
         &self,
         from: u32,
@@ -159,17 +160,17 @@ impl<E: Entry> IndexFile<E> {
         Ok(found)
     }
 
-    /// Adds an entry behind all others. Written later.
+    /// Appends an entry to the buffer.
     pub(crate) fn push(&mut self, entry: E) {
         entry.encode(&mut self.tail);
     }
 
-    /// Whether it is time for `write_out`.
+    /// Returns whether the buffer is full and `write_out` is due.
     pub(crate) fn is_tail_long(&self) -> bool {
         self.tail.len() >= TAIL_ENTRIES_MAX * E::BYTES
     }
 
-    /// Writes what waits. Not durable when it returns.
+    /// Writes the buffered entries, without syncing.
     pub(crate) fn write_out(&mut self) -> io::Result<Arc<dyn File>> {
         let stored = self.stored()?;
         let file = self.place.create(&self.slot, self.base_offset, E::SUFFIX)?;
@@ -181,7 +182,7 @@ impl<E: Entry> IndexFile<E> {
         Ok(file)
     }
 
-    /// Writes everything, cuts off what is behind, and lets the memory go. Not durable when it returns.
+    /// Writes the buffered entries, trims the file to its entries, and frees the buffer. Does not sync.
     pub(crate) fn seal(&mut self) -> io::Result<Arc<dyn File>> {
         let file = self.write_out()?;
         let bytes = u64::from(self.stored()?) * E::BYTES as u64;
@@ -206,7 +207,7 @@ impl<E: Entry> IndexFile<E> {
         Ok(())
     }
 
-    /// All entries in the file, if it holds whole entries and nothing else.
+    /// Reads all entries in the file. Fails unless it consists of whole entries only.
     pub(crate) fn load(&self) -> io::Result<Vec<E>> {
         let file = self.place.open(&self.slot, self.base_offset, E::SUFFIX)?;
         let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
@@ -225,7 +226,7 @@ impl<E: Entry> IndexFile<E> {
     }
 }
 
-/// The last of the encoded entries that is `below`, and its number.
+/// Returns the last of the encoded entries that satisfies `below`, with its index.
 fn last_below_in<E: Entry>(entries: &[u8], below: &impl Fn(&E) -> bool) -> Option<(u32, E)> {
     let entry = |index: usize| entries.get(index * E::BYTES..(index + 1) * E::BYTES).and_then(E::decode);
     let (mut low, mut high) = (0, entries.len() / E::BYTES);
@@ -278,7 +279,7 @@ mod tests {
             index.write_out().unwrap();
             (stored..stored + in_tail).for_each(|i| index.push(Number(u64::from(i) * 10)));
             let len = u64::from(stored + in_tail);
-            // Ever larger steps, which wrap around.
+            // Search with growing steps that wrap around.
             let mut bound = 0;
             for step in 0..2_000 {
                 bound = (bound + step) % (len * 10 + 10);

@@ -1,9 +1,9 @@
-//! The journal of a log directory: the little that logs wrote since the last round, made durable by one sync.
+//! The flush journal of a log directory, which makes small appends to many logs durable with one sync.
 //!
-//! A sync of a hundred files takes a hundred times as long as one of a single file, however little was written to each, and one of a
-//! file that grows twice as long as one of a file that does not.
-//! So a round of flushes copies what small appends left at the ends of logs into one file, and syncs that. The
-//! logs' own files are synced later, a few at a time. After a crash the copies are appended to the logs that lack them
+//! Syncing a hundred files takes a hundred times as long as syncing one, however little was written to each,
+//! and syncing a growing file takes twice as long as syncing one of fixed length. A flush round therefore
+//! copies the small unflushed tails of logs into one file and syncs only that. The logs' own files are synced
+//! ("settled") later, a few at a time. After a crash, the copies are appended to the logs that lack them
 //! (`left.rs`, `Log::append_journaled`).
 //!
 //! ```text
@@ -15,7 +15,8 @@
 //!       a frame each round       its logs are synced
 //! ```
 //!
-//! While the other file is not settled this one grows. At its limit, and before what an earlier run left is settled, rounds sync the logs themselves.
+//! The current file keeps growing until the other one is settled. Rounds fall back to syncing the logs
+//! directly when it reaches its limit, and until the journal of the previous process is settled.
 
 mod blocks;
 mod frame;
@@ -37,7 +38,8 @@ use frame::FrameWriter;
 pub(crate) use frame::JournaledTail;
 pub(crate) use left::{LeftBehind, load, remove};
 
-/// Kafka takes no notice of files that it does not know in a log directory. Not `-0`: so end the names of partitions.
+/// Kafka ignores unknown files in a log directory. The names avoid the suffix `-0`, which would look like a
+/// partition.
 const FILE_NAMES: [&str; 2] = [".flush-journal.0", ".flush-journal.1"];
 const FILE_BYTES_MAX: u64 = if cfg!(test) { 16 << 10 } else { 64 << 20 };
 /// Rounds wait while a file grows, so it grows only as needed. Switching files costs one sync per log, so a file takes this much, and more
@@ -63,18 +65,18 @@ const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
 const FRAME_BYTES_MAX: usize = if cfg!(test) { 8 << 10 } else { 8 << 20 };
 const _: () = assert!(FRAME_BYTES_MAX as u64 <= FILE_BYTES_MAX / 2);
 
-/// Whole batches at the end of a log, all that is not durable of it.
+/// The non-durable end of a log, as whole batches.
 #[derive(Clone, Debug)]
 pub struct Tail {
     pub partition: TopicPartition,
     pub topic_id: Uuid,
-    /// Everything before is durable.
+    /// First offset of the tail. All earlier records are durable.
     pub from: Offset,
     pub file: Arc<dyn File>,
-    /// In the file.
+    /// Position of the tail in `file`.
     pub position: u64,
     pub len: usize,
-    /// Bytes of the last batch.
+    /// Size of the last batch in bytes.
     pub last_batch_len: usize,
 }
 
@@ -92,46 +94,46 @@ impl Tail {
     }
 }
 
-/// The two files of a log directory. Used by its flusher alone.
+/// The two journal files of a log directory. Used only by its flusher.
 pub(crate) struct Journal {
     fs: Arc<dyn Fs>,
     dir: PathBuf,
     files: [JournalFile; 2],
     current: usize,
-    /// That of the current file's frames: one more each time that a file is begun.
+    /// Generation of the current file's frames. Incremented on each switch of files.
     generation: u64,
-    /// Of the next frame.
+    /// Number of the next frame.
     number: u32,
     writer: BlockWriter,
-    /// Logs with something in the current file, and their addresses.
+    /// Logs with data in the current file. `known` holds their addresses.
     members: Vec<Weak<dyn FlushTarget>>,
     known: HashSet<usize>,
-    /// Logs with something in the other file that were not synced since.
+    /// Logs with data in the other file that have not been synced since.
     settling: HashSet<usize>,
-    /// Nothing of an earlier run is left.
+    /// The journal holds no data from an earlier process, so it may be written.
     is_ready: bool,
 }
 
 #[derive(Default)]
 struct JournalFile {
     file: Option<Arc<dyn File>>,
-    /// Up to here writes do not change its length.
+    /// The preallocated length: writes up to here do not grow the file.
     prepared: u64,
 }
 
-/// What became of a round.
+/// The result of writing one round to the journal.
 #[derive(Default)]
 pub(crate) struct Written {
-    /// To be synced; then the tails of `journaled` are durable.
+    /// The journal file to sync. After that, the tails of `journaled` are durable.
     pub(crate) file: Option<Arc<dyn File>>,
-    /// Numbers of the targets.
+    /// Indexes of the targets whose tails were journaled.
     pub(crate) journaled: BTreeSet<usize>,
-    /// Logs to be synced some time soon, so that their file can be written to again.
+    /// Logs to sync in the background, so that the journal file that holds their data can be reused.
     pub(crate) to_settle: Vec<Arc<dyn FlushTarget>>,
 }
 
 impl Written {
-    /// Those of a round's `targets` whose own files are synced.
+    /// Returns the `targets` of the round that were not journaled and must sync their own files.
     pub(crate) fn not_journaled<'a, T>(&self, targets: &'a [T]) -> impl Iterator<Item = &'a T> {
         let own = targets.iter().enumerate().filter(|(index, _)| !self.journaled.contains(index));
         own.map(|(_, target)| target)
@@ -155,15 +157,15 @@ impl Journal {
         }
     }
 
-    /// What an earlier run left is gone: the journal may be written.
+    /// Enables the journal, once it holds no data from an earlier process.
     pub(crate) fn begin(&mut self) {
         self.is_ready = true;
     }
 
-    /// Writes the tails of those targets that are served better so.
+    /// Writes the tails of the targets for which journaling is cheaper than a sync.
     ///
     /// # Errors
-    /// The disk is broken: as after a failed sync, nothing is known of what the block had before.
+    /// The disk has failed. As after a failed sync, the earlier contents of the block are then unknown.
     pub(crate) fn write(&mut self, targets: &[(Arc<dyn FlushTarget>, FlushHandle)]) -> io::Result<Written> {
         let mut written = Written::default();
         if !self.is_ready {
@@ -212,13 +214,14 @@ impl Journal {
         Ok(written)
     }
 
-    /// That of what is written now.
+    /// Returns the generation that is currently being written.
     pub(crate) fn generation(&self) -> u64 {
         self.generation
     }
 
-    /// The log's own files are synced up to where it ended in `generation`. If that was before this file was begun, the last
-    /// of what the other one has of it may be missing: it is settled once more.
+    /// Records that the log's own files are synced up to the end it had during `generation`. If that precedes
+    /// the current file, the sync may have missed the log's last data in the other file, so the log must be
+    /// settled again.
     pub(crate) fn synced(&mut self, target: &Arc<dyn FlushTarget>, generation: u64) {
         if generation == self.generation {
             self.settling.remove(&address_of(target));
@@ -227,7 +230,7 @@ impl Journal {
 
     /// Returns the size beyond which the journal switches to the other file, as soon as that is settled.
     fn full_at(&self) -> u64 {
-        // A file that was left without a frame would still have those of two generations before.
+        // A file that is abandoned without a new frame would still hold the frames of two generations ago.
         if self.writer.position() == 0 {
             return FILE_BYTES_MAX;
         }
@@ -249,7 +252,7 @@ impl Journal {
         Ok(file)
     }
 
-    /// The current file, ready to be written to up to `end`.
+    /// Returns the current file, preallocated up to `end`.
     fn prepare(&mut self, end: u64) -> io::Result<Arc<dyn File>> {
         let (place, name) = (&mut self.files[self.current], FILE_NAMES[self.current]);
         let file = match &place.file {
@@ -269,12 +272,13 @@ impl Journal {
         Ok(file)
     }
 
-    /// Goes on with the other file, if that is settled. Gives the logs that this one needs synced.
+    /// Switches to the other file if it is settled. Returns the logs to sync before the previous file can be
+    /// reused.
     fn turn(&mut self) -> Option<Vec<Arc<dyn FlushTarget>>> {
         if !self.settling.is_empty() {
             return None;
         }
-        // A log that is gone needs nothing.
+        // A log that was dropped needs no sync.
         let members: Vec<_> = self.members.drain(..).filter_map(|member| member.upgrade()).collect();
         self.known.clear();
         self.settling = members.iter().map(address_of).collect();

@@ -1,6 +1,6 @@
 //! The log on disk: segments, indexes, checkpoints, flushing and recovery, in Kafka's own file formats. Synchronous.
 //!
-//! Knows no roles, no cluster and no socket.
+//! This crate knows nothing of roles, clusters or sockets.
 
 pub mod checkpoint;
 pub mod cleaner;

@@ -8,11 +8,11 @@
 //!        └ the first record on this disk
 //! ```
 //!
-//! Where segments are copied to remote storage, the log as a whole begins earlier: see `tiered.rs`.
+//! With tiered storage, the log as a whole may begin earlier; see `tiered.rs`.
 //!
-//! A log that never got a record is this struct and nothing else: directory and files come with the first append.
-//! Methods that write say nothing of durability: what was written is durable when what `flush_handle` names has
-//! been synced and `mark_flushed` was called. One flush at a time may be under way.
+//! A log without records exists only in memory: its directory and files are created by the first append.
+//! Writes are not durable until the files named by `flush_handle` have been synced and `mark_flushed` has
+//! been called. Only one flush may be in progress at a time.
 
 mod ahead;
 mod append;
@@ -62,50 +62,51 @@ use tiered::Tiered;
 pub use tiered::{SegmentToCopy, TieredStart};
 pub use timestamps::{TimestampOffset, first_record_at};
 
-/// A partition's log. See the module's description.
+/// A partition's log.
 #[derive(Debug)]
 pub struct Log {
     place: Arc<Place>,
     partition: TopicPartition,
     topic_id: Uuid,
     config: LogConfig,
-    /// The first record on this disk.
+    /// Offset of the first record on local disk.
     log_start_offset: Offset,
     log_end_offset: Offset,
     recovery_point: Offset,
     durable_end: Offset,
-    /// Where the log was truncated to since the flush under way began, or has a transaction that was put into its index since:
-    /// that flush promises nothing behind it.
+    /// Upper bound on the offset that the flush in progress may report as durable. Lowered by a truncation,
+    /// or by a late transaction index entry, after the flush began.
     flush_ceiling: AtomicI64,
-    /// The same of the settling that is under way.
+    /// Like `flush_ceiling`, for the background sync in progress.
     settling_ceiling: AtomicI64,
     epochs: LeaderEpochCache,
     producers: ProducerState,
     /// `None` before the first append.
     stored: Option<Box<Stored>>,
-    /// While there are any, `durable_end` counts up to the first of them only.
+    /// Offset gaps that are not checkpointed yet. `durable_end` is capped at the first of them.
     gaps: Option<Gaps>,
-    /// Truncation or compaction failed halfway: what is in the files is not what is known here.
+    /// A truncation or compaction failed halfway, so the files no longer match the in-memory state.
     failed: bool,
     /// See [`Log::side_files_are_hints`].
     side_files_are_hints: bool,
     /// See [`Log::never_pad`].
     may_pad: bool,
-    /// Whether the checkpoints have an entry of the log. Until then a power cut could take a part of its files, and nothing would
-    /// prove that they were there; so it begins no second segment before the first is flushed. See [`Log::awaits_checkpoint`].
+    /// Whether the checkpoints have an entry for the log. Without one, a power loss could drop some of its
+    /// files with no evidence that they existed, so the log does not roll a second segment until the first is
+    /// flushed. See [`Log::awaits_checkpoint`].
     is_checkpointed: bool,
-    /// Of a log whose segments are copied to remote storage.
+    /// Tiered storage state, if segments are copied to remote storage.
     tiered: Option<Tiered>,
 }
 
-/// What is known of a log before it is opened. What is not known costs time, and never records.
+/// Checkpointed facts about a log that speed up opening it. A missing hint costs time, never records.
 #[derive(Clone, Copy, Debug)]
 pub struct OpenHint {
-    /// Everything below was durable, and there was no gap behind it.
+    /// All records below this offset were durable, and there was no offset gap after it.
     pub recovery_point: Option<Offset>,
-    /// Records below are deleted, and none behind.
+    /// Exactly the records below this offset are deleted.
     pub log_start_offset: Option<Offset>,
-    /// The log was closed by `close_clean`, and nothing has happened to it since.
+    /// The log was closed by `close_clean` and has not been modified since.
     pub clean_shutdown: bool,
 }
 
@@ -130,11 +131,12 @@ impl Log {
         Self::open_with(Place::new(fs, dir), (partition, topic_id), config, (hint, trust, Origin::Own), now)
     }
 
-    /// As `open`, when the process ended but the system did not: all that it wrote is there, durable or not, except
-    /// perhaps for a part of what it was about to write. Takes no longer for a long log than for a short one.
+    /// Like `open`, for when the process died but the machine stayed up. All its writes are then present,
+    /// durable or not, except that the last may be partial. The time taken does not depend on the length of
+    /// the log.
     ///
     /// # Errors
-    /// As `open`.
+    /// Same as `open`.
     #[expect(clippy::too_many_arguments, reason = "as `open`")]
     pub fn open_after_kill(
         fs: Arc<dyn Fs>,
@@ -149,10 +151,11 @@ impl Log {
         Self::open_with(Place::new(fs, dir), (partition, topic_id), config, (hint, trust, Origin::Own), now)
     }
 
-    /// As `open`, for the copy of a log that moves: what recovery takes out of it is not kept.
+    /// Like `open`, for the future log of a move between directories. Data that recovery removes is not
+    /// preserved.
     ///
     /// # Errors
-    /// As `open`.
+    /// Same as `open`.
     pub(crate) fn open_copy(
         (fs, dir): (Arc<dyn Fs>, PathBuf),
         id: (TopicPartition, Uuid),
@@ -227,14 +230,15 @@ impl Log {
         &self.config
     }
 
-    /// Topic id and epoch checkpoint need not survive a crash, and are not synced: whoever opens this log has all of its
-    /// batches read, with a recovery point of 0, and knows the topic.
+    /// Stops syncing the topic ID file and the epoch checkpoint. For logs whose owner knows the topic and
+    /// opens them with a recovery point of 0, which scans all batches, so these files need not survive a
+    /// crash.
     pub fn side_files_are_hints(&mut self) {
         self.side_files_are_hints = true;
     }
 
-    /// Whether the checkpoints have an entry of this log. Until they do it rolls only if all of it is flushed, or its segment can hold
-    /// no more.
+    /// Records whether the checkpoints have an entry for this log. Until they do, it rolls only if it is
+    /// fully flushed or its segment has reached the format's limits.
     pub(crate) fn set_checkpointed(&mut self, is_checkpointed: bool) {
         self.is_checkpointed = is_checkpointed;
     }
@@ -243,13 +247,14 @@ impl Log {
         self.is_checkpointed
     }
 
-    /// Holds from the next append on.
+    /// Replaces the configuration, with effect from the next append.
     pub fn update_config(&mut self, config: LogConfig) {
         self.config = config;
         self.follow_tiered_config();
     }
 
-    /// Of the first record on this disk. Where there may be earlier ones in remote storage, see [`Log::earliest_offset`].
+    /// Returns the offset of the first record on local disk. Remote storage may hold earlier ones; see
+    /// [`Log::earliest_offset`].
     #[must_use]
     pub fn log_start_offset(&self) -> Offset {
         self.log_start_offset
@@ -260,7 +265,7 @@ impl Log {
         self.log_end_offset
     }
 
-    /// Everything below is durable in the log's own files.
+    /// Returns the offset below which all records are durable in the log's own files.
     #[must_use]
     pub fn recovery_point(&self) -> Offset {
         self.recovery_point
@@ -290,7 +295,7 @@ impl Log {
         self.stored.as_ref().map_or(0, |stored| stored.segments.len())
     }
 
-    /// The epoch of the last leader that is known to have been one.
+    /// Returns the latest known leader epoch.
     #[must_use]
     pub fn latest_epoch(&self) -> Option<LeaderEpoch> {
         self.epochs.latest()
@@ -301,8 +306,8 @@ impl Log {
         self.epochs.epoch_for_offset(offset)
     }
 
-    /// The largest epoch at or below `epoch`, and the offset where it ends; (-1, -1) if `epoch` is above all known
-    /// ones.
+    /// Returns the largest epoch at or below `epoch` and its end offset, or (-1, -1) if `epoch` is above all
+    /// known epochs.
     #[must_use]
     pub fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> (LeaderEpoch, Offset) {
         self.epochs.end_offset_for(epoch, self.log_end_offset)
@@ -313,7 +318,7 @@ impl Log {
         &self.epochs
     }
 
-    /// A leader of `epoch` begins at the log's end.
+    /// Records that leader epoch `epoch` starts at the log end offset.
     pub fn assign_epoch_start(&mut self, epoch: LeaderEpoch) {
         if self.epochs.assign(epoch, self.log_end_offset)
             && let Some(stored) = &mut self.stored
@@ -322,11 +327,11 @@ impl Log {
         }
     }
 
-    /// Goes on in the place of another log of the same records: with what that one knew of producers, whose records may be
-    /// deleted, and of leaders who wrote none.
+    /// Takes over from another log with the same records. Inherits its producer state and leader epochs,
+    /// which may cover deleted records and epochs without records.
     ///
     /// # Errors
-    /// The producers' state is not on disk, but here.
+    /// The producer state could not be written to disk. It is still correct in memory.
     pub(crate) fn succeed(&mut self, before: Self) -> Result<(), StorageError> {
         self.log_start_offset = self.log_start_offset.max(before.log_start_offset).min(self.log_end_offset);
         (self.epochs, self.producers, self.tiered) = (before.epochs, before.producers, before.tiered);
@@ -340,7 +345,7 @@ impl Log {
     }
 
     /// # Panics
-    /// The offsets are out of order, which only a bug of this module brings about.
+    /// If the offsets are out of order, which indicates a bug in this module.
     pub fn check(&self) {
         let (start, point, end) = (self.log_start_offset, self.recovery_point, self.log_end_offset);
         let durable = self.durable_end;

@@ -1,15 +1,17 @@
-//! The logs of a broker, over its log directories: who owns them, which of them exist, where a new one goes.
+//! Manages a broker's logs across its log directories: directory ownership, the set of logs, and the
+//! placement of new ones.
 //!
-//! A start lists each directory once and opens no log: a log is opened, and recovered if the last stop was not a
-//! clean one, when it is asked for first, or by [`LogManager::recover`]. Recovery begins at the log's recovery
-//! point, which is its end for every log that was idle, so a crash costs what was written since the last flush.
+//! Startup lists each directory once and opens no log. A log is opened on first use or by
+//! [`LogManager::recover`], and is recovered then if the last shutdown was unclean. Recovery starts at the
+//! log's recovery point, which for an idle log is its end, so its cost depends only on the data written since
+//! the last flush.
 //!
 //! ```text
 //!            get_or_create        delete_later      finish_deletions         remove_deleted
 //! (on disk) ───────────────▶ open ─────▶ (not found) ─────▶ …-delete ───────────────────▶ gone
 //! ```
 //!
-//! `__cluster_metadata-0` lies in the same directory and is left alone: it is the controller's.
+//! `__cluster_metadata-0` lives in the same directory but belongs to the controller and is left alone.
 
 mod closed;
 mod deletions;
@@ -55,31 +57,31 @@ pub use stopped_dir::{StoppedDir, StoppedDirError};
 use undeleted::Kept;
 use unreadable::Unreadable;
 
-/// Who the directories must belong to, or are formatted for.
+/// The log directories, and the identity that they must have or are formatted with.
 #[derive(Debug)]
 pub struct LogManagerOptions<'a> {
-    /// At least one.
+    /// Must not be empty.
     pub log_dirs: Vec<PathBuf>,
-    /// The directory of the metadata log, one of `log_dirs` or another; it is locked and identified like these. `None`: it
-    /// is somebody else's concern.
+    /// The directory of the metadata log, which may be one of `log_dirs`. It is locked and identified in the
+    /// same way. `None` if it is managed elsewhere.
     pub metadata_log_dir: Option<PathBuf>,
     pub node_id: BrokerId,
-    /// `None`: whatever the directories say; a new one if they are all unformatted.
+    /// `None` uses the ID in the directories, or generates one if they are all unformatted.
     pub cluster_id: Option<String>,
-    /// Random bits for ids.
+    /// Source of randomness for IDs.
     pub random: &'a mut dyn Random,
 }
 
-/// Takes over what Apache Kafka has left in a log directory, if anything: it is called for each, when all are locked and before anything
-/// is written. An error says why it cannot, and stops the start.
+/// Takes over any data that Apache Kafka left in a log directory. Called for each directory, after all are
+/// locked and before anything is written. An error gives the reason and aborts startup.
 pub type TakeOver<'a> = dyn FnMut(&Path) -> Result<(), String> + 'a;
 
-/// A source of random bits, passed in so that tests can repeat themselves.
+/// A source of random bits, injected so that tests are reproducible.
 pub trait Random: std::fmt::Debug {
     fn next_u128(&mut self) -> u128;
 }
 
-/// Why the manager or one of its logs cannot be used.
+/// An error that makes the manager or one of its logs unusable.
 #[derive(Debug, thiserror::Error)]
 pub enum LogManagerError {
     #[error("log directory {} is held by another process (its lock file is {})", dir.display(), dir.join(LOCK_FILE).display())]
@@ -112,10 +114,10 @@ pub enum LogManagerError {
     Unreadable { reason: String },
 }
 
-/// All logs of the broker but the metadata log.
+/// All logs of the broker except the metadata log.
 ///
-/// Lock order: the state of an entry, then `deletions`, then `logs`, then a log's own lock. Nobody waits for an entry's state while
-/// holding `logs`.
+/// Lock order: an entry's state, then `deletions`, then `logs`, then a log's own lock. Never wait for an
+/// entry's state while holding `logs`.
 #[derive(Debug)]
 pub struct LogManager {
     fs: Arc<dyn Fs>,
@@ -123,64 +125,65 @@ pub struct LogManager {
     dirs: Vec<Arc<LogDir>>,
     metadata_dir: Option<Arc<LogDir>>,
     logs: Mutex<HashMap<TopicPartition, Arc<Entry>>>,
-    /// Logs that were opened and not yet asked for by `take_placed`.
+    /// Logs opened since the last call to `take_placed`.
     placed: Mutex<Vec<Placed>>,
-    /// Logs that move to another directory, and what there is of them so far.
+    /// The future logs of partitions that are moving to another directory.
     futures: Mutex<HashMap<TopicPartition, Arc<FutureLog>>>,
-    /// Where a log that does not exist yet shall lie.
+    /// The requested directories of logs that do not exist yet.
     wished: Mutex<HashMap<TopicPartition, Arc<LogDir>>>,
-    /// Logs that nobody finds any more, and whose files are still there.
+    /// Deleted logs whose directories have not been renamed yet.
     deletions: Deletions,
     /// Directories with the suffix `-delete` that still exist.
     deleted: Mutex<Vec<PathBuf>>,
-    /// Deleted topics that may come back: of these the directories stay.
+    /// Deleted topics that can still be restored, whose directories are therefore kept.
     kept: Mutex<Kept>,
     unreadable: Unreadable,
     /// Logs that are served although they have lost records.
     missing: Mutex<BTreeMap<TopicPartition, MissingRecords>>,
     /// Files with the suffix `.deleted`.
     old_files: OldFiles,
-    /// Held by who has the checkpoints know of new logs.
+    /// Serializes calls to `note_in_checkpoints`.
     noting: Mutex<()>,
-    /// Whether `flush.ms` was set for a log when `write_checkpoints` looked last.
+    /// Whether any log had `flush.ms` set during the last `write_checkpoints`.
     has_flush_times: AtomicBool,
-    /// Recoveries that have not begun need not begin any more.
+    /// Set at shutdown, so that pending recoveries are skipped.
     is_closing: AtomicBool,
 }
 
-/// Where a log lies.
+/// The log directory that holds a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Placed {
     pub partition: TopicPartition,
     pub topic_id: Uuid,
-    /// The id of its log directory; [`Uuid::LOST_DIR`] if the log cannot be opened.
+    /// The ID of the log directory, or [`Uuid::LOST_DIR`] if the log cannot be opened.
     pub dir: Uuid,
 }
 
-/// A log by its name. Opening may take its time, so it happens under the lock of this one log.
+/// A log's entry in the table. Opening can be slow, so it happens under the entry's own lock.
 #[derive(Debug)]
 struct Entry {
     dir: Arc<LogDir>,
     state: Mutex<State>,
-    /// What retention has seen of the log's files, as long as it is not open.
+    /// The result of the last retention scan of the log's files, while the log is not open.
     look: Mutex<Option<ClosedLook>>,
     redundancy: Mutex<Redundancy>,
 }
 
 #[derive(Debug)]
 enum State {
-    /// Without a directory of its own.
+    /// The log has no directory yet.
     New,
-    /// Known by the name of its directory alone.
+    /// The log's directory exists but has not been opened.
     Closed,
     Open(Arc<ManagedLog>),
-    /// Deleted or set aside: another entry may have taken its place.
+    /// The log was deleted or marked as stray. Another entry may have replaced this one.
     Gone,
 }
 
 impl LogManager {
-    /// Locks, formats where needed, checks and lists the log directories. A directory that cannot be read is
-    /// offline; one that is held by another process, or belongs to another node, stops the start.
+    /// Locks the log directories, formats them if necessary, verifies their identity and lists them. An
+    /// unreadable directory goes offline. One that is locked by another process or belongs to another node
+    /// aborts startup.
     ///
     /// # Errors
     /// `Held`, `Foreign`, `Twice`, `OfKafka`, a malformed `meta.properties`, or `NoneOnline`.
@@ -193,10 +196,10 @@ impl LogManager {
         Self::open_and_take_over(fs, options, refuse)
     }
 
-    /// As [`Self::open`], when `take_over` has seen to what Apache Kafka has left.
+    /// Like [`Self::open`], but first calls `take_over` to handle data left by Apache Kafka.
     ///
     /// # Errors
-    /// As [`Self::open`]; `OfKafka` if `take_over` fails.
+    /// Same as [`Self::open`]; `OfKafka` if `take_over` fails.
     #[expect(clippy::needless_pass_by_value, reason = "who opens a manager leaves the files to it")]
     pub fn open_and_take_over(
         fs: Arc<dyn Fs>,
@@ -266,31 +269,31 @@ impl LogManager {
         &self.cluster_id
     }
 
-    /// In the order of the configuration, offline ones included.
+    /// Returns the log directories in configuration order, including offline ones.
     #[must_use]
     pub fn dirs(&self) -> &[Arc<LogDir>] {
         &self.dirs
     }
 
-    /// Of the metadata log, if the manager was asked to look after it.
+    /// Returns the directory of the metadata log, if this manager is responsible for it.
     #[must_use]
     pub fn metadata_dir(&self) -> Option<&Arc<LogDir>> {
         self.metadata_dir.as_ref()
     }
 
-    /// Whether there is a directory with this id that works.
+    /// Returns whether a log directory with this ID exists and is online.
     #[must_use]
     pub fn is_online(&self, dir: Uuid) -> bool {
         self.dirs.iter().any(|known| known.id() == dir && !known.is_offline())
     }
 
-    /// Logs that were opened since it was called last.
+    /// Returns the logs opened since the last call.
     #[must_use]
     pub fn take_placed(&self) -> Vec<Placed> {
         std::mem::take(&mut *self.placed.lock())
     }
 
-    /// The partitions whose log lies in a directory that has failed.
+    /// Returns the partitions whose logs are in offline directories.
     #[must_use]
     pub fn offline_partitions(&self) -> Vec<TopicPartition> {
         let logs = self.logs.lock();
@@ -309,20 +312,21 @@ impl LogManager {
         self.logs.lock().keys().cloned().collect()
     }
 
-    /// The file system for what must be written on a full disk too: the metadata log.
+    /// Returns the file system for the metadata log, which must stay writable on a full disk.
     #[must_use]
     pub fn metadata_fs(&self) -> Arc<dyn Fs> {
         Arc::clone(&self.fs)
     }
 
-    /// Whether a log directory takes no records, since its disk is full or read-only.
+    /// Returns whether any log directory rejects records because its disk is full or read-only.
     #[must_use]
     pub fn refuses_records(&self) -> bool {
         self.dirs.iter().chain(&self.metadata_dir).any(|dir| dir.refuses_records())
     }
 
-    /// Removes the files of what was deleted at once, without the delay that there is for those who copy them, and looks whether
-    /// there is room for records. To be called every second for as long as [`Self::refuses_records`]; slow.
+    /// Removes deleted files immediately, skipping the delay that protects readers who are copying them, and
+    /// checks whether there is space for records again. Call this every second while
+    /// [`Self::refuses_records`] is true. Slow.
     pub fn make_room(&self) {
         self.kept.lock().clear();
         self.remove_deleted();
@@ -331,7 +335,8 @@ impl LogManager {
         refusing.filter(|dir| !dir.is_offline()).for_each(|dir| dir.restore_room());
     }
 
-    /// Removes the files of deleted logs, unless they are kept; slow, so not for a thread that serves. Returns how many were removed.
+    /// Removes the files of deleted logs, except those kept for restoring, and returns the number of logs
+    /// removed. Too slow for a serving thread.
     pub fn remove_deleted(&self) -> usize {
         self.finish_deletions();
         let deleted = std::mem::take(&mut *self.deleted.lock());
@@ -342,7 +347,7 @@ impl LogManager {
             match self.fs.remove_dir_all(&path) {
                 Ok(()) => removed += 1,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                // It is found again at the next start.
+                // The next startup finds the directory again.
                 Err(error) => {
                     tracing::warn!(path = %path.display(), %error, "files of a deleted log stay behind");
                 }
@@ -354,9 +359,9 @@ impl LogManager {
         removed
     }
 
-    /// Writes the checkpoints of every directory that is online and has news; a directory where that fails goes
-    /// offline. Then sees to each log: segments of deleted records go, and what would make a recovery long is flushed.
-    /// To be called every few seconds.
+    /// Writes the changed checkpoints of every online directory; a failure can take the directory offline.
+    /// Then maintains each log: removes segments of deleted records, and flushes data that would make
+    /// recovery slow. Call this every few seconds.
     pub fn write_checkpoints(&self) {
         let mut has_flush_times = false;
         let mut open = self.open_logs();
@@ -379,11 +384,12 @@ impl LogManager {
         self.has_flush_times.store(has_flush_times, Ordering::Relaxed);
     }
 
-    /// Has the checkpoints know of a new log, for which [`Log::awaits_checkpoint`](crate::log::Log::awaits_checkpoint) said that it is
-    /// worth the wait, and of all others in its directory: there may be many that wait. Once in the life of a log; slow.
+    /// Adds a new log to the checkpoints, after
+    /// [`Log::awaits_checkpoint`](crate::log::Log::awaits_checkpoint) returned true. Also adds all other logs
+    /// in its directory, since many may be waiting. Slow, but needed only once per log.
     ///
     /// # Errors
-    /// As the disk says; the directory is offline if it is broken.
+    /// The disk error. A disk failure takes the directory offline.
     pub fn note_in_checkpoints(&self, log: &Arc<ManagedLog>) -> Result<(), StorageError> {
         let _noting = self.noting.lock();
         if log.lock().is_ok_and(|log| log.is_checkpointed()) {
@@ -399,7 +405,7 @@ impl LogManager {
         Ok(())
     }
 
-    /// Forgets producers that wrote nothing for `producer.id.expiration.ms`, in every log that is open.
+    /// Removes producers that have been idle for `producer.id.expiration.ms` from every open log.
     pub fn remove_expired_producers(&self, now: Millis) {
         for log in self.open_logs() {
             if let Ok(mut log) = log.lock() {
@@ -408,7 +414,7 @@ impl LogManager {
         }
     }
 
-    /// Without those that are being opened now.
+    /// Returns the open logs, excluding those that are still being opened.
     pub(crate) fn open_logs(&self) -> Vec<Arc<ManagedLog>> {
         let logs = self.logs.lock();
         let open = logs.values().filter_map(|entry| match &*entry.state.try_lock()? {
@@ -418,8 +424,8 @@ impl LogManager {
         open.collect()
     }
 
-    /// Closes every log, writes the checkpoints and marks each directory as cleanly closed where that is true.
-    /// Nothing may be appended from here on.
+    /// Closes every log, writes the checkpoints, and writes the clean shutdown marker in each directory whose
+    /// logs all closed cleanly. Nothing may be appended afterwards.
     pub fn close(&self, broker_epoch: i64) {
         self.is_closing.store(true, Ordering::Release);
         self.finish_deletions();
@@ -455,7 +461,7 @@ impl LogManager {
         }
     }
 
-    /// The broker epoch of the last run, if every directory was closed cleanly in it.
+    /// Returns the previous broker epoch, if every directory was shut down cleanly in it.
     #[must_use]
     pub fn previous_broker_epoch(&self) -> Option<i64> {
         let mut epochs = self.dirs.iter().map(|dir| dir.previous_broker_epoch());
@@ -479,7 +485,7 @@ fn dir_name(partition: &TopicPartition) -> String {
     format!("{}-{}", partition.topic, partition.partition)
 }
 
-/// The partition whose log has this directory name; `None` for everything else in a log directory.
+/// Parses the name of a partition's directory. Returns `None` for anything else in a log directory.
 fn parse_dir_name(name: &str) -> Option<TopicPartition> {
     let (topic, number) = name.rsplit_once('-')?;
     let partition: i32 = number.parse().ok()?;

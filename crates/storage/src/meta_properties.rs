@@ -35,12 +35,12 @@ impl MetaProperties {
     /// Reads `path`, or returns `None` if there is no such file: the directory is not formatted.
     ///
     /// # Errors
-    /// The file cannot be read, is of an unknown version, or a key is missing or malformed.
+    /// The file cannot be read, has an unknown version, or has a missing or malformed key.
     pub fn load(fs: &dyn Fs, path: &Path) -> Result<Option<Self>, TextFileError> {
         load_text(fs, path)?.map(|text| Self::parse(path, &text)).transpose()
     }
 
-    /// Replaces `path`. When it returns, the new one is durable.
+    /// Replaces the file at `path`. The new file is durable on return.
     ///
     /// # Errors
     /// A step failed; the old file, if there was one, is then still in place.
@@ -80,10 +80,10 @@ impl MetaProperties {
     }
 }
 
-/// Key → line and value, by the rules of Java's `Properties.load`.
+/// Maps each key to its line number and value, following the rules of Java's `Properties.load`.
 fn parse_properties(text: &str) -> BTreeMap<String, (usize, String)> {
     let mut properties = BTreeMap::new();
-    // Editors of Windows put a mark before the first line.
+    // Windows editors put a byte order mark before the first line.
     let mut lines = (1..).zip(text.trim_start_matches('\u{feff}').lines());
     while let Some((number, line)) = lines.next() {
         let mut line = line.trim_start().to_owned();
@@ -103,12 +103,13 @@ fn parse_properties(text: &str) -> BTreeMap<String, (usize, String)> {
     properties
 }
 
-/// Whether the line ends in an unescaped backslash.
+/// Returns whether the line ends in an unescaped backslash.
 fn continues(line: &str) -> bool {
     line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }
 
-/// The key ends at the first unescaped `=`, `:` or blank; one `=` or `:` may stand between blanks.
+/// Splits a line into key and value. The key ends at the first unescaped `=`, `:` or whitespace; the
+/// separator is one optional `=` or `:` with any whitespace around it.
 fn split(line: &str) -> (&str, &str) {
     let mut escaped = false;
     let end = line.find(|c: char| {

@@ -1,5 +1,5 @@
-//! Directories of logs get other names, also where the file system cannot rename them: overlayfs refuses (EXDEV) for a directory
-//! of a lower layer, which a container has when its image came with data.
+//! Renames partition directories, even where the file system cannot. overlayfs refuses (EXDEV) to rename a
+//! directory in a lower layer, as found in a container whose image includes data.
 
 use std::io;
 use std::path::Path;
@@ -8,14 +8,15 @@ use crate::checkpoint::with_suffix;
 use crate::fs::{Fs, Open, copy_range};
 use crate::partition_metadata::PARTITION_METADATA;
 
-/// Of a copy that is not whole yet. Nobody takes it for a log. A new name for a directory must leave room for it.
+/// Suffix of an incomplete copy, which is never mistaken for a log. New directory names must leave room for
+/// it.
 pub(crate) const UNFINISHED_SUFFIX: &str = ".part";
 
-/// Gives a directory of files another name, by copying if need be: then it takes its time, and needs the room. The parent
-/// is to be synced by the caller.
+/// Renames a directory of files, falling back to a copy, which is slow and needs disk space. The caller must
+/// sync the parent directory.
 ///
 /// # Errors
-/// Both directories may be there, each of them whole.
+/// Both directories may then exist, each of them complete.
 pub(crate) fn rename_dir(fs: &dyn Fs, from: &Path, to: &Path) -> io::Result<()> {
     match fs.rename(from, to) {
         Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {}
@@ -42,11 +43,11 @@ fn copy_file(fs: &dyn Fs, from: &Path, to: &Path) -> io::Result<()> {
     copy.sync_data()
 }
 
-/// Takes a directory that is to be removed out of the way: to `to`, where its files wait for that, or, where it cannot be renamed,
-/// at once; then false.
+/// Renames a directory to `to` for later removal. If it cannot be renamed, removes it immediately and returns
+/// false.
 ///
 /// # Errors
-/// It may be there still, with the id of its topic.
+/// The directory may still exist, with its topic ID.
 pub(crate) fn take_away(fs: &dyn Fs, from: &Path, to: &Path) -> io::Result<bool> {
     match fs.rename(from, to) {
         Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
@@ -56,7 +57,8 @@ pub(crate) fn take_away(fs: &dyn Fs, from: &Path, to: &Path) -> io::Result<bool>
     }
 }
 
-/// Removes the directory of a log. The id of its topic goes last, so that whatever a crash leaves is known as what it is.
+/// Removes a log's directory. The topic ID file goes last, so that anything left by a crash can still be
+/// identified.
 pub(crate) fn remove_log_dir(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
     for name in fs.read_dir(dir)?.iter().filter(|name| *name != PARTITION_METADATA) {
         fs.remove_file(&dir.join(name))?;

@@ -1,7 +1,7 @@
-//! From offset to position: `<base offset>.index`.
+//! The index from offset to file position: `<base offset>.index`.
 //!
-//! An entry names the last offset of a batch and the position where the batch begins, so the batch that holds an
-//! offset is found by scanning from the last entry at or below the offset.
+//! An entry holds a batch's last offset and start position. The batch that holds an offset is found by
+//! scanning from the last entry at or below that offset.
 
 use std::io;
 use std::sync::Arc;
@@ -52,14 +52,14 @@ impl OffsetIndex {
         Self { base_offset, entries: IndexFile::existing(place, base_offset) }
     }
 
-    /// A position at or before the batch that holds `offset`.
+    /// Returns a position at or before the batch that holds `offset`.
     pub(crate) fn position_before(&self, offset: Offset) -> io::Result<u64> {
         let relative = offset.0 - self.base_offset.0;
         let found = self.entries.last_below(|entry| i64::from(entry.relative_offset) <= relative)?;
         Ok(found.map_or(0, |(_, entry)| u64::from(entry.position)))
     }
 
-    /// The last known start of a batch at or before `position`.
+    /// Returns the last indexed batch start at or before `position`.
     pub(crate) fn batch_before(&self, position: u64) -> io::Result<u64> {
         let found = self.entries.last_below(|entry| u64::from(entry.position) <= position)?;
         Ok(found.map_or(0, |(_, entry)| u64::from(entry.position)))
@@ -69,8 +69,8 @@ impl OffsetIndex {
         self.entries.len()
     }
 
-    /// `last_offset` is that of the batch at `position`; both ascend from call to call. The log rolls before either
-    /// no longer fits.
+    /// Adds an entry for the batch at `position` that ends with `last_offset`. Both must increase with each
+    /// call. The log rolls before either overflows.
     pub(crate) fn push(&mut self, last_offset: Offset, position: u64) {
         let relative_offset = u32::try_from(last_offset.0 - self.base_offset.0);
         if let (Ok(relative_offset), Ok(position)) = (relative_offset, u32::try_from(position)) {
@@ -82,12 +82,12 @@ impl OffsetIndex {
         self.entries.is_tail_long()
     }
 
-    /// Not durable when it returns.
+    /// Writes the buffered entries, without syncing.
     pub(crate) fn write_out(&mut self) -> io::Result<Arc<dyn File>> {
         self.entries.write_out()
     }
 
-    /// The last entry's position, after all entries at or behind `offset` were forgotten.
+    /// Removes the entries at or after `offset`, and returns the position in the last remaining one.
     pub(crate) fn keep_before(&mut self, offset: Offset) -> io::Result<u64> {
         let relative = offset.0 - self.base_offset.0;
         let found = self.entries.last_below(|entry| i64::from(entry.relative_offset) < relative)?;
@@ -95,7 +95,7 @@ impl OffsetIndex {
         Ok(found.map_or(0, |(_, entry)| u64::from(entry.position)))
     }
 
-    /// Forgets batches at or behind `position`.
+    /// Removes the entries of batches at or after `position`.
     pub(crate) fn truncate_to_position(&mut self, position: u64) -> io::Result<()> {
         let found = self.entries.last_below(|entry| u64::from(entry.position) < position)?;
         self.entries.truncate(found.map_or(0, |(index, _)| index + 1))
@@ -105,7 +105,7 @@ impl OffsetIndex {
         self.entries.seal()
     }
 
-    /// Whether the entries ascend and point into a file of `bytes` bytes. Reads the index whole.
+    /// Returns whether the entries ascend and point into a file of `bytes` bytes. Reads the whole index.
     pub(crate) fn is_sane(&self, bytes: u64) -> bool {
         let Ok(entries) = self.entries.load() else { return false };
         let ascends = |a: &OffsetEntry, b: &OffsetEntry| {

@@ -1,5 +1,5 @@
-//! `partition.metadata`: the topic id that a partition directory belongs to, so that the files of a deleted topic
-//! are never taken for those of a new one of the same name.
+//! `partition.metadata`: the ID of the topic that a partition directory belongs to, so that a deleted topic's
+//! files are never mistaken for those of a new topic with the same name.
 //!
 //! ```text
 //! version: 0
@@ -16,12 +16,12 @@ use crate::fs::Fs;
 /// The file's name in a partition directory.
 pub const PARTITION_METADATA: &str = "partition.metadata";
 
-/// The topic id in `path`, or `None` if there is no such file.
+/// Returns the topic ID in `path`, or `None` if the file does not exist.
 ///
 /// # Errors
-/// The file cannot be read, or is not what Kafka writes; the error names file and line.
+/// The file cannot be read or is not in Kafka's format. The error names the file and the line.
 pub fn load_topic_id(fs: &dyn Fs, path: &Path) -> Result<Option<Uuid>, TextFileError> {
-    // A crash or a full disk while the log was made can leave a file without contents, or with a part of them.
+    // A crash or a full disk during log creation can leave an empty or partial file.
     let text = load_text(fs, path)?.filter(|text| !is_cut(text.trim_matches('\0')));
     text.map(|text| parse(path, &text)).transpose()
 }
@@ -34,12 +34,12 @@ pub fn store_topic_id(fs: &dyn Fs, path: &Path, topic_id: Uuid) -> Result<(), Te
     store_text(fs, path, &encode_topic_id(topic_id))
 }
 
-/// The file's text.
+/// Returns the contents of the file.
 pub(crate) fn encode_topic_id(topic_id: Uuid) -> String {
     format!("version: 0\ntopic_id: {topic_id}")
 }
 
-/// Whether the text is the beginning of one with an id.
+/// Returns whether the text is a truncated prefix of a valid file.
 fn is_cut(text: &str) -> bool {
     let whole = encode_topic_id(Uuid::ZERO);
     let before_id = whole.split_at(whole.len() - Uuid::ZERO.to_string().len()).0;

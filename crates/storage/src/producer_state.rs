@@ -1,5 +1,5 @@
-//! What a partition knows of the producers that wrote to it: enough to refuse a batch that was sent twice, came out of
-//! order, or is from an older incarnation. Pure.
+//! A partition's state for each producer that wrote to it: enough to detect a batch that is a duplicate, out
+//! of order, or from an older producer epoch. Pure.
 //!
 //! ```text
 //! no entry ──batch──▶ (epoch, last five batches) ──higher epoch, sequence 0──▶ (new epoch, one batch)
@@ -8,7 +8,8 @@
 //! transactional batch ──▶ open ──marker──▶ decided ──high watermark passes the marker──▶ forgotten
 //! ```
 //!
-//! `testdata/producers.txt` holds conversations of producers with Apache Kafka, and `tests.rs` has them here.
+//! `testdata/producers.txt` records producers' exchanges with Apache Kafka, and `tests.rs` replays them
+//! against this module.
 
 mod error;
 mod snapshot;
@@ -32,7 +33,7 @@ const NO_SEQUENCE: i32 = -1;
 pub struct BatchMetadata {
     pub last_sequence: i32,
     pub last_offset: Offset,
-    /// Offsets between the first and the last record.
+    /// Last offset minus first offset.
     pub offset_delta: i32,
     pub timestamp: i64,
 }
@@ -59,12 +60,12 @@ impl BatchMetadata {
     }
 }
 
-/// What is known of one producer.
+/// The state of one producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerEntry {
     pub producer_id: ProducerId,
     pub producer_epoch: ProducerEpoch,
-    /// Of the current epoch, oldest first, at most [`BATCHES_MAX`].
+    /// The latest batches of the current epoch, oldest first, at most [`BATCHES_MAX`].
     pub batches: VecDeque<BatchMetadata>,
     pub last_timestamp: i64,
     pub coordinator_epoch: i32,
@@ -83,7 +84,7 @@ impl ProducerEntry {
         }
     }
 
-    /// −1 if no batch of the current epoch is remembered.
+    /// Returns the last sequence number, or −1 if no batch of the current epoch is known.
     #[must_use]
     pub fn last_sequence(&self) -> i32 {
         self.batches.back().map_or(NO_SEQUENCE, |batch| batch.last_sequence)
@@ -96,7 +97,7 @@ impl ProducerEntry {
         self.batches.iter().filter(|_| may_be).find(is_same)
     }
 
-    /// A new epoch begins at 0, unless none was known.
+    /// Checks the batch's sequence number. A new epoch must start at 0, unless no epoch was known before.
     fn check_sequence(&self, batch: &BatchHeader) -> Result<(), ProducerError> {
         let is_same_epoch = batch.producer_epoch == self.producer_epoch;
         let last = if is_same_epoch { self.last_sequence() } else { NO_SEQUENCE };
@@ -118,11 +119,11 @@ impl ProducerEntry {
     }
 }
 
-/// What a batch is to the log.
+/// Whether a batch is new to the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     New,
-    /// It was written before, as this.
+    /// The batch duplicates this earlier one.
     Duplicate(BatchMetadata),
 }
 
@@ -132,8 +133,8 @@ pub struct ProducerState {
     producers: HashMap<ProducerId, ProducerEntry>,
     /// First offset of each open transaction.
     open_transactions: BTreeMap<Offset, ProducerId>,
-    /// First offset of each transaction that has ended, and the offset of its marker, as long as the marker may still be
-    /// lost with this leader: readers of committed records must not see what another leader may decide otherwise.
+    /// First offset and marker offset of each ended transaction whose marker could still be lost with this
+    /// leader. Read-committed consumers must not see a transaction that another leader may end differently.
     decided_transactions: BTreeMap<Offset, Offset>,
     verifications: Verifications,
 }
@@ -150,7 +151,7 @@ impl ProducerState {
     }
 
     /// # Panics
-    /// The entries and the transactions contradict each other.
+    /// If the producer entries and the open transactions are inconsistent.
     pub fn check_invariants(&self) {
         let mut open = 0;
         for (id, entry) in &self.producers {
@@ -163,23 +164,26 @@ impl ProducerState {
         assert_eq!(self.open_transactions.len(), open, "{:?}", self.open_transactions);
     }
 
-    /// In no order.
+    /// Returns the entries in arbitrary order.
     pub fn entries(&self) -> impl Iterator<Item = &ProducerEntry> {
         self.producers.values()
     }
 
-    /// Whether a leader may append a data batch. One without a producer id always may; one without a sequence number, as
-    /// only a coordinator writes it, if its epoch is not an older one.
+    /// Checks whether a leader may append a data batch. A batch without a producer ID is always accepted. A
+    /// batch without a sequence number, which only a coordinator writes, is accepted unless its epoch is
+    /// stale.
     ///
     /// # Errors
-    /// An older epoch, a sequence number that is not the next one, or a batch outside the open transaction.
+    /// A stale epoch, an out-of-order sequence number, or a non-transactional batch during an open
+    /// transaction.
     pub fn check(&self, batch: &BatchHeader) -> Result<Verdict, ProducerError> {
         if !batch.has_producer_id() {
             return Ok(Verdict::New);
         }
         let producer_id = batch.producer_id;
         let Some(entry) = self.producers.get(&producer_id) else {
-            // Nothing is known of it: it expired, or its records were deleted. Any sequence may begin.
+            // The producer is unknown: it expired, or its records were deleted. Any sequence number is
+            // accepted.
             check_epoch(batch, ProducerEpoch::NONE)?;
             return Ok(Verdict::New);
         };
@@ -196,11 +200,12 @@ impl ProducerState {
         Ok(Verdict::New)
     }
 
-    /// Whether a leader may append the marker that a coordinator sent. Until transaction version 2 it has the epoch of
-    /// the transaction's batches; from then on a later one, so that no late marker ends the next transaction.
+    /// Checks whether a leader may append a coordinator's marker. Before transaction version 2, a marker has
+    /// the epoch of the transaction's batches. From version 2 on it has a higher one, so that a late marker
+    /// cannot end the next transaction.
     ///
     /// # Errors
-    /// An older epoch of the producer or the coordinator.
+    /// The producer epoch or the coordinator epoch is stale.
     pub fn check_marker(
         &self,
         marker: &BatchHeader,
@@ -224,7 +229,8 @@ impl ProducerState {
         Ok(())
     }
 
-    /// Notes a data batch that is in the log at `batch.base_offset`, from a client, a leader or a recovery.
+    /// Records a data batch that is in the log at `batch.base_offset`, whether it came from a client, the
+    /// leader or recovery.
     pub fn update(&mut self, batch: &BatchHeader) {
         if !batch.has_producer_id() {
             return;
@@ -244,8 +250,8 @@ impl ProducerState {
         }
     }
 
-    /// Whether a producer that wrote after `since` may have batches before the last one that are not known, as a snapshot does
-    /// not have them.
+    /// Returns whether a producer that wrote after `since` may have earlier batches that are unknown because
+    /// snapshots omit them.
     pub(crate) fn forgot_batches(&self, since: Millis) -> bool {
         self.producers.values().any(|entry| {
             let first = entry.batches.front().filter(|_| entry.batches.len() < BATCHES_MAX);
@@ -253,7 +259,7 @@ impl ProducerState {
         })
     }
 
-    /// Notes a batch that lies before the last one of its producer. To be called in the order of the log.
+    /// Records a batch that precedes its producer's last batch. Call this in log order.
     pub(crate) fn remember(&mut self, batch: &BatchHeader) {
         let Some(entry) = self.producers.get_mut(&batch.producer_id) else { return };
         let is_data = !batch.attributes.is_control() && batch.base_sequence != NO_SEQUENCE;
@@ -261,7 +267,7 @@ impl ProducerState {
             return;
         }
         let known = entry.batches.partition_point(|known| known.last_offset < batch.last_offset());
-        // Behind the last one there is nothing to remember, and what is known need not be known twice.
+        // Skip a batch that comes after the last one or is already known.
         if entry.batches.get(known).is_none_or(|next| next.last_offset == batch.last_offset()) {
             return;
         }
@@ -271,7 +277,8 @@ impl ProducerState {
         }
     }
 
-    /// Notes a transaction marker that is in the log. Gives the first offset of the transaction that it ends.
+    /// Records a transaction marker that is in the log. Returns the first offset of the transaction that it
+    /// ends.
     pub fn end_transaction(&mut self, marker: &BatchHeader, coordinator_epoch: i32) -> Option<Offset> {
         let entry = self
             .producers
@@ -288,21 +295,22 @@ impl ProducerState {
         Some(first_offset)
     }
 
-    /// Whether the producer has a transaction open in this epoch.
+    /// Returns whether the producer has an open transaction in this epoch.
     #[must_use]
     pub fn has_open_transaction(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {
         let entry = self.producers.get(&producer_id);
         entry.is_some_and(|entry| entry.producer_epoch == epoch && entry.current_txn_first_offset.is_some())
     }
 
-    /// Where the oldest open transaction begins.
+    /// Returns the first offset of the oldest open transaction.
     #[must_use]
     pub fn first_undecided_offset(&self) -> Option<Offset> {
         self.open_transactions.first_key_value().map(|(offset, _)| *offset)
     }
 
-    /// Where the oldest transaction begins that is open or whose marker is not below the high watermark. Those below
-    /// are forgotten: a high watermark does not go back on the same leader.
+    /// Returns the first offset of the oldest transaction that is open or whose marker is not below the high
+    /// watermark. Transactions with a marker below it are forgotten, since the high watermark never decreases
+    /// on one leader.
     pub fn first_unstable_offset(&mut self, high_watermark: Offset) -> Option<Offset> {
         self.decided_transactions.retain(|_, marker| *marker >= high_watermark);
         let decided = self.decided_transactions.first_key_value().map(|(offset, _)| *offset);
@@ -316,14 +324,15 @@ impl ProducerState {
         self.decided_transactions.extend(kept);
     }
 
-    /// Records are gone that lie behind this state, perhaps with markers: what it has open would stay open for ever. A
-    /// transaction that has later records begins with the first of these.
+    /// Drops the open transactions, because records after this state were deleted, possibly with their
+    /// markers, and they would stay open forever. A transaction with later records restarts at the first of
+    /// those.
     pub(crate) fn forget_open_transactions(&mut self) {
         self.open_transactions.clear();
         self.producers.values_mut().for_each(|entry| entry.current_txn_first_offset = None);
     }
 
-    /// Forgets producers that wrote nothing for `expiration_ms` and have no open transaction.
+    /// Removes producers that have been idle for `expiration_ms` and have no open transaction.
     pub fn remove_expired(&mut self, now: Millis, expiration_ms: i64) {
         self.producers.retain(|_, entry| {
             entry.current_txn_first_offset.is_some()

@@ -1,4 +1,4 @@
-//! Reading: walking the headers of a segment's batches, and what a read hands out.
+//! Scans the batch headers of a segment, and defines the results of a read.
 
 use std::io;
 use std::ops::{ControlFlow, Range};
@@ -15,23 +15,25 @@ use crate::fs::mapped_reads::{append_to, copy_at};
 use crate::fs::{File, Viewed, read_exact_at};
 use crate::log::StorageError;
 
-/// A part of a segment's file: bytes of record batches, not read yet. Stays readable when the segment is deleted.
+/// A range of record batches in a segment file that has not been read yet. It stays readable after the
+/// segment is deleted.
 #[derive(Clone, Debug)]
 pub struct LogSlice {
     file: Arc<dyn File>,
     position: u64,
     len: usize,
-    /// When the log was appended to last, of a slice among its last batches.
+    /// Time of the log's last append, if the slice is among its latest batches.
     appended: Option<Millis>,
     is_new: bool,
 }
 
-/// What a read found.
+/// The result of a read.
 #[derive(Clone, Debug)]
 pub struct LogRead {
-    /// Whole batches, the first one being that of the offset asked for; `None` if there are none below the bound.
+    /// Whole batches, starting with the one that holds the requested offset, or `None` if there are none
+    /// below the bound.
     pub slice: Option<LogSlice>,
-    /// Where to go on: the offset behind the last batch of the slice.
+    /// The offset after the slice's last batch, where the next read starts.
     pub next_offset: Offset,
 }
 
@@ -44,29 +46,29 @@ impl LogSlice {
         Self { appended, ..self }
     }
 
-    /// With the time of the read, from which it follows whether the bytes are new.
+    /// Sets the time of the read, which determines whether the bytes count as recently written.
     #[must_use]
     pub fn seen_at(self, now: Millis) -> Self {
         let is_new = self.appended.is_some_and(|appended| now.0.abs_diff(appended.0) < NEW_MS);
         Self { is_new, ..self }
     }
 
-    /// Whether it was written a moment ago, and so need not be waited for.
+    /// Returns whether the bytes were written so recently that they can be assumed to be in the page cache.
     #[must_use]
     pub fn is_new(&self) -> bool {
         self.is_new
     }
 
-    /// Whether the bytes between two positions in the slice can be read without a wait for the disk, as far as the system tells.
+    /// Returns whether the given range of the slice is in the page cache, as far as the OS reports it.
     #[must_use]
     pub fn is_cached(&self, from: usize, to: usize) -> bool {
         self.file.is_cached(self.position + from as u64, self.position + to as u64)
     }
 
-    /// Has the system read the bytes between two positions in the slice into the page cache. Waits for the disk.
+    /// Reads the given range of the slice into the page cache. Blocks on disk I/O.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     pub fn fill_cache(&self, from: usize, to: usize) -> io::Result<()> {
         let mut buffer = vec![0; FILL_BYTES];
         for at in (from..to).step_by(FILL_BYTES) {
@@ -76,31 +78,31 @@ impl LogSlice {
         Ok(())
     }
 
-    /// Of bytes that are in no file.
+    /// Creates a slice of in-memory bytes.
     #[must_use]
     pub fn of_bytes(bytes: Bytes) -> Self {
         let len = bytes.len();
         Self::new(Arc::new(InMemory(bytes)), 0, len)
     }
 
-    /// The bytes, if they are in memory and in no file.
+    /// Returns the bytes if the slice is backed by memory rather than a file.
     #[must_use]
     pub fn in_memory(&self) -> Option<Bytes> {
         let from = usize::try_from(self.position).ok()?;
         Some(self.file.bytes()?.slice(from..from + self.len))
     }
 
-    /// For `sendfile`.
+    /// Returns the file descriptor, for `sendfile`.
     ///
     /// # Panics
-    /// The file is one of the simulated file system's: see `descriptor`.
+    /// If the file belongs to the simulated file system; see `descriptor`.
     #[must_use]
     #[expect(clippy::panic, reason = "only tests have files without a descriptor")]
     pub fn file(&self) -> BorrowedFd<'_> {
         self.descriptor().unwrap_or_else(|| panic!("a simulated file has no descriptor"))
     }
 
-    /// `None` if the file is one of the simulated file system's.
+    /// Returns the file descriptor, or `None` for a file of the simulated file system.
     #[must_use]
     pub fn descriptor(&self) -> Option<BorrowedFd<'_>> {
         self.file.as_fd()
@@ -121,7 +123,7 @@ impl LogSlice {
         self.len == 0
     }
 
-    /// The bytes between two positions in the slice.
+    /// Returns a sub-slice.
     #[must_use]
     pub fn part(&self, range: Range<usize>) -> Self {
         let from = range.start.min(self.len);
@@ -129,10 +131,10 @@ impl LogSlice {
         Self { position: self.position + from as u64, len, ..self.clone() }
     }
 
-    /// Shows `visit` the header of each batch, and where in the slice the batch begins, until it breaks.
+    /// Calls `visit` with each batch's position in the slice and its header, until it breaks.
     ///
     /// # Errors
-    /// The file cannot be read, or what is there is no batch.
+    /// The file cannot be read, or does not hold a valid batch.
     pub fn visit_headers(
         &self,
         mut visit: impl FnMut(usize, &BatchHeader) -> ControlFlow<()>,
@@ -170,7 +172,7 @@ impl LogSlice {
     /// Like [`Self::read_to`], but with a positioned read, which is cheaper for a few kilobytes that are copied once.
     ///
     /// # Errors
-    /// As [`Self::read_to`].
+    /// Same as [`Self::read_to`].
     pub fn read_unmapped_to(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let start = out.len();
         out.resize(start + self.len, 0);
@@ -179,15 +181,15 @@ impl LogSlice {
     }
 }
 
-/// The system keeps what was written at least so long, unless it is very short of memory.
+/// The page cache is assumed to keep written data at least this long, unless memory is very scarce.
 const NEW_MS: u64 = 5_000;
-/// How much is read at once to have it in the page cache.
+/// Size of one read when filling the page cache.
 const FILL_BYTES: usize = 128 << 10;
-/// How much is read at once. Several small batches are in it, and of a large one little more than the header.
+/// Size of one read. It covers several small batches, or little more than the header of a large one.
 const CHUNK_BYTES: usize = 2048;
-/// How much is read at once where small batches follow each other for long.
+/// Size of one read in a long run of small batches.
 const LONG_CHUNK_BYTES: usize = 64 << 10;
-/// So many chunks one behind the other are a long way.
+/// After this many adjacent chunks, the scan switches to long chunks.
 const CHUNKS_IN_A_ROW: u32 = 4;
 /// After this many jumps over large batches, headers are read: mapping the pages between them costs more than it saves.
 const MAPPED_JUMPS_MAX: u32 = 2;
@@ -199,18 +201,18 @@ pub(crate) struct HeaderScan<'a> {
     position: u64,
     end: u64,
     chunk: [u8; CHUNK_BYTES],
-    /// In place of `chunk`, unless it is empty.
+    /// Used instead of `chunk` when it is not empty.
     long_chunk: Vec<u8>,
     chunk_position: u64,
     chunk_len: usize,
-    /// Chunks that were read each right behind the one before.
+    /// Consecutive chunks that each adjoined the one before.
     in_a_row: u32,
     /// Consecutive chunks that did not adjoin the one before.
     jumps: u32,
 }
 
 impl<'a> HeaderScan<'a> {
-    /// A batch must begin at `position`; one ends at `end`.
+    /// Creates a scan. A batch must begin at `position`, and one must end at `end`.
     pub(crate) fn new(file: &'a dyn File, path: &'a Path, position: u64, end: u64) -> Self {
         let (chunk, long_chunk) = ([0; CHUNK_BYTES], Vec::new());
         Self {
@@ -227,7 +229,7 @@ impl<'a> HeaderScan<'a> {
         }
     }
 
-    /// The next batch and its position.
+    /// Returns the position and header of the next batch.
     pub(crate) fn next(&mut self) -> Result<Option<(u64, BatchHeader)>, StorageError> {
         if self.position >= self.end {
             return Ok(None);

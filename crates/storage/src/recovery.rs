@@ -1,16 +1,18 @@
-//! Opening a log: what is in its directory, and how far that can be trusted.
+//! Opens a log: lists its directory and decides how much of it can be trusted.
 //!
-//! After a clean stop everything can. After another one, everything below the recovery point: batches there are not
-//! checked, and the index entries that point below it are kept. From there on each batch is checked; the log ends
-//! before the first that is not whole, not the next one, or of an earlier leader. A batch below the recovery point that
-//! is not a batch is damage, which is reported and left alone.
+//! After a clean shutdown, everything is trusted. After an unclean one, only the part below the recovery
+//! point is: its batches are not verified, and index entries that point into it are kept. Every later batch
+//! is verified, and the log is truncated at the first one that is incomplete, out of sequence, or from an
+//! earlier leader epoch. An invalid batch below the recovery point is corruption, which is reported and left
+//! untouched.
 //!
-//! Without a recovery point every batch is checked, and a gap is taken for one that compaction left: only a recovery point
-//! proves that there was something in it. Without a start the first segment says where the log begins.
+//! Without a recovery point, every batch is verified and a gap is attributed to compaction, since only a
+//! recovery point could prove that it held records. Without a checkpointed log start offset, the first
+//! segment determines it.
 //!
-//! If only the process died, everything that it wrote is there. Then the last batch alone is checked, which may be cut,
-//! and the indexes are completed from their last entries on. That the system has not forgotten anything since is a matter
-//! of each file, see [`File::keep_in_mind`](crate::fs::File::keep_in_mind).
+//! If only the process died, all its writes are present. Then only the last batch, which may be partial, is
+//! verified, and the indexes are completed from their last entries. Whether the kernel still has all writes
+//! is determined per file; see [`File::keep_in_mind`](crate::fs::File::keep_in_mind).
 //!
 //! A copy of a running node mixes files of different ages, so neither its recovery point nor its indexes are trusted: see [`Origin`].
 //! A log that ends before its recovery point is recovered in the same way, and the report says what is missing (`short.rs`).
@@ -42,18 +44,17 @@ use set_aside::{has_batch, set_aside, set_tail_aside};
 pub use short::MissingRecords;
 use short::is_cut_short;
 
-/// What opening a log took.
+/// The work done to open a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RecoveryReport {
     pub segments: usize,
-    /// Batches behind the recovery point that were checked.
+    /// Number of batches verified after the recovery point.
     pub batches_checked: u64,
     pub bytes_checked: u64,
-    /// Behind the log's end: torn batches and space that was made ready.
+    /// Bytes truncated after the log's end: torn batches and preallocated space.
     pub bytes_cut: u64,
-    /// Segments behind the log's end that were taken out of it.
+    /// Number of segments removed because they lay past the log's end.
     pub segments_removed: usize,
-    /// Where the log ends.
     pub log_end_offset: Offset,
     /// The offsets between the end of the log and the recovery point of the hint, if the log ends before it.
     pub missing: Option<MissingRecords>,
@@ -80,23 +81,23 @@ impl Origin {
     }
 }
 
-/// What of a log is as it was written.
+/// The part of a log that can be assumed intact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trust {
-    /// All of it: it was closed.
+    /// All of it, because it was closed cleanly.
     Closed,
-    /// All but what was being written when the process died.
+    /// All but the write that was in progress when the process died.
     Written,
-    /// What is below the recovery point.
+    /// The part below the recovery point.
     Flushed,
 }
 
-/// A log as it was found.
+/// The state of a log after recovery.
 pub(crate) struct Loaded {
     pub(crate) log_start_offset: Offset,
     pub(crate) log_end_offset: Offset,
     pub(crate) recovery_point: Offset,
-    /// Those behind the recovery point that the walk came across.
+    /// Offset gaps found after the recovery point.
     pub(crate) gaps: Option<Gaps>,
     pub(crate) epochs: LeaderEpochCache,
     pub(crate) producers: ProducerState,
@@ -137,7 +138,7 @@ fn recover(
     let mut segments = files.segments(place, now)?;
     remove_deleted(&mut segments, hint.log_start_offset.unwrap_or(Offset(0)))?;
     let trust = if trust == Trust::Written && !is_in_mind(&segments, hint)? { Trust::Flushed } else { trust };
-    // A power cut may take the names of all logs and leave what was known of the producers.
+    // A power loss may drop the directory entries of all segments and leave the producer snapshots.
     let lost_all = segments.is_empty() && !files.snapshots.is_empty();
     if lost_all || trust == Trust::Flushed && origin == Origin::Own && lost_its_beginning(&segments, hint) {
         remove_all(place, &mut segments, &files, "what came before was never flushed, and is lost")?;
@@ -173,7 +174,7 @@ fn recover(
     recovery.report.segments = segments.len();
     recovery.report.log_end_offset = log_end_offset;
     if hint.log_start_offset > Some(log_end_offset) {
-        // Records that were deleted must not come again under the same offsets.
+        // The offsets of deleted records must not be reused.
         remove_all(place, &mut segments, &files, "the log begins behind it, says the checkpoint")?;
         return Ok(Loaded::empty(hint, recovery.report));
     }
@@ -184,7 +185,8 @@ fn recover(
     recovery.finish(place, segments, &files, epochs)
 }
 
-/// A checkpoint that cannot be understood is one that is not there: batches say it too.
+/// Loads the epoch checkpoint. A malformed one counts as missing, since the epochs can be rebuilt from the
+/// batches.
 fn load_epochs(place: &Place) -> Result<Option<LeaderEpochCache>, StorageError> {
     let path = place.dir.join(LEADER_EPOCH_CHECKPOINT);
     let text = load_text(&*place.fs, &path);
@@ -241,24 +243,24 @@ struct Recovery {
     trust: Trust,
     origin: Origin,
     trusted_below: Offset,
-    /// Of the hint, or 0.
+    /// The hint's recovery point, or 0.
     recovery_point: Offset,
     interval_bytes: i32,
     report: RecoveryReport,
-    /// As the checkpoint has them.
+    /// The leader epochs in the checkpoint file.
     stored_epochs: LeaderEpochCache,
     gaps: Option<Gaps>,
-    /// Base offsets of the segments that were walked through.
+    /// Base offsets of the scanned segments.
     walked: Vec<Offset>,
     /// Files that may have unsynced bytes.
     scanned: Vec<Arc<dyn File>>,
-    /// Transaction indexes have no entries of transactions that ended at or behind this offset.
+    /// The transaction indexes have no entries for transactions that ended at or after this offset.
     rewritten_from: Offset,
 }
 
 impl Recovery {
-    /// Walks through all segments whose bytes or indexes cannot be trusted, and through the active one. Returns where
-    /// the log ends; segments behind are removed.
+    /// Scans the active segment and all segments whose data or indexes cannot be trusted. Removes the
+    /// segments past the log's end, and returns the log end offset.
     fn walk_all(
         &mut self,
         segments: &mut Vec<Segment>,
@@ -284,7 +286,7 @@ impl Recovery {
             }
             let next = segments.get(index + 1);
             let next_base = next.map(|next| next.base_offset);
-            // The process may have died when it had begun to roll.
+            // The process may have died in the middle of a roll.
             let is_sealed = self.trust != Trust::Written || next.is_some_and(|next| next.size > 0);
             let has_indexes = files.has_indexes(segment) && !self.origin.is_copy();
             index += 1;
@@ -296,7 +298,7 @@ impl Recovery {
                     end = self.walk(segment, (end, next_base), has_indexes, epochs.as_deref_mut())?;
                     let is_trusted = next_base.is_some_and(|next| next < self.trusted_below);
                     if is_trusted {
-                        // Compaction may have taken the last batches.
+                        // Compaction may have removed the last batches.
                         end = end.max(next_base.unwrap_or(end));
                     } else if segment.size < file_len && next_base.is_some() && next_base != Some(end) {
                         self.remove_from(segments, index, end)?;
@@ -307,7 +309,7 @@ impl Recovery {
         Ok(end)
     }
 
-    /// Whether offsets may be missing before `offset` without a loss.
+    /// Returns whether a gap before `offset` is legitimate rather than data loss.
     fn has_gaps_at(&self, offset: Offset) -> bool {
         self.hint.recovery_point.is_none() || self.origin == Origin::Kafka || offset < self.trusted_below
     }
@@ -324,7 +326,7 @@ impl Recovery {
         end: Offset,
     ) -> Result<(), StorageError> {
         let reason = format!("the log ends at {end}: what follows there was never flushed, or is damaged");
-        // The last first: a crash in between leaves no gap.
+        // Remove the last segment first, so that a crash midway leaves no gap.
         while segments.len() > index.max(1) {
             let Some(last) = segments.pop() else { break };
             self.report.bytes_cut += last.size;
@@ -334,8 +336,9 @@ impl Recovery {
         Ok(())
     }
 
-    /// Walks through a segment: over headers where it can be trusted, over whole batches behind. What follows the
-    /// last good batch is cut off. Returns where the segment ends. `next_base`: where the next segment begins.
+    /// Scans a segment, reading only headers in the trusted part and whole batches after it. Truncates the
+    /// segment after the last valid batch and returns its end offset. `next_base` is the next segment's base
+    /// offset.
     fn walk(
         &mut self,
         segment: &mut Segment,
@@ -356,7 +359,7 @@ impl Recovery {
             flushed_below: self.flushed_below(),
             next_base,
             trust: self.trust,
-            // Behind an index entry the first batch says where we are.
+            // When starting from an index entry, the first batch determines the offset.
             expected: (position == 0).then_some(end),
             gaps: self.has_gaps_at(segment.base_offset),
             epoch: LeaderEpoch::NONE,
@@ -396,8 +399,8 @@ impl Recovery {
         Ok(end)
     }
 
-    /// Batches behind a damaged one are kept beside the log; a torn one at its end, and space that was made ready, are
-    /// nobody's records.
+    /// Quarantines any intact batches that follow a corrupt one. A torn last batch and preallocated space
+    /// hold no records, so they are not kept.
     fn keep_tail(
         &self,
         file: &dyn File,
@@ -406,7 +409,7 @@ impl Recovery {
         reason: Option<String>,
     ) -> Result<(), StorageError> {
         let path = segment.path();
-        // Space that was made ready is not read where it is known to be that.
+        // Skip reading a tail that is known to be preallocated space.
         if self.place.is_of_copy || reason.is_none() && self.hint.recovery_point.is_some() {
             return Ok(());
         }
@@ -422,21 +425,21 @@ impl Recovery {
         Ok(())
     }
 
-    /// What must be there. Of a log that was flushed only as far as its records are deleted, that is nothing.
+    /// Returns the offset below which batches must exist. This is 0 if all flushed records have been deleted.
     fn flushed_below(&self) -> Offset {
         let log_start_offset = self.hint.log_start_offset.unwrap_or(Offset(0));
         if self.recovery_point <= log_start_offset { Offset(0) } else { self.recovery_point }
     }
 
-    /// Where an epoch begins whose first batch is at `base_offset`, behind one that ends at `end`: compaction may have
-    /// taken what came between, and then the checkpoint knows.
+    /// Returns the start offset of an epoch whose first batch is at `base_offset`, after a batch that ends at
+    /// `end`. If compaction removed the records in between, the checkpoint has the true start.
     fn epoch_start(&self, epoch: LeaderEpoch, end: Offset, base_offset: Offset) -> Offset {
         let entries = self.stored_epochs.entries().iter();
         let stored = entries.filter(|entry| entry.epoch == epoch).map(|entry| entry.start_offset).next();
         stored.filter(|start| *start >= end && *start <= base_offset).unwrap_or(base_offset)
     }
 
-    /// Keeps the index entries that can be trusted; returns where the last one points.
+    /// Keeps the trusted index entries and returns the position in the last one.
     fn prepare_indexes(&mut self, segment: &mut Segment, has_indexes: bool) -> Result<u64, StorageError> {
         if has_indexes && segment.has_sane_indexes() {
             self.rewritten_from = self.rewritten_from.min(self.trusted_below);
@@ -476,14 +479,14 @@ impl Recovery {
             }
             if is_walked || is_unflushed {
                 let file = segment.file()?;
-                // Checked by now, or as it was written.
+                // The file has now been verified, or is exactly as it was written.
                 file.keep_in_mind();
                 self.scanned.push(file);
                 self.scanned.extend(segment.txn_index_file()?);
             }
         }
-        // Otherwise no file was lost, and the walk, which began at the last index entry, has seen what the time index
-        // does not know.
+        // At other trust levels no write was lost, and the scan from the last index entry has seen all
+        // timestamps that the time index lacks.
         if let Some(active) = segments.last_mut().filter(|_| self.trust == Trust::Flushed) {
             self.scanned.extend(active.complete_time_index()?);
         }
@@ -491,7 +494,7 @@ impl Recovery {
         let mut stored = Stored::new(segments, file_len);
         stored.snapshot_offset = snapshot_offset;
         let mut recovery_point = log_end_offset;
-        // Of a tiered log those of records in remote storage are kept.
+        // A tiered log keeps the epochs of its records in remote storage.
         let epochs_from =
             if self.is_tiered { self.hint.log_start_offset.unwrap_or(Offset(0)) } else { log_start_offset };
         let cut_at_start = epochs.truncate_from_start(epochs_from);
@@ -499,7 +502,7 @@ impl Recovery {
         stored.epochs_changed = cut_at_start;
         if self.trust != Trust::Closed {
             recovery_point = self.recovery_point.min(log_end_offset);
-            // Of the last record: it is there, so the next flush covers all of it.
+            // Use the offset of the last record: it exists, so the next flush covers all these files.
             let needed_from = Offset(log_end_offset.0 - 1);
             self.scanned.into_iter().for_each(|file| stored.unsynced.file(needed_from, file));
             stored.unsynced.dir(needed_from);
@@ -520,8 +523,8 @@ impl Recovery {
         })
     }
 
-    /// What lies behind the recovery point may be in the page cache alone: what a sync has failed to write can still be read,
-    /// but no later sync writes it. Written again, it is part of the next one.
+    /// Rewrites the data after the recovery point, so that the next sync includes it. It may exist only in
+    /// the page cache: pages that a sync failed to write stay readable, but no later sync writes them.
     fn write_again(&self, segments: &[Segment], ends: &[Offset]) -> Result<(), StorageError> {
         let from = self.recovery_point;
         for (segment, _) in segments.iter().zip(ends).filter(|(_, end)| **end > from) {

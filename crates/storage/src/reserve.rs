@@ -1,20 +1,21 @@
-//! The reserve of a log directory: a file that takes up room until that is needed.
+//! The reserve of a log directory: a file that holds disk space until it is needed.
 //!
-//! What makes room on a full disk needs some itself: the deletion of a topic is a record in the metadata log, retention notes
-//! where a log begins, and a start writes that the broker is there. So whoever finds no room is given a piece of the reserve,
-//! and from then on the directory takes no records.
+//! Freeing space on a full disk takes some space itself: deleting a topic writes a metadata record, retention
+//! checkpoints the log start offset, and startup registers the broker. A writer that runs out of space is
+//! therefore given a piece of the reserve, and from then on the directory rejects records.
 //!
 //! ```text
-//!  ┌───────────────┐  somebody finds no room   ┌─────────────────┐
+//!  ┌───────────────┐  a write finds no space   ┌─────────────────┐
 //!  │ takes records │──────────────────────────▶│ refuses records │
 //!  └───────────────┘◀──────────────────────────└─────────────────┘
-//!                     the reserve is whole, and there is as much room beside it
+//!                     the reserve is restored, and as much space again is free
 //!
 //!  0                       quarter     half            three quarters       whole
 //!  │ metadata, checkpoints │ retention │ coordinators  │ records under way  │
 //! ```
 //!
-//! A log asks as what it is; while one is opened, or has old segments deleted, it gets the share of that, see [`with_share_of`].
+//! A log normally gets the share of its own class. While it is being opened or its old segments are being
+//! deleted, it gets the share of that operation; see [`with_share_of`].
 
 mod reserved_fs;
 
@@ -32,19 +33,20 @@ use crate::fs::serving::elsewhere;
 use crate::fs::{File, Fs, Open};
 pub(crate) use reserved_fs::ReservedFs;
 
-/// Kafka takes no notice of files that it does not know in a log directory.
+/// Kafka ignores unknown files in a log directory.
 pub(crate) const RESERVE_FILE: &str = ".reserve";
-/// It is given up, and made, in so many pieces.
+/// The reserve is released and allocated in this many pieces.
 const PIECES: u64 = 16;
 
-/// Who asks for room. Each leaves some of the reserve alone for those after it.
+/// A class of writer. Each class leaves part of the reserve untouched for the classes after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum User {
-    /// Partitions of topics: what is being written when the disk is full.
+    /// Topic partitions: the records that are being written when the disk fills up.
     Records,
-    /// Partitions of groups and transactions, and what opening a log writes: without them nobody reads on.
+    /// Group and transaction state partitions, and writes needed to open a log. Consumers cannot make
+    /// progress without them.
     Coordinators,
-    /// What a log writes so that its old segments can go.
+    /// Writes that a log needs in order to delete old segments.
     Retention,
     /// The metadata log, checkpoints, directories.
     Metadata,
@@ -54,7 +56,7 @@ thread_local! {
     static SHARE: Cell<User> = const { Cell::new(User::Records) };
 }
 
-/// Runs `work`, which gets at least the share of `user`, whoever it writes for.
+/// Runs `work` with at least the share of `user`, whichever log it writes to.
 pub(crate) fn with_share_of<T>(user: User, work: impl FnOnce() -> T) -> T {
     struct Restore(User);
     impl Drop for Restore {
@@ -66,26 +68,27 @@ pub(crate) fn with_share_of<T>(user: User, work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// Of one log directory.
+/// The reserve of one log directory.
 #[derive(Debug)]
 pub(crate) struct Reserve {
-    /// Which knows nothing of reserves.
+    /// The underlying file system, which does not use the reserve.
     fs: Arc<dyn Fs>,
     dir: PathBuf,
     bytes: u64,
     refuses_records: AtomicBool,
     is_read_only: AtomicBool,
-    /// Of the file.
+    /// Current length of the reserve file.
     len: AtomicU64,
-    /// Held by whoever changes the file.
+    /// Locked while the file is resized.
     file: Mutex<Option<Arc<dyn File>>>,
 }
 
 impl Reserve {
-    /// The reserve of `dir`; made, if there is room for it. `None`: the file system wants none.
+    /// Opens the reserve of `dir`, allocating it if there is space. Returns `None` if the file system uses no
+    /// reserve.
     ///
     /// # Errors
-    /// The disk is broken.
+    /// The disk has failed.
     pub(crate) fn open(fs: &Arc<dyn Fs>, dir: PathBuf) -> io::Result<Option<Arc<Self>>> {
         let bytes = fs.reserve_bytes();
         if bytes == 0 {
@@ -111,16 +114,16 @@ impl Reserve {
         self.refuses_records.load(Ordering::Relaxed)
     }
 
-    /// What a record is refused with.
+    /// Returns the error with which records are rejected.
     fn refusal(&self) -> io::Error {
         if self.is_read_only.load(Ordering::Relaxed) { Errno::ROFS.into() } else { Errno::NOSPC.into() }
     }
 
-    /// Makes the reserve whole again, and takes records if there is as much room beside it. To be called now and then while
-    /// records are refused.
+    /// Refills the reserve, and accepts records again if as much space again is free. Call this periodically
+    /// while records are rejected.
     ///
     /// # Errors
-    /// The disk is broken.
+    /// The disk has failed.
     pub(crate) fn restore(&self) -> io::Result<()> {
         let mut file = self.file.lock();
         let filled = self.fill(&mut file);
@@ -134,7 +137,7 @@ impl Reserve {
             Err(Fault::NoRoom) => self.refuse(Fault::NoRoom),
             Err(Fault::ReadOnly) => {
                 self.refuse(Fault::ReadOnly);
-                // A file system that has stopped because of damage is read-only too, and its syncs say so.
+                // A file system that was stopped by corruption is read-only too. A sync reveals that case.
                 return file.as_ref().map_or(Ok(()), |file| file.sync_data());
             }
             Err(Fault::Broken) => return filled,
@@ -178,18 +181,18 @@ impl Reserve {
         Ok(Arc::clone(slot.insert(file)))
     }
 
-    /// Somebody was refused by the file system for `fault`. True: there is more room now than there was.
+    /// Handles a write that failed with `fault`. Returns true if space was released.
     fn help(&self, fault: Fault, user: User) -> bool {
         if !matches!(fault, Fault::NoRoom | Fault::ReadOnly) {
             return false;
         }
         self.refuse(fault);
         let user = user.max(SHARE.get());
-        // Files are cut and locks waited for, which no serving thread may do.
+        // This truncates files and waits for locks, which a serving thread must not do.
         fault == Fault::NoRoom && elsewhere(|| self.give_up_a_piece(user))
     }
 
-    /// Cuts the reserve, unless what is left of it is kept from `user`.
+    /// Shrinks the reserve by one piece, unless the rest is off limits to `user`.
     fn give_up_a_piece(&self, user: User) -> bool {
         let mut slot = self.file.lock();
         let len = self.len.load(Ordering::Relaxed);

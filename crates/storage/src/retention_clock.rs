@@ -1,29 +1,32 @@
-//! The time that retention goes by: the time of day, but for steps forwards, which are believed only when they last.
+//! The clock used for retention: wall-clock time, except that a forward jump is accepted only once it has
+//! persisted.
 //!
-//! A clock that is set a year ahead by mistake would have everything deleted at the next pass. So a step is held back
-//! for an hour: until then time goes on as it did before. A step backwards deletes nothing early, and is believed at once.
+//! A clock that is set a year ahead by mistake would make the next pass delete everything. A forward jump is
+//! therefore ignored for an hour, during which time advances as before. A backward jump deletes nothing early
+//! and is accepted at once.
 //!
 //! Pure: both clocks are arguments.
 
 use model::Millis;
 
-/// A step that has lasted so long is no mistake.
+/// A forward jump that lasts this long is accepted.
 const BELIEVED_AFTER_MS: i64 = 60 * 60 * 1000;
-/// What a clock that is slewed may gain between two looks.
+/// The most that a slewed clock may gain between two readings.
 const TOLERANCE_MS: i64 = 60 * 1000;
 
-/// See the module's description.
+/// A wall clock that delays forward jumps.
 #[derive(Debug, Default)]
 pub struct RetentionClock {
-    /// Time of day at the monotonic clock's zero, as believed.
+    /// The accepted wall-clock time at the monotonic clock's zero.
     believed: Option<i64>,
-    /// What the time of day says instead, and since when by the monotonic clock.
+    /// During a forward jump, the unaccepted value of `believed` and the monotonic time at which it was first
+    /// seen.
     ahead: Option<(i64, Millis)>,
 }
 
 impl RetentionClock {
-    /// The time to go by, where the time of day is `wall` and `monotonic` is what a clock says that is never set
-    /// and goes on while the machine is suspended.
+    /// Returns the time to use for retention. `wall` is the wall-clock time, and `monotonic` is read from a
+    /// clock that is never set and keeps running during suspend.
     pub fn now(&mut self, wall: Millis, monotonic: Millis) -> Millis {
         let zero = wall.0.saturating_sub(monotonic.0);
         let believed = *self.believed.get_or_insert(zero);
@@ -43,7 +46,7 @@ impl RetentionClock {
         Millis(believed.saturating_add(monotonic.0))
     }
 
-    /// Whether the time of day has stepped ahead and is not believed yet.
+    /// Returns whether the wall clock has jumped ahead and the jump is not accepted yet.
     #[must_use]
     pub fn is_held_back(&self) -> bool {
         self.ahead.is_some()

@@ -20,33 +20,33 @@ pub(crate) struct Segment {
     place: Arc<Place>,
     pub(crate) base_offset: Offset,
     slot: FileSlot,
-    /// Of its batches; the active segment's file is longer if space was made ready.
+    /// Total size of the batches. The active segment's file is longer if space was preallocated.
     pub(crate) size: u64,
     pub(crate) index: OffsetIndex,
     pub(crate) time_index: TimeIndex,
     pub(crate) txn_index: TxnIndex,
     bytes_since_index_entry: u64,
     pub(crate) created: Millis,
-    /// `None`: not known yet.
+    /// The largest timestamp, or `None` if it has not been loaded yet.
     max_timestamp: Option<MaxTimestamp>,
-    /// No batch has a larger one than `max_timestamp`: each was looked at since the segment was made or opened.
+    /// `max_timestamp` is exact, because every batch has been seen since the segment was created or opened.
     has_seen_all: bool,
     /// The largest timestamp of the first batch, from which the segment's age counts; `None`: not known yet.
     first_timestamp: Option<i64>,
 }
 
-/// Where a batch begins.
+/// A batch's header and file position.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BatchAt {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
 }
 
-/// No timestamp, as in Kafka's batches without records.
+/// The value for "no timestamp", as in Kafka's empty batches.
 const NO_TIMESTAMP: i64 = -1;
 
 impl Segment {
-    /// A segment without files yet.
+    /// Creates a segment that has no files yet.
     pub(crate) fn new(place: &Arc<Place>, base_offset: Offset, now: Millis) -> Self {
         Self {
             index: OffsetIndex::new(Arc::clone(place), base_offset),
@@ -58,7 +58,7 @@ impl Segment {
         }
     }
 
-    /// A segment whose files exist.
+    /// Describes a segment whose files exist.
     pub(crate) fn existing(place: &Arc<Place>, base_offset: Offset, size: u64, now: Millis) -> Self {
         Self {
             place: Arc::clone(place),
@@ -76,7 +76,7 @@ impl Segment {
         }
     }
 
-    /// The same segment, whose files have the names of `place`.
+    /// Returns the same segment with the file names of `place`.
     pub(crate) fn at(&self, place: &Arc<Place>) -> Self {
         Self {
             max_timestamp: self.max_timestamp,
@@ -90,7 +90,7 @@ impl Segment {
         Arc::ptr_eq(&self.place, place)
     }
 
-    /// Gives the files the names of `place`, the log first. A file that is not there is none to rename.
+    /// Renames the files to the names of `place`, the log file first. Missing files are skipped.
     pub(crate) fn rename_files(&self, place: &Place) -> Result<(), StorageError> {
         for suffix in SEGMENT_SUFFIXES {
             let (from, to) =
@@ -105,7 +105,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Closes the files as far as nobody else holds them.
+    /// Closes the files that are not in use elsewhere.
     pub(crate) fn close_files(&self) {
         self.place.fs.file_cache().close(&self.slot);
         self.index.close();
@@ -122,15 +122,16 @@ impl Segment {
         opened.map_err(|error| StorageError::io(&self.path(), error))
     }
 
-    /// Makes the segment's file, of `file_bytes` zeros. Gives its length: 0 where there is no room for them.
+    /// Creates the segment's file with `file_bytes` zeros. Returns its length, which is 0 if there is no
+    /// space for them.
     pub(crate) fn create_file_of(&self, file_bytes: u64) -> Result<u64, StorageError> {
         let file = self.create_file()?;
         let reserved = file_bytes > 0 && file.set_len(file_bytes).is_ok();
         Ok(if reserved { file_bytes } else { 0 })
     }
 
-    /// Makes the segment's file, empty. There are no aborted transactions in it yet, whatever a power cut left of an earlier
-    /// one of that name.
+    /// Creates the segment's file, empty. Removes any transaction index that a power loss left from an
+    /// earlier segment with this name.
     pub(crate) fn create_file(&self) -> Result<Arc<dyn File>, StorageError> {
         let created = self.place.create(&self.slot, self.base_offset, LOG_SUFFIX).and_then(|file| {
             // Left behind by an attempt that failed.
@@ -144,8 +145,8 @@ impl Segment {
         created.map_err(|error| StorageError::io(&self.path(), error))
     }
 
-    /// Takes note of a batch that is in the file, behind all others. An index entry that cannot be made is left
-    /// out: lookups scan a little further then.
+    /// Records a batch that was appended to the file. If an index entry cannot be created, it is skipped and
+    /// lookups scan a little further.
     pub(crate) fn add(&mut self, header: &BatchHeader, interval_bytes: i32) {
         let mut max = self.max_timestamp().unwrap_or(self.no_timestamp());
         if header.max_timestamp > max.timestamp {
@@ -167,23 +168,23 @@ impl Segment {
         self.bytes_since_index_entry += size;
     }
 
-    /// Writes index entries out if many wait, those of both indexes, so that the files cover the same batches.
-    /// Returns files to be synced.
+    /// Writes the buffered index entries if either buffer is full. Both indexes are written, so that they
+    /// cover the same batches. Returns the files to sync.
     pub(crate) fn maybe_write_out(&mut self) -> Option<[Arc<dyn File>; 2]> {
         if !self.index.is_tail_long() && !self.time_index.is_tail_long() {
             return None;
         }
-        // If it fails the entries wait on.
+        // On failure the entries stay buffered.
         self.write_out().ok()
     }
 
-    /// Writes all index entries that wait. The time index comes first: as long as the system stays up, no batch before
-    /// the last entry of the offset index has a timestamp that the time index does not know of.
+    /// Writes all buffered index entries, the time index first. Unless the machine crashes, the time index
+    /// therefore covers every batch before the last offset index entry.
     fn write_out(&mut self) -> std::io::Result<[Arc<dyn File>; 2]> {
         Ok([self.time_index.write_out()?, self.index.write_out()?])
     }
 
-    /// Has the time index know of all timestamps again, after a power cut. Returns files to be synced.
+    /// Completes the time index after a power loss. Returns the files to sync.
     pub(crate) fn complete_time_index(&mut self) -> Result<[Arc<dyn File>; 2], StorageError> {
         self.find_max_timestamp()?;
         let max = self.max_timestamp()?;
@@ -199,7 +200,8 @@ impl Segment {
         StorageError::io(&self.path(), error)
     }
 
-    /// The largest timestamp and the last offset of the first batch that has it, as far as the time index knows.
+    /// Returns the largest timestamp and the last offset of the first batch that has it, as far as the time
+    /// index knows.
     pub(crate) fn max_timestamp(&self) -> Result<MaxTimestamp, StorageError> {
         match self.max_timestamp {
             Some(known) => Ok(known),
@@ -210,7 +212,7 @@ impl Segment {
         }
     }
 
-    /// The largest timestamp of the first batch; `None` if there is no batch.
+    /// Returns the largest timestamp of the first batch, or `None` if there is no batch.
     pub(crate) fn first_timestamp(&mut self) -> Result<Option<i64>, StorageError> {
         if self.first_timestamp.is_none() && self.size > 0 {
             let found = self.scan(&*self.file()?, &self.path(), 0, self.size).next()?;
@@ -229,7 +231,7 @@ impl Segment {
         HeaderScan::new(file, path, from, to)
     }
 
-    /// The first batch whose last offset is at least `offset`.
+    /// Returns the first batch whose last offset is at least `offset`.
     pub(crate) fn find(&self, offset: Offset) -> Result<Option<BatchAt>, StorageError> {
         let from = self.index.position_before(offset).map_err(|e| self.failed(e))?;
         let (file, path) = (self.file()?, self.path());
@@ -242,7 +244,8 @@ impl Segment {
         Ok(None)
     }
 
-    /// The offset behind the last batch that lies wholly before `offset`; the base offset if there is none.
+    /// Returns the end offset of the last batch that lies entirely before `offset`, or the base offset if
+    /// there is none.
     pub(crate) fn end_before(&self, offset: Offset) -> Result<Offset, StorageError> {
         let from = self.index.position_before(Offset(offset.0 - 1)).map_err(|e| self.failed(e))?;
         let (file, path) = (self.file()?, self.path());
@@ -253,8 +256,8 @@ impl Segment {
         Ok(end)
     }
 
-    /// Where the last batch ends that ends at or before `limit`, no batch being considered before the one at
-    /// `start`; and the offset behind that batch, if there is one.
+    /// Finds the last batch from position `start` on that ends at or before position `limit`. Returns its end
+    /// position and, if there is such a batch, its end offset.
     pub(crate) fn cut(&self, start: u64, limit: u64) -> Result<(u64, Option<Offset>), StorageError> {
         let from = self.index.batch_before(limit).map_err(|e| self.failed(e))?.max(start);
         let (mut end, mut next_offset) = (from, None);
@@ -262,7 +265,7 @@ impl Segment {
         let mut scan = self.scan(&*file, &path, from, self.size);
         while let Some((position, header)) = scan.next()? {
             if position + header.size() as u64 > limit {
-                // Of a batch that is left out the base offset says as much as the one before would.
+                // The excluded batch's base offset serves as well as the previous batch's end offset.
                 next_offset = next_offset.or(Some(header.base_offset)).filter(|_| end > start);
                 break;
             }
@@ -272,7 +275,7 @@ impl Segment {
         Ok((end, next_offset))
     }
 
-    /// The index files, when entries were taken out of them: they must be synced before other records are taken for durable.
+    /// Returns the index files after a truncation. They must be synced before new records count as durable.
     pub(crate) fn cut_files(&mut self) -> Result<Vec<Arc<dyn File>>, StorageError> {
         let files = (|| {
             let mut files = vec![self.index.write_out()?, self.time_index.write_out()?];
@@ -282,12 +285,12 @@ impl Segment {
         files.map_err(|error| self.failed(error))
     }
 
-    /// The file of the transaction index, if there is one.
+    /// Returns the transaction index file, if there is one.
     pub(crate) fn txn_index_file(&self) -> Result<Option<Arc<dyn File>>, StorageError> {
         self.txn_index.file().map_err(|error| self.failed(error))
     }
 
-    /// The base offset of the last batch.
+    /// Returns the base offset of the last batch.
     pub(crate) fn last_batch(&self) -> Result<Option<Offset>, StorageError> {
         let from = self.index.batch_before(self.size).map_err(|e| self.failed(e))?;
         let (file, path) = (self.file()?, self.path());
@@ -299,7 +302,7 @@ impl Segment {
         Ok(last)
     }
 
-    /// Puts the last entries and all that waits into the index files; returns the files that must be synced.
+    /// Writes the final and all buffered entries to the index files. Returns the files to sync.
     pub(crate) fn seal(&mut self) -> Result<Vec<Arc<dyn File>>, StorageError> {
         let max = self.max_timestamp()?;
         let sealed = (|| {
@@ -328,13 +331,15 @@ impl Segment {
         truncated.map_err(|error| self.failed(error))?;
         self.size = position;
         self.bytes_since_index_entry = 0;
-        // The entry at the cut may have been displaced by a later batch's: look at what is left.
+        // The time index entry for the remaining batches may have been superseded by a removed batch's, so
+        // rescan them.
         (self.max_timestamp, self.has_seen_all) = (None, false);
         self.first_timestamp = None;
         self.find_max_timestamp()
     }
 
-    /// Looks behind the last entry of the time index for larger timestamps, once: that may mean all of the segment.
+    /// Scans the batches after the last time index entry for larger timestamps. Does so only once, since it
+    /// may read the whole segment.
     pub(crate) fn find_max_timestamp(&mut self) -> Result<(), StorageError> {
         if self.has_seen_all {
             return Ok(());
@@ -352,7 +357,8 @@ impl Segment {
         Ok(())
     }
 
-    /// By what `retention.ms` counts: the largest timestamp, or when the file was written last if no batch has any.
+    /// Returns the time that `retention.ms` applies to: the largest timestamp, or the file's modification
+    /// time if no batch has one.
     pub(crate) fn last_written(&mut self) -> Result<Millis, StorageError> {
         let max = self.max_timestamp()?;
         if max.timestamp > NO_TIMESTAMP {
@@ -362,8 +368,8 @@ impl Segment {
         self.place.fs.modified(&self.path()).map_err(|error| self.failed(error))
     }
 
-    /// Renames the files, the log first, so that no start finds them; gives their new paths. What was handed out of them
-    /// stays readable.
+    /// Renames the files for deletion, the log file first, so that startup does not load them. Returns their
+    /// new paths. Existing slices stay readable.
     pub(crate) fn put_aside(&self) -> Result<Vec<PathBuf>, StorageError> {
         let mut renamed = Vec::with_capacity(4);
         for suffix in SEGMENT_SUFFIXES {
@@ -377,12 +383,12 @@ impl Segment {
                 Err(error) => return Err(self.failed(error)),
             }
         }
-        // Closes them: there is nothing of these names any more.
+        // This only closes the files, since the old names no longer exist.
         self.remove()?;
         Ok(renamed)
     }
 
-    /// Removes the files. What was handed out of them stays readable.
+    /// Removes the files. Existing slices stay readable.
     pub(crate) fn remove(&self) -> Result<(), StorageError> {
         let removed = self
             .place
@@ -393,7 +399,8 @@ impl Segment {
         removed.map_err(|error| self.failed(error))
     }
 
-    /// Forgets index entries of batches at or behind `offset`; returns the position of the last one that is kept.
+    /// Removes the index entries of batches at or after `offset`, and returns the position in the last
+    /// remaining one.
     pub(crate) fn keep_below(&mut self, offset: Offset) -> Result<u64, StorageError> {
         let kept = (|| {
             self.txn_index.truncate_to(offset)?;
@@ -403,12 +410,12 @@ impl Segment {
         kept.map_err(|error| self.failed(error))
     }
 
-    /// Whether the indexes can be those of this file.
+    /// Returns whether the indexes are plausible for this file.
     pub(crate) fn has_sane_indexes(&self) -> bool {
         self.index.is_sane(self.size) && self.time_index.is_sane()
     }
 
-    /// Throws the index files away; they are filled anew by `add`.
+    /// Deletes the index files, so that `add` can rebuild them.
     pub(crate) fn reset_indexes(&mut self) -> Result<(), StorageError> {
         let removed = self.index.remove().and_then(|()| self.time_index.remove());
         removed.and_then(|()| self.txn_index.remove()).map_err(|error| self.failed(error))?;

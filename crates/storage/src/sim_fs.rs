@@ -1,8 +1,8 @@
-//! A file system in memory that forgets and fails, to test storage against.
+//! An in-memory file system for tests that simulates data loss and I/O errors.
 //!
-//! It knows of every file and directory entry what is durable and what is only written. `crash` yields another
-//! file system that holds what a power cut could have left: any of the unsynced sectors, any of the unsynced
-//! directory entries. The image depends on the seed alone.
+//! It tracks which file contents and directory entries are durable and which are only written. `crash`
+//! returns a new file system with a state that a power loss could have left: any subset of the unsynced
+//! sectors and directory entries. That image depends only on the seed.
 
 mod sim_disk;
 mod sim_inode;
@@ -25,7 +25,7 @@ use sim_inode::Dice;
 
 type Observer = Arc<dyn Fn(&SimFs) + Send + Sync>;
 
-/// The file system; clones share it. Paths are taken from the root.
+/// The simulated file system, shared by its clones. Paths are resolved from the root.
 #[derive(Clone)]
 pub struct SimFs {
     disk: Arc<Mutex<SimDisk>>,
@@ -33,7 +33,7 @@ pub struct SimFs {
     cache: Arc<FileCache>,
 }
 
-/// Few, so that closing and opening anew is tested too.
+/// A small file cache, so that closing and reopening files is tested too.
 const FILES_MAX: usize = 16;
 /// Out of this many views, one is unavailable and one is invalid.
 const VIEW_CYCLE: u64 = 11;
@@ -52,13 +52,13 @@ impl SimFs {
         }
     }
 
-    /// What a power cut could leave now. This file system goes on as if nothing had happened.
+    /// Returns an image that a power loss could leave now. This file system is unaffected.
     #[must_use]
     pub fn crash(&self, seed: u64) -> Self {
         Self::over(self.disk.lock().crash(Dice(seed)))
     }
 
-    /// What is there when the process dies and the system does not: everything that was written.
+    /// Returns the image after a process crash without a reboot, which has all writes.
     #[must_use]
     pub fn crash_of_process(&self) -> Self {
         Self::over(self.disk.lock().clone())
@@ -69,18 +69,18 @@ impl SimFs {
         self.disk.lock().sync_all();
     }
 
-    /// The `after`th change of the disk from now fails (0: the next one).
+    /// Makes the `after`th disk change from now fail (0 is the next one).
     pub fn fail_operation(&self, after: u64, errno: Errno) {
         self.fail(Operation::Any, after, errno);
     }
 
-    /// The `after`th write from now fails; half of it is done.
+    /// Makes the `after`th write from now fail after writing half of its bytes.
     pub fn fail_write(&self, after: u64, errno: Errno) {
         self.fail(Operation::Write, after, errno);
     }
 
-    /// The `after`th sync of a file or directory from now fails. What a file's sync should have written is lost, though it
-    /// can still be read, and later syncs do not tell: they write what was changed since, by the page.
+    /// Makes the `after`th file or directory sync from now fail. A file's unsynced data is then lost although
+    /// it stays readable. Later syncs do not report that, and write only the pages changed since.
     pub fn fail_sync(&self, after: u64, errno: Errno) {
         self.fail(Operation::Sync, after, errno);
     }
@@ -89,48 +89,49 @@ impl SimFs {
         self.disk.lock().faults.push(Fault { on, after, errno });
     }
 
-    /// How many bytes all files may have together; `None`: no limit.
+    /// Limits the total size of all files. `None` means no limit.
     pub fn set_capacity(&self, bytes: Option<u64>) {
         self.disk.lock().capacity_bytes = bytes;
     }
 
-    /// How much room a log directory that is opened from now on is to keep; nothing at first.
+    /// Sets the reserve size for log directories opened from now on. The default is 0.
     pub fn set_reserve(&self, bytes: u64) {
         self.disk.lock().reserve_bytes = bytes;
     }
 
-    /// How many bytes all files have together.
+    /// Returns the total size of all files.
     #[must_use]
     pub fn used_bytes(&self) -> u64 {
         self.disk.lock().used_bytes()
     }
 
-    /// The directories that there are now cannot be renamed from now on, as overlayfs has it for those of a lower layer.
+    /// Makes the existing directories impossible to rename, like those in a lower layer of overlayfs.
     pub fn fix_dirs(&self) {
         self.disk.lock().fix_dirs();
     }
 
-    /// What was to fail and has not yet will not.
+    /// Cancels all pending faults.
     pub fn heal(&self) {
         self.disk.lock().faults.clear();
     }
 
-    /// Whether whoever owns the file system flushes, also after a crash; at first the flushers' threads do.
+    /// Sets whether the test drives flushes manually, also in crash images. By default the flusher threads
+    /// do.
     pub fn set_flushes_by_hand(&self, by_hand: bool) {
         self.disk.lock().flushes_by_hand = by_hand;
     }
 
-    /// See [`File::large_page_bytes`]; at first there are.
+    /// See [`File::large_page_bytes`]. Enabled by default.
     pub fn set_large_pages(&self, has_large_pages: bool) {
         self.disk.lock().has_large_pages = has_large_pages;
     }
 
-    /// Whether nothing is in the page cache: a serving thread must read it elsewhere.
+    /// Sets whether the page cache is empty, which forces a serving thread to hand off its reads.
     pub fn set_cold(&self, is_cold: bool) {
         self.disk.lock().is_cold = is_cold;
     }
 
-    /// What the files that are written from now on say of when that was; 0 at first.
+    /// Sets the modification time of files written from now on. The default is 0.
     pub fn set_time(&self, now: Millis) {
         self.disk.lock().time = now;
     }
@@ -187,7 +188,7 @@ impl Fs for SimFs {
                 node
             }
         };
-        // Not with the cache that may hold it: neither would ever go.
+        // Give the file a separate cache. The real one may hold the file, which would form a reference cycle.
         let cache = Arc::new(FileCache::new(0));
         Ok(Arc::new(SimFile { fs: Self { cache, ..self.clone() }, node }))
     }
@@ -257,7 +258,7 @@ impl Fs for SimFs {
     }
 }
 
-/// An open file: stays readable when its name is gone.
+/// An open file, which stays readable after it is unlinked.
 struct SimFile {
     fs: SimFs,
     node: NodeId,
@@ -344,7 +345,7 @@ impl File for SimFile {
         result
     }
 
-    /// Tiny, so that the small logs of tests end in zeros as busy ones do.
+    /// Tiny, so that the small logs of tests are padded like busy ones.
     fn large_page_bytes(&self) -> Option<u64> {
         self.fs.disk.lock().has_large_pages.then_some(64)
     }

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 use crate::fs::serving::elsewhere;
 
-/// Batches that decompress to at most this size need no turn.
+/// Batches that decompress to at most this size skip the lock.
 const SMALL_BYTES_MAX: usize = 1 << 20;
 
 static LARGE_BATCH_TURN: Mutex<()> = Mutex::new(());
@@ -34,7 +34,7 @@ pub fn with_records<T>(
         Ok(()) => visit(Records::new(&plain, header.records_count)),
         Err(CompressionError::TooLarge { .. }) => elsewhere(|| {
             let _turn = LARGE_BATCH_TURN.lock();
-            // Declared after the guard, so that it is freed within the turn.
+            // Declared after the guard, so that it is freed before the lock is released.
             let mut plain = plain;
             decompress(codec, stored, DECOMPRESSED_BYTES_MAX, &mut plain)
                 .map_err(|error| error.to_string())?;

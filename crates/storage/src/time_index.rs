@@ -1,7 +1,7 @@
-//! From timestamp to offset: `<base offset>.timeindex`.
+//! The index from timestamp to offset: `<base offset>.timeindex`.
 //!
-//! An entry says: up to this offset, the largest timestamp is this one. Both ascend, so the first batch with a
-//! larger timestamp lies behind the last entry whose timestamp is not larger.
+//! An entry holds an offset and the largest timestamp up to it. Both ascend, so the first batch with a
+//! timestamp above a given one comes after the last entry whose timestamp is not above it.
 
 use std::io;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ pub(crate) struct MaxTimestamp {
 pub(crate) struct TimeIndex {
     base_offset: Offset,
     entries: IndexFile<TimeEntry>,
-    /// The timestamp of the last entry; `None` until it is asked for.
+    /// The timestamp of the last entry, or `None` until it is first needed.
     last_timestamp: Option<i64>,
 }
 
@@ -70,7 +70,7 @@ impl TimeIndex {
         MaxTimestamp { timestamp: entry.timestamp, offset }
     }
 
-    /// An offset at or before the first batch that has a timestamp of at least `timestamp`.
+    /// Returns an offset at or before the first batch with a timestamp of at least `timestamp`.
     pub(crate) fn offset_before(&self, timestamp: i64) -> io::Result<Offset> {
         let found = self.entries.last_below(|entry| entry.timestamp <= timestamp)?;
         Ok(found.map_or(self.base_offset, |(_, entry)| self.absolute(entry).offset))
@@ -100,12 +100,12 @@ impl TimeIndex {
         self.entries.is_tail_long()
     }
 
-    /// Not durable when it returns.
+    /// Writes the buffered entries, without syncing.
     pub(crate) fn write_out(&mut self) -> io::Result<Arc<dyn File>> {
         self.entries.write_out()
     }
 
-    /// Forgets offsets at or behind `offset`.
+    /// Removes the entries at or after `offset`.
     pub(crate) fn truncate_to(&mut self, offset: Offset) -> io::Result<()> {
         let relative = offset.0 - self.base_offset.0;
         let found = self.entries.last_below(|entry| i64::from(entry.relative_offset) < relative)?;
@@ -117,7 +117,7 @@ impl TimeIndex {
         self.entries.seal()
     }
 
-    /// Whether the entries ascend. Reads the index whole.
+    /// Returns whether the entries ascend. Reads the whole index.
     pub(crate) fn is_sane(&self) -> bool {
         let Ok(entries) = self.entries.load() else { return false };
         let ascends = |a: &TimeEntry, b: &TimeEntry| {

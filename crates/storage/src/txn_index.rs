@@ -15,14 +15,14 @@ use crate::log::place::{Place, TXN_INDEX_SUFFIX};
 pub struct AbortedTxn {
     pub producer_id: ProducerId,
     pub first_offset: Offset,
-    /// Of the ABORT marker.
+    /// Offset of the ABORT marker.
     pub last_offset: Offset,
-    /// The last stable offset when the marker had been appended.
+    /// The last stable offset just after the marker was appended.
     pub last_stable_offset: Offset,
 }
 
 const ENTRY_BYTES: usize = 34;
-/// So many are read at a time.
+/// Number of entries read at a time.
 const ENTRIES_AT_ONCE: u64 = 120;
 
 impl AbortedTxn {
@@ -30,7 +30,7 @@ impl AbortedTxn {
         let mut bytes = [0; ENTRY_BYTES];
         let numbers =
             [self.producer_id.0, self.first_offset.0, self.last_offset.0, self.last_stable_offset.0];
-        // Behind the version, which is 0.
+        // Skip the version, which is 0.
         for (place, number) in bytes[2..].chunks_exact_mut(8).zip(numbers) {
             place.copy_from_slice(&number.to_be_bytes());
         }
@@ -57,7 +57,8 @@ pub(crate) struct TxnIndex {
     place: Arc<Place>,
     base_offset: Offset,
     slot: FileSlot,
-    /// There is no file, as far as is known: most segments never get one, and each read of committed records asks.
+    /// Caches that the file does not exist. Most segments never get one, and every read-committed fetch
+    /// checks.
     is_absent: AtomicBool,
 }
 
@@ -66,7 +67,7 @@ impl TxnIndex {
         Self { place, base_offset, slot: FileSlot::default(), is_absent: AtomicBool::new(false) }
     }
 
-    /// The file, if there is one.
+    /// Returns the file, if it exists.
     pub(crate) fn file(&self) -> io::Result<Option<Arc<dyn File>>> {
         if self.is_absent.load(Ordering::Relaxed) {
             return Ok(None);
@@ -80,17 +81,17 @@ impl TxnIndex {
         }
     }
 
-    /// Not durable when it returns; the file must be synced.
+    /// Appends an entry and returns the file, which the caller must sync.
     pub(crate) fn push(&self, aborted: AbortedTxn) -> io::Result<Arc<dyn File>> {
         let file = self.place.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)?;
         self.is_absent.store(false, Ordering::Relaxed);
-        // Not behind what a failed write left of an entry.
+        // Overwrite any partial entry left by a failed write.
         let len = file.len()?;
         file.write_at(&[IoSlice::new(&aborted.encode())], len - len % ENTRY_BYTES as u64)?;
         Ok(file)
     }
 
-    /// All entries, in the order of their last offsets.
+    /// Returns all entries, ordered by last offset.
     pub(crate) fn load(&self) -> io::Result<Vec<AbortedTxn>> {
         let Some(file) = self.file()? else { return Ok(Vec::new()) };
         let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
@@ -100,8 +101,8 @@ impl TxnIndex {
         entries.ok_or_else(|| io::ErrorKind::InvalidData.into())
     }
 
-    /// Adds to `found` the transactions that were aborted at or behind `from` and began before `to`. True if no later index
-    /// can have more of them.
+    /// Adds to `found` the transactions that were aborted at or after `from` and began before `to`. Returns
+    /// true if no later index can hold more of them.
     pub(crate) fn find(&self, from: Offset, to: Offset, found: &mut Vec<AbortedTxn>) -> io::Result<bool> {
         let Some(file) = self.file()? else { return Ok(false) };
         let count = file.len()? / ENTRY_BYTES as u64;
@@ -117,7 +118,7 @@ impl TxnIndex {
                 if entry.first_offset < to {
                     found.push(entry);
                 }
-                // All that began before it had ended.
+                // All transactions that began before `to` had ended by this entry.
                 if entry.last_stable_offset >= to {
                     return Ok(true);
                 }
@@ -127,11 +128,11 @@ impl TxnIndex {
         Ok(false)
     }
 
-    /// Forgets transactions that ended at or behind `offset`, and what a power cut left in place of an entry.
+    /// Removes the transactions that ended at or after `offset`, and any garbage left by a power loss.
     pub(crate) fn truncate_to(&self, offset: Offset) -> io::Result<()> {
         let Some(file) = self.file()? else { return Ok(()) };
         let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
-        // Zeros are no transaction: a marker is never the first record of its own.
+        // This rejects an all-zero entry: a marker is never the first record of its transaction.
         let is_kept = |it: &AbortedTxn| it.first_offset < it.last_offset && it.last_offset < offset;
         let kept = inspect(&*file, 0, len, |bytes| {
             bytes.chunks_exact(ENTRY_BYTES).map_while(AbortedTxn::decode).take_while(is_kept).count()
@@ -139,13 +140,13 @@ impl TxnIndex {
         file.set_len((kept * ENTRY_BYTES) as u64)
     }
 
-    /// Makes the file, though there may be no entry: it takes the place of one that has entries.
+    /// Creates the file even without entries, so that it can replace one that has entries.
     pub(crate) fn create_file(&self) -> io::Result<Arc<dyn File>> {
         self.is_absent.store(false, Ordering::Relaxed);
         self.place.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
     }
 
-    /// Removes a file without entries.
+    /// Removes the file if it has no entries.
     pub(crate) fn remove_if_empty(&self) -> io::Result<()> {
         match self.file()? {
             Some(file) if file.is_empty()? => self.remove(),
@@ -162,7 +163,7 @@ impl TxnIndex {
     }
 }
 
-/// The number of the first entry whose transaction ended at or behind `offset`.
+/// Returns the index of the first entry whose transaction ended at or after `offset`.
 fn first_ending_at(file: &dyn File, count: u64, offset: Offset) -> io::Result<u64> {
     let (mut low, mut high) = (0, count);
     while low < high {

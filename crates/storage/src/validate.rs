@@ -1,16 +1,16 @@
-//! What a leader checks of a batch that a client sent, once, before the partition's lock is taken.
+//! Validates a client's batch on the leader, once, before the partition's lock is taken.
 //!
 //! ```text
 //! bytes ──one whole batch of magic 2?──▶ base offset 0, size, CRC ──▶ counts, producer fields ──▶ each record
 //!   ──▶ max timestamp right? · LogAppendTime? · another codec? ──▶ ValidBatch
 //! ```
 //!
-//! What passes is stored as it came. Only a wrong maximum timestamp, LogAppendTime or a topic with a codec of its own
-//! make a copy; and only the topic's codec makes the records be written anew.
+//! A valid batch is stored as received. It is copied only for a wrong maximum timestamp, LogAppendTime or a
+//! different topic codec, and only the codec causes its records to be re-encoded.
 //!
-//! `testdata/produced` holds batches of every kind and what Apache Kafka answers to each. What it refuses is refused
-//! here with the same error. Beyond that, batches are refused that it takes but that no reader can make sense of;
-//! `tests.rs` has the list.
+//! `testdata/produced` holds batches of every kind with Apache Kafka's response to each. Every batch that
+//! Kafka rejects is rejected here with the same error. Some batches that Kafka accepts but no consumer can
+//! read are rejected too; `tests.rs` lists them.
 
 mod error;
 mod records;
@@ -31,7 +31,7 @@ use crate::log::LogConfig;
 /// `compression.type` of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum TopicCompression {
-    /// As the producer sent it.
+    /// Keep the producer's codec.
     #[default]
     Producer,
     Codec {
@@ -40,11 +40,11 @@ pub enum TopicCompression {
     },
 }
 
-/// The rules of a topic.
+/// A topic's validation settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ValidationRules {
     pub max_message_bytes: i32,
-    /// Of one record of a compressed batch.
+    /// Maximum decompressed size of one record in a compressed batch.
     pub max_decompressed_message_bytes: i32,
     pub segment_bytes: i32,
     pub compression: TopicCompression,
@@ -53,12 +53,12 @@ pub struct ValidationRules {
     pub timestamp_after_max_ms: i64,
     /// Records must have keys.
     pub is_compacted: bool,
-    /// The request is of a version that may carry zstd.
+    /// The request's version allows zstd.
     pub zstd_allowed: bool,
 }
 
 impl ValidationRules {
-    /// The rules of a topic with this configuration.
+    /// Returns the rules for a topic with this configuration.
     #[must_use]
     pub fn of(config: &LogConfig, zstd_allowed: bool) -> Self {
         Self {
@@ -86,7 +86,7 @@ impl ValidationRules {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Allowance {
     pub decompressed_bytes: usize,
-    /// For topics with a codec of their own.
+    /// Bytes that may be recompressed for topics that set their own codec.
     pub recompressed_bytes: usize,
 }
 
@@ -94,7 +94,7 @@ impl Allowance {
     pub const UNLIMITED: Self = Self { decompressed_bytes: usize::MAX, recompressed_bytes: usize::MAX };
 }
 
-/// A batch that passed: final but for offset and leader epoch.
+/// A validated batch, final except for its offset and leader epoch.
 #[derive(Clone, Debug)]
 pub struct ValidBatch {
     pub header: BatchHeader,
@@ -103,19 +103,20 @@ pub struct ValidBatch {
     pub log_append_time: Option<Millis>,
 }
 
-/// A batch that is decompressed takes at most this much, or this many times `max.message.bytes`.
+/// A batch may decompress to this size, or to `DECOMPRESSED_FACTOR` times `max.message.bytes` if that is
+/// more.
 const DECOMPRESSED_BYTES_MIN: usize = 64 << 20;
 const DECOMPRESSED_FACTOR: usize = 32;
-/// The shortest thing that Kafka takes for a batch of whatever format.
+/// The smallest length that Kafka accepts for a batch of any format.
 const SMALLEST_SIZE: i32 = 14;
-/// Where the format of a batch is told, in every format.
+/// Position of the magic byte, which is the same in every format.
 const MAGIC_AT: usize = 16;
 const MAGIC: i8 = 2;
 
-/// Checks what a client sent for one partition.
+/// Validates the records that a client sent for one partition.
 ///
 /// # Errors
-/// What is wrong with it; nothing of it may be appended.
+/// The reason the batch is invalid. None of it may be appended.
 pub fn validate(records: &Bytes, rules: &ValidationRules, now: Millis) -> Result<ValidBatch, InvalidBatch> {
     let mut allowance = Allowance::UNLIMITED;
     let validated = validate_within(records, rules, now, &mut allowance);
@@ -142,7 +143,7 @@ fn try_validate(
     let batch = records.slice(..header.size());
     let is_limited = allowance.decompressed_bytes < rules.decompressed_bytes_max();
     if codec != Compression::None && is_limited && batch.len() > allowance.decompressed_bytes / 2 {
-        // It is unlikely to fit, and the attempt would be wasted.
+        // The batch is unlikely to fit the allowance, and the attempt would be wasted.
         return Ok(None);
     }
     check_batch(&header, &batch, rules)?;
@@ -175,7 +176,7 @@ fn try_validate(
     }
 }
 
-/// The header of the one batch that there must be, all of which is there.
+/// Returns the header and codec of the batch, checking that there is exactly one complete batch.
 fn only_batch(records: &Bytes, rules: &ValidationRules) -> Result<(BatchHeader, Compression), InvalidBatch> {
     let size = next_batch(records)?.ok_or(InvalidBatch::NotOneBatch("none"))?;
     match records.get(MAGIC_AT) {
@@ -191,12 +192,12 @@ fn only_batch(records: &Bytes, rules: &ValidationRules) -> Result<(BatchHeader, 
     }
     match next_batch(records.get(size..).unwrap_or_default())? {
         Some(_) => Err(InvalidBatch::NotOneBatch("more")),
-        // A part of a batch that is cut is not looked at.
+        // A trailing partial batch is ignored.
         None => Ok((header, codec)),
     }
 }
 
-/// The size of the batch at the front, of whatever format. `None` if it is not all there.
+/// Returns the size of the first batch, in any format, or `None` if it is incomplete.
 fn next_batch(bytes: &[u8]) -> Result<Option<usize>, InvalidBatch> {
     let Some(length) = bytes.get(8..LOG_OVERHEAD).and_then(|field| field.first_chunk()) else {
         return Ok(None);
@@ -246,7 +247,7 @@ fn check_batch(header: &BatchHeader, batch: &[u8], rules: &ValidationRules) -> R
     Ok(())
 }
 
-/// `Some` with both if there are more bytes than `limit`.
+/// Returns the size and the limit if the size exceeds it.
 fn over(size: usize, limit: i32) -> Option<(usize, i32)> {
     (size > usize::try_from(limit).unwrap_or(0)).then_some((size, limit))
 }

@@ -1,18 +1,19 @@
-//! Wake-ups that wait until this thread has done all that the sleeper will find.
+//! Defers wake-ups until this thread has finished producing all the work that the woken thread will find.
 //!
-//! A round of flushes that began with the first of several appends would only keep the others waiting, and so would a follower's fetch. And
-//! a thread that is woken under a lock often takes the processor from the lock's owner, only to wait for the lock.
+//! A flush round or a follower's fetch that started after the first of several appends would only delay the
+//! others. Also, a thread woken under a lock often preempts the lock's holder, only to block on that lock.
 
 use std::cell::RefCell;
 
 type Wakeup = Box<dyn FnOnce()>;
 
 thread_local! {
-    /// `Some` within [`together`]. Bounded by what its work does.
+    /// `Some` inside [`together`]. Its length is bounded by the work done there.
     static HELD_BACK: RefCell<Option<Vec<Wakeup>>> = const { RefCell::new(None) };
 }
 
-/// Runs `work`, and holds its wake-ups back until it ends, or begins to wait for a disk. Within another such call they are that one's.
+/// Runs `work` and defers its wake-ups until it ends or is about to block on disk I/O. In nested calls, the
+/// outermost one delivers them.
 pub fn together<T>(work: impl FnOnce() -> T) -> T {
     struct End;
     impl Drop for End {
@@ -27,7 +28,8 @@ pub fn together<T>(work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// Calls `wakeup` at once, or at the end of [`together`]. It must not wait, and may come when what it tells of is over.
+/// Calls `wakeup` immediately, or at the end of [`together`]. It must not block, and may run when the
+/// condition that it signals no longer holds.
 pub fn wake(wakeup: impl FnOnce() + 'static) {
     match HELD_BACK.take() {
         Some(mut wakeups) => {
@@ -38,7 +40,7 @@ pub fn wake(wakeup: impl FnOnce() + 'static) {
     }
 }
 
-/// Nothing is held back any more.
+/// Delivers the deferred wake-ups and stops deferring.
 pub(crate) fn wake_now() {
     HELD_BACK.take().into_iter().flatten().for_each(|wakeup| wakeup());
 }

@@ -1,4 +1,4 @@
-//! Logs on a real disk, to look at with Kafka's tools or with a clock. Run with `--ignored --nocapture`.
+//! Logs on a real disk, for inspection with Kafka's tools or for timing. Run with `--ignored --nocapture`.
 //!
 //! `LOG_DIR` names the directory to work in; the default is a temporary one.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, reason = "all of this is a test")]

@@ -1,5 +1,5 @@
-//! The two uses of maps that the broker does without: sending plain fetches and appending. Here the "read" column is the
-//! system call that the broker uses.
+//! Measures two uses of maps that the broker avoids: sending plaintext fetches and appending. Here the "read"
+//! column is the system call that the broker uses.
 #![allow(unsafe_code)]
 
 use std::io::{IoSlice, Read, Write};

@@ -1,4 +1,4 @@
-//! Takes times and prints one table row per comparison.
+//! Measures elapsed time and prints one table row per comparison.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Reads the batches of a sealed segment one behind the other, and checks each.
+//! Reads the batches of a sealed segment in order and verifies each one.
 //!
 //! Batches are copied from the segment's map into a reused buffer. Working in the map would make a replica's truncation wait
 //! for a throttled cleaner, and the bytes written out could differ from the bytes whose checksum was verified.
@@ -13,26 +13,26 @@ use crate::fs::File;
 use crate::fs::mapped_reads::copy_at;
 use crate::log::StorageError;
 
-/// See the module's description.
+/// A sequential reader of one segment file.
 pub(super) struct BatchReader<'a> {
     file: &'a dyn File,
     path: &'a Path,
-    /// Of the next batch.
+    /// File position of the next batch.
     position: u64,
     end: u64,
     window: &'a mut Window,
     pace: &'a dyn Pace,
 }
 
-/// A part of the file in memory.
+/// A read buffer that holds part of the file.
 #[derive(Debug, Default)]
 pub(super) struct Window {
     bytes: Vec<u8>,
-    /// So much of `bytes` is of the file.
+    /// Number of valid bytes in `bytes`.
     filled: usize,
-    /// Where the next batch begins in `bytes`.
+    /// Start of the next batch in `bytes`.
     at: usize,
-    /// Read at once.
+    /// Size of one read.
     read_bytes: usize,
 }
 
@@ -43,7 +43,7 @@ impl Window {
 }
 
 impl<'a> BatchReader<'a> {
-    /// From the beginning of a file of `end` bytes.
+    /// Creates a reader at the start of a file that is `end` bytes long.
     pub(super) fn new(
         file: &'a dyn File,
         path: &'a Path,
@@ -55,10 +55,10 @@ impl<'a> BatchReader<'a> {
         Self { file, path, position: 0, end, window, pace }
     }
 
-    /// The next batch.
+    /// Returns the next batch, or `None` at the end of the file.
     ///
     /// # Errors
-    /// `Corrupt` if there is none, or its checksum is wrong.
+    /// `Corrupt` if the next bytes are not a complete batch, or its checksum is wrong.
     pub(super) fn next(&mut self) -> Result<Option<(BatchHeader, &[u8])>, StorageError> {
         if self.position >= self.end {
             return Ok(None);
@@ -77,7 +77,7 @@ impl<'a> BatchReader<'a> {
         Ok(Some((header, self.window.bytes.get(start..self.window.at).unwrap_or_default())))
     }
 
-    /// So many bytes from the next batch on, or as many as there are.
+    /// Returns `wanted` bytes from the start of the next batch, or fewer at the end of the file.
     fn bytes(&mut self, wanted: usize) -> Result<&[u8], StorageError> {
         let window = &mut *self.window;
         if window.filled - window.at < wanted {
@@ -97,7 +97,7 @@ impl<'a> BatchReader<'a> {
         Ok(window.bytes.get(window.at..end).unwrap_or_default())
     }
 
-    /// The error for the batch that was read last.
+    /// Builds a corruption error for the batch that was read last.
     pub(super) fn corrupt_before(&self, header: &BatchHeader, reason: String) -> StorageError {
         let position = self.position - header.size() as u64;
         StorageError::Corrupt { path: self.path.to_owned(), position, reason }

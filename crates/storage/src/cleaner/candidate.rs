@@ -1,4 +1,4 @@
-//! How much of a log can be compacted, and how much there is to gain. Pure.
+//! Computes how much of a log can be compacted and how dirty it is. Pure.
 //!
 //! ```text
 //! log start          first dirty offset        first uncleanable offset
@@ -9,69 +9,70 @@ use model::{Millis, Offset};
 
 use crate::log::LogConfig;
 
-/// A segment but the active one, as far as it matters here.
+/// The properties of an inactive segment that candidate selection needs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SegmentFacts {
     pub(crate) base_offset: Offset,
     pub(crate) bytes: u64,
-    /// Asked for only if `min.compaction.lag.ms` is set.
+    /// Looked up only if `min.compaction.lag.ms` is set.
     pub(crate) max_timestamp: i64,
-    /// Asked for only if `max.compaction.lag.ms` is set; of the first batch.
+    /// Timestamp of the first batch. Looked up only if `max.compaction.lag.ms` is set.
     pub(crate) first_timestamp: i64,
 }
 
-/// What bounds compaction beside the configuration.
+/// The offsets that limit compaction, in addition to the configuration.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bounds {
     pub(crate) log_start_offset: Offset,
     pub(crate) log_end_offset: Offset,
-    /// Behind it, a transaction is open or records are not committed.
+    /// Records from this offset on are uncommitted, or follow the start of an open transaction.
     pub(crate) last_stable_offset: Offset,
-    /// What is not durable here may be lost in a power cut, and with it the newest value of a key.
+    /// Records from this offset on are not durable. A power loss could drop them, and with them the newest
+    /// value of a key.
     pub(crate) recovery_point: Offset,
     pub(crate) active_base_offset: Offset,
-    /// Of the checkpoint.
+    /// The offset in the cleaner checkpoint.
     pub(crate) cleaned_up_to: Option<Offset>,
 }
 
-/// What a run over a log would do.
+/// The range and size of a possible compaction run on a log.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Candidate {
     pub first_dirty_offset: Offset,
-    /// The base offset of a segment: the first that is left alone.
+    /// Base offset of the first segment that is left alone.
     pub first_uncleanable_offset: Offset,
     pub clean_bytes: u64,
     pub cleanable_bytes: u64,
-    /// Behind what cannot be cleaned yet too.
+    /// Size of the dirty segments, including those that cannot be cleaned yet.
     pub dirty_bytes: u64,
-    /// The oldest dirty record is so much older than `max.compaction.lag.ms` allows.
+    /// The amount by which the age of the oldest dirty record exceeds `max.compaction.lag.ms`.
     pub overdue_ms: i64,
-    /// The checkpoint says something that cannot be.
+    /// The checkpointed offset lies outside the log.
     pub is_checkpoint_invalid: bool,
 }
 
 impl Candidate {
-    /// Of what was and can be compacted, the share that was not.
+    /// Returns the cleanable bytes as a fraction of the clean and cleanable bytes.
     #[must_use]
     pub fn dirty_ratio(&self) -> f64 {
         let all = self.clean_bytes + self.cleanable_bytes;
         if all == 0 { 0.0 } else { self.cleanable_bytes as f64 / all as f64 }
     }
 
-    /// Whether a run is due.
+    /// Returns whether the log should be compacted now.
     #[must_use]
     pub fn is_due(&self, min_cleanable_dirty_ratio: f64) -> bool {
         self.cleanable_bytes > 0 && (self.overdue_ms > 0 || self.dirty_ratio() > min_cleanable_dirty_ratio)
     }
 
-    /// `segments` are all but the active one.
+    /// Computes the candidate. `segments` excludes the active segment.
     pub(crate) fn of(segments: &[SegmentFacts], bounds: &Bounds, config: &LogConfig, now: Millis) -> Self {
         let (start, end) = (bounds.log_start_offset, bounds.log_end_offset);
         let checkpoint = bounds.cleaned_up_to.unwrap_or(start);
         let is_checkpoint_invalid = checkpoint < start || checkpoint > end;
         let first_dirty_offset = if is_checkpoint_invalid { start } else { checkpoint };
         let before = segments.partition_point(|segment| segment.base_offset < first_dirty_offset);
-        // The one that holds the offset counts as both.
+        // A segment that contains the first dirty offset in its middle counts as both clean and dirty.
         let begins_there = segments.get(before).is_some_and(|next| next.base_offset == first_dirty_offset);
         let is_within = first_dirty_offset < bounds.active_base_offset && !begins_there;
         let holding = if is_within { before.saturating_sub(1) } else { before };

@@ -1,4 +1,4 @@
-//! What of a batch stays. Pure, and without allocations in the long run.
+//! Decides which records of a batch are retained. Pure, and allocation-free once its buffers have grown.
 //!
 //! ```text
 //! batch ─▶ aborted? marker of no data? ─yes─▶ no record stays
@@ -8,8 +8,9 @@
 //! none stay ─▶ nothing; or the header alone, where that is still needed
 //! ```
 //!
-//! A batch that keeps a tombstone, or a marker whose transaction has no data any more, gets a delete horizon when it is
-//! seen first: attribute bit 6, and the time in the place of the base timestamp. Behind it, they go.
+//! When the cleaner first retains a tombstone, or a marker whose transaction has no data left, it gives the
+//! batch a delete horizon: attribute bit 6 is set and the horizon replaces the base timestamp. Once the
+//! horizon has passed, these records are removed.
 
 use std::collections::HashMap;
 
@@ -25,22 +26,22 @@ use super::offset_map::Fingerprint;
 use super::transactions::Transactions;
 use crate::producer_state::ProducerState;
 
-/// Which batch keeps the sequence number or the epoch of a producer.
+/// Identifies the batch that must be retained to preserve a producer's sequence number or epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LastOfProducer {
-    /// The data batch that ends here.
+    /// The data batch with this last offset.
     Data(Offset),
-    /// No data batch of its epoch is known: a marker of this epoch.
+    /// A marker with this epoch, if no data batch of the producer's epoch is known.
     Marker(ProducerEpoch),
 }
 
-/// What the filter goes by, for one run over a log.
+/// The filter's parameters for one run on a log.
 #[derive(Debug)]
 pub(crate) struct FilterRules {
     pub(crate) now: Millis,
     pub(crate) delete_retention_ms: i64,
     pub(crate) last_of_producers: HashMap<ProducerId, LastOfProducer>,
-    /// The topic's codec and its level; others are written at their default level.
+    /// The topic's codec and compression level. Other codecs use their default level.
     pub(crate) level_of: Option<(Compression, Option<i32>)>,
 }
 
@@ -54,34 +55,34 @@ impl FilterRules {
     }
 }
 
-/// What became of a batch.
+/// The result of filtering a batch.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Verdict<'a> {
     Removed,
-    /// Every record stays and nothing changes.
+    /// All records are retained and the batch is unchanged.
     AsItIs,
-    /// This takes its place.
+    /// The batch is replaced with this one.
     Rewritten(BatchHeader, &'a [u8]),
 }
 
-/// A `Verdict` whose bytes lie in the scratch memory.
+/// A `Verdict` whose bytes are in the scratch buffers.
 enum Decision {
     Removed,
     AsItIs,
     Rewritten(BatchHeader),
 }
 
-/// Counts of records.
+/// Record counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Counts {
-    /// Of all batches that were shown.
+    /// Records in all batches passed to the filter.
     pub(crate) read: u64,
     pub(crate) kept: u64,
-    /// Without a key: they have no place in a compacted log.
+    /// Records dropped because they have no key, which a compacted log requires.
     pub(crate) without_key: u64,
 }
 
-/// See the module's description.
+/// Filters the batches of one compaction run, in log order.
 #[derive(Debug)]
 pub(crate) struct Filter<'a> {
     rules: FilterRules,
@@ -91,7 +92,7 @@ pub(crate) struct Filter<'a> {
     scratch: Scratch,
 }
 
-/// Memory that is used again for each batch.
+/// Buffers that are reused for each batch.
 #[derive(Debug, Default)]
 struct Scratch {
     plain: Vec<u8>,
@@ -100,13 +101,13 @@ struct Scratch {
     out: Vec<u8>,
 }
 
-/// A record of the batch at hand.
+/// A record of the current batch.
 #[derive(Clone, Copy, Debug)]
 struct Seen {
     key: Option<Fingerprint>,
     offset_delta: i32,
     timestamp_delta: i64,
-    /// Where it lies in the block.
+    /// Start of the record in the uncompressed block.
     start: usize,
     end: usize,
     is_tombstone: bool,
@@ -118,7 +119,8 @@ impl<'a> Filter<'a> {
         Self { rules, newest, transactions, counts: Counts::default(), scratch: Scratch::default() }
     }
 
-    /// Decides of `batch`, whose checksum is right. `keep_header`: the header stays even if no record does.
+    /// Filters `batch`, whose checksum must have been verified. With `keep_header`, the header is retained
+    /// even if no record is.
     ///
     /// # Errors
     /// The records cannot be read.
@@ -178,7 +180,7 @@ impl<'a> Filter<'a> {
         self.rewrite(header, (codec, plain), records, horizon, (block, out)).map(Decision::Rewritten)
     }
 
-    /// Walks through the records once.
+    /// Decodes the records into `seen` in one pass.
     fn see(
         &self,
         header: &BatchHeader,
@@ -204,7 +206,7 @@ impl<'a> Filter<'a> {
         }
     }
 
-    /// Decides of each record.
+    /// Decides for each record whether it is retained.
     fn judge(
         &mut self,
         header: &BatchHeader,
@@ -220,7 +222,7 @@ impl<'a> Filter<'a> {
         if header.base_offset >= end_offset {
             return;
         }
-        // See `touch`.
+        // Prefetch the map slots; see `touch`.
         let touched =
             seen.iter().filter_map(|record| record.key).fold(0, |sum, key| sum ^ self.newest.touch(key));
         std::hint::black_box(touched);
@@ -256,8 +258,8 @@ impl<'a> Filter<'a> {
         }
     }
 
-    /// Writes the records that stay. With a new `horizon` their timestamps count from there; otherwise they are copied as
-    /// they stand, since base offset and base timestamp stay.
+    /// Encodes a batch of the retained records. With a new `horizon`, timestamp deltas are rebased on it.
+    /// Otherwise records are copied verbatim, since the base offset and base timestamp do not change.
     fn rewrite(
         &self,
         header: &BatchHeader,
@@ -304,14 +306,14 @@ impl<'a> Filter<'a> {
     }
 }
 
-/// The records of a batch as one uncompressed block.
+/// Returns the records of a batch as one uncompressed block.
 pub(crate) fn plain<'b>(
     codec: Compression,
     header: &BatchHeader,
     stored: &'b [u8],
     buffer: &'b mut Vec<u8>,
 ) -> Result<&'b [u8], String> {
-    // A batch that was emptied has not even an empty block.
+    // An emptied batch has no compressed block at all.
     if codec == Compression::None || header.records_count == 0 {
         return Ok(stored);
     }
@@ -319,16 +321,16 @@ pub(crate) fn plain<'b>(
     Ok(buffer)
 }
 
-/// The header alone, as Kafka writes it: without codec, base timestamp and horizon.
+/// Encodes a header-only batch as Kafka does: without codec, base timestamp or delete horizon.
 fn empty_batch(header: &BatchHeader, out: &mut Vec<u8>) -> BatchHeader {
     let attributes: Attributes =
         header.attributes.with_compression(Compression::None).with_delete_horizon(false);
     let header = BatchHeader { attributes, base_timestamp: -1, records_count: 0, ..*header };
-    // Nothing but the header: its length is no surprise.
+    // Cannot fail: a bare header is never too large.
     finish(header, &[], out).unwrap_or(header)
 }
 
-/// Puts header and records together; fills in length and checksum.
+/// Writes the header and the records to `out`, filling in the length and checksum.
 fn finish(header: BatchHeader, records: &[u8], out: &mut Vec<u8>) -> Result<BatchHeader, String> {
     let size = BATCH_HEADER_LEN + records.len();
     let batch_length = i32::try_from(size - LOG_OVERHEAD).map_err(|_| "the batch grows too large")?;

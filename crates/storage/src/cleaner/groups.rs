@@ -1,20 +1,20 @@
-//! Which segments become one. Pure.
+//! Groups the segments that compaction merges into one. Pure.
 
 use model::Offset;
 
-/// A segment that is compacted.
+/// The offsets and sizes of a segment to be compacted.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SegmentShape {
     pub(crate) base_offset: Offset,
-    /// Where the next one begins.
+    /// Base offset of the next segment.
     pub(crate) end_offset: Offset,
     pub(crate) bytes: u64,
     pub(crate) index_bytes: u64,
     pub(crate) time_index_bytes: u64,
 }
 
-/// Runs of segments that together fit into one, as they are: by their bytes, those of their indexes, and the offsets
-/// that an index can express.
+/// Splits `segments` into consecutive groups that each fit into one segment even before compaction. The
+/// limits are the segment size, the index sizes and the offset range that an index can represent.
 pub(crate) fn groups(
     segments: &[SegmentShape],
     segment_bytes_max: u64,

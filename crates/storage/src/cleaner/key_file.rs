@@ -1,12 +1,13 @@
-//! The keys of all records of a log, where they are too many for the memory, and what they say of the records.
+//! Finds superseded records through a temporary file, for logs whose keys do not fit in memory.
 //!
 //! ```text
 //! record ─▶ (hash of its key, number of the record) ─▶ block of the hash's class ─full─▶ file
-//! each class, from the file ─▶ map: the newest of each key ─▶ a bit for each record that had to give way in the map
+//! each class, from the file ─▶ map: the newest of each key ─▶ a bit for each record that was replaced in the map
 //! ```
 //!
-//! All records of a key are in one class, in the order of the log. The number of a record is how many are before it in the
-//! log, whatever they are. The file has no name: however the run ends, nothing of it stays.
+//! All records with the same key fall into one class, in log order. A record's number is the count of records
+//! of any kind that precede it in the log. The file is unlinked, so nothing is left behind however the run
+//! ends.
 
 use std::io::IoSlice;
 use std::ops::ControlFlow;
@@ -23,47 +24,48 @@ use crate::log::StorageError;
 use crate::log::place::{Place, remove_if_exists};
 
 const CLASSES: usize = Fingerprint::CLASSES;
-/// 96 bits of hash and 32 of the record's number.
+/// Size of an entry: 96 bits of hash and a 32-bit record number.
 const ENTRY_BYTES: usize = 16;
 const BLOCK_ENTRIES_MIN: u64 = 4;
 const BLOCK_ENTRIES_MAX: u64 = 4096;
-/// Of the memory, bits take half at most: four records a byte. The map of a class, with a 256th of them, takes less than the rest.
+/// The bitmap takes at most half of the memory budget, which allows four records per byte of budget. The map
+/// for one class holds a 256th of the records and needs less than the other half.
 const RECORDS_MAX_PER_BYTE: u64 = 4;
 const RECORDS_MAX_MIN: u64 = 1024;
-/// How full the map of a class gets: it must not be full before the class ends.
+/// Load factor of a class's map, which must not fill up before the whole class is inserted.
 const LOAD_FACTOR: f64 = 0.75;
 
-/// See the module's description.
+/// A temporary file of key hashes and record numbers, partitioned into classes by hash.
 pub(super) struct KeyFile<'a> {
     file: Arc<dyn File>,
     path: PathBuf,
     pace: &'a dyn Pace,
-    /// Where the next block goes.
+    /// File position of the next block.
     end: u64,
     block_bytes: usize,
     classes: Vec<Class>,
-    /// How many there were.
+    /// Number of records seen so far.
     records: u64,
     records_max: u64,
 }
 
 #[derive(Clone, Default)]
 struct Class {
-    /// Where its blocks are in the file.
+    /// File positions of the class's blocks.
     blocks: Vec<u64>,
-    /// What is not there yet: less than a block.
+    /// Entries not yet written; less than one block.
     pending: Vec<u8>,
 }
 
 impl<'a> KeyFile<'a> {
-    /// For a run over a log from `base_offset` on, which has `memory_bytes`.
+    /// Creates the file for a run that starts at `base_offset` and may use `memory_bytes` of memory.
     pub(super) fn create(
         place: &Place,
         base_offset: Offset,
         memory_bytes: u64,
         pace: &'a dyn Pace,
     ) -> Result<Self, StorageError> {
-        // What has such a name is thrown away at a start.
+        // Leftover files with this suffix are deleted at startup.
         let path = place.path(base_offset, ".keys.tmp");
         let create = || {
             remove_if_exists(&*place.fs, &path)?;
@@ -87,7 +89,7 @@ impl<'a> KeyFile<'a> {
         })
     }
 
-    /// Notes the keys of the next batch, unless there would be more records than bits.
+    /// Adds the keys of the next batch, or breaks if its records would exceed the bitmap's capacity.
     pub(super) fn push(
         &mut self,
         header: &BatchHeader,
@@ -100,7 +102,7 @@ impl<'a> KeyFile<'a> {
         }
         self.records = end;
         for found in keys {
-            // Below `records_max`.
+            // The cast is lossless: the number is below `records_max`.
             let record = first as u32 + found.index;
             let class = &mut self.classes[found.key.class()];
             class.pending.extend_from_slice(&encode(found.key, record));
@@ -117,8 +119,8 @@ impl<'a> KeyFile<'a> {
         Ok(ControlFlow::Continue(()))
     }
 
-    /// Which records are superseded, and how many keys there are. `None`: the keys of a class did not fit into its map, which
-    /// takes a strange distribution of hashes.
+    /// Returns the superseded records and the number of distinct keys. Returns `None` if a class overflowed
+    /// its map, which takes a very skewed hash distribution.
     pub(super) fn superseded(self) -> Result<Option<(Superseded, u64)>, CleanError> {
         let mut superseded = Superseded::new(self.records);
         let mut keys = 0;
@@ -155,7 +157,7 @@ fn decode(entry: [u8; ENTRY_BYTES]) -> (Fingerprint, u32) {
     (Fingerprint { high: (entry >> 64) as u64, low: (entry >> 32) as u32 }, entry as u32)
 }
 
-/// Puts entries of a class into its map: what has to give way there is superseded.
+/// Inserts entries of a class into its map, and marks each record that they replace as superseded.
 fn note(map: &mut OffsetMap, entries: &[u8], superseded: &mut Superseded) -> Result<(), Full> {
     for entry in entries.as_chunks::<ENTRY_BYTES>().0 {
         let (key, record) = decode(*entry);
@@ -166,7 +168,7 @@ fn note(map: &mut OffsetMap, entries: &[u8], superseded: &mut Superseded) -> Res
     Ok(())
 }
 
-/// A set of records: a bit for each.
+/// A set of record numbers, stored as a bitmap.
 #[derive(Debug)]
 pub(super) struct Superseded {
     words: Vec<u64>,

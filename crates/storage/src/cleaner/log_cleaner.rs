@@ -1,4 +1,4 @@
-//! Which log is compacted next, how far each of them is, and which are set aside because it fails.
+//! Chooses the next log to compact, tracks each log's progress, and skips logs whose compaction failed.
 
 use std::collections::{HashMap, HashSet};
 use std::io;
@@ -14,15 +14,15 @@ use super::run::{Run, RunOptions, RunOutcome, RunStats};
 use super::{CleanError, Pace};
 use crate::log_manager::{LogManager, ManagedLog};
 
-/// The configuration of compaction, over all threads.
+/// Compaction settings, shared by all cleaner threads.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct CleanerOptions {
     pub threads: usize,
-    /// `log.cleaner.dedupe.buffer.size`: each thread has its share.
+    /// `log.cleaner.dedupe.buffer.size`, divided among the threads.
     pub dedupe_buffer_bytes: u64,
     /// `log.cleaner.io.buffer.load.factor`.
     pub load_factor: f64,
-    /// `log.cleaner.io.buffer.size`: each thread has its share.
+    /// `log.cleaner.io.buffer.size`, divided among the threads.
     pub io_buffer_bytes: u64,
 }
 
@@ -32,17 +32,17 @@ impl Default for CleanerOptions {
     }
 }
 
-/// Read at once at least.
+/// Minimum size of one read.
 const READ_BYTES_MIN: u64 = 64 << 10;
 const READ_BYTES_MAX: u64 = 8 << 20;
-/// After a disk was found to be full.
+/// Delay before compaction is retried after a disk-full error.
 const RETRY_MS: i64 = 60_000;
 
-/// A run that ended well.
+/// The result of a successful compaction run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CleanedLog {
     pub partition: TopicPartition,
-    /// Clean up to here.
+    /// The log is compacted up to this offset.
     pub end_offset: Offset,
     pub stats: RunStats,
     pub candidate: Candidate,
@@ -50,20 +50,20 @@ pub struct CleanedLog {
     pub ended: Monotonic,
 }
 
-/// Logs of a directory that are left alone because compacting them failed.
+/// Totals for the logs of a directory that are skipped because their compaction failed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Uncleanable {
     pub partitions: usize,
-    /// Of these, what is not compacted.
+    /// Dirty bytes in these logs.
     pub bytes: u64,
 }
 
-/// What the last look at all logs found.
+/// The result of the last scan of all logs.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct CleanerReport {
-    /// Of the logs that were looked at last, the largest dirty ratio.
+    /// The largest dirty ratio among the scanned logs.
     pub max_dirty_ratio: f64,
-    /// By how much the log that is the latest is later than `max.compaction.lag.ms` allows.
+    /// The largest amount by which any log exceeds `max.compaction.lag.ms`.
     pub max_compaction_delay_ms: i64,
     pub last_look: Option<Millis>,
 }
@@ -73,7 +73,7 @@ pub struct CleanerReport {
 pub struct LogCleaner {
     logs: Arc<LogManager>,
     options: RwLock<CleanerOptions>,
-    /// Of the hash of keys; a secret.
+    /// Secret seed for hashing keys.
     seed: u64,
     state: Mutex<State>,
 }
@@ -98,13 +98,13 @@ struct SetAside {
 }
 
 impl LogCleaner {
-    /// `seed` is random.
+    /// Creates a cleaner. `seed` must be random.
     #[must_use]
     pub fn new(logs: Arc<LogManager>, options: CleanerOptions, seed: u64) -> Self {
         Self { logs, options: RwLock::new(options), seed, state: Mutex::default() }
     }
 
-    /// Holds from the next run on.
+    /// Replaces the options, with effect from the next run.
     pub fn update_options(&self, options: CleanerOptions) {
         *self.options.write() = options;
     }
@@ -114,7 +114,7 @@ impl LogCleaner {
         self.state.lock().report
     }
 
-    /// In the log directory at `path`.
+    /// Returns the totals for the uncleanable logs in the log directory at `path`.
     #[must_use]
     pub fn uncleanable(&self, path: &Path) -> Uncleanable {
         let state = self.state.lock();
@@ -125,7 +125,8 @@ impl LogCleaner {
         })
     }
 
-    /// Compacts the log that needs it most, if any does. Slow; meant for a thread of its own, of which there may be several.
+    /// Compacts the dirtiest log that is due, if any. This is slow and meant for a dedicated thread. Several
+    /// threads may call it concurrently.
     pub fn clean_filthiest(&self, pace: &dyn Pace) -> Option<CleanedLog> {
         let (log, candidate) = self.choose(pace)?;
         let cleaned = self.clean(&log, candidate, pace);
@@ -153,7 +154,7 @@ impl LogCleaner {
         let mut state = self.state.lock();
         let ids: HashMap<&TopicPartition, Uuid> =
             logs.iter().map(|log| (log.partition(), log.topic_id())).collect();
-        // A deleted topic's failure is no concern of a new one of that name.
+        // A deleted topic's failure must not affect a new topic with the same name.
         state.set_aside.retain(|partition, aside| ids.get(partition) == Some(&aside.topic_id));
         let mut best: Option<(&Arc<ManagedLog>, Candidate)> = None;
         let (mut max_dirty_ratio, mut max_compaction_delay_ms) = (0f64, 0);
@@ -178,7 +179,8 @@ impl LogCleaner {
         Some((Arc::clone(log), candidate))
     }
 
-    /// `None` if the log is not compacted, or has nothing to compact. Its minimum ratio too.
+    /// Returns the log's candidate and its minimum dirty ratio, or `None` if the log is not compacted or has
+    /// nothing to compact.
     fn candidate(&self, log: &Arc<ManagedLog>, now: Millis) -> Option<(Candidate, f64)> {
         let cleaned_up_to = log.dir().cleaned_up_to(log.partition());
         let high_watermark = log.high_watermark();

@@ -1,4 +1,4 @@
-//! Which record of each key is the newest: found before a log is rewritten.
+//! Finds the newest record of each key, before the log is rewritten.
 //!
 //! ```text
 //! dirty part ─▶ the newest offset of each key                          offset_map.rs   done, unless it gets full
@@ -6,8 +6,9 @@
 //!                              ─▶ class by class: a bit for each record that is superseded
 //! ```
 //!
-//! The second way reads the log once more, however many keys there are. Should there be more records than bits, or no room
-//! for the file, the run ends where the map got full, and the next one goes on.
+//! The key file costs one extra pass over the log, regardless of the number of keys. If the records exceed
+//! the bitmap's capacity, or the disk has no space for the file, the run stops where the map filled up and
+//! the next run continues from there.
 
 use std::ops::ControlFlow;
 
@@ -25,10 +26,10 @@ use super::transactions::Transactions;
 use crate::log::SealedFile;
 use crate::txn_index::AbortedTxn;
 
-/// See the module's description.
+/// Tells whether a record is superseded by a newer one with the same key.
 #[derive(Debug)]
 pub(crate) struct Newest {
-    /// Records from here on were not considered.
+    /// Records from this offset on were not scanned.
     pub(crate) end_offset: Offset,
     seed: u64,
     found: Found,
@@ -36,9 +37,9 @@ pub(crate) struct Newest {
 
 #[derive(Debug)]
 enum Found {
-    /// Of the keys in the dirty part.
+    /// The newest offset of each key in the dirty part.
     Offsets(OffsetMap),
-    /// By the number of the record, counted from the beginning of the log.
+    /// The superseded records, numbered from the start of the log.
     Superseded(Superseded),
 }
 
@@ -56,7 +57,8 @@ impl Newest {
         }
     }
 
-    /// Whether the record at `offset`, before which there are `records_before` in the log, has a newer one of its key.
+    /// Returns whether the record at `offset` is superseded by a newer one with the same key.
+    /// `records_before` is the number of records that precede it in the log.
     #[inline]
     pub(crate) fn is_superseded(&self, key: Fingerprint, offset: Offset, records_before: u64) -> bool {
         match &self.found {
@@ -67,7 +69,7 @@ impl Newest {
 }
 
 impl Run<'_> {
-    /// For the records of `segments`, of which those before `from` were compacted before.
+    /// Finds the newest record of each key in `segments`. Records before `from` are already compacted.
     pub(super) fn find_newest(
         &mut self,
         segments: &[SegmentShape],
@@ -79,7 +81,7 @@ impl Run<'_> {
             return Ok(newest);
         }
         let reached = newest.end_offset;
-        // Its memory is needed.
+        // Free the map: the key file needs its memory.
         drop(newest);
         match self.mark_superseded(segments, aborted) {
             Ok(Some(newest)) if newest.end_offset > reached => Ok(newest),
@@ -91,7 +93,7 @@ impl Run<'_> {
         }
     }
 
-    /// The newest offset of each key from `from` on, as far as there is room.
+    /// Maps each key from `from` on to its newest offset, until the map is full.
     fn map_dirty(
         &mut self,
         segments: &[SegmentShape],
@@ -102,7 +104,7 @@ impl Run<'_> {
         let keys_max = u64::try_from(end.0.saturating_sub(from.0)).unwrap_or(0);
         let mut map = OffsetMap::new(options.map_bytes, options.load_factor, keys_max, from);
         let end_offset = self.read_keys(segments, from, aborted, |_, keys| {
-            // See `touch`.
+            // Prefetch the map slots; see `touch`.
             std::hint::black_box(keys.iter().fold(0, |sum, found| sum ^ map.touch(found.key)));
             let full = keys.iter().find(|found| map.put(found.key, found.offset).is_err());
             Ok(full.map_or(ControlFlow::Continue(()), |found| ControlFlow::Break(found.offset)))
@@ -112,7 +114,8 @@ impl Run<'_> {
         Ok(Newest { end_offset, seed: options.seed, found: Found::Offsets(map) })
     }
 
-    /// Finds the superseded records of all segments, as far as there are bits for them. `None`: there is no telling.
+    /// Finds the superseded records in all segments, up to the bitmap's capacity. Returns `None` if they
+    /// could not be determined.
     fn mark_superseded(
         &mut self,
         segments: &[SegmentShape],
@@ -128,8 +131,9 @@ impl Run<'_> {
         Ok(Some(Newest { end_offset, seed: self.options.seed, found: Found::Superseded(superseded) }))
     }
 
-    /// Shows each batch that reaches behind `from` to `note`, with the keys that count there: of no marker and no aborted
-    /// record. Ends at the offset at which `note` breaks off, and gives the offset behind what was noted.
+    /// Calls `note` for each batch that ends at or after `from`, with its keys from that offset on. Markers
+    /// and aborted records contribute no keys. Stops at the offset at which `note` breaks, and returns the
+    /// exclusive end of the range that was processed.
     fn read_keys(
         &mut self,
         segments: &[SegmentShape],
@@ -172,16 +176,16 @@ impl Run<'_> {
 pub(super) struct KeyAt {
     pub(super) key: Fingerprint,
     pub(super) offset: Offset,
-    /// So many records are before it in the batch.
+    /// Index of the record within its batch.
     pub(super) index: u32,
 }
 
-/// Finds the keys of batches, one after the other.
+/// Extracts the keys of consecutive batches.
 struct Keys {
     seed: u64,
     from: Offset,
     transactions: Transactions,
-    /// Memory that is used again for each batch, as is the next one.
+    /// Decompression buffer. Like `found`, it is reused for each batch.
     plain: Vec<u8>,
     found: Vec<KeyAt>,
 }

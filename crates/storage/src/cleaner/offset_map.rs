@@ -1,40 +1,41 @@
-//! The newest offset of each key, in memory of a fixed size.
+//! A fixed-size map from each key to its newest offset.
 //!
-//! Keys are represented by 96 bits of a seeded hash, offsets by their distance from the first one: 16 bytes a key. The
-//! table is one of open addressing whose entries are in the order of their hashes, so that a key that is not there is
-//! known not to be after a few entries, however full the table is:
+//! A key is stored as 96 bits of a seeded hash and an offset as its distance from the base offset, so an
+//! entry takes 16 bytes. The table uses open addressing and keeps entries sorted by hash, so a lookup of an
+//! absent key stops after a few entries, however full the table is:
 //!
 //! ```text
-//! home of a hash = hash × homes / 2⁹⁶      entries ascend; each lies at its home or behind it
+//! home of a hash = hash × homes / 2⁹⁶      entries ascend; each lies at or after its home
 //! │ a │   │ b │ c │ d │   │ e │ f │ … │ slack │
 //! ```
 //!
-//! Two keys with the same 96 bits would be taken for one. Among ten million keys in the map and a billion
-//! records that are looked up the odds are one in 10¹³, among half a billion keys in the maps of `key_file.rs` one
-//! in 10¹¹. Nobody can bring it about on purpose, as the seed is secret.
+//! Two keys with the same 96-bit hash would be treated as one. With ten million keys in the map and a billion
+//! lookups, the odds are one in 10¹³; with half a billion keys in the maps of `key_file.rs`, one in 10¹¹. A
+//! collision cannot be provoked, because the seed is secret.
 
 use model::Offset;
 use twox_hash::XxHash3_128;
 
-/// Of a slot: hash, and then hash and distance.
+/// Size of a slot: one word of hash, and one of hash and distance.
 const SLOT_BYTES: u64 = 16;
-/// Behind the last home, for entries that were pushed there.
+/// Maximum number of extra slots after the last home slot, for displaced entries.
 const SLACK_MAX: usize = 4096;
 /// A fuller table would be slow.
 const LOAD_FACTOR_MAX: f64 = 0.95;
 const HOMES_MIN: u64 = 8;
 
-/// What stands for a key.
+/// The hash that represents a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Fingerprint {
     pub(super) high: u64,
     pub(super) low: u32,
 }
 
-/// See the module's description.
+/// An ordered open-addressing hash table from key fingerprints to offsets.
 #[derive(Debug)]
 pub(crate) struct OffsetMap {
-    /// High hash bits; then low hash bits and, below, the distance plus one. A distance of 0 marks an empty slot.
+    /// The first word holds the high hash bits. The second holds the low hash bits in its upper half and the
+    /// distance plus one in its lower half, where 0 marks an empty slot.
     slots: Vec<[u64; 2]>,
     homes: u64,
     len: usize,
@@ -42,7 +43,7 @@ pub(crate) struct OffsetMap {
     base_offset: Offset,
 }
 
-/// There is no room for another key.
+/// The map has no room for another key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Full;
 
@@ -54,14 +55,15 @@ impl Fingerprint {
         Self { high: (hash >> 64) as u64, low: hash as u32 }
     }
 
-    /// Says nothing of where the key is in a map.
+    /// Returns the key's class, which is independent of its home slot in a map.
     pub(crate) fn class(self) -> usize {
         self.low as usize % Self::CLASSES
     }
 }
 
 impl OffsetMap {
-    /// A map of offsets from `base_offset` on, of at most `bytes` bytes and not more than `keys_max` keys need.
+    /// Creates a map for offsets from `base_offset` on. It takes at most `bytes` bytes, and no more than
+    /// `keys_max` keys need.
     pub(crate) fn new(bytes: u64, load_factor: f64, keys_max: u64, base_offset: Offset) -> Self {
         let load_factor = if load_factor > 0.0 { load_factor.min(LOAD_FACTOR_MAX) } else { LOAD_FACTOR_MAX };
         let wanted = (keys_max as f64 / load_factor).min(u32::MAX.into()) as u64 + 1;
@@ -81,17 +83,17 @@ impl OffsetMap {
         self.len
     }
 
-    /// How full the map is, of what it may take.
+    /// Returns the fraction of slots in use.
     pub(crate) fn utilization(&self) -> f64 {
         self.len as f64 / self.slots.len() as f64
     }
 
     fn home(&self, key: Fingerprint) -> usize {
-        // Below `homes`, which is a `usize`.
+        // The cast is lossless: the result is below `homes`, which fits a `usize`.
         (((key.high >> 32) * self.homes) >> 32) as usize
     }
 
-    /// Where the key is, or where it would be put.
+    /// Returns the key's slot, or as an error the slot where it would be inserted.
     #[inline]
     fn find(&self, key: Fingerprint) -> Result<usize, usize> {
         let mut at = self.home(key);
@@ -108,14 +110,14 @@ impl OffsetMap {
         Err(at)
     }
 
-    /// Reads the key's home, so that `get` or `put` finds it in the processor's cache: several such reads are under
-    /// way at a time.
+    /// Prefetches the key's home slot into the CPU cache for a later `get` or `put`. Touching several keys in
+    /// a row overlaps their cache misses.
     #[inline]
     pub(crate) fn touch(&self, key: Fingerprint) -> u64 {
         self.slots.get(self.home(key)).map_or(0, |slot| slot[0])
     }
 
-    /// The newest offset of the key among those that were put.
+    /// Returns the newest offset stored for the key.
     #[inline]
     pub(crate) fn get(&self, key: Fingerprint) -> Option<Offset> {
         self.find(key).ok().map(|at| self.offset_at(at))
@@ -126,10 +128,10 @@ impl OffsetMap {
         Offset(self.base_offset.0 + i64::from(distance) - 1)
     }
 
-    /// Notes that the key is at `offset`, not below one that it had. Gives that one.
+    /// Stores `offset` for the key and returns the previous offset, which must not be larger.
     ///
     /// # Errors
-    /// The map is full, or the offset too far away: nothing was noted.
+    /// The map is full, or the offset is too far from the base offset. The map is unchanged.
     #[inline]
     pub(crate) fn put(&mut self, key: Fingerprint, offset: Offset) -> Result<Option<Offset>, Full> {
         let distance = u32::try_from(offset.0 - self.base_offset.0 + 1).map_err(|_| Full)?;
@@ -145,7 +147,7 @@ impl OffsetMap {
         }
     }
 
-    /// Pushes what is at `at` and behind it, up to the next empty slot, one slot on.
+    /// Inserts `slot` at `at`, shifting the entries up to the next empty slot by one.
     fn insert(&mut self, at: usize, slot: [u64; 2]) -> Result<(), Full> {
         let behind = self.slots.get(at..).unwrap_or_default();
         let empty = at + behind.iter().position(|slot| slot[1] as u32 == 0).ok_or(Full)?;

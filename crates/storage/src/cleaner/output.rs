@@ -1,4 +1,4 @@
-//! The segment that compaction writes, under names that end in `.cleaned`.
+//! Writes the output segment of a compaction, with file names that end in `.cleaned`.
 
 use std::io::IoSlice;
 use std::sync::Arc;
@@ -12,12 +12,13 @@ use crate::log::place::Place;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
-/// Written at once.
+/// Bytes buffered before a write.
 const WRITE_BYTES: usize = 1 << 20;
-/// Synced at once: a sync of a whole segment would keep the disk from the syncs of appends for long.
+/// Bytes written between syncs. Syncing a whole segment at once would delay the syncs of appends for a long
+/// time.
 const SYNC_BYTES: u64 = 16 << 20;
 
-/// See the module's description.
+/// A `.cleaned` segment that is being written.
 pub(super) struct Output<'a> {
     segment: Segment,
     file: Arc<dyn File>,
@@ -36,7 +37,7 @@ impl<'a> Output<'a> {
         pace: &'a dyn Pace,
     ) -> Result<Self, StorageError> {
         let segment = Segment::new(place, base_offset, now);
-        // Left behind by a run that failed, perhaps.
+        // A failed run may have left these files behind.
         segment.remove()?;
         let file = segment.create_file()?;
         Ok(Self { segment, file, pending: Vec::new(), unsynced_bytes: 0, interval_bytes, pace })
@@ -65,7 +66,8 @@ impl<'a> Output<'a> {
         Ok(())
     }
 
-    /// Completes the files and makes them durable, though not their names. If that fails they are gone.
+    /// Completes the files and syncs their contents, but not their directory entries. Deletes them on
+    /// failure.
     pub(super) fn finish(mut self, aborted: &[AbortedTxn]) -> Result<Segment, StorageError> {
         match self.complete(aborted) {
             Ok(()) => Ok(self.segment),
@@ -80,7 +82,7 @@ impl<'a> Output<'a> {
         self.write()?;
         let path = self.segment.path();
         let failed = |error| StorageError::io(&path, error);
-        // Also if it is empty: it replaces the one of the old segment.
+        // Create the transaction index even if it is empty: it replaces the old segment's.
         self.segment.txn_index.create_file().map_err(failed)?;
         for aborted in aborted {
             self.segment.txn_index.push(*aborted).map_err(failed)?;
@@ -90,13 +92,13 @@ impl<'a> Output<'a> {
         self.file.sync_data().map_err(failed)
     }
 
-    /// Throws the files away.
+    /// Deletes the files.
     pub(super) fn discard(self) {
         discard(&self.segment);
     }
 }
 
-/// What stays behind is thrown away at the next start.
+/// Deletes the output files. Any that cannot be deleted are removed at the next startup.
 pub(super) fn discard(segment: &Segment) {
     if let Err(error) = segment.remove() {
         tracing::warn!(%error, "output of compaction stays behind");

@@ -1,4 +1,4 @@
-//! One run over one log.
+//! One compaction run on one log.
 
 use std::path::PathBuf;
 
@@ -17,10 +17,10 @@ use crate::log::{CleaningPlan, LogConfig, SealedFile};
 use crate::log_manager::ManagedLog;
 use crate::validate::TopicCompression;
 
-/// What a run read and wrote.
+/// I/O and record statistics of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct RunStats {
-    /// To find the newest offset of each key.
+    /// Bytes read to find the newest offset of each key.
     pub map_bytes_read: u64,
     pub map_keys: u64,
     /// How full the map was, from 0 to 1.
@@ -32,7 +32,7 @@ pub struct RunStats {
     pub records_without_key: u64,
 }
 
-/// Memory and bounds of a run.
+/// Memory limits and parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RunOptions {
     pub(super) map_bytes: u64,
@@ -41,15 +41,15 @@ pub(super) struct RunOptions {
     pub(super) seed: u64,
 }
 
-/// What a run came to.
+/// The result of a run.
 #[derive(Debug)]
 pub(super) struct RunOutcome {
-    /// Clean up to here.
+    /// The log is compacted up to this offset.
     pub(super) end_offset: Offset,
     pub(super) stats: RunStats,
 }
 
-/// A run under way.
+/// A run in progress.
 pub(super) struct Run<'a> {
     pub(super) log: &'a ManagedLog,
     pub(super) options: RunOptions,
@@ -69,7 +69,7 @@ impl<'a> Run<'a> {
     }
 
     /// # Errors
-    /// See `CleanError`. Groups that were finished before are in place.
+    /// See `CleanError`. Groups that were completed before the error stay in place.
     pub(super) fn clean(&mut self, candidate: &Candidate) -> Result<RunOutcome, CleanError> {
         let (config, plan) = {
             let log = self.log.lock()?;
@@ -139,7 +139,8 @@ impl<'a> Run<'a> {
                     return Err(CleanError::Stopping);
                 }
                 self.stats.bytes_read += header.size() as u64;
-                // The last one of the group stays in any case: where the new segment ends says what it replaces.
+                // Always keep the group's last batch: recovery uses the new segment's end offset to find the
+                // segments that it replaces.
                 let keep_header = header.base_offset == last_batch;
                 match filter.filter(&header, batch, keep_header) {
                     Ok(Verdict::Removed) => {}
@@ -152,7 +153,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// The base offset of the last batch; segments at the end of the group may have none.
+    /// Returns the base offset of the group's last batch. Trailing segments may be empty.
     fn last_batch_of(&self, group: &[SegmentShape]) -> Result<Offset, CleanError> {
         for segment in group.iter().rev().filter(|segment| segment.bytes > 0) {
             let last = self.log.lock()?.last_batch_of(segment.base_offset)??;

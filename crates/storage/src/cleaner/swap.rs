@@ -1,4 +1,5 @@
-//! Putting a compacted segment in the place of others, so that a crash at any point leaves a readable log.
+//! Replaces a group of segments with their compacted segment, such that a crash at any point leaves a
+//! readable log.
 //!
 //! ```text
 //! X.*.cleaned written, synced, their names synced; the checkpoint counts what they replace as durable
@@ -7,11 +8,12 @@
 //!   ─▶ lock: X.*.swap renamed to X.* ─▶ names synced ─▶ *.deleted removed after file.delete.delay.ms
 //! ```
 //!
-//! At the next start, `.swap` files are thrown away if there is a `.cleaned` one at or before their offset: then not all were
-//! renamed. Otherwise every segment goes that begins within the new one, whose last batch ends where the last of them ended.
+//! At startup, `.swap` files are deleted if there is a `.cleaned` file at or before their offset, because
+//! then not all files were renamed. Otherwise every segment that begins within the new segment is deleted.
+//! The new segment's last batch ends where the last replaced segment ended.
 //!
-//! Nothing else may remove or truncate segments meanwhile: `ManagedLog::structure` is held. The log's own lock, which
-//! appends need, is held for a few renames at a time, never for a sync.
+//! `ManagedLog::structure` is held throughout, so nothing else can remove or truncate segments. The log's own
+//! lock, which appends need, is held for a few renames at a time, never for a sync.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -26,7 +28,7 @@ use crate::log::place::Place;
 use crate::log_manager::ManagedLog;
 use crate::segment::Segment;
 
-/// Puts `new` in the place of `old`. Gives the paths of the files that are to be removed later.
+/// Replaces `old` with `new`. Returns the paths of the files to delete later.
 pub(super) fn swap(
     log: &ManagedLog,
     old: &[SegmentShape],
@@ -71,7 +73,7 @@ fn sync_names(place: &Place) -> Result<(), StorageError> {
     place.fs.sync_dir(&place.dir).map_err(|error| StorageError::io(&place.dir, error))
 }
 
-/// Renames the files of segments that nobody finds any more.
+/// Renames the files of replaced segments, which readers can no longer find, for deletion.
 fn put_aside(replaced: &[Segment]) -> Result<Vec<PathBuf>, StorageError> {
     let mut doomed = Vec::new();
     for segment in replaced {
@@ -80,7 +82,7 @@ fn put_aside(replaced: &[Segment]) -> Result<Vec<PathBuf>, StorageError> {
     Ok(doomed)
 }
 
-/// The offset behind the last of the segments.
+/// Returns the end offset of the last segment.
 pub(super) fn end_of(old: &[SegmentShape]) -> Offset {
     old.last().map_or(Offset(0), |last| last.end_offset)
 }

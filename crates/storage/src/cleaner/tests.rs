@@ -1,4 +1,4 @@
-//! Compaction of whole logs.
+//! Compaction tests on whole logs.
 
 mod against_history;
 mod crashes;

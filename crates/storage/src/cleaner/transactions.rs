@@ -1,7 +1,8 @@
-//! Which transactional batches are aborted, and which markers nothing needs any more. Pure.
+//! Tracks which transactional batches are aborted and which markers are no longer needed. Pure.
 //!
-//! Batches are shown in the order of the log. A marker may go when no batch of its transaction is left before it; as
-//! long as one is, even an empty one, the marker stays, and with an ABORT marker its entry of the transaction index.
+//! Batches must be passed in log order. A marker may be removed once no batch of its transaction precedes it.
+//! While one remains, even an empty one, the marker is retained, and so is an ABORT marker's entry in the
+//! transaction index.
 
 use std::collections::{HashMap, HashSet};
 
@@ -9,28 +10,28 @@ use model::{BatchHeader, Offset, ProducerId, TransactionMarker};
 
 use crate::txn_index::AbortedTxn;
 
-/// The transactions of a walk through a log.
+/// Transaction state during one pass over a log.
 #[derive(Debug, Default)]
 pub(crate) struct Transactions {
-    /// In the order of their first offsets; those up to `next` have begun.
+    /// Aborted transactions, sorted by first offset. Those before `next` have begun.
     aborted: Vec<AbortedTxn>,
     next: usize,
-    /// Aborted transactions whose marker has not come yet, and whether a batch of theirs has.
+    /// Aborted transactions whose marker has not been seen yet, and whether any of their batches has.
     ongoing_aborted: HashMap<ProducerId, (AbortedTxn, bool)>,
-    /// Producers with a batch of a transaction that is not aborted and whose marker has not come yet.
+    /// Producers with a batch in a non-aborted transaction whose marker has not been seen yet.
     ongoing_committed: HashSet<ProducerId>,
-    /// Index entries that go on being needed.
+    /// Transaction index entries that are still needed.
     kept: Vec<AbortedTxn>,
 }
 
 impl Transactions {
-    /// `aborted` are those that have a batch or a marker in the part of the log that is walked through.
+    /// `aborted` lists the aborted transactions with a batch or a marker in the scanned part of the log.
     pub(crate) fn new(mut aborted: Vec<AbortedTxn>) -> Self {
         aborted.sort_by_key(|aborted| aborted.first_offset);
         Self { aborted, ..Self::default() }
     }
 
-    /// Whether the data batch belongs to a transaction that was aborted.
+    /// Records a data batch and returns whether its transaction was aborted.
     pub(crate) fn on_data(&mut self, batch: &BatchHeader) -> bool {
         self.begin_up_to(batch.last_offset());
         if !batch.attributes.is_transactional() {
@@ -48,8 +49,8 @@ impl Transactions {
         }
     }
 
-    /// Whether the control batch may go: no batch of its transaction was seen. `marker`: what its record says, `None` if
-    /// it has another record or none.
+    /// Records a control batch and returns whether it may be removed, because no batch of its transaction was
+    /// seen. `marker` is `None` if the batch is empty or holds another kind of control record.
     pub(crate) fn on_control(&mut self, batch: &BatchHeader, marker: Option<TransactionMarker>) -> bool {
         self.begin_up_to(batch.last_offset());
         match marker {
@@ -72,7 +73,7 @@ impl Transactions {
         }
     }
 
-    /// Entries of the transaction index for the markers that stayed since it was asked for last.
+    /// Returns the transaction index entries for the markers retained since the last call.
     pub(crate) fn take_kept(&mut self) -> Vec<AbortedTxn> {
         std::mem::take(&mut self.kept)
     }

@@ -1,6 +1,6 @@
-//! Syncs the own files of logs whose last records are durable in the journal, one log after the other.
+//! Syncs, one log at a time, the segment files of logs whose latest records are durable only in the journal.
 //!
-//! Its thread sleeps until there is something to do for the first time, and has nothing to do with who waits for a flush.
+//! The thread is idle until it is first needed, and is independent of requests that wait for a flush.
 
 use std::collections::{HashSet, VecDeque};
 use std::io;
@@ -16,31 +16,31 @@ use super::{FlushHandle, FlushTarget, Shared, address_of, offline};
 
 const STACK_BYTES: usize = 128 << 10;
 
-/// What is to be settled, and who does it.
+/// The queue of background syncs and its thread.
 #[derive(Default)]
 pub(super) struct Settling {
     queue: Mutex<Queue>,
-    /// There is something to do, or it is time to stop.
+    /// Signalled when there is work or the thread must stop.
     work: Condvar,
-    /// A log's files were synced.
+    /// Signalled when a log's files have been synced.
     done: Condvar,
 }
 
-/// Never longer than the directory has logs.
+/// Logs that wait for a background sync. The number of logs bounds the queue.
 #[derive(Default)]
 struct Queue {
     targets: VecDeque<Arc<dyn FlushTarget>>,
     /// The addresses of `targets`.
     queued: HashSet<usize>,
-    /// The address of the one whose files are being synced.
+    /// The address of the target whose files are being synced.
     current: Option<usize>,
     thread: Option<JoinHandle<()>>,
     stopping: bool,
 }
 
 impl Settling {
-    /// Returns when no sync of these targets is under way here. The system tells only one of two who sync a file at the same
-    /// time that it could not be written.
+    /// Waits until no background sync of these targets is in progress. If two threads sync a file
+    /// concurrently, the kernel reports a write error to only one of them.
     pub(super) fn wait_for(&self, logs: &[&(Arc<dyn FlushTarget>, FlushHandle)]) {
         let is_in = |current| logs.iter().any(|(log, _)| address_of(log) == current);
         let mut queue = self.queue.lock();
@@ -49,7 +49,8 @@ impl Settling {
         }
     }
 
-    /// What was not settled yet is in the journal, or was promised to nobody.
+    /// Stops the thread without draining the queue. Unsynced data is either in the journal or was never
+    /// reported as durable.
     pub(super) fn stop(&self) -> Option<JoinHandle<()>> {
         let mut queue = self.queue.lock();
         queue.stopping = true;
@@ -94,7 +95,7 @@ impl Shared {
         }
     }
 
-    /// What the thread would do, for who has none.
+    /// Does the thread's work on the calling thread, for manual flushing.
     pub(super) fn settle_by_hand(&self) {
         let mut queue = self.settling.queue.lock();
         queue.queued.clear();
@@ -113,7 +114,7 @@ impl Shared {
         let done = catch_unwind(AssertUnwindSafe(|| self.settle_one(target)));
         let done = done.unwrap_or_else(|_| Err(io::Error::other("the settler panicked")));
         if let Err(error) = &done {
-            // Before anybody who waits for this sync goes on.
+            // Must happen before threads that wait for this sync are woken.
             self.take_offline(error);
         }
         self.settling.queue.lock().current = None;

@@ -1,7 +1,7 @@
-//! Syncs several files at the same time.
+//! Syncs several files concurrently.
 //!
-//! A sync of a file that has grown waits for a commit of the file system's journal, and all that wait at one moment share
-//! one commit. One behind the other, each pays for its own: of 16 files that takes twenty times as long.
+//! Syncing a file that has grown waits for a commit of the file system's journal, and concurrent syncs share
+//! one commit. Sequential syncs each pay for their own commit, which for 16 files takes twenty times as long.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,11 +12,11 @@ use parking_lot::{Condvar, Mutex};
 
 use crate::fs::File;
 
-/// Threads beside the one that asks. They are started when there is something for them to do.
+/// Maximum number of threads in addition to the caller's. They are started on demand.
 const HELPERS_MAX: usize = 7;
 const STACK_BYTES: usize = 128 << 10;
 
-/// The helpers of one flusher. One caller at a time.
+/// The helper threads of one flusher. Supports one caller at a time.
 #[derive(Default)]
 pub(super) struct SyncPool {
     shared: Arc<Shared>,
@@ -26,26 +26,26 @@ pub(super) struct SyncPool {
 #[derive(Default)]
 struct Shared {
     round: Mutex<Round>,
-    /// There are files, or it is time to stop.
+    /// Signalled when there are files to sync or the helpers must stop.
     work: Condvar,
-    /// The last file of the round was synced.
+    /// Signalled when the last file of the round has been synced.
     done: Condvar,
 }
 
 #[derive(Default)]
 struct Round {
     files: Vec<Arc<dyn File>>,
-    /// Files that were taken and are not synced yet.
+    /// Number of syncs in progress.
     running: usize,
     error: Option<io::Error>,
     stopping: bool,
 }
 
 impl SyncPool {
-    /// Returns when all files are synced.
+    /// Syncs all files and waits for completion.
     ///
     /// # Errors
-    /// A sync failed; of the others some may not have been tried.
+    /// A sync failed. Some of the other files may not have been synced.
     pub(super) fn sync(&self, mut files: Vec<Arc<dyn File>>) -> io::Result<()> {
         if files.len() < 2 {
             return files.pop().map_or(Ok(()), |file| file.sync_data());
@@ -65,7 +65,7 @@ impl SyncPool {
         round.error.take().map_or(Ok(()), Err)
     }
 
-    /// With fewer threads than wished, those that there are do it.
+    /// Starts helpers until there are `wished`. If spawning fails, the existing threads do the work.
     fn start(&self, wished: usize) {
         let mut helpers = self.helpers.lock();
         while helpers.len() < wished {
@@ -86,7 +86,7 @@ impl Drop for SyncPool {
     fn drop(&mut self) {
         self.shared.round.lock().stopping = true;
         self.shared.work.notify_all();
-        // A helper catches panics itself, so its result says nothing.
+        // The result can be ignored: a helper catches its own panics.
         self.helpers.get_mut().drain(..).for_each(|helper| drop(helper.join()));
     }
 }
@@ -100,7 +100,7 @@ impl Shared {
         }
     }
 
-    /// Takes files until there are none. The lock is released during a sync.
+    /// Syncs queued files until none is left. The lock is released during a sync.
     fn sync_all(&self, round: &mut parking_lot::MutexGuard<'_, Round>) {
         while let Some(file) = round.files.pop() {
             round.running += 1;

@@ -1,9 +1,9 @@
-//! Which files are open: as many as the descriptor limit allows, the idle ones closed for others.
+//! A cache of open files, sized by the descriptor limit, that closes idle files to make room for others.
 //!
-//! A log names its files by [`FileSlot`]s. A slot holds no descriptor: it finds the open file if there is one, and
-//! opens it anew if it was closed meanwhile. Whoever needs a file to stay open (unsynced bytes, a reply on its way)
-//! keeps the `Arc` that it was given. Many logs with unsynced bytes may so take all descriptors there are: before that, see
-//! `is_crowded`.
+//! A log refers to its files through [`FileSlot`]s. A slot holds no descriptor: it finds the open file, or
+//! reopens it if it has been closed. Code that needs a file to stay open (for unsynced bytes or an in-flight
+//! response) keeps the `Arc` it was given. Many logs with unsynced bytes could therefore exhaust the
+//! descriptors; `is_crowded` warns before that happens.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -13,22 +13,22 @@ use parking_lot::Mutex;
 
 use super::File;
 
-/// Never more than this many, whatever the system allows.
+/// Upper limit on the cache size, regardless of the descriptor limit.
 const FILES_MAX: usize = 4096;
-/// What the system surely allows.
+/// Lower limit on the cache size, which any system allows.
 const FILES_MIN: usize = 64;
-/// The share of the descriptors that files may take; connections need the rest.
+/// The cache takes the descriptor limit divided by this. Connections need the rest.
 const SHARE_OF_DESCRIPTORS: u64 = 4;
-/// With more than this share of the descriptors it is time to sync what is held.
+/// When open files reach the descriptor limit divided by this, files that are held open should be synced.
 const SHARE_OF_A_CROWD: u64 = 2;
 
-/// The open files of a file system. The clock algorithm: a file that was used since the hand came by last gets
-/// another round; a file that is opened for one look goes first.
+/// The open files of a file system, evicted with the clock algorithm. A file that was used since the hand
+/// last passed gets a second chance; a file that was accessed only once is evicted first.
 #[derive(Debug)]
 pub struct FileCache {
     files_max: usize,
     crowded_from: usize,
-    /// How many files are open, whoever holds them.
+    /// Number of open files, including those held outside the cache.
     descriptors: Arc<AtomicUsize>,
     clock: Mutex<Clock>,
 }
@@ -45,11 +45,11 @@ struct Entry {
     used: AtomicBool,
 }
 
-/// Where a file is found while it is open.
+/// A reference to a file's cache entry, valid while the file is open.
 #[derive(Debug, Default)]
 pub struct FileSlot(Mutex<Weak<Entry>>);
 
-/// Counts for as long as it lives.
+/// A guard that counts as one open descriptor until it is dropped.
 #[derive(Debug)]
 pub(super) struct Descriptor(Arc<AtomicUsize>);
 
@@ -70,7 +70,7 @@ impl FileCache {
         }
     }
 
-    /// With a share of the descriptors that the process may have.
+    /// Creates a cache sized from the process's descriptor limit.
     #[must_use]
     pub fn for_this_process() -> Self {
         let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
@@ -81,19 +81,20 @@ impl FileCache {
         }
     }
 
-    /// Whether so many files are open that those with unsynced bytes should be synced now, to be closed.
+    /// Returns whether descriptors are scarce enough that files with unsynced bytes should be synced now, so
+    /// that they can be closed.
     #[must_use]
     pub fn is_crowded(&self) -> bool {
         self.descriptors.load(Ordering::Relaxed) >= self.crowded_from
     }
 
-    /// Of a file that was opened.
+    /// Counts a newly opened file.
     pub(super) fn descriptor(&self) -> Descriptor {
         self.descriptors.fetch_add(1, Ordering::Relaxed);
         Descriptor(Arc::clone(&self.descriptors))
     }
 
-    /// Closes the files that nobody holds. The room of a file that was removed is free only once it is closed.
+    /// Closes the files that are not in use. A deleted file's space is freed only when it is closed.
     pub(crate) fn close_idle(&self) {
         let mut clock = self.clock.lock();
         let (held, idle) = clock.entries.drain(..).partition(|entry| Arc::strong_count(&entry.file) > 1);
@@ -102,10 +103,10 @@ impl FileCache {
         drop::<Vec<_>>(idle);
     }
 
-    /// The file of `slot`; calls `open` if it is not open.
+    /// Returns the file of `slot`, calling `open` if it is not open.
     ///
     /// # Errors
-    /// Those of `open`.
+    /// The error of `open`.
     pub fn get(
         &self,
         slot: &FileSlot,
@@ -119,13 +120,13 @@ impl FileCache {
         let file = open()?;
         let entry = Arc::new(Entry { file: Arc::clone(&file), used: AtomicBool::new(false) });
         *weak = Arc::downgrade(&entry);
-        // The descriptor that makes room is closed behind the lock.
+        // The evicted file is closed after the clock's lock is released.
         let evicted = self.clock.lock().insert(entry, self.files_max);
         drop(evicted);
         Ok(file)
     }
 
-    /// Closes the file of `slot` unless somebody else holds it; to be called when the file is removed.
+    /// Closes the file of `slot` unless it is still in use. Call this when the file is deleted.
     pub fn close(&self, slot: &FileSlot) {
         let Some(entry) = std::mem::take(&mut *slot.0.lock()).upgrade() else { return };
         let mut clock = self.clock.lock();
@@ -134,7 +135,7 @@ impl FileCache {
         }
     }
 
-    /// How many files are open.
+    /// Returns the number of files in the cache.
     #[must_use]
     pub fn open_files(&self) -> usize {
         self.clock.lock().entries.len()
@@ -147,7 +148,7 @@ impl Clock {
             self.entries.push(entry);
             return None;
         }
-        // Two rounds at most: the first takes every second chance away.
+        // At most two revolutions: the first clears every `used` flag.
         loop {
             self.hand = (self.hand + 1) % self.entries.len();
             let Some(candidate) = self.entries.get_mut(self.hand) else { continue };

@@ -1,4 +1,4 @@
-//! Bytes that are read as a file is: records that came from remote storage.
+//! An in-memory buffer that is read like a file, for records from remote storage.
 
 use std::io::{self, IoSlice};
 use std::os::fd::BorrowedFd;
@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::{File, Viewed};
 
-/// Nothing can be written to it.
+/// A read-only file backed by memory.
 #[derive(Debug)]
 pub(crate) struct InMemory(pub(crate) Bytes);
 

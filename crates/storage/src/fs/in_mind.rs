@@ -1,18 +1,19 @@
-//! Whether the system has kept a file in its memory since somebody asked it to remember.
+//! An inode marker that shows whether the kernel has kept a file in memory since the marker was set.
 //!
-//! Linux has a write-life hint (`F_SET_RW_HINT`, 4.13) that belongs to the file and lives in memory alone: it is gone
-//! when the file leaves the memory, and at the latest when its file system is unmounted. So a file that still has one has lost
-//! nothing of what was written to it. That the system was not restarted says less: a disk can be taken away, restored and
-//! attached again meanwhile. The hint itself, "nothing is known of its life", changes nothing.
+//! Linux has a per-inode write-life hint (`F_SET_RW_HINT`, 4.13) that exists only in memory. It disappears
+//! when the inode is evicted, at the latest when the file system is unmounted. A file that still has the hint
+//! has therefore lost no writes. Knowing that the machine has not rebooted is weaker evidence: a disk can be
+//! detached, restored and reattached without a reboot. The hint that is used, "no particular lifetime", has
+//! no other effect.
 #![allow(unsafe_code)]
 
 use std::fs::File;
 
 #[cfg(target_os = "linux")]
 pub(super) fn set(file: &File, in_mind: bool) {
-    // Not set, and none.
+    // 0 is `RWH_WRITE_LIFE_NOT_SET` and 1 is `RWH_WRITE_LIFE_NONE`.
     let hint = u64::from(in_mind);
-    // Where it cannot be set, it is never found.
+    // A failure can be ignored: `get` then reports the marker as absent.
     let _unsupported = call(file, F_SET_RW_HINT, hint);
 }
 
@@ -29,8 +30,8 @@ const F_SET_RW_HINT: libc::c_int = 1024 + 12;
 #[cfg(target_os = "linux")]
 fn call(file: &File, command: libc::c_int, mut hint: u64) -> Option<u64> {
     use std::os::fd::AsRawFd as _;
-    // SAFETY: the descriptor is open as long as `file` is borrowed, and both commands take a pointer to 64 bits, which
-    // `hint` is for the time of the call.
+    // SAFETY: the descriptor is open as long as `file` is borrowed. Both commands take a pointer to a 64-bit
+    // value, and `hint` is valid for the duration of the call.
     let result = unsafe { libc::fcntl(file.as_raw_fd(), command, &raw mut hint) };
     (result == 0).then_some(hint)
 }

@@ -1,12 +1,13 @@
-//! Whether the page cache holds a file in pieces as large as the writes that made them ("large folios").
+//! Detects whether the page cache holds a file in large folios, which are as large as the writes that created
+//! them.
 //!
-//! No call tells. A wrong answer costs some CPU, and nothing else.
+//! No system call reports this, so it is a guess. A wrong guess only costs some CPU time.
 
 use std::fs::{self, File};
 use std::path::Path;
 use std::sync::LazyLock;
 
-/// The version of Linux from which on ext4 does. Other file systems were not measured.
+/// The first Linux version in which ext4 uses large folios. Other file systems were not measured.
 const EXT4_SINCE: (u32, u32) = (6, 16);
 
 pub(super) fn are_used_for(file: &File) -> bool {

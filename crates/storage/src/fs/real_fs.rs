@@ -1,4 +1,4 @@
-//! The file system of the operating system.
+//! The `Fs` implementation for real disks.
 
 use std::fs;
 use std::io::{self, IoSlice, IoSliceMut};
@@ -20,13 +20,13 @@ use super::map_cache::{FileMaps, MapCache};
 use super::serving::{self, refuse};
 use super::{File, FileCache, Fs, Open, Viewed, ZEROS, in_mind, large_pages, write_back};
 
-/// Room for some ten thousand changes of the metadata.
+/// Enough space for roughly ten thousand metadata changes.
 const RESERVE_BYTES: u64 = 8 << 20;
-/// How many parts the system takes at once (`IOV_MAX`).
+/// Maximum number of buffers in one vectored write (`IOV_MAX`).
 const PARTS_MAX: usize = 1024;
-/// The system reads ahead, and forgets, by more than this.
+/// Distance between page cache probes. The kernel reads ahead and evicts in larger units than this.
 const LOOK_BYTES: usize = 64 << 10;
-/// How often it is tried again to open something when there is no descriptor left, and how long it takes until then.
+/// Number of times an open is retried when descriptors are exhausted, `BETWEEN_ATTEMPTS` apart.
 const DESCRIPTOR_ATTEMPTS: usize = 1_000;
 const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(10);
 
@@ -36,17 +36,18 @@ pub struct RealFs {
     cache: Arc<FileCache>,
     maps: Arc<MapCache>,
     observer: Option<Arc<dyn FlushObserver>>,
-    /// A descriptor that is given up for the sync of a directory when there is no other: files are closed when a flush ends, and a
-    /// flush syncs directories. Whoever opens a file holds the lock for reading, so that nobody else gets it.
+    /// A spare descriptor, released for a directory sync when no other is available. Without it a flush could
+    /// deadlock: files are closed when a flush ends, and a flush syncs directories. Every open holds the read
+    /// lock, so that it cannot take the released descriptor.
     spare: Arc<RwLock<Option<fs::File>>>,
 }
 
-/// Measures rounds of flushes.
+/// Measures flush rounds.
 pub trait FlushObserver: Send + Sync + std::fmt::Debug {
     /// Runs `flush`, once.
     ///
     /// # Errors
-    /// Those of `flush`.
+    /// The error of `flush`.
     fn observe(&self, flush: &mut dyn FnMut() -> io::Result<()>) -> io::Result<()>;
 }
 
@@ -74,8 +75,8 @@ impl RealFs {
         Self { maps, ..Self::default() }
     }
 
-    /// Calls `open` until there is a descriptor for it: it is better to wait than to fail where a failure would mean that
-    /// the disk is broken. Others are closed when flushes end, and connections.
+    /// Retries `open` while descriptors are exhausted. Waiting is better than failing where a failure would
+    /// be treated as a disk failure. Descriptors are freed when flushes end and connections close.
     fn with_descriptor<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
         let mut attempts = 0;
         loop {
@@ -164,7 +165,7 @@ impl Fs for RealFs {
             Err(error) if is_out_of_descriptors(&error) => {}
             dir => return dir?.sync_all(),
         }
-        // For as long as it takes: a sync that could not be tried would be taken for one that failed.
+        // Retry indefinitely: a sync that could not be attempted would be mistaken for a failed one.
         loop {
             let mut spare = self.spare.write();
             drop(spare.take());
@@ -232,7 +233,7 @@ struct RealFile {
     map_cache: Arc<MapCache>,
     file: fs::File,
     _descriptor: Descriptor,
-    /// The file was made shorter: whether `fdatasync` makes that durable is left to the file system, so the next
+    /// The file was truncated. Whether `fdatasync` makes that durable depends on the file system, so the next
     /// sync is an `fsync`.
     was_cut: AtomicBool,
     /// `O_DIRECT` is set.
@@ -240,11 +241,11 @@ struct RealFile {
     has_large_pages: bool,
 }
 
-/// What a read without a wait gave.
+/// The result of a non-blocking read.
 enum Cached {
-    /// All that there is.
+    /// The read is complete, with this many bytes.
     All(usize),
-    /// What is behind is not in the page cache.
+    /// This many bytes were read; the rest is not in the page cache.
     UpTo(usize),
 }
 
@@ -261,7 +262,8 @@ impl RealFile {
         loop {
             match rustix::io::pwritev(&self.file, parts, at) {
                 Err(Errno::INTR) => {}
-                // The disk has larger blocks, or the file system has second thoughts.
+                // The disk has larger blocks, or the file system rejects direct I/O after all. Fall back to
+                // buffered writes.
                 Err(Errno::INVAL) if self.is_direct.swap(false, Ordering::Relaxed) => {
                     fcntl_setfl(&self.file, OFlags::empty())?;
                 }
@@ -283,8 +285,8 @@ impl RealFile {
         Ok(filled)
     }
 
-    /// Reads what is in the page cache. Where the system cannot tell (overlayfs, network file
-    /// systems) all counts as cached.
+    /// Reads the bytes that are in the page cache. Where the kernel cannot tell (overlayfs, network file
+    /// systems), everything counts as cached.
     fn read_cached(&self, buffer: &mut [u8], at: u64) -> io::Result<Cached> {
         let mut filled = 0;
         while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
@@ -304,7 +306,7 @@ impl RealFile {
 impl File for RealFile {
     fn write_at(&self, parts: &[IoSlice<'_>], mut at: u64) -> io::Result<()> {
         let bytes: usize = parts.iter().map(|part| part.len()).sum();
-        // Nearly always all is written at once.
+        // Fast path: one call nearly always writes everything.
         let done = match parts.len() {
             0..=PARTS_MAX => self.write_some(parts, at)?,
             _ => 0,
@@ -372,7 +374,7 @@ impl File for RealFile {
         refuse("sync_data");
         let was_cut = self.was_cut.swap(false, Ordering::AcqRel);
         let synced = if was_cut { self.file.sync_all() } else { self.file.sync_data() };
-        // What could not be written may be thrown away, and can be read until then.
+        // Pages that failed to write stay readable but may be dropped at any time, so clear the marker.
         synced.inspect_err(|_| in_mind::set(&self.file, false))
     }
 
@@ -386,7 +388,7 @@ impl File for RealFile {
     }
 
     fn large_page_bytes(&self) -> Option<u64> {
-        // Larger ones save little more.
+        // Larger folios save little more.
         self.has_large_pages.then_some(ZEROS.0.len() as u64)
     }
 
@@ -446,7 +448,7 @@ mod tests {
         let file = fs.open(&path, Open::CreateNew).unwrap();
         assert!(!file.is_in_mind());
         file.keep_in_mind();
-        // Where the system cannot remember there is nothing to be seen.
+        // The marker is never visible on a system that does not support it.
         let can_remember = file.is_in_mind();
         drop(file);
         assert_eq!(fs.open(&path, Open::Read).unwrap().is_in_mind(), can_remember);

@@ -1,8 +1,8 @@
-//! Which threads may wait for a disk, and how the others have it done.
+//! Keeps threads that serve connections from blocking on disk I/O.
 //!
-//! A thread that serves connections is marked when it starts ([`begin`]). The file system lets through on it what does not
-//! wait: writes to the page cache, reads of what is in it, and the length of an open file. Everything else panics there in a
-//! debug build, with the name of the call, so that a test that comes by finds it.
+//! A thread that serves connections is marked when it starts ([`begin`]). On such a thread the file system
+//! allows only non-blocking calls: writes to the page cache, reads from it, and the length of an open file.
+//! In a debug build any other call panics with its name, so that tests catch it.
 //!
 //! ```text
 //! serving thread ── elsewhere(work) ─▶ its other tasks move to another thread, and it may wait until the work is done
@@ -17,39 +17,39 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::wakeups;
 
-/// Runs what it is given, once, while another thread goes on with the other tasks of this one.
+/// Runs the given closure once, while another thread takes over this thread's other tasks.
 pub type HandOver = fn(&mut dyn FnMut());
 
-/// Nobody holds a lock for so long who does not wait for a disk.
+/// If a lock is held for longer than this, its holder is assumed to be blocked on disk I/O.
 const LOCK_WAIT_MAX: Duration = Duration::from_millis(1);
 
 thread_local! {
-    /// Of a serving thread.
+    /// Set on serving threads only.
     static HAND_OVER: Cell<Option<HandOver>> = const { Cell::new(None) };
     static ATTEMPT: Cell<Attempt> = const { Cell::new(Attempt::None) };
 }
 
-/// Work that is to end where it would wait.
+/// The state of a `without_waiting` call, which aborts its work instead of blocking.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Attempt {
     None,
     UnderWay,
-    /// It came to where it would have waited, and went on with an error.
+    /// The work reached a blocking call and received an error instead.
     Failed,
 }
 
-/// This thread serves connections from now on.
+/// Marks this thread as serving connections.
 pub fn begin(hand_over: HandOver) {
     HAND_OVER.set(Some(hand_over));
 }
 
-/// Whether this thread must not wait.
+/// Returns whether this thread serves connections and so must not block.
 #[must_use]
 pub fn is_serving() -> bool {
     HAND_OVER.get().is_some()
 }
 
-/// Runs `work`, which may wait for a disk. Whoever else is served by this thread does not wait with it.
+/// Runs `work`, which may block on disk I/O, without stalling the other tasks of this thread.
 pub fn elsewhere<T>(work: impl FnOnce() -> T) -> T {
     wakeups::wake_now();
     let Some(hand_over) = HAND_OVER.get() else { return work() };
@@ -58,8 +58,9 @@ pub fn elsewhere<T>(work: impl FnOnce() -> T) -> T {
     done.unwrap_or_else(|| unreachable!("the work was run"))
 }
 
-/// Runs `work`, which reads, as far as it gets without a wait. `None`: on a serving thread it did not get through, and is to be
-/// run again where it may wait. What it says, and what it takes for an error of the disk, is then of no worth.
+/// Runs the read-only `work` without blocking. Returns `None` if this is a serving thread and the work would
+/// have blocked; run it again where blocking is allowed. Its result, including any apparent disk error, is
+/// then meaningless.
 pub fn without_waiting<T>(work: impl FnOnce() -> T) -> Option<T> {
     if !is_serving() {
         return Some(work());
@@ -69,10 +70,10 @@ pub fn without_waiting<T>(work: impl FnOnce() -> T) -> Option<T> {
     (ATTEMPT.replace(Attempt::None) == Attempt::UnderWay).then_some(done)
 }
 
-/// As [`elsewhere`], for what [`without_waiting`] is to end at.
+/// Like [`elsewhere`], but fails instead of blocking inside [`without_waiting`].
 ///
 /// # Errors
-/// Those of `work`; `WouldBlock` within [`without_waiting`].
+/// The error of `work`, or `WouldBlock` inside [`without_waiting`].
 pub fn read_elsewhere<T>(work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     if !is_serving() {
         return work();
@@ -84,12 +85,13 @@ pub fn read_elsewhere<T>(work: impl FnOnce() -> io::Result<T>) -> io::Result<T> 
     elsewhere(work)
 }
 
-/// `work` for a thread of the blocking pool. The threads of a runtime are all alike: any of them may serve next.
+/// Wraps `work` for the blocking pool so that it may block. A runtime's threads are interchangeable: any of
+/// them may serve connections next.
 pub fn may_wait<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
     move || waiting(work)
 }
 
-/// Takes the mark off this thread while `work` runs.
+/// Clears this thread's serving mark while `work` runs.
 fn waiting<T>(work: impl FnOnce() -> T) -> T {
     struct Restore(Option<HandOver>);
     impl Drop for Restore {
@@ -101,7 +103,7 @@ fn waiting<T>(work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// The lock. Should its owner be waiting for a disk, whoever else is served by this thread does not wait with it.
+/// Locks `mutex`. If its holder is blocked on disk I/O, the other tasks of this thread are not stalled.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.try_lock().unwrap_or_else(|| lock_taken(mutex))
 }
@@ -114,10 +116,11 @@ fn lock_taken<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.try_lock_for(LOCK_WAIT_MAX).unwrap_or_else(|| elsewhere(|| mutex.lock()))
 }
 
-/// To be called by a file system before it does what may wait for the disk.
+/// Asserts that this thread may block. A file system calls this before any operation that may block on disk
+/// I/O.
 ///
 /// # Panics
-/// This thread serves connections; in a debug build alone.
+/// In a debug build, if this thread serves connections.
 #[inline]
 #[track_caller]
 pub(crate) fn refuse(call: &str) {
@@ -157,7 +160,7 @@ mod tests {
         let owner = thread::spawn(|| {
             let held = LOCK.lock();
             TAKEN.wait();
-            // As long as a disk may take.
+            // Hold the lock as if blocked on a slow disk.
             LEFT.wait();
             drop(held);
         });

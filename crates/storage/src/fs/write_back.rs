@@ -1,6 +1,6 @@
-//! Has the system begin to write a part of a file to the disk.
+//! Starts asynchronous write-back of part of a file.
 //!
-//! Nothing is made durable by it, and no error is told: the sync that comes later has less to do and tells both.
+//! This makes nothing durable and reports no errors. The later sync does both, and has less to write.
 #![allow(unsafe_code)]
 
 use std::fs::File;

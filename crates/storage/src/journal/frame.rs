@@ -1,12 +1,12 @@
-//! One round in the journal, as bytes.
+//! The encoding of a journal frame, which holds one flush round.
 //!
 //! ```text
 //! frame  │ magic 4 │ length 4 │ CRC-32C of the rest 4 │ number 4 │ generation 8 │ tails │ zeros up to the next sector │
 //! tail   │ topic id 16 │ partition 4 │ from 8 │ length of the topic 2 │ topic │ length 4 │ batches │
 //! ```
 //!
-//! Numbers are big-endian; `length` is that of the frame without the zeros. A frame shares no sector with the one before,
-//! so that a write which is torn by a power cut damages nothing that was durable.
+//! Integers are big-endian, and `length` excludes the frame's trailing zeros. A frame shares no sector with
+//! its predecessor, so a write torn by a power loss cannot damage durable data.
 
 use std::io;
 
@@ -22,12 +22,13 @@ const CHECKED_FROM: usize = 12;
 const SECTOR_LEN: usize = 512;
 const TAIL_HEADER_LEN: usize = 34;
 
-/// A tail as it is read back.
+/// A tail read back from the journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct JournaledTail {
     pub(crate) partition: TopicPartition,
     pub(crate) topic_id: Uuid,
-    /// Everything before was durable in the log's own files, or in an earlier tail.
+    /// First offset of the tail. All earlier records were durable in the log's own files or in an earlier
+    /// tail.
     pub(crate) from: Offset,
     pub(crate) batches: Bytes,
 }
@@ -86,8 +87,8 @@ impl<'a> FrameWriter<'a> {
     }
 }
 
-/// The frames of one file, as far as they belong together: from number 0 on, of one generation. Behind them lies what a
-/// power cut tore, or what is left of an older generation.
+/// Decodes a file's consecutive frames from number 0 on, as long as they have the same generation. Anything
+/// after them is a torn write or left over from an older generation.
 pub(super) fn decode(mut file: Bytes) -> (u64, Vec<JournaledTail>) {
     let (mut generation, mut tails) = (0, Vec::new());
     for number in 0.. {
@@ -102,7 +103,7 @@ pub(super) fn decode(mut file: Bytes) -> (u64, Vec<JournaledTail>) {
     (generation, tails)
 }
 
-/// The generation and the tails of the frame with this number, if it comes next and is whole.
+/// Consumes the next frame if it is intact and has this number. Returns its generation and encoded tails.
 fn take_frame(file: &mut Bytes, number: u32) -> Option<(u64, Bytes)> {
     let mut header = file.get(..HEADER_LEN)?;
     let (magic, len, checksum) = (header.get_u32(), header.get_u32() as usize, header.get_u32());
@@ -218,7 +219,7 @@ mod tests {
         for cut in 0..good.len() {
             drop(decode(good[..cut].to_vec().into()));
         }
-        // As if the checksum had been right by chance.
+        // Bypass the checksum, as if it matched by chance.
         for at in HEADER_LEN..100 {
             let mut bytes = good[HEADER_LEN..].to_vec();
             bytes[at - HEADER_LEN] = 0xff;

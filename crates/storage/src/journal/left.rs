@@ -1,4 +1,4 @@
-//! What an earlier run left in the journal.
+//! Loads and removes the journal left by an earlier process.
 
 use std::collections::HashMap;
 use std::io;
@@ -11,13 +11,13 @@ use super::{FILE_BYTES_MAX, FILE_NAMES};
 use crate::fs::{Fs, Open, read_exact_at};
 use crate::log::place::remove_if_exists;
 
-/// By partition, in the order in which they were written.
+/// Journaled tails by partition, in write order.
 pub(crate) type LeftBehind = HashMap<TopicPartition, Vec<JournaledTail>>;
 
 /// Reads both files, the older one first.
 ///
 /// # Errors
-/// A file is there and cannot be read.
+/// A file exists but cannot be read.
 pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<LeftBehind> {
     let mut files = Vec::new();
     for name in FILE_NAMES {
@@ -37,10 +37,10 @@ pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<LeftBehind> {
     Ok(left)
 }
 
-/// Removes both files, for good when it returns.
+/// Removes both files durably.
 ///
 /// # Errors
-/// As the system says.
+/// The OS error.
 pub(crate) fn remove(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
     let paths = FILE_NAMES.map(|name| dir.join(name));
     if !paths.iter().any(|path| fs.exists(path)) {

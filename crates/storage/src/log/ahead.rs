@@ -1,9 +1,9 @@
-//! Space made ready ahead, for small flushes that the journal cannot take: zeros behind the active segment's last batch. They are
-//! cut off as those of `padding.rs` are.
+//! Preallocates zeros after the active segment's last batch, for small flushes that the journal cannot take.
+//! They are trimmed in the same way as those of `padding.rs`.
 //!
-//! A sync of bytes that were written over zeros need not store a new file length, so it is short. The zeros are
-//! written by the flusher's thread without the log's lock, in steps that grow while the log is in use. An append that
-//! catches up with it says so through `Floor` and goes first.
+//! Overwriting zeros does not change the file length, so the sync is fast. The flusher's thread writes the
+//! zeros without the log's lock, in steps that grow while the log is in use. An append that catches up with
+//! it raises the `Floor` and takes precedence.
 //!
 //! ```text
 //! │ batches │ zeros, ready │ being zeroed │
@@ -21,17 +21,17 @@ use crate::fault::Fault;
 use crate::fs::File;
 use crate::journal::TAIL_BYTES_MAX;
 
-/// So much is made ready at first, and at most.
+/// Size of the first preallocation step. Steps grow up to `STEP_BYTES_MAX`.
 const STEP_BYTES_MIN: u64 = 64 << 10;
 const STEP_BYTES_MAX: u64 = 1 << 20;
-/// A log that was flushed less often since it was opened is as good as idle.
+/// A log with fewer flushes than this since it was opened is treated as idle.
 const FLUSHES_MIN: u32 = 8;
-/// Zeros are a second write of everything, as the journal is: they are for the same small flushes, while that cannot take them.
+/// Like the journal, zeroing writes everything twice, so it is limited to the same small flushes.
 const FLUSH_BYTES_MAX: u64 = TAIL_BYTES_MAX as u64;
-/// An append may have to wait for so much.
+/// Bytes zeroed at a time, which bounds how long an append may have to wait.
 const CHUNK_BYTES: u64 = 64 << 10;
 
-/// Nothing is zeroed below; what is below belongs to appends.
+/// The file position below which nothing may be zeroed, because appends own that range.
 #[derive(Debug, Default)]
 pub(super) struct Floor(Mutex<u64>);
 
@@ -42,7 +42,7 @@ impl Floor {
     }
 }
 
-/// Space to be made ready. Holds no lock of the log.
+/// A range of a segment file to fill with zeros. Holds no lock on the log.
 #[derive(Debug)]
 pub struct Preparation {
     file: Arc<dyn File>,
@@ -52,10 +52,10 @@ pub struct Preparation {
 }
 
 impl Preparation {
-    /// Writes the zeros and syncs them. If there is no room for them all, that is for an append to find out.
+    /// Writes and syncs the zeros. A full disk is not an error here; the next append reports it.
     ///
     /// # Errors
-    /// As the system says: the log directory must go offline.
+    /// The OS error. The log directory must go offline.
     pub fn run(&self) -> io::Result<()> {
         let mut at = self.from;
         while at < self.to {
@@ -75,8 +75,8 @@ impl Preparation {
 }
 
 impl Log {
-    /// Space to be made ready now, if it is worth it. To be asked after a flush; `run` it without the log's lock, and
-    /// then call `prepared`.
+    /// Returns a range to preallocate, if that is worthwhile. Call this after a flush, `run` the result
+    /// without the log's lock, and then call `prepared`.
     pub fn preparation(&mut self) -> Option<Preparation> {
         let (flush_messages, segment_bytes) = (self.config.flush_messages, self.config.segment_bytes);
         let stored =
@@ -96,7 +96,7 @@ impl Log {
         Some(Preparation { file, from, to, floor })
     }
 
-    /// `preparation` was run.
+    /// Records that `preparation` has been run.
     #[expect(clippy::needless_pass_by_value, reason = "it is of no use any more")]
     pub fn prepared(&mut self, preparation: Preparation) {
         let Some(stored) = &mut self.stored else { return };
@@ -112,7 +112,7 @@ impl Log {
 }
 
 impl Stored {
-    /// An append up to `end` is about to be written.
+    /// Claims the file up to `end` for an append that is about to be written.
     pub(super) fn take_space(&self, end: u64) {
         if let Some((floor, from, _)) = &self.preparing
             && end > *from
@@ -121,7 +121,7 @@ impl Stored {
         }
     }
 
-    /// Nothing is zeroed from here on, and the file's length is at most `file_len`.
+    /// Cancels any zeroing in progress. Afterwards the file's length is at most `file_len`.
     pub(super) fn stop_preparing(&mut self) {
         if let Some((floor, _, to)) = self.preparing.take() {
             floor.raise(u64::MAX);

@@ -1,10 +1,10 @@
-//! Appending.
+//! The append path.
 //!
 //! ```text
 //! check ─▶ make files, or roll ─▶ store a new epoch ─▶ one pwritev ─▶ note it in memory
 //! ```
 //!
-//! Whatever fails before or in the write leaves the log as it was; behind the write nothing can fail.
+//! A failure before or during the write leaves the log unchanged. Nothing can fail after the write.
 
 use std::io::IoSlice;
 use std::sync::Arc;
@@ -24,25 +24,26 @@ use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_
 use crate::segment::Segment;
 use crate::validate::ValidBatch;
 
-/// What an append did.
+/// The result of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AppendInfo {
     pub base_offset: Offset,
     pub last_offset: Offset,
     pub log_append_time: Option<Millis>,
     pub log_start_offset: Offset,
-    /// Of the leader that appended it.
+    /// Epoch of the leader that appended the batch.
     pub leader_epoch: LeaderEpoch,
-    /// Nothing was appended: the producer sent this batch before.
+    /// The batch is a producer's retry of an earlier one, so nothing was appended.
     pub is_duplicate: bool,
 }
 
-/// The part of a batch that the leader writes: base offset, length, leader epoch. The checksum leaves it out.
+/// Size of the batch prefix that the leader fills in: base offset, length and leader epoch. The checksum does
+/// not cover it.
 const PREFIX_BYTES: usize = 16;
 
 impl Log {
-    /// Appends a batch at the log's end, with the leader's offset and epoch. Visible to readers when it returns,
-    /// durable with the next flush.
+    /// Appends a batch, assigning its offsets and leader epoch. The batch is visible to readers on return and
+    /// durable after the next flush.
     ///
     /// # Errors
     /// Nothing was appended.
@@ -67,7 +68,7 @@ impl Log {
         Ok(())
     }
 
-    /// Appends a batch against which its producer's state has nothing.
+    /// Appends a batch that has passed the producer state checks.
     pub(super) fn append_checked(
         &mut self,
         batch: &ValidBatch,
@@ -94,12 +95,12 @@ impl Log {
         })
     }
 
-    /// Appends batches as the leader has them. A last one that is cut is left out; nothing happens if there is no
-    /// whole one.
+    /// Appends batches exactly as fetched from the leader. A trailing partial batch is ignored, so without a
+    /// whole batch this does nothing.
     ///
     /// # Errors
-    /// `Corrupt` if a batch is damaged or does not follow the log's end: nothing was appended. `Io`: some of the
-    /// batches may have been, see `log_end_offset`.
+    /// `Corrupt` if a batch is damaged or does not follow the log's end; nothing was appended. After `Io`,
+    /// some batches may have been appended; check `log_end_offset`.
     #[expect(clippy::needless_pass_by_value, reason = "the log may keep the bytes some day")]
     pub fn append_as_follower(&mut self, batches: Bytes, now: Millis) -> Result<AppendInfo, StorageError> {
         let start = self.log_end_offset;
@@ -112,8 +113,8 @@ impl Log {
         Ok(AppendInfo { log_start_offset: self.log_start_offset, ..info })
     }
 
-    /// Where the first batch begins if this log, which has no records, is to begin within it: the leader's log does, when
-    /// records were deleted up to there.
+    /// Returns the first batch's base offset if this log is empty and starts inside that batch. That happens
+    /// when DeleteRecords moved the leader's log start into the middle of a batch.
     pub(super) fn begins_within(&self, batches: &Bytes) -> Option<Offset> {
         let (header, _) = Batches::new(batches).next()?.ok()?;
         let is_empty = self.log_start_offset == self.log_end_offset && self.size_bytes() == 0;
@@ -151,7 +152,8 @@ impl Log {
         Ok(info)
     }
 
-    /// The headers of the whole batches, all of which follow each other and the log.
+    /// Verifies that the whole batches are intact and follow each other and the log's end. Returns their
+    /// headers.
     fn check_batches(&self, batches: &Bytes) -> Result<Vec<BatchHeader>, StorageError> {
         let mut headers = Vec::with_capacity(batches.len().div_ceil(64 << 10));
         let (mut position, mut next, mut epoch) = (0, self.log_end_offset, self.epochs.latest());
@@ -180,7 +182,8 @@ impl Log {
         Ok(headers)
     }
 
-    /// How many of `headers` go into one segment, and how many bytes that are: at least one batch.
+    /// Returns the number and total size of the leading batches that fit into one segment, counting at least
+    /// one.
     fn fitting(&self, headers: &[BatchHeader]) -> (usize, usize) {
         let room = usize::try_from(self.config.segment_bytes).unwrap_or(0);
         let (mut count, mut bytes) = (0, 0);
@@ -195,7 +198,7 @@ impl Log {
         (count, bytes)
     }
 
-    /// Writes `parts`, which are the batches of `headers`, at the end.
+    /// Appends `parts`, which hold the batches described by `headers`.
     fn write(
         &mut self,
         headers: &[BatchHeader],
@@ -218,7 +221,7 @@ impl Log {
         let epochs_before = self.assign_epochs(headers);
         let written = self.write_in_segment(headers, (parts, bytes), now);
         if let Some(epochs) = epochs_before.filter(|_| written.is_err()) {
-            // Otherwise the same batches would be refused when they come again.
+            // Restore the epochs, or a retry of the same batches would be rejected.
             self.epochs = epochs;
             self.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
         }
@@ -232,7 +235,7 @@ impl Log {
         Ok(())
     }
 
-    /// At the end of the active segment.
+    /// Writes the batches at the end of the active segment.
     fn write_in_segment(
         &mut self,
         headers: &[BatchHeader],
@@ -275,7 +278,7 @@ impl Log {
         Ok(())
     }
 
-    /// Notes the epochs that begin with `headers`. Gives what was known before, if there are any.
+    /// Records the epochs that begin in `headers`. If there are any, returns the previous epoch cache.
     fn assign_epochs(&mut self, headers: &[BatchHeader]) -> Option<LeaderEpochCache> {
         if headers.last().map(|last| last.partition_leader_epoch) <= self.epochs.latest() {
             return None;
@@ -290,8 +293,8 @@ impl Log {
         Some(before)
     }
 
-    /// Puts a new epoch checkpoint in place if epochs have changed. Not durable when it returns; a checkpoint that a
-    /// crash destroys is made anew from the batches.
+    /// Replaces the epoch checkpoint if the epochs have changed. Does not sync: a checkpoint lost in a crash
+    /// is rebuilt from the batches.
     pub(super) fn store_epochs(&mut self) -> Result<(), StorageError> {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.epochs_changed) else { return Ok(()) };
         let (fs, path) = (&*self.place.fs, self.place.dir.join(LEADER_EPOCH_CHECKPOINT));
@@ -313,7 +316,7 @@ impl Log {
         Ok(())
     }
 
-    /// Makes the directory and the first segment. Not durable when it returns.
+    /// Creates the directory and the first segment, without syncing.
     pub(super) fn create(&mut self, base_offset: Offset, now: Millis) -> Result<(), StorageError> {
         let (fs, dir) = (&*self.place.fs, &self.place.dir);
         let path = dir.join(PARTITION_METADATA);
@@ -321,7 +324,7 @@ impl Log {
             if self.topic_id.is_zero() || load_topic_id(fs, &path).is_ok_and(|found| found.is_some()) {
                 return Ok(None);
             }
-            // Of an attempt that failed.
+            // A failed attempt may have left the file behind.
             remove_if_exists(fs, &path)?;
             let file = fs.open(&path, Open::CreateNew)?;
             file.write_at(&[IoSlice::new(encode_topic_id(self.topic_id).as_bytes())], 0)?;
@@ -341,7 +344,8 @@ impl Log {
         Ok(())
     }
 
-    /// As Kafka decides it: too many bytes, too old, an index full, or offsets that the indexes cannot express.
+    /// Applies Kafka's roll conditions: the segment is too large or too old, an index is full, or the offsets
+    /// exceed the range of the indexes.
     fn must_roll(&mut self, headers: &[BatchHeader], bytes: u64, now: Millis) -> Result<bool, StorageError> {
         let (config, jitter) = (&self.config, self.roll_jitter_ms());
         let Some(stored) = &mut self.stored else { return Ok(false) };
@@ -371,8 +375,9 @@ impl Log {
         Ok(offsets_full || times_full)
     }
 
-    /// Whether these batches are to begin a segment that the log must not begin yet: they go into the first one, which gets larger than
-    /// it should be, unless [`LogManager::note_in_checkpoints`](crate::LogManager::note_in_checkpoints) comes before them.
+    /// Returns whether these batches need a new segment that the log may not roll yet. Unless
+    /// [`LogManager::note_in_checkpoints`](crate::LogManager::note_in_checkpoints) is called first, they go
+    /// into the first segment and make it oversized.
     pub fn awaits_checkpoint(&mut self, batches: &[u8], now: Millis) -> bool {
         if self.is_checkpointed {
             return false;
@@ -381,16 +386,18 @@ impl Log {
         let headers: Vec<BatchHeader> = headers.collect();
         let (count, bytes) = self.fitting(&headers);
         let (first, later) = headers.split_at(count);
-        // What cannot be told now fails the append.
+        // An error can be ignored here: the append will report it.
         !later.is_empty() || !self.may_roll() && self.must_roll(first, bytes as u64, now).unwrap_or(false)
     }
 
-    /// Where all that was written is durable, nothing of it can be lost.
+    /// Returns whether the log may roll. A fully durable log needs no checkpoint entry, since nothing can be
+    /// lost.
     pub(super) fn may_roll(&self) -> bool {
         self.is_checkpointed || self.recovery_point == self.log_end_offset
     }
 
-    /// Whether the active segment can take the batches, whatever its configured size.
+    /// Returns whether the batches fit the format's limits in the active segment, regardless of its
+    /// configured size.
     fn has_room(&self, last: &BatchHeader, bytes: u64) -> bool {
         let Some(stored) = &self.stored else { return false };
         let (span, size) =
@@ -399,7 +406,8 @@ impl Log {
         span <= i64::from(i32::MAX) && size <= u64::from(positions)
     }
 
-    /// Spreads the rolls of many partitions: another one for each segment, the same one each time it is asked for.
+    /// Returns the jitter that spreads the rolls of many partitions. It varies between segments and is stable
+    /// for each.
     fn roll_jitter_ms(&self) -> i64 {
         let jitter = self.config.segment_jitter_ms.min(self.config.segment_ms);
         let jitter = u64::try_from(jitter).unwrap_or(0);
@@ -410,7 +418,7 @@ impl Log {
         i64::try_from((mixed >> 20).checked_rem(jitter).unwrap_or(0)).unwrap_or(0)
     }
 
-    /// Seals the active segment and begins one at `base_offset`. Not durable when it returns.
+    /// Seals the active segment and starts a new one at `base_offset`, without syncing.
     pub(super) fn roll(&mut self, base_offset: Offset, now: Millis) -> Result<(), StorageError> {
         self.catch_up()?;
         self.store_snapshot(base_offset)?;
@@ -421,7 +429,7 @@ impl Log {
         let file_len = stored.file_len;
         let active = stored.active_mut();
         if active.size == 0 {
-            // Nothing is in it that a name of its own would be for.
+            // An empty segment is replaced rather than kept.
             active.remove()?;
             stored.segments.pop();
         } else {
@@ -442,5 +450,5 @@ impl Log {
     }
 }
 
-// A batch is longer than what the leader writes of it.
+// The prefix that the leader fills in lies within the batch header.
 const _: () = assert!(BATCH_HEADER_LEN > PREFIX_BYTES);

@@ -1,4 +1,5 @@
-//! What compaction asks of a log, and how it puts segments in the place of others. Each under the log's lock, and short.
+//! The log operations that compaction needs: inspecting segments and replacing them. Each is short and runs
+//! under the log's lock.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -21,10 +22,10 @@ pub(crate) struct SealedFile {
     pub(crate) bytes: u64,
 }
 
-/// What a run over a log is to know of it.
+/// The log state that a compaction run works from.
 #[derive(Debug)]
 pub(crate) struct CleaningPlan {
-    /// Those that end at or before the bound, in order.
+    /// The segments that end at or before the bound, in order.
     pub(crate) segments: Vec<SegmentShape>,
     pub(crate) last_of_producers: HashMap<ProducerId, LastOfProducer>,
     pub(crate) aborted: Vec<AbortedTxn>,
@@ -35,7 +36,8 @@ pub(crate) struct CleaningPlan {
 pub(crate) struct Changed;
 
 impl Log {
-    /// How much there is to compact; `None` without sealed segments. `cleaned_up_to` is the checkpoint's.
+    /// Returns the log's compaction candidate, or `None` if it has no segments. `cleaned_up_to` comes from
+    /// the cleaner checkpoint.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -73,7 +75,7 @@ impl Log {
         Ok(Some(Candidate::of(&facts, &bounds, &self.config, now)))
     }
 
-    /// For a run over the segments that end at or before `up_to`.
+    /// Plans a run over the segments that end at or before `up_to`.
     ///
     /// # Errors
     /// `Io`.
@@ -102,10 +104,10 @@ impl Log {
         Ok(CleaningPlan { segments, last_of_producers, aborted })
     }
 
-    /// The file of the sealed segment at `base_offset`.
+    /// Returns the file of the sealed segment at `base_offset`.
     ///
     /// # Errors
-    /// `Io`. The inner one: there is no such segment any more.
+    /// `Io`, or the inner `Changed` if the segment no longer exists.
     pub(crate) fn sealed_file(
         &self,
         base_offset: Offset,
@@ -118,10 +120,10 @@ impl Log {
         Ok(Ok(SealedFile { file: segment.file()?, path: segment.path(), bytes: segment.size }))
     }
 
-    /// The base offset of the last batch of a sealed segment, if there is one.
+    /// Returns the base offset of a sealed segment's last batch, if it has one.
     ///
     /// # Errors
-    /// As `sealed_file`.
+    /// Same as `sealed_file`.
     pub(crate) fn last_batch_of(
         &self,
         base_offset: Offset,
@@ -133,11 +135,12 @@ impl Log {
         }
     }
 
-    /// Puts `new`, whose files still have other names, in the place of the sealed segments `old`. Readers find it from here
-    /// on. Gives the old ones, whose files are where they were.
+    /// Replaces the sealed segments `old` with `new`, whose files keep temporary names for now. Readers see
+    /// `new` from here on. Returns the old segments, whose files are untouched.
     ///
     /// # Errors
-    /// `Changed`: there are other segments now; `Io`: a file cannot be renamed. Nothing was replaced.
+    /// `Changed` if the segments no longer match `old`; `Io` if a file cannot be renamed. Nothing was
+    /// replaced.
     pub(crate) fn replace_segments(
         &mut self,
         old: &[SegmentShape],
@@ -149,7 +152,7 @@ impl Log {
         let is_same = |(segment, shape): (&Segment, &SegmentShape)| {
             segment.base_offset == shape.base_offset && segment.size == shape.bytes
         };
-        // The last of them is followed by another one, so it is not the active one.
+        // Require a following segment, so that the last one replaced is not the active segment.
         let there = stored.segments.get(start..start + old.len() + 1);
         let ends_there = |there: &[Segment]| {
             there.last().map(|next| next.base_offset) == old.last().map(|last| last.end_offset)
@@ -164,11 +167,11 @@ impl Log {
         Ok(Ok(replaced))
     }
 
-    /// Gives the segment at `base_offset`, which `replace_segments` put there, its final names. The files that had
-    /// them are out of the way.
+    /// Renames the segment at `base_offset`, installed by `replace_segments`, to its final file names. The
+    /// old files with those names must already have been moved away.
     ///
     /// # Errors
-    /// `Io`: the files have the names that they had, as far as that could be brought about. The next start completes it.
+    /// `Io`. The renames are rolled back as far as possible, and the next startup completes the swap.
     pub(crate) fn finish_replacement(&mut self, base_offset: Offset) -> Result<(), StorageError> {
         let place = Arc::clone(&self.place);
         let Some(stored) = &mut self.stored else { return Ok(()) };
@@ -181,12 +184,13 @@ impl Log {
         }
         segment.close_files();
         *segment = segment.at(&place);
-        // Empty, it has done its duty. If it stays, that does no harm.
+        // An empty transaction index was only needed to replace the old one. Failing to remove it is
+        // harmless.
         drop(segment.txn_index.remove_if_empty());
         Ok(())
     }
 
-    /// Removes the producers' snapshots at these offsets, where no segment begins any more.
+    /// Removes the producer snapshots at these offsets, where segments no longer begin.
     pub(crate) fn remove_snapshots_at(&self, offsets: impl Iterator<Item = Offset>) {
         let newest = self.stored.as_ref().map(|stored| stored.snapshot_offset);
         for offset in offsets.filter(|offset| Some(*offset) != newest) {

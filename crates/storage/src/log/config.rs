@@ -1,10 +1,10 @@
-//! What a topic's configuration means to its logs.
+//! The topic configuration that applies to a log.
 
 use model::Millis;
 
 use crate::validate::TopicCompression;
 
-/// Named and defaulted as Kafka's topic configuration, see `kafka-configs.sh`.
+/// Log settings, with the names and defaults of Kafka's topic configuration (see `kafka-configs.sh`).
 #[derive(Clone, Debug, PartialEq)]
 pub struct LogConfig {
     pub segment_bytes: i32,
@@ -19,7 +19,7 @@ pub struct LogConfig {
     pub flush_messages: i64,
     pub flush_ms: i64,
     pub max_message_bytes: i32,
-    /// Of one record of a compressed batch that a producer sends.
+    /// Maximum decompressed size of one record in a producer's compressed batch.
     pub max_decompressed_message_bytes: i32,
     pub message_timestamp_type: model::batch::TimestampType,
     pub message_timestamp_before_max_ms: i64,
@@ -33,32 +33,33 @@ pub struct LogConfig {
     pub file_delete_delay_ms: i64,
     pub preallocate: bool,
     pub producer_id_expiration_ms: i64,
-    /// Means something to the owner of the log alone.
+    /// Not used by the log itself, only by its owner.
     pub min_insync_replicas: i32,
-    /// A transaction's first batch needs a coordinator that knows of it.
+    /// Whether a transaction's first batch must be verified with its coordinator.
     pub verifies_transactions: bool,
-    /// `None`: all records are on this disk.
+    /// `None` if all records are on local disk.
     pub tiered: Option<TieredConfig>,
 }
 
-/// Of a topic whose sealed segments are copied to remote storage. What follows from other keys (−2, −1) is resolved.
+/// Settings of a topic whose sealed segments are copied to remote storage. Sentinels that defer to other keys
+/// (−2, −1) are already resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TieredConfig {
-    /// `remote.log.copy.disable`: what is in remote storage stays readable, and nothing more is copied.
+    /// `remote.log.copy.disable`: remote segments stay readable, but no more are copied.
     pub is_read_only: bool,
     /// `local.retention.ms`; -1: no limit.
     pub local_retention_ms: i64,
     /// `local.retention.bytes`; -1: no limit.
     pub local_retention_bytes: i64,
-    /// `remote.copy.lag.ms`; -1: time alone makes no segment due.
+    /// `remote.copy.lag.ms`; -1: a segment's age does not make it due for copying.
     pub copy_lag_ms: i64,
-    /// `remote.copy.lag.bytes`; -1: newer records alone make no segment due.
+    /// `remote.copy.lag.bytes`; -1: the amount of newer data does not make a segment due for copying.
     pub copy_lag_bytes: i64,
 }
 
 impl LogConfig {
-    /// After so long a segment is rolled: `segment.ms`, or earlier where records must be compacted earlier, since the active
-    /// segment is not.
+    /// Returns the age at which a segment is rolled: `segment.ms`, or `max.compaction.lag.ms` if that is less
+    /// and the log is compacted, since the active segment is never compacted.
     #[must_use]
     pub fn roll_ms(&self) -> i64 {
         let must_compact_within =
@@ -67,7 +68,7 @@ impl LogConfig {
     }
 }
 
-/// `cleanup.policy`. Neither: everything is kept.
+/// `cleanup.policy`. If neither flag is set, all records are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CleanupPolicy {
     pub compact: bool,
@@ -75,7 +76,7 @@ pub struct CleanupPolicy {
 }
 
 impl LogConfig {
-    /// How long the file of a new segment is.
+    /// Returns the initial length of a new segment's file.
     pub(crate) fn file_bytes(&self) -> u64 {
         if self.preallocate { u64::try_from(self.segment_bytes).unwrap_or(0) } else { 0 }
     }

@@ -1,10 +1,11 @@
-//! Batches of another cluster, appended by a leader with the offsets that they have there.
+//! Appends batches copied from another cluster, on the leader, keeping their original offsets.
 //!
 //! ```text
-//! bytes ──whole batches, undamaged, one behind the other?──▶ CopiedBatches ──behind this log's end?──▶ append as a follower does
+//! bytes ──whole, intact batches in offset order?──▶ CopiedBatches ──at or after this log's end?──▶ append as a follower does
 //! ```
 //!
-//! What a producer would be refused for counts here: offsets are given, control batches too, and sequences may have holes.
+//! Copies may do what a producer may not: set their own offsets, include control batches and skip sequence
+//! numbers.
 
 use bytes::Bytes;
 use model::batch::{Batches, check_crc};
@@ -13,12 +14,13 @@ use model::{BatchError, LeaderEpoch, Millis, Offset};
 use super::{AppendError, AppendInfo, Log};
 use crate::fs::serving::elsewhere;
 
-/// Where the leader epoch stands in a batch. The checksum leaves it out.
+/// Position of the leader epoch in a batch. The checksum does not cover it.
 const LEADER_EPOCH_AT: usize = 12;
-/// No log comes so far; what is written behind copies must have offsets too.
+/// Largest accepted offset. No real log reaches it, and it leaves offsets for records appended after the
+/// copies.
 const OFFSET_MAX: Offset = Offset(1 << 62);
 
-/// Why bytes are not copies of batches.
+/// The reason copied batches were rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidCopy {
     #[error(transparent)]
@@ -31,11 +33,11 @@ pub enum InvalidCopy {
     LogStart(Offset),
 }
 
-/// Batches as another cluster's log has them, checked. There may be none: then only the log's start is of interest.
+/// Verified batches from another cluster's log. May be empty, to convey only the log start offset.
 #[derive(Clone, Debug)]
 pub struct CopiedBatches {
     bytes: Bytes,
-    /// Where each batch begins in the bytes.
+    /// Start of each batch in `bytes`.
     positions: Vec<usize>,
     base_offset: Offset,
     log_start_offset: Offset,
@@ -43,10 +45,10 @@ pub struct CopiedBatches {
 }
 
 impl CopiedBatches {
-    /// `log_start_offset`: where the log begins that they are from.
+    /// Verifies the batches. `log_start_offset` is that of the source log.
     ///
     /// # Errors
-    /// A batch is damaged or cut short, or has offsets that cannot be.
+    /// A batch is corrupt or truncated, or has invalid offsets.
     pub fn check(bytes: Bytes, log_start_offset: Offset) -> Result<Self, InvalidCopy> {
         if !(Offset(0)..=OFFSET_MAX).contains(&log_start_offset) {
             return Err(InvalidCopy::LogStart(log_start_offset));
@@ -107,7 +109,7 @@ impl CopiedBatches {
         self.records
     }
 
-    /// The bytes, as a leader of this epoch has them.
+    /// Returns the batches with their leader epoch set to `leader_epoch`.
     fn led_in(&self, leader_epoch: LeaderEpoch) -> Bytes {
         let mut bytes = self.bytes.to_vec();
         for position in &self.positions {
@@ -122,11 +124,11 @@ impl CopiedBatches {
 }
 
 impl Log {
-    /// Appends batches with their own offsets, which lie at the log's end or behind it: compaction has left gaps. A log without
-    /// records begins where the other one does.
+    /// Appends batches with their original offsets, which may lie past the log's end because compaction
+    /// leaves gaps. An empty log adopts the source's log start offset.
     ///
     /// # Errors
-    /// `OffsetTaken` if there are records at these offsets; the disk fails. Nothing was appended.
+    /// `OffsetTaken` if the log already has records at these offsets, or a disk error. Nothing was appended.
     pub fn append_copies(
         &mut self,
         copies: &CopiedBatches,

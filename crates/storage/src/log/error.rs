@@ -1,4 +1,4 @@
-//! What can go wrong with a log.
+//! The errors of log operations.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,13 +9,14 @@ use crate::checkpoint::TextFileError;
 use crate::fault::Fault;
 use crate::producer_state::ProducerError;
 
-/// The disk, or what is on it, is not as it should be; or there is no such offset.
+/// A disk error, corrupt data, or an offset out of range.
 #[derive(Debug, thiserror::Error)]
 pub enum StorageError {
-    /// The log goes on where it was before the call, unless the directory is taken offline for it.
+    /// An I/O error. The log stays usable in its previous state, unless the error takes the directory
+    /// offline.
     #[error("{}: {source}", path.display())]
     Io { path: PathBuf, source: io::Error },
-    /// What was once flushed, or came from the leader, is not what was written.
+    /// Data that was flushed, or fetched from the leader, is corrupt.
     #[error("{} is damaged at position {position}: {reason}", path.display())]
     Corrupt { path: PathBuf, position: u64, reason: String },
     #[error("{partition}: offset {offset} is not within {log_start_offset} to {log_end_offset}")]
@@ -27,7 +28,7 @@ pub enum StorageError {
     },
     #[error(transparent)]
     TextFile(#[from] TextFileError),
-    /// A change of the segments could not be completed: the log takes no more appends until it is opened anew.
+    /// A change to the segments could not be completed. The log rejects appends until it is reopened.
     #[error("{partition} failed earlier and takes no more appends")]
     Failed { partition: TopicPartition },
 }
@@ -37,7 +38,7 @@ impl StorageError {
         Self::Io { path: path.to_owned(), source }
     }
 
-    /// What a client is told.
+    /// Returns the error code for clients.
     #[must_use]
     pub fn error_code(&self) -> ErrorCode {
         match self {
@@ -46,7 +47,7 @@ impl StorageError {
         }
     }
 
-    /// What it says of the disk.
+    /// Classifies the error as a disk fault.
     #[must_use]
     pub fn fault(&self) -> Fault {
         match self {
@@ -57,20 +58,20 @@ impl StorageError {
         }
     }
 
-    /// Whether the disk is broken, or gone: then its directory is of no use any more.
+    /// Returns whether the disk has failed or disappeared, which makes its directory unusable.
     #[must_use]
     pub fn is_disk_failure(&self) -> bool {
         self.fault() == Fault::Broken
     }
 
-    /// Whether the disk is full, which is no reason to take a directory offline.
+    /// Returns whether the disk is full, which does not take a directory offline.
     #[must_use]
     pub fn is_full_disk(&self) -> bool {
         self.fault() == Fault::NoRoom
     }
 }
 
-/// Why a leader did not append a batch. Nothing was appended.
+/// The reason a leader rejected a batch. Nothing was appended.
 #[derive(Debug, thiserror::Error)]
 pub enum AppendError {
     #[error(transparent)]
@@ -79,13 +80,13 @@ pub enum AppendError {
     Storage(#[from] StorageError),
     #[error("a batch of {bytes} bytes does not fit into a segment of {segment_bytes} bytes")]
     TooLargeForSegment { bytes: usize, segment_bytes: i32 },
-    /// Copies of batches keep their offsets.
+    /// A copied batch must keep its offsets, but the log already has records there.
     #[error("offset {base_offset} is taken: the log ends at {log_end_offset}")]
     OffsetTaken { base_offset: Offset, log_end_offset: Offset },
 }
 
 impl AppendError {
-    /// What a client is told.
+    /// Returns the error code for clients.
     #[must_use]
     pub fn error_code(&self) -> ErrorCode {
         match self {

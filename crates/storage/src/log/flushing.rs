@@ -1,4 +1,4 @@
-//! What a flush has to sync, what it achieved, and the clean end of a log.
+//! Collects the files that a flush must sync, records its result, and closes a log cleanly.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,17 +10,19 @@ use crate::flush::FlushHandle;
 use crate::fs::File;
 use crate::journal::Tail;
 
-/// Journaled records are written back to the log's own file in steps. One large write would keep the disk from rounds that producers wait
-/// for; small steps under heavy load would add a disk request to every round. So a step is about `WRITE_BACK_ROUNDS` rounds of the log.
+/// Journaled records are written back to the log's own file in steps. One large write would delay the flush
+/// rounds that producers wait for, while small steps under heavy load would add a disk request to every
+/// round. A step therefore covers about `WRITE_BACK_ROUNDS` rounds of the log's appends.
 const WRITE_BACK_BYTES_MIN: u64 = 64 << 10;
 const WRITE_BACK_BYTES_MAX: u64 = 512 << 10;
 const WRITE_BACK_ROUNDS: u64 = 32;
 
-/// A crash costs a scan of what was not flushed: of not much more than this.
+/// Unflushed size that triggers a flush. It roughly bounds how much recovery must scan after a crash.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
 
 impl Log {
-    /// What must be synced to make everything appended so far durable. Then call `mark_flushed`, or `mark_journaled`.
+    /// Returns the files and directories to sync to make all appends so far durable. Afterwards call
+    /// `mark_flushed` or `mark_journaled`.
     #[must_use]
     pub fn flush_handle(&self) -> FlushHandle {
         self.flush_ceiling.store(i64::MAX, Ordering::Relaxed);
@@ -31,12 +33,12 @@ impl Log {
             return handle;
         }
         *stored.flushing_position.lock() = Some((stored.active().base_offset, stored.active().size));
-        // That of the active segment comes last, if anything of it is not synced.
+        // If the active segment has unsynced data, its file is last in the list.
         let tail = handle.files.last().and_then(|file| self.tail(stored, file));
         FlushHandle { tail, ..handle }
     }
 
-    /// As `flush_handle`, for a sync beside it that nobody waits for. Then call `mark_settled`.
+    /// Like `flush_handle`, for a concurrent background sync. Afterwards call `mark_settled`.
     #[must_use]
     pub fn settling_handle(&self) -> FlushHandle {
         self.settling_ceiling.store(i64::MAX, Ordering::Relaxed);
@@ -47,14 +49,15 @@ impl Log {
 
     fn unsynced(&self, stored: &Stored) -> FlushHandle {
         if self.gaps.is_some() && !stored.unindexed.is_empty() {
-            // The recovery point would have to pass the one and not the other. Whoever waits goes on waiting.
+            // The recovery point would have to pass the gap but not the unindexed abort. Waiting requests
+            // keep waiting.
             return FlushHandle::nothing(Offset::NONE);
         }
         let mut files: Vec<_> = stored.unsynced.files().map(Arc::clone).collect();
         if self.recovery_point < self.log_end_offset {
             match stored.held.as_ref().map_or_else(|| stored.active().file(), |held| Ok(Arc::clone(held))) {
                 Ok(file) => files.push(file),
-                // Promises nothing, so whoever waits goes on waiting.
+                // An empty handle makes nothing durable, so waiting requests keep waiting.
                 Err(error) => {
                     tracing::warn!(partition = %self.partition, %error, "log not flushed");
                     return FlushHandle::nothing(Offset::NONE);
@@ -65,7 +68,8 @@ impl Log {
         FlushHandle { files, dirs, tail: None, up_to: self.log_end_offset }
     }
 
-    /// What is not durable, if that is the end of the active segment and nothing else. It may be empty.
+    /// Returns the non-durable data if it consists only of the end of the active segment. The tail may be
+    /// empty.
     fn tail(&self, stored: &Stored, file: &Arc<dyn File>) -> Option<Tail> {
         let (segment, position) = stored.durable_position?;
         let active = stored.active();
@@ -90,7 +94,8 @@ impl Log {
         })
     }
 
-    /// The tail of a `flush_handle` up to `up_to` is in the journal, and that is synced.
+    /// Records that the tail of a `flush_handle` ending at `up_to` is in the journal, and that the journal is
+    /// synced.
     pub fn mark_journaled(&mut self, up_to: Offset) {
         self.note_durable(up_to);
     }
@@ -99,7 +104,7 @@ impl Log {
     pub(crate) fn take_write_back(&mut self, tail_len: usize) -> Option<(Arc<dyn File>, u64, u64)> {
         let stored = self.stored.as_mut()?;
         let (segment, position) = stored.durable_position?;
-        // Whole pages, which may be as large as this: the last one is written to again soon.
+        // Round down to whole pages, which can be this large: the last page will soon be written again.
         let to = position - position % WRITE_BACK_BYTES_MIN;
         let step = (tail_len as u64 * WRITE_BACK_ROUNDS).clamp(WRITE_BACK_BYTES_MIN, WRITE_BACK_BYTES_MAX);
         let from = if stored.written_back.0 == segment { stored.written_back.1 } else { 0 };
@@ -110,7 +115,7 @@ impl Log {
         Some((Arc::clone(stored.held.as_ref()?), from, to))
     }
 
-    /// Everything below `up_to` is durable, but for what was cut since the flush began.
+    /// Marks the records below `up_to` as durable, except those truncated since the flush began.
     fn note_durable(&mut self, up_to: Offset) -> Offset {
         let ceiling = Offset(self.flush_ceiling.load(Ordering::Relaxed));
         let up_to = up_to.min(ceiling).min(self.log_end_offset);
@@ -122,13 +127,13 @@ impl Log {
         up_to
     }
 
-    /// Everything that a `flush_handle` up to `up_to` named is synced.
+    /// Records that all files of a `flush_handle` ending at `up_to` are synced.
     pub fn mark_flushed(&mut self, up_to: Offset) {
         let up_to = self.note_durable(up_to);
         self.mark_synced(up_to);
     }
 
-    /// Everything that a `settling_handle` up to `up_to` named is synced.
+    /// Records that all files of a `settling_handle` ending at `up_to` are synced.
     pub fn mark_settled(&mut self, up_to: Offset) {
         let ceiling = Offset(self.settling_ceiling.load(Ordering::Relaxed));
         let up_to = up_to.min(ceiling).min(self.log_end_offset);
@@ -138,7 +143,8 @@ impl Log {
 
     fn mark_synced(&mut self, up_to: Offset) {
         let unindexed = self.stored.as_ref().and_then(|stored| stored.unindexed.first());
-        // Recovery finds aborted transactions in the batches behind the recovery point, and before it in their index.
+        // Recovery finds aborted transactions by scanning after the recovery point, but relies on the index
+        // before it.
         let up_to = unindexed.map_or(up_to, |aborted| up_to.min(aborted.last_offset));
         self.recovery_point = self.recovery_point.max(up_to);
         let Some(stored) = &mut self.stored else { return };
@@ -153,7 +159,7 @@ impl Log {
         }
     }
 
-    /// Whether the configuration asks for a flush, or a crash now would make for a long recovery.
+    /// Returns whether the configuration requires a flush, or a crash now would cause a long recovery.
     #[must_use]
     pub fn wants_flush(&self) -> bool {
         let Some(stored) = self.stored.as_ref().filter(|_| self.recovery_point < self.log_end_offset) else {
@@ -166,17 +172,18 @@ impl Log {
         sealed || stored.unflushed_bytes > UNFLUSHED_BYTES_MAX
     }
 
-    /// Whether files that this log keeps open until they are synced are wanted for others. To be asked after an append.
+    /// Returns whether this log keeps unsynced files open while descriptors are scarce. Call this after an
+    /// append.
     #[must_use]
     pub fn holds_scarce_files(&self) -> bool {
         self.place.fs.file_cache().is_crowded() && self.recovery_point < self.log_end_offset
     }
 
-    /// Makes everything durable and the files what Kafka expects after a clean stop: complete indexes, nothing
-    /// behind the last batch, the producers' state. Nothing may be appended from here on.
+    /// Makes everything durable and leaves the files as Kafka expects after a clean shutdown: complete
+    /// indexes, no bytes after the last batch, and a producer snapshot. Nothing may be appended afterwards.
     ///
     /// # Errors
-    /// The log is not closed cleanly.
+    /// The log could not be closed cleanly.
     pub fn close_clean(&mut self) -> Result<(), StorageError> {
         self.catch_up()?;
         self.store_epochs()?;

@@ -1,7 +1,8 @@
-//! Offsets that a log lacks by rights: it is a copy of one that was compacted.
+//! Legitimate offset gaps in a log that was replicated from a compacted one.
 //!
-//! After a power cut recovery cannot tell a gap behind the recovery point from records that were lost, and ends the log there. So
-//! nothing behind a gap is durable, however well it is synced, until the checkpoint has a recovery point behind the gap too.
+//! After a power loss, recovery cannot distinguish a gap after the recovery point from lost records, and
+//! truncates the log there. Records after a gap are therefore not durable, even if synced, until the
+//! checkpointed recovery point has passed the gap too.
 //!
 //! ```text
 //! │ batches │ gap │ batches │ gap │ a batch │ batches │
@@ -14,7 +15,7 @@ use model::batch::BatchHeader;
 use super::{Log, StorageError};
 use crate::segment::Segment;
 
-/// The part of a log with gaps that the checkpoint does not know of.
+/// The range of a log that contains gaps not yet covered by the checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Gaps {
     pub(super) from: Offset,
@@ -22,7 +23,7 @@ pub(crate) struct Gaps {
 }
 
 impl Gaps {
-    /// Takes note of a batch that comes where the log ended at `end`.
+    /// Records a gap if `batch` starts after `end`, the previous log end offset.
     pub(crate) fn add(gaps: &mut Option<Self>, end: Offset, batch: &BatchHeader) {
         if batch.base_offset > end {
             Self::extend(gaps, end, batch.next_offset());
@@ -72,13 +73,14 @@ impl Log {
         Some(gaps.to.min(self.recovery_point))
     }
 
-    /// The checkpoint has what `checkpoint_for_gaps` gave, and the log was not truncated since.
+    /// Records that the result of `checkpoint_for_gaps` was checkpointed. The log must not have been
+    /// truncated since.
     pub(crate) fn mark_gaps_checkpointed(&mut self, up_to: Offset) {
         let rest = self.gaps.filter(|gaps| up_to < gaps.to);
         self.gaps = rest.map(|gaps| Gaps { from: gaps.from.max(up_to), ..gaps });
     }
 
-    /// The log was cut at its end.
+    /// Drops the gaps beyond the log's end after a truncation.
     pub(super) fn truncate_gaps(&mut self) {
         let end = self.log_end_offset;
         let rest = self.gaps.filter(|gaps| gaps.from < end);

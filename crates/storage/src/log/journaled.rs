@@ -1,4 +1,4 @@
-//! What the journal has of this log, and a crash has taken from its files.
+//! Restores batches from the flush journal that a crash removed from the log's files.
 
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches, check_crc};
 use model::{LeaderEpoch, Millis, Offset};
@@ -7,12 +7,12 @@ use super::{Log, StorageError};
 use crate::journal::JournaledTail;
 
 impl Log {
-    /// Appends the batches that the log lacks, and syncs it. `tails` are in the order in which they were written, and may be
-    /// older than what has happened to the log since: records that a later leader has put in their place stay, as do deleted
-    /// ones deleted. Returns how many batches were missing.
+    /// Appends the missing batches and syncs the log. Returns how many were missing. `tails` are in write
+    /// order and may predate later changes to the log: records that a later leader wrote at the same offsets
+    /// are kept, and deleted records stay deleted.
     ///
     /// # Errors
-    /// As `append_as_follower`; `Io`.
+    /// Same as `append_as_follower`; `Io`.
     pub(crate) fn append_journaled(
         &mut self,
         tails: &[JournaledTail],
@@ -21,7 +21,7 @@ impl Log {
         let (mut appended, topic_id) = (0, self.topic_id);
         for tail in tails.iter().filter(|tail| tail.topic_id == topic_id) {
             if tail.from > self.log_end_offset {
-                // Written before a later leader had the log cut. Or the disk has lost what lay in between.
+                // The tail predates a truncation by a later leader, or the disk lost the records in between.
                 tracing::warn!(
                     partition = %self.partition, log_end_offset = %self.log_end_offset, from = %tail.from,
                     "records in the flush journal do not follow the log"
@@ -30,7 +30,8 @@ impl Log {
             }
             let mut position = 0;
             for batch in Batches::new(&tail.batches) {
-                // Cut from the log while it was copied: it was promised to nobody.
+                // The batch was truncated from the log while it was copied, so it was never reported as
+                // durable.
                 let Some((header, bytes)) = batch.ok().filter(|(_, bytes)| check_crc(bytes).is_ok()) else {
                     break;
                 };
@@ -46,7 +47,7 @@ impl Log {
         Ok(appended)
     }
 
-    /// Whether a batch belongs to the end of the log. What an earlier leader left in its place is removed.
+    /// Returns whether the batch must be appended. Truncates any records of an earlier leader at its offsets.
     fn lacks(&mut self, header: &BatchHeader) -> Result<bool, StorageError> {
         if self.epochs.latest() > Some(header.partition_leader_epoch) {
             return Ok(false);
@@ -63,7 +64,7 @@ impl Log {
         Ok(true)
     }
 
-    /// The epoch of the batch that holds `offset`, as it is in the file.
+    /// Reads the epoch of the batch that holds `offset` from the segment file.
     fn epoch_at(&self, offset: Offset) -> Result<LeaderEpoch, StorageError> {
         let found = self.read(offset, self.log_end_offset, BATCH_HEADER_LEN, true)?;
         let Some(slice) = found.slice else { return Ok(LeaderEpoch::NONE) };
@@ -77,7 +78,8 @@ impl Log {
     pub(crate) fn sync(&mut self) -> Result<(), StorageError> {
         self.catch_up()?;
         if let Some(stored) = self.stored.as_mut().filter(|stored| stored.held.is_none()) {
-            // Opened here, where an error is heard: a handle without the file promises nothing, and the journal would go.
+            // Open the file here, where an error is reported. Otherwise the flush handle could come back
+            // empty, and the journal would be deleted with nothing synced.
             stored.held = Some(stored.active().file()?);
         }
         let handle = self.flush_handle();

@@ -1,8 +1,9 @@
-//! Zeros behind the batches of a busy log, which make its appends cheaper.
+//! Pads a busy log with zeros after its last batch, which makes appends cheaper.
 //!
-//! Little of what an append costs is the copy. Most is for each new piece of the page cache, whatever its size, and for each block that the
-//! file system has to reserve. A write that ends anywhere makes several small pieces; with zeros behind it one large one, which the next
-//! batches fill. And blocks are allocated megabytes at a time, without being written.
+//! Copying is a small part of an append's cost. Most of it is per new page cache folio, whatever its size,
+//! and per block that the file system must reserve. A write that ends at an arbitrary position creates
+//! several small folios. Padded with zeros, it creates one large folio, which the following batches fill.
+//! Blocks are also allocated megabytes at a time, without being written.
 //!
 //! ```text
 //! │ large page          │ large page                   │
@@ -17,38 +18,38 @@ use super::{Log, LogConfig, StorageError};
 use crate::fs::serving::elsewhere;
 use crate::fs::{File, ZEROS};
 
-/// Stands before the zeros: the beginning of a batch that is longer than any file. Apache Kafka's tools take it for one that is being
-/// written, and stop there. Zeros alone they take for damage.
+/// Precedes the zeros: the header of a batch that is longer than any file. Apache Kafka's tools treat it as a
+/// batch that is still being written and stop there, whereas they report bare zeros as corruption.
 const END_MARK: [u8; 12] = [0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff];
-/// A log is busy if it fills so many pages between two syncs, each of which writes the zeros too; and as many within `PERIOD_MS`: below
-/// that nothing worth it is saved.
+/// A log is busy if it fills this many pages both between two syncs, each of which also writes the zeros, and
+/// within `PERIOD_MS`. Below that rate, the savings are negligible.
 const BUSY_PAGES_MIN: u64 = 16;
 const PERIOD_MS: i64 = 1_000;
-/// Large pages that are allocated at a time, for a segment that has as many already: 4 MiB.
+/// Number of large pages (4 MiB) allocated at a time, once a segment is at least that large.
 const ALLOCATED_PAGES: u64 = 64;
 
-/// The zeros behind the active segment's batches, and whether there are to be more.
+/// The padding after the active segment's batches, and the append rate that decides whether to add more.
 #[derive(Debug, Default)]
 pub(super) struct Padding {
-    /// Up to where the file has zeros that are ours to cut off; 0 if there are none.
+    /// End position of the padding that must eventually be trimmed, or 0 if there is none.
     pub(super) end: u64,
-    /// Some were added since `cut_unused_padding` was called last.
+    /// Padding was added since the last call to `cut_unused_padding`.
     is_in_use: bool,
     period: i64,
-    /// Appended in `period`, and in the one before.
+    /// Bytes appended in `period` and in the previous period.
     bytes: [u64; 2],
 }
 
 impl Padding {
-    /// Zeros were added, up to `end`.
+    /// Records that padding was added up to `end`.
     pub(super) fn grow(&mut self, end: u64) {
         (self.end, self.is_in_use) = (self.end.max(end), true);
     }
 
-    /// Counts an append. Gives how many bytes come in a period.
+    /// Counts an append and returns the append rate in bytes per period.
     fn pace(&mut self, bytes: u64, now: Millis) -> u64 {
         let period = now.0 / PERIOD_MS;
-        // Those who append have read the clock at different times.
+        // Appenders read the clock at different times, so `now` may step backwards.
         match period - self.period {
             -1 | 0 => {}
             1 => (self.period, self.bytes) = (period, [0, self.bytes[0]]),
@@ -59,13 +60,15 @@ impl Padding {
     }
 }
 
-/// Whether `bytes`, which lie where a batch would begin, are what follows the last one: zeros, with or without the end mark.
+/// Returns whether `bytes`, found where a batch would begin, are padding: zeros, with or without the end
+/// mark.
 pub(crate) fn is_padding(bytes: &[u8]) -> bool {
     bytes.iter().enumerate().all(|(index, byte)| *byte == 0 || END_MARK.get(index) == Some(byte))
 }
 
 impl Stored {
-    /// `bytes` of batches are about to be appended to `file`, that of the active segment. Gives what is to be written behind them.
+    /// Returns the padding to write after `bytes` of batches that are about to be appended to `file`, the
+    /// active segment's file.
     pub(super) fn pad(
         &mut self,
         file: &dyn File,
@@ -82,7 +85,8 @@ impl Stored {
         [mark, up_to(&ZEROS.0, end + mark.len() as u64, zeros_to.unwrap_or(0))]
     }
 
-    /// Where the large page ends that this append begins, if it does and the log is busy. Allocates room ahead.
+    /// If the log is busy and this append starts a new large page, returns the end of that page. Also
+    /// allocates disk space ahead.
     fn add_page(&mut self, file: &dyn File, bytes: u64, config: &LogConfig, now: Millis) -> Option<u64> {
         let best = file.large_page_bytes()?;
         let between_syncs = self.unflushed_bytes.max(self.last_flush_bytes);
@@ -94,7 +98,7 @@ impl Stored {
             return None;
         }
         let (page_end, step) = ((marked + bytes).next_multiple_of(page).min(limit), ALLOCATED_PAGES * best);
-        // What `preallocate` has made stays, and is as Apache Kafka's.
+        // A file sized by `preallocate` keeps its length, as in Apache Kafka.
         if config.file_bytes() > 0 {
             return Some(page_end);
         }
@@ -103,7 +107,7 @@ impl Stored {
             self.file_len = self.file_len.max(to);
             match elsewhere(|| file.allocate(position, to)) {
                 Ok(()) => self.padding.grow(to),
-                // The last room of a disk is for records. Whatever is wrong, the write hears of it.
+                // Leave the last free space to records. If the disk has a problem, the write will report it.
                 Err(_) => {
                     self.forget_zeros();
                     drop(elsewhere(|| file.set_len(position)));
@@ -114,7 +118,8 @@ impl Stored {
         Some(page_end)
     }
 
-    /// To be called before the active segment's file is cut or removed. Nothing is zeroed from here on.
+    /// Stops zeroing and forgets the padding. Call this before the active segment's file is truncated or
+    /// removed.
     pub(super) fn forget_zeros(&mut self) {
         self.stop_preparing();
         self.padding.end = 0;
@@ -122,16 +127,16 @@ impl Stored {
 }
 
 impl Log {
-    /// Appends leave no zeros behind the batches. For a log that no log manager looks after: nobody would cut them off.
+    /// Disables padding. For a log without a log manager, whose padding would never be trimmed.
     pub fn never_pad(&mut self) {
         self.may_pad = false;
     }
 
-    /// Cuts the zeros off unless some were added since the last call: they take room. Not durable, so `file_len` stays, and
-    /// the file is cut once more when it is sealed.
+    /// Trims the padding to free its space, unless some was added since the last call. The truncation is not
+    /// durable, so `file_len` is kept and the file is truncated again when it is sealed.
     ///
     /// # Errors
-    /// `Io`: they stay until the next call.
+    /// `Io`. The padding stays until the next call.
     pub(crate) fn cut_unused_padding(&mut self) -> Result<(), StorageError> {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.padding.end > 0) else {
             return Ok(());

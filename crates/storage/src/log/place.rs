@@ -1,4 +1,4 @@
-//! Where the files of a log are, and what they are called.
+//! The location and names of a log's files.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,25 +14,25 @@ pub(crate) const INDEX_SUFFIX: &str = ".index";
 pub(crate) const TIME_INDEX_SUFFIX: &str = ".timeindex";
 pub(crate) const TXN_INDEX_SUFFIX: &str = ".txnindex";
 pub(crate) const SNAPSHOT_SUFFIX: &str = ".snapshot";
-/// Of the files that a segment has. The log comes first.
+/// The suffixes of a segment's files, with the log file first.
 pub(crate) const SEGMENT_SUFFIXES: [&str; 4] =
     [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX];
 
 /// Files that compaction is writing.
 pub(crate) const CLEANED_SUFFIX: &str = ".cleaned";
-/// Files that compaction has written and that take the place of others.
+/// Files that compaction has finished and that are replacing others.
 pub(crate) const SWAP_SUFFIX: &str = ".swap";
 /// Files that are about to be removed.
 pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 
-/// A partition's directory, and what the names of a segment's files end in there.
+/// A partition's directory, with an optional extra suffix for segment file names.
 #[derive(Debug)]
 pub(crate) struct Place {
     pub(crate) fs: Arc<dyn Fs>,
     pub(crate) dir: PathBuf,
-    /// Behind the suffix of the kind of file; empty but for compaction's output.
+    /// Appended after the file type's suffix. Empty except for compaction output.
     stage: &'static str,
-    /// The log is the copy of one that moves: whatever is in it, that one has too.
+    /// This is the future log of a move between directories, so the original log has all of its records.
     pub(crate) is_of_copy: bool,
 }
 
@@ -41,12 +41,12 @@ impl Place {
         Self { fs, dir, stage: "", is_of_copy: false }
     }
 
-    /// Of the copy of a log that moves.
+    /// Creates the location of a future log.
     pub(crate) fn of_copy(fs: Arc<dyn Fs>, dir: PathBuf) -> Self {
         Self { is_of_copy: true, ..Self::new(fs, dir) }
     }
 
-    /// The same directory, where the files have other names.
+    /// Returns the same directory with `stage` as the extra suffix.
     pub(crate) fn staged(&self, stage: &'static str) -> Arc<Self> {
         let Self { fs, dir, is_of_copy, .. } = self;
         Arc::new(Self { fs: Arc::clone(fs), dir: dir.clone(), stage, is_of_copy: *is_of_copy })
@@ -56,13 +56,13 @@ impl Place {
         self.dir.join(format!("{:020}{suffix}{}", offset.0, self.stage))
     }
 
-    /// The file of `slot`, opened if need be.
+    /// Returns the file of `slot`, opening it if necessary.
     pub(crate) fn open(&self, slot: &FileSlot, offset: Offset, suffix: &str) -> io::Result<Arc<dyn File>> {
         let open = || self.fs.open(&self.path(offset, suffix), Open::Write);
         self.fs.file_cache().get(slot, || read_elsewhere(open))
     }
 
-    /// As `open`, and a file that does not exist is made.
+    /// Like `open`, but creates the file if it does not exist.
     pub(crate) fn create(&self, slot: &FileSlot, offset: Offset, suffix: &str) -> io::Result<Arc<dyn File>> {
         let path = self.path(offset, suffix);
         let create = || match self.fs.open(&path, Open::CreateNew) {
@@ -86,7 +86,7 @@ pub(crate) fn remove_if_exists(fs: &dyn Fs, path: &Path) -> io::Result<()> {
     }
 }
 
-/// The offset and the suffix in the name of a segment's file: 20 digits and one of the suffixes.
+/// Splits a segment file name into its 20-digit offset and its suffix.
 pub(crate) fn parse_file_name(name: &str) -> Option<(Offset, &str)> {
     let (digits, suffix) = name.split_at_checked(20)?;
     let all_digits = digits.bytes().all(|byte| byte.is_ascii_digit());

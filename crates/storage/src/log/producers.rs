@@ -1,4 +1,4 @@
-//! The producers of a log: their state in memory, its snapshots, and the transactions that they abort.
+//! A log's producers: their in-memory state, its snapshots, and their aborted transactions.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -17,41 +17,41 @@ use crate::producer_state::{ProducerEntry, ProducerError, ProducerState, Verdict
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
-/// A snapshot is worth this many bytes of log.
+/// Bytes appended between producer snapshots.
 const SNAPSHOT_BYTES: u64 = 64 << 20;
-/// Of so many the state is stored within an append.
+/// With at most this many producers, the snapshot is written inline during an append.
 const PRODUCERS_FEW: usize = 1_000;
-/// How far before a snapshot batches are looked for that a producer may send again; the second time only if the first was too
-/// little.
+/// How many bytes before a snapshot are scanned for batches that a producer may retry. The second distance is
+/// used only if the first was not enough.
 const REMEMBERED_BYTES: [u64; 2] = [128 << 10, 1 << 20];
 
 impl Log {
-    /// Where the first transaction begins that is neither committed nor aborted below the high watermark.
+    /// Returns the first offset of the earliest transaction that has no marker below the high watermark.
     pub fn first_unstable_offset(&mut self, high_watermark: Offset) -> Option<Offset> {
         let first = self.producers.first_unstable_offset(high_watermark);
         first.map(|first| first.max(self.log_start_offset))
     }
 
-    /// What is known of the producers: whether a marker may be appended, which transactions are open.
+    /// Returns the producer state, which tells whether a marker may be appended and which transactions are
+    /// open.
     #[must_use]
     pub fn producer_state(&self) -> &ProducerState {
         &self.producers
     }
 
-    /// The producers that are known, in no order.
+    /// Returns the known producers in arbitrary order.
     #[must_use]
     pub fn producers(&self) -> Vec<ProducerEntry> {
         self.producers.entries().cloned().collect()
     }
 
-    /// Forgets producers that wrote nothing for long, by the timestamps of what they wrote last. To be called now and then,
-    /// and not with every change of the log: a producer of records with old timestamps needs its state as long as it
-    /// sends.
+    /// Removes producers whose last record timestamp has expired. Call this periodically, not on every change
+    /// to the log: a producer that sends old timestamps needs its state for as long as it is active.
     pub fn remove_expired_producers(&mut self, now: Millis) {
         self.producers.remove_expired(now, self.config.producer_id_expiration_ms);
     }
 
-    /// Whether a leader may append the batch; `Some` if it has been appended before.
+    /// Checks whether a leader may append the batch. Returns `Some` if it is a duplicate.
     pub(super) fn check_producer(&self, header: &BatchHeader) -> Result<Option<AppendInfo>, ProducerError> {
         if header.attributes.is_control() {
             return Ok(None);
@@ -74,7 +74,7 @@ impl Log {
         }
     }
 
-    /// Takes note of a batch that was appended.
+    /// Updates the producer state with an appended batch.
     pub(super) fn note_producer(&mut self, header: &BatchHeader, batch: &[u8]) -> Result<(), StorageError> {
         if !header.has_producer_id() {
             return Ok(());
@@ -89,7 +89,7 @@ impl Log {
         Ok(())
     }
 
-    /// Stores the state at `offset`, the log's end. Not durable when it returns.
+    /// Writes a producer snapshot at `offset`, the log end offset. It becomes durable with a later flush.
     pub(super) fn store_snapshot(&mut self, offset: Offset) -> Result<(), StorageError> {
         let file = self.write_snapshot(offset)?;
         if let (Some(stored), Some(file)) = (&mut self.stored, file) {
@@ -99,20 +99,20 @@ impl Log {
         Ok(())
     }
 
-    /// `None` if there is such a snapshot already.
+    /// Writes a snapshot, or returns `None` if one already exists at `offset`.
     fn write_snapshot(&mut self, offset: Offset) -> Result<Option<Arc<dyn File>>, StorageError> {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.snapshot_offset != offset) else {
             return Ok(None);
         };
         let written = elsewhere(|| write_snapshot(&self.place, offset, &self.producers));
-        // If it fails, the next attempt is as far away as if it had not.
+        // Reset the counter even on failure, so that the next attempt waits a full interval.
         stored.bytes_since_snapshot = 0;
         let file = written?;
         stored.snapshot_offset = offset;
         Ok(Some(file))
     }
 
-    /// As [`Self::maybe_store_snapshot`] if that takes little time. For a thread that serves.
+    /// Like [`Self::maybe_store_snapshot`], but only if the snapshot is small. For serving threads.
     pub(super) fn maybe_store_small_snapshot(&mut self) {
         let is_due = |stored: &Stored| stored.bytes_since_snapshot > SNAPSHOT_BYTES;
         if self.stored.as_deref().is_none_or(|stored| !is_due(stored)) || self.producers.len() > PRODUCERS_FEW
@@ -124,13 +124,15 @@ impl Log {
         }
     }
 
-    /// Stores the state now and then, so that a start need not read the whole active segment. Never made durable: what a
-    /// power cut leaves of it is found out by its checksum, and then the snapshot of the segment counts.
+    /// Writes a producer snapshot at intervals, so that startup need not scan the whole active segment. It is
+    /// never synced: if a power loss damages it, its checksum fails and the segment's snapshot is used
+    /// instead.
     ///
     /// # Errors
-    /// `Io`: an older snapshot has to do.
+    /// `Io`. Recovery then uses an older snapshot.
     pub fn maybe_store_snapshot(&mut self) -> Result<(), StorageError> {
-        // Recovery looks for aborted transactions behind the snapshot alone.
+        // Recovery scans for aborted transactions only after the snapshot, so all earlier ones must be
+        // indexed.
         let is_due =
             |stored: &Stored| stored.bytes_since_snapshot > SNAPSHOT_BYTES && stored.unindexed.is_empty();
         let Some(stored) = self.stored.as_deref().filter(|stored| is_due(stored)) else { return Ok(()) };
@@ -143,7 +145,7 @@ impl Log {
         remove_snapshots(&self.place, &[previous]).map_err(|error| StorageError::io(&self.place.dir, error))
     }
 
-    /// The state at the log's end, after it was truncated.
+    /// Rebuilds the producer state at the log's end after a truncation.
     pub(super) fn restore_producers(&mut self) -> Result<(), StorageError> {
         let Some(stored) = &mut self.stored else { return Ok(()) };
         let end = self.log_end_offset;
@@ -174,13 +176,13 @@ impl Log {
     }
 }
 
-/// The marker in a control batch; `None` if it has another record.
+/// Returns the transaction marker in a control batch, or `None` if it holds another kind of record.
 fn marker(header: &BatchHeader, batch: &[u8]) -> Option<EndTxnMarker> {
     EndTxnMarker::of_batch(header, batch).ok().flatten()
 }
 
-/// Brings a batch that is in the log into the state. `read_marker` reads the batch's only record. Returns the transaction
-/// that it aborts.
+/// Applies a batch from the log to the producer state. `read_marker` reads the batch's only record. Returns
+/// the transaction that the batch aborts, if any.
 fn note(
     producers: &mut ProducerState,
     header: &BatchHeader,
@@ -190,7 +192,7 @@ fn note(
         producers.update(header);
         return Ok(None);
     }
-    // Other control records are of the metadata log, and have no producer.
+    // Other control records belong to the metadata log and have no producer.
     let Some(marker) = read_marker()? else { return Ok(None) };
     let first_offset = producers.end_transaction(header, marker.coordinator_epoch);
     let last_stable_offset = producers.first_undecided_offset().unwrap_or_else(|| header.next_offset());
@@ -202,7 +204,7 @@ fn note(
     }))
 }
 
-/// The offsets of all snapshots, ascending.
+/// Returns the offsets of all snapshots in ascending order.
 pub(crate) fn snapshots(names: &[String]) -> Vec<Offset> {
     let parsed = names.iter().filter_map(|name| parse_file_name(name));
     let mut offsets: Vec<Offset> =
@@ -211,7 +213,7 @@ pub(crate) fn snapshots(names: &[String]) -> Vec<Offset> {
     offsets
 }
 
-/// Not durable when it returns.
+/// Writes a producer snapshot, without syncing.
 pub(crate) fn write_snapshot(
     place: &Place,
     offset: Offset,
@@ -231,7 +233,7 @@ pub(crate) fn remove_snapshots(place: &Place, offsets: &[Offset]) -> io::Result<
     offsets.iter().try_for_each(|offset| remove_if_exists(&*place.fs, &place.path(*offset, SNAPSHOT_SUFFIX)))
 }
 
-/// The newest of the snapshots that can be read, and its offset; the empty state at offset -1 if there is none.
+/// Loads the newest readable snapshot and its offset. Without one, returns an empty state at offset -1.
 pub(crate) fn load_snapshot(place: &Place, offsets: &[Offset]) -> io::Result<(Offset, ProducerState)> {
     for offset in offsets.iter().rev() {
         let path = place.path(*offset, SNAPSHOT_SUFFIX);
@@ -250,8 +252,9 @@ fn read_file(place: &Place, path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// A snapshot has only the last batch of each producer. Those before it are in the log; without them a producer that sends one
-/// again, since the answer was lost, would be told that it is out of order. Only producers matter that wrote after `since`.
+/// Restores each producer's earlier batches from the log, since a snapshot holds only the last one. Without
+/// them, a producer that retries after a lost response would get an out-of-order error. Only producers that
+/// wrote after `since` are considered.
 pub(crate) fn remember_batches(
     segments: &[Segment],
     snapshot_offset: Offset,
@@ -285,8 +288,9 @@ pub(crate) fn remember_batches(
     Ok(())
 }
 
-/// Brings the batches between two offsets into the state. Returns the transactions that they abort. Records before the
-/// log's start count too where they still are: among them may be the marker of a transaction that the snapshot has open.
+/// Applies the batches between two offsets to the producer state, and returns the transactions that they
+/// abort. Records below the log start offset are included if they still exist: they may hold the marker of a
+/// transaction that is open in the snapshot.
 pub(crate) fn replay(
     segments: &[Segment],
     from: Offset,

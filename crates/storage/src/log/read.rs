@@ -1,4 +1,4 @@
-//! Reading: from an offset to a slice of a file. No record byte is touched.
+//! Reading: resolves an offset to a slice of a segment file, without touching record bytes.
 
 use model::Offset;
 
@@ -9,12 +9,12 @@ use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
 impl Log {
-    /// Whole batches from the one that holds `from` on, all of them below `upper_bound`, together at most `max_bytes`
-    /// long; with `min_one_batch` the first one even if it is longer. All are of one segment, so there may be more
-    /// behind `next_offset`.
+    /// Returns whole batches, starting with the one that holds `from`, that lie below `upper_bound` and total
+    /// at most `max_bytes`. With `min_one_batch`, the first batch is returned even if it is larger. All
+    /// batches come from one segment, so more may follow at `next_offset`.
     ///
     /// # Errors
-    /// `OffsetOutOfRange` if `from` is not within the log; its end is. `Corrupt`, `Io`.
+    /// `OffsetOutOfRange` if `from` is outside the log; the log end offset is in range. `Corrupt`, `Io`.
     pub fn read(
         &self,
         from: Offset,
@@ -43,28 +43,28 @@ impl Log {
                 break;
             }
             let reading = Reading { stored, segment, is_active: index + 1 == stored.segments.len(), end };
-            // A compacted segment may have nothing at or behind `from`.
+            // A compacted segment may have no batch at or after `from`.
             let Some((_, start)) = reading.start(from)? else { continue };
             return reading.read(start, Bounds { from, upper_bound, max_bytes, min_one_batch });
         }
         Ok(nothing)
     }
 
-    /// The aborted transactions that a reader of committed records must leave out between `from` and `to`, by their first
-    /// offsets: as a reader meets them.
+    /// Returns the aborted transactions that a read-committed consumer must skip between `from` and `to`,
+    /// sorted by first offset, the order in which it encounters them.
     ///
     /// # Errors
     /// `Io`.
     pub fn aborted_transactions(&self, from: Offset, to: Offset) -> Result<Vec<AbortedTxn>, StorageError> {
         let mut found = self.indexed_transactions(from, to)?;
-        // Few, and rarely any: see `undone.rs`.
+        // This list is short and usually empty; see `undone.rs`.
         let unindexed = self.stored.iter().flat_map(|stored| &stored.unindexed);
         found.extend(unindexed.filter(|it| it.last_offset >= from && it.first_offset < to));
         found.sort_unstable_by_key(|aborted| aborted.first_offset);
         Ok(found)
     }
 
-    /// Those that the transaction indexes have.
+    /// Returns the aborted transactions that are in the transaction indexes.
     fn indexed_transactions(&self, from: Offset, to: Offset) -> Result<Vec<AbortedTxn>, StorageError> {
         let Some(stored) = &self.stored else { return Ok(Vec::new()) };
         let mut found = Vec::new();
@@ -91,12 +91,12 @@ struct Reading<'a> {
     stored: &'a Stored,
     segment: &'a Segment,
     is_active: bool,
-    /// Of the segment.
+    /// End offset of the segment.
     end: Offset,
 }
 
 impl Reading<'_> {
-    /// Base offset and position of the first batch that holds `offset` or lies behind it.
+    /// Returns the base offset and position of the first batch that holds or follows `offset`.
     fn start(&self, offset: Offset) -> Result<Option<(Offset, u64)>, StorageError> {
         if self.is_active
             && let Some(found) = self.stored.recent.holding(offset)
@@ -109,7 +109,7 @@ impl Reading<'_> {
     fn read(&self, start: u64, bounds: Bounds) -> Result<LogRead, StorageError> {
         let (mut end, mut next_offset) = (self.segment.size, self.end);
         if bounds.upper_bound < self.end {
-            // The batch that holds the bound is left out.
+            // The batch that holds the bound is excluded.
             let behind = self.start(bounds.upper_bound)?;
             next_offset = behind.map_or(self.end, |(base_offset, _)| base_offset).min(bounds.upper_bound);
             end = behind.map_or(end, |(_, position)| position);
@@ -130,7 +130,7 @@ impl Reading<'_> {
         Ok(LogRead { slice: Some(slice), next_offset })
     }
 
-    /// The last end of a batch at or before `limit`.
+    /// Returns the position and offset of the last batch boundary at or before `limit`.
     fn cut(&self, start: u64, limit: u64, from: Offset) -> Result<(u64, Offset), StorageError> {
         if self.is_active
             && let Some((next_offset, end)) = self.stored.recent.before(limit)

@@ -1,12 +1,12 @@
-//! Deleting what is old: by time, by size, and what lies before the log's start.
+//! Retention: deletes segments by age, by size, and below the log start offset.
 //!
 //! ```text
 //! too old, or too much ─▶ log start raised ─▶ checkpoint durable ─▶ files renamed to *.deleted ─▶ removed later
 //! ```
 //!
-//! Whole segments go, from the first on, as long as each breaks a limit and ends at or below the high watermark. If that
-//! is all of them, the active one included, an empty one is begun at the log's end. A transaction that is open does not
-//! hold a segment back; what is left of it counts from the log's start.
+//! Whole segments are deleted, oldest first, as long as each exceeds a limit and ends at or below the high
+//! watermark. If that includes the active segment, an empty one is rolled at the log's end. An open
+//! transaction does not protect a segment; its remainder is treated as beginning at the log start offset.
 
 use std::path::PathBuf;
 
@@ -16,12 +16,12 @@ use super::place::{DELETED_SUFFIX, SNAPSHOT_SUFFIX, parse_file_name, remove_if_e
 use super::{Log, StorageError};
 use crate::segment::Segment;
 
-/// How many segments a look at a log found to be deleted, and why.
+/// The number of segments that a retention check expired, by reason.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Expired {
-    /// `retention.bytes`
+    /// Segments expired by `retention.bytes`.
     pub by_size: u64,
-    /// `retention.ms`
+    /// Segments expired by `retention.ms`.
     pub by_time: u64,
     pub bytes: u64,
 }
@@ -39,7 +39,7 @@ impl Expired {
     }
 }
 
-/// Files that nobody finds any more, to be removed some time after they were renamed.
+/// Files that were renamed for deletion and are to be removed after a delay.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PutAside {
     pub segments: u64,
@@ -48,17 +48,17 @@ pub struct PutAside {
     pub delay_ms: i64,
 }
 
-/// How much of a log is kept; -1: no limit.
+/// Retention limits; -1 means no limit.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
     pub(super) ms: i64,
     pub(super) bytes: i64,
-    /// What ends behind it stays.
+    /// Segments that end after this offset are kept.
     pub(super) up_to: Offset,
 }
 
-/// Whether every record of the segment is older. The time index may have been cut short, by Apache Kafka or a restored copy: it
-/// is not taken at its word before records are deleted.
+/// Returns whether every record in the segment is older than `retention_ms`. The time index may have been
+/// truncated by Apache Kafka or in a restored backup, so it is verified before records are deleted.
 fn is_older(segment: &mut Segment, now: Millis, retention_ms: i64) -> Result<bool, StorageError> {
     let is_older = |written: Millis| now.0.saturating_sub(written.0) > retention_ms;
     if !is_older(segment.last_written()?) {
@@ -69,9 +69,8 @@ fn is_older(segment: &mut Segment, now: Millis, retention_ms: i64) -> Result<boo
 }
 
 impl Log {
-    /// Raises the log's start behind the segments that `retention.ms` or `retention.bytes` has no room for. Nothing at or
-    /// above `high_watermark` goes. The files follow with
-    /// `put_old_segments_aside`.
+    /// Advances the log start offset past the segments that exceed `retention.ms` or `retention.bytes`.
+    /// Nothing at or above `high_watermark` is deleted. `put_old_segments_aside` later removes the files.
     ///
     /// # Errors
     /// `Io`, `Corrupt`: the log's start may not have been raised.
@@ -84,7 +83,8 @@ impl Log {
         if !self.config.cleanup_policy.delete {
             return Ok(local);
         }
-        // Earlier records are in remote storage alone, and may be younger: who knows of them decides by age.
+        // Earlier records exist only in remote storage and may have newer timestamps, so time-based retention
+        // is left to the code that tracks them.
         let has_earlier = self.earliest_offset() < self.log_start_offset;
         let retention_ms = if has_earlier { -1 } else { self.config.retention_ms };
         let retention_bytes = self.config.retention_bytes;
@@ -110,7 +110,7 @@ impl Log {
         Ok(expired)
     }
 
-    /// The segments that break a limit, from the first on, and where they end.
+    /// Counts the leading segments that exceed a limit, and returns their end offset too.
     pub(super) fn expired(
         &mut self,
         limits: Limits,
@@ -142,8 +142,9 @@ impl Log {
         Ok((expired, new_start))
     }
 
-    /// How many bytes there are too many; `None`: no limit, or it is not reached. What is not committed does not count: the
-    /// next leader may have it cut, and older records would have gone in its favour.
+    /// Returns the number of bytes over the limit, or `None` if there is no limit or it is not reached.
+    /// Uncommitted records do not count: the next leader may truncate them, and older records would have been
+    /// deleted needlessly.
     fn excess_bytes(&self, limit: i64, high_watermark: Offset) -> Result<Option<u64>, StorageError> {
         let Ok(limit) = u64::try_from(limit) else { return Ok(None) };
         match self.size_bytes().checked_sub(limit) {
@@ -154,7 +155,7 @@ impl Log {
         }
     }
 
-    /// Bytes of the batches from the one that holds `offset` on.
+    /// Returns the size of the batches from the one that holds `offset` to the end of the log.
     pub(super) fn bytes_from(&self, offset: Offset) -> Result<u64, StorageError> {
         let Some(stored) = &self.stored else { return Ok(0) };
         let mut segments = stored.segments.iter().skip(stored.segment_of(offset.max(self.log_start_offset)));
@@ -163,10 +164,11 @@ impl Log {
         Ok(first.size - position + segments.map(|segment| segment.size).sum::<u64>())
     }
 
-    /// As `put_old_segments_aside`, and the files are removed at once. Returns how many segments were.
+    /// Like `put_old_segments_aside`, but deletes the files immediately. Returns the number of segments
+    /// deleted.
     ///
     /// # Errors
-    /// `Io`: some segments stay for the next time.
+    /// `Io`. Some segments remain until the next call.
     pub fn remove_old_segments(&mut self, checkpointed: Offset) -> Result<u64, StorageError> {
         let gone = self.put_old_segments_aside(checkpointed)?;
         for path in &gone.files {
@@ -175,12 +177,12 @@ impl Log {
         Ok(gone.segments)
     }
 
-    /// Renames the files of the segments that lie wholly before the log's start, those of producers' snapshots included.
-    /// `checkpointed` is the log's start as the checkpoint has it, durably: were a segment gone that the checkpoint
-    /// still counts in, then after a crash the log would seem to have lost its beginning.
+    /// Renames for deletion the files of segments that lie entirely below the log start offset, including
+    /// their producer snapshots. `checkpointed` is the durably checkpointed log start offset. Segments that
+    /// it still covers are kept, or after a crash the log would appear to have lost its beginning.
     ///
     /// # Errors
-    /// `Io`: some segments stay for the next time.
+    /// `Io`. Some segments remain until the next call.
     pub fn put_old_segments_aside(&mut self, checkpointed: Offset) -> Result<PutAside, StorageError> {
         let mut gone = PutAside { delay_ms: self.config.file_delete_delay_ms, ..PutAside::default() };
         let Some(stored) = &mut self.stored else { return Ok(gone) };
@@ -198,7 +200,8 @@ impl Log {
         Ok(gone)
     }
 
-    /// A snapshot of the producers before the first segment is of no use: replay begins at the log's start.
+    /// Renames for deletion the producer snapshots before the first segment. They are useless, since replay
+    /// begins at the log's start.
     fn put_old_snapshots_aside(&self, files: &mut Vec<PathBuf>) -> Result<(), StorageError> {
         let Some(first) = self.stored.as_ref().and_then(|stored| stored.segments.first()) else {
             return Ok(());

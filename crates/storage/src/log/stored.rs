@@ -1,4 +1,4 @@
-//! The part of a log that exists once it has files.
+//! The state of a log that has files on disk.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -13,42 +13,44 @@ use crate::fs::File;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
-/// Segments and what is known of their files.
+/// A log's segments and the state of their files.
 #[derive(Debug)]
 pub(crate) struct Stored {
-    /// By base offset; never empty. The last one is the active segment.
+    /// Sorted by base offset and never empty. The last one is the active segment.
     pub(crate) segments: Vec<Segment>,
-    /// The active segment's file, kept open while it has unsynced bytes that are to be synced: an error that the
-    /// system has seen since it was opened is reported by its sync.
+    /// The active segment's file, kept open while it has bytes that await a sync. The sync then reports any
+    /// write error that occurred since the file was opened.
     pub(crate) held: Option<Arc<dyn File>>,
-    /// Of the active segment's file: its batches and the zeros behind them. It is no longer than this.
+    /// Upper bound on the length of the active segment's file, including the zeros after its batches.
     pub(crate) file_len: u64,
     pub(super) padding: Padding,
-    /// What is being zeroed behind, from where to where.
+    /// The range that is being zeroed ahead: its floor, start and end.
     pub(super) preparing: Option<(Arc<Floor>, u64, u64)>,
     pub(super) step_bytes: u64,
     pub(super) flushes: u32,
     pub(super) last_flush_bytes: u64,
     pub(crate) recent: RecentBatches,
-    /// When `recent` was added to.
+    /// Time of the last addition to `recent`.
     pub(super) appended: Option<Millis>,
     pub(crate) unsynced: Unsynced,
-    /// Behind the active segment's batches there is what a failed write left. See `undone.rs`.
+    /// A failed write left bytes after the active segment's last batch. See `undone.rs`.
     pub(super) has_torn_end: bool,
-    /// Transactions that were aborted, by markers in the active segment, and that its transaction index had no room for.
+    /// Transactions aborted by markers in the active segment that could not be written to its transaction
+    /// index yet.
     pub(super) unindexed: Vec<AbortedTxn>,
-    /// The epochs in memory are not those in the file.
+    /// The leader epochs in memory differ from the checkpoint file.
     pub(crate) epochs_changed: bool,
-    /// Written since the last flush.
+    /// Bytes written since the last flush.
     pub(crate) unflushed_bytes: u64,
-    /// Up to there the active segment's batches are durable, if that is known: the base offset of the segment, and the place.
+    /// End of the active segment's durable batches, if known, as the segment's base offset and a file
+    /// position.
     pub(super) durable_position: Option<(Offset, u64)>,
-    /// Up to there the system was asked to write them to the disk, see `take_write_back`.
+    /// End of the range whose write-back has been started; see `take_write_back`.
     pub(super) written_back: (Offset, u64),
-    /// As it will be when the flush that is under way is done.
+    /// The value that `durable_position` will have when the flush in progress completes.
     pub(super) flushing_position: Mutex<Option<(Offset, u64)>>,
     pub(crate) bytes_since_snapshot: u64,
-    /// Where the last snapshot of the producers was taken.
+    /// Offset of the last producer snapshot.
     pub(crate) snapshot_offset: Offset,
 }
 
@@ -78,7 +80,7 @@ impl Stored {
         }
     }
 
-    /// The last segment.
+    /// Returns the last segment.
     pub(crate) fn active(&self) -> &Segment {
         self.segments.last().unwrap_or_else(|| unreachable!("there is always a segment"))
     }
@@ -87,12 +89,12 @@ impl Stored {
         self.segments.last_mut().unwrap_or_else(|| unreachable!("there is always a segment"))
     }
 
-    /// The number of the segment that holds `offset`, or of the last one before.
+    /// Returns the index of the segment that holds `offset`, or of the last one before it.
     pub(crate) fn segment_of(&self, offset: Offset) -> usize {
         self.segments.partition_point(|segment| segment.base_offset <= offset).saturating_sub(1)
     }
 
-    /// Where the segment ends: at the next one, or at the log's end.
+    /// Returns a segment's end offset: the next segment's base offset, or the log end offset.
     pub(crate) fn end_of(&self, index: usize, log_end_offset: Offset) -> Offset {
         self.segments.get(index + 1).map_or(log_end_offset, |next| next.base_offset)
     }
@@ -105,8 +107,9 @@ impl Stored {
     }
 }
 
-/// The last batches of the active segment, so that whoever reads at the log's end need not look into files: the offset behind
-/// the batch before, and the position. Offsets may be missing between two batches; whoever asks for one gets the later batch.
+/// The latest batches of the active segment, so that reads at the end of the log need no file access. Each
+/// entry is the previous batch's end offset and this batch's position. An offset in a gap between two batches
+/// resolves to the later one.
 #[derive(Debug, Default)]
 pub(crate) struct RecentBatches(VecDeque<(Offset, u64)>);
 
@@ -124,46 +127,47 @@ impl RecentBatches {
         self.0.clear();
     }
 
-    /// The batch that holds `offset`, or the first one behind it; `None` if it is not one of these.
+    /// Returns the batch that holds or follows `offset`, or `None` if that is not a recent batch.
     pub(crate) fn holding(&self, offset: Offset) -> Option<(Offset, u64)> {
         let behind = self.0.partition_point(|(from, _)| *from <= offset);
         self.0.get(behind.checked_sub(1)?).copied()
     }
 
-    /// Where the last batch begins.
+    /// Returns the position of the last batch.
     pub(crate) fn last_position(&self) -> Option<u64> {
         self.0.back().map(|(_, position)| *position)
     }
 
-    /// Whether the batch at `position` is one of these.
+    /// Returns whether the batch at `position` is a recent one.
     pub(crate) fn reach(&self, position: u64) -> bool {
         self.0.front().is_some_and(|(_, first)| *first <= position)
     }
 
-    /// The last batch that begins at or before `position`.
+    /// Returns the last batch that begins at or before `position`.
     pub(crate) fn before(&self, position: u64) -> Option<(Offset, u64)> {
         let behind = self.0.partition_point(|(_, start)| *start <= position);
         self.0.get(behind.checked_sub(1)?).copied()
     }
 
-    /// The first batch behind the one at `position`.
+    /// Returns the batch after the one at `position`.
     pub(crate) fn after(&self, position: u64) -> Option<(Offset, u64)> {
         self.0.get(self.0.partition_point(|(_, start)| *start <= position)).copied()
     }
 }
 
-/// Files and directories that a flush must sync beside the active segment's file.
+/// Files and directories that a flush must sync in addition to the active segment's file.
 ///
-/// Each is marked with the offset of the first record that needs it. A flush up to an offset behind that one began
-/// after that record was appended, and so after the file was written; hence it covers the file.
+/// Each is tagged with the offset of the first record that needs it. A flush that ends past that offset began
+/// after the record was appended, hence after the file was written, and so covers the file.
 #[derive(Debug, Default)]
 pub(crate) struct Unsynced {
     files: Vec<(Offset, Arc<dyn File>)>,
-    /// The last offset that needs one of `files` to be durable at all. The others are indexes that grew, and only keep the recovery
-    /// point back: recovery makes their entries behind it anew.
+    /// The highest offset that cannot be durable until one of `files` is synced. The remaining files are
+    /// indexes that grew. They only hold back the recovery point, since recovery rebuilds index entries after
+    /// it.
     needed: Option<Offset>,
     dir: Option<Offset>,
-    /// The directory that holds the partition's.
+    /// The parent of the partition's directory.
     parent: Option<Offset>,
 }
 
@@ -173,7 +177,7 @@ impl Unsynced {
         self.grown_index(needed_from, file);
     }
 
-    /// An offset or time index of the active segment, to which entries were added.
+    /// Adds an offset index or time index of the active segment that has new entries.
     pub(crate) fn grown_index(&mut self, needed_from: Offset, file: Arc<dyn File>) {
         self.files.retain(|(_, other)| !Arc::ptr_eq(other, &file));
         self.files.push((needed_from, file));
@@ -187,7 +191,8 @@ impl Unsynced {
         self.parent = self.parent.max(Some(needed_from));
     }
 
-    /// Records at or behind `offset` are gone; what was needed for them is needed for what comes in their place.
+    /// Handles a truncation at `offset`. Syncs that the removed records needed are now needed by their
+    /// replacements.
     pub(crate) fn truncate_to(&mut self, offset: Offset) {
         self.files.iter_mut().for_each(|(needed_from, _)| *needed_from = (*needed_from).min(offset));
         self.needed = self.needed.map(|needed_from| needed_from.min(offset));
@@ -202,7 +207,8 @@ impl Unsynced {
         self.parent = self.parent.filter(|needed_from| *needed_from >= up_to);
     }
 
-    /// Whether records are durable once their own bytes are, wherever.
+    /// Returns whether syncing the records' own bytes, in the segment or in the journal, is enough to make
+    /// them durable.
     pub(crate) fn can_wait(&self) -> bool {
         self.needed.is_none() && self.dir.is_none() && self.parent.is_none()
     }
@@ -211,7 +217,7 @@ impl Unsynced {
         self.files.iter().map(|(_, file)| file)
     }
 
-    /// The directories to sync; `dir` is the partition's.
+    /// Returns the directories to sync. `dir` is the partition's directory.
     pub(crate) fn dirs(&self, dir: &std::path::Path) -> Vec<PathBuf> {
         let own = self.dir.map(|_| dir.to_owned());
         let parent = self.parent.and_then(|_| dir.parent()).map(std::path::Path::to_owned);

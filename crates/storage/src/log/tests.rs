@@ -1,4 +1,4 @@
-//! The log against a list of batches, and by itself.
+//! Log tests: model-based against a list of batches, and individual cases.
 
 mod after_kill;
 mod against_a_list;

@@ -1,18 +1,18 @@
-//! A log whose sealed segments are copied to remote storage (KIP-405): where it begins as a whole, how far it is copied, and what
-//! is to be copied next.
+//! Tiered storage (KIP-405) for one log: its overall start offset, how far it has been copied, and which
+//! segment to copy next.
 //!
 //! ```text
 //! earliest_offset          log_start_offset         copied_up_to          log_end_offset
-//!      │ in remote storage alone │ here and there        │ here alone             │
+//!      │ remote only             │ local and remote      │ local only             │
 //!      └─────────────────────────┴───────────────────────┴────────────────────────┘
 //! ```
 //!
-//! `local.retention.*` moves the middle of the picture: what is copied may go from this disk. `retention.*` and DeleteRecords
-//! move its left end, wherever the records are. Leader epochs are kept from the left end on: they say which segments in remote
-//! storage belong to this log.
+//! `local.retention.*` advances `log_start_offset`: copied segments may be deleted from local disk.
+//! `retention.*` and DeleteRecords advance `earliest_offset`, wherever the records are. Leader epochs are
+//! kept from `earliest_offset` on, because they identify the remote segments that belong to this log.
 //!
-//! Where the records on this disk begin stands in no checkpoint: the first segment says it, as in Apache Kafka. So segments go one
-//! after the other, each durably, see `log_manager/tiered.rs`.
+//! The local log start offset is not checkpointed. As in Apache Kafka, it is given by the first segment.
+//! Segments are therefore deleted one at a time, each durably; see `log_manager/tiered.rs`.
 
 use std::sync::Arc;
 
@@ -26,12 +26,13 @@ use crate::fs::File;
 use crate::producer_state::ProducerState;
 use crate::txn_index::AbortedTxn;
 
-/// What a log knows of its records in remote storage.
+/// The offsets of a log's records in remote storage.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Tiered {
-    /// Where the log begins as a whole, unless it begins here even earlier.
+    /// The overall log start offset, unless the local log starts even earlier.
     start: Offset,
-    /// Everything below is in remote storage, from the start on. 0 until somebody has looked.
+    /// All records from the start up to this offset are in remote storage. 0 until remote storage has been
+    /// checked.
     copied_up_to: Offset,
 }
 
@@ -45,47 +46,48 @@ impl Tiered {
 #[derive(Debug)]
 pub struct SegmentToCopy {
     pub base_offset: Offset,
-    /// Where the next segment begins.
+    /// Base offset of the next segment.
     pub end_offset: Offset,
-    /// By what `retention.ms` counts: the largest timestamp, or when the file was written last if no record has any.
+    /// The time that `retention.ms` applies to: the largest timestamp, or the file's modification time if no
+    /// record has one.
     pub last_written: Millis,
-    /// All leader epochs of the log up to the segment's end, from the log's start on.
+    /// All leader epochs from the log's start to the segment's end.
     pub epochs: Vec<EpochStart>,
-    /// `size_bytes` of it.
+    /// The segment file, of which `size_bytes` are copied.
     pub file: Arc<dyn File>,
     pub size_bytes: u64,
     pub aborted: Vec<AbortedTxn>,
-    /// The producers at the segment's end.
+    /// The producer state at the segment's end.
     pub producer_snapshot: Vec<u8>,
 }
 
-/// Where a follower begins whose leader has the records before in remote storage alone.
+/// The state from which a follower starts when the leader has earlier records only in remote storage.
 #[derive(Clone, Debug)]
 pub struct TieredStart {
-    /// Of the first record on the leader's disk.
+    /// Offset of the first record on the leader's disk.
     pub local_log_start_offset: Offset,
     pub log_start_offset: Offset,
-    /// Those before `local_log_start_offset`.
+    /// The leader epochs before `local_log_start_offset`.
     pub epochs: LeaderEpochCache,
-    /// The producers at `local_log_start_offset`.
+    /// The producer state at `local_log_start_offset`.
     pub producers: ProducerState,
 }
 
 impl Log {
-    /// Of the first record anywhere, on this disk or in remote storage: what clients know as the log's start.
+    /// Returns the offset of the first record, local or remote. Clients see this as the log start offset.
     #[must_use]
     pub fn earliest_offset(&self) -> Offset {
         self.tiered.map_or(self.log_start_offset, |tiered| tiered.start.min(self.log_start_offset))
     }
 
-    /// Everything from the log's start up to there is in remote storage; `None` where there is none.
+    /// Returns the offset up to which the log is in remote storage, or `None` if the log is not tiered.
     #[must_use]
     pub fn copied_up_to(&self) -> Option<Offset> {
         self.tiered.map(|tiered| tiered.copied_up_to)
     }
 
-    /// What lies before `offset` may go from this disk from now on. 0: nothing is in remote storage. If that is since all of it was
-    /// deleted, it stays known how far it went.
+    /// Sets the offset below which segments may be deleted from local disk. 0 means that remote storage is
+    /// empty. If it is empty because all remote segments were deleted, the previous value is kept.
     pub fn set_copied_up_to(&mut self, offset: Offset) {
         let start = self.earliest_offset();
         let Some(tiered) = &mut self.tiered else { return };
@@ -94,27 +96,28 @@ impl Log {
         }
     }
 
-    /// Other records may come in the place of those at and behind `offset`.
+    /// Treats the records from `offset` on as not copied, since other records may replace them.
     pub(super) fn forget_copies_behind(&mut self, offset: Offset) {
         self.tiered.iter_mut().for_each(|tiered| tiered.copied_up_to = tiered.copied_up_to.min(offset));
     }
 
-    /// Whether the log has a record there, but not on this disk.
+    /// Returns whether `offset` is within the log but not on local disk.
     #[must_use]
     pub fn is_in_remote_storage(&self, offset: Offset) -> bool {
         offset < self.log_start_offset && offset >= self.earliest_offset()
     }
 
-    /// Whether the log is a tiered one that has nothing at `offset` on this disk, though it has later records here.
+    /// Returns whether the log is tiered and `offset` lies below the local log start offset.
     pub(super) fn is_tiered_before(&self, offset: Offset) -> bool {
         self.tiered.is_some() && offset < self.log_start_offset
     }
 
-    /// Puts in again what is missing of the leader epochs before those that the log knows: a crash may have destroyed the checkpoint, and
-    /// batches that are on no disk cannot tell. Without them nobody knows which segments in remote storage belong to the log.
+    /// Restores leader epochs that precede the known ones. A crash may have destroyed the checkpoint, and
+    /// they cannot be rebuilt from batches that are no longer on disk. They are needed to identify the remote
+    /// segments that belong to the log.
     ///
     /// # Errors
-    /// `Io`: they are known, and stored later.
+    /// `Io`. The epochs are restored in memory and written later.
     pub fn restore_epochs(&mut self, earlier: &[EpochStart]) -> Result<(), StorageError> {
         let first = self.epochs.entries().first().copied();
         let is_earlier = |it: &&EpochStart| {
@@ -132,7 +135,7 @@ impl Log {
         self.store_epochs()
     }
 
-    /// The topic was given remote storage, or has it no more.
+    /// Updates the state after remote storage was enabled or disabled for the topic.
     pub(super) fn follow_tiered_config(&mut self) {
         match self.config.tiered {
             Some(_) if self.tiered.is_none() => {
@@ -143,7 +146,7 @@ impl Log {
         }
     }
 
-    /// The log begins at `offset` or later from now on, wherever its records are. Returns whether that is news.
+    /// Advances the overall log start offset to at least `offset`. Returns whether it changed.
     pub(super) fn raise_start(&mut self, offset: Offset) -> bool {
         let is_news = offset > self.earliest_offset();
         self.tiered.iter_mut().for_each(|tiered| tiered.start = tiered.start.max(offset));
@@ -151,9 +154,9 @@ impl Log {
         is_news
     }
 
-    /// What is on this disk and in remote storage, and what `local.retention.*` has no room for, does not count as being here any
-    /// more. The files follow. Where that leaves the active segment alone and there is no room for it either, it is sealed, so that it
-    /// can be copied.
+    /// Advances the local log start offset past the copied segments that exceed `local.retention.*`. Their
+    /// files are removed later. If only the active segment remains and it also exceeds the limits, it is
+    /// rolled so that it can be copied.
     pub(super) fn enforce_local_retention(
         &mut self,
         high_watermark: Offset,
@@ -195,20 +198,20 @@ impl Log {
         self.stored.as_ref().is_some_and(|stored| stored.active().size > 0)
     }
 
-    /// Whether there are files of segments that are in remote storage alone.
+    /// Returns whether files remain of segments that local retention has expired.
     pub(crate) fn has_copied_segments(&self) -> bool {
         self.end_of_copied_segment().is_some()
     }
 
-    /// Where the first segment ends, if it is in remote storage alone and its files are still there.
+    /// Returns the first segment's end offset if local retention has expired it but its files still exist.
     pub(crate) fn end_of_copied_segment(&self) -> Option<Offset> {
         let stored = self.stored.as_ref().filter(|_| self.tiered.is_some())?;
         let next = stored.segments.get(1)?;
         (next.base_offset <= self.log_start_offset).then_some(next.base_offset)
     }
 
-    /// The first sealed segment with something at or behind `from`, if it may be copied: nothing of it can change any more, and
-    /// it has waited for as long as `remote.copy.lag.*` wants.
+    /// Returns the first sealed segment with records at or after `from`, if it may be copied: it can no
+    /// longer change, and it satisfies `remote.copy.lag.*`.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -220,7 +223,7 @@ impl Log {
     ) -> Result<Option<SegmentToCopy>, StorageError> {
         let Some(config) = self.config.tiered.filter(|config| !config.is_read_only) else { return Ok(None) };
         let from = from.max(self.log_start_offset);
-        // What is not flushed may be gone after a power cut, and other records be in its place.
+        // Unflushed records may be lost in a power failure and replaced by others.
         let bound = last_stable_offset.min(self.recovery_point);
         let Some(stored) = &mut self.stored else { return Ok(None) };
         let index = stored.segment_of(from);
@@ -231,7 +234,7 @@ impl Log {
         let Some(segment) = stored.segments.get_mut(index).filter(|_| end_offset <= bound) else {
             return Ok(None);
         };
-        // Who deletes the copy by its age has only this to go by.
+        // Verify the timestamp: remote retention has nothing else to determine the copy's age from.
         segment.find_max_timestamp()?;
         let last_written = segment.last_written()?;
         if !is_due(config, now.0.saturating_sub(last_written.0), newer_bytes) {
@@ -254,8 +257,8 @@ impl Log {
         }))
     }
 
-    /// The producers as they were when the log ended at `offset`. A snapshot was stored there when the segment was sealed; if it is
-    /// gone, an earlier one and the batches behind it say the same.
+    /// Returns the producer state as of log end offset `offset`. A snapshot was written there when the
+    /// segment was sealed. If it is missing, the state is replayed from an earlier one.
     fn producers_at(&self, offset: Offset) -> Result<ProducerState, StorageError> {
         let failed = |error| StorageError::io(&self.place.dir, error);
         let names = self.place.fs.read_dir(&self.place.dir).map_err(failed)?;
@@ -267,7 +270,7 @@ impl Log {
         Ok(producers)
     }
 
-    /// Of the segments that begin at or behind `offset`, up to the high watermark.
+    /// Returns the size of the segments that begin at or after `offset`, up to the high watermark.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -279,7 +282,7 @@ impl Log {
         Ok(all.saturating_sub(if is_whole { 0 } else { self.bytes_from(high_watermark)? }))
     }
 
-    /// Bytes and number of the sealed segments that are on this disk alone.
+    /// Returns the size and number of the sealed segments that have not been copied yet.
     #[must_use]
     pub fn copy_lag(&self) -> (u64, u64) {
         let (Some(tiered), Some(stored)) = (self.tiered, &self.stored) else { return (0, 0) };
@@ -289,10 +292,11 @@ impl Log {
         waiting.fold((0, 0), |(bytes, count), pair| (bytes + pair[0].size, count + 1))
     }
 
-    /// Throws everything away and begins where the leader's disk does, with what the leader knew there.
+    /// Discards the log and restarts it at the leader's local log start offset, with the leader's epochs and
+    /// producer state at that offset.
     ///
     /// # Errors
-    /// `Io`: the log must be opened anew.
+    /// `Io`. The log must be reopened.
     pub fn begin_behind_remote_storage(
         &mut self,
         start: TieredStart,
@@ -312,7 +316,7 @@ impl Log {
         self.store_snapshot(at)
     }
 
-    /// Another leader's log ends where this one's records are in remote storage alone: there is nothing here to keep.
+    /// Truncates to an offset that is only in remote storage, which discards all local segments.
     pub(super) fn begin_anew_at(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         let offset = offset.max(self.earliest_offset());
         let now = self.stored.as_ref().map_or(Millis(0), |stored| stored.active().created);
@@ -328,7 +332,8 @@ impl Log {
     }
 }
 
-/// Whether a segment whose last record is `age_ms` old, with so many bytes behind it, may be copied.
+/// Returns whether a segment may be copied, given the age of its last record and the number of bytes after
+/// it.
 fn is_due(config: TieredConfig, age_ms: i64, newer_bytes: u64) -> bool {
     let (lag_ms, lag_bytes) = (config.copy_lag_ms, config.copy_lag_bytes);
     if lag_ms == 0 || lag_bytes == 0 || lag_ms < 0 && lag_bytes < 0 {

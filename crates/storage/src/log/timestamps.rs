@@ -17,8 +17,8 @@ pub struct TimestampOffset {
 }
 
 impl Log {
-    /// The first record at or behind the log's start, and below `upper_bound`, whose timestamp is at least
-    /// `timestamp`. Records may be out of the order of their timestamps.
+    /// Returns the first record between the log start offset and `upper_bound` (exclusive) whose timestamp is
+    /// at least `timestamp`. Timestamps need not increase with offsets.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -39,7 +39,7 @@ impl Log {
         Ok(None)
     }
 
-    /// The first record that has the largest timestamp in the log.
+    /// Returns the first record with the largest timestamp in the log.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -56,7 +56,8 @@ impl Log {
         self.find_record(segment, max)
     }
 
-    /// The first record of the segment, not before the log's start, that has `timestamp` or a larger one.
+    /// Returns the segment's first record at or after the log start offset whose timestamp is at least
+    /// `timestamp`.
     fn find_record(
         &self,
         segment: &Segment,
@@ -86,10 +87,11 @@ impl Log {
     }
 }
 
-/// The first record of a batch at or behind `from` with `timestamp` or a larger one: its offset and its timestamp.
+/// Returns the offset and timestamp of the batch's first record at or after `from` whose timestamp is at
+/// least `timestamp`.
 ///
 /// # Errors
-/// What is wrong with the batch.
+/// A description of the defect in the batch.
 pub fn first_record_at(
     header: &BatchHeader,
     batch: &[u8],
@@ -97,7 +99,7 @@ pub fn first_record_at(
     timestamp: i64,
 ) -> Result<Option<(Offset, i64)>, String> {
     if header.records_count == 0 {
-        // Compaction took them all.
+        // Compaction removed all its records.
         return Ok(None);
     }
     with_records(header, batch, |records| {

@@ -1,11 +1,11 @@
-//! What a leader appends of transactions: the records of producers, and the markers of coordinators.
+//! Transactional appends on the leader: producers' records and coordinators' markers.
 //!
 //! ```text
 //! data, data, data ───▶ open ── marker: COMMIT ───▶ decided
 //!                            └─ marker: ABORT ────▶ decided, and an entry in the transaction index
 //! ```
-//! A marker is written for a producer without an open transaction too: it carries the producer's epoch into the log,
-//! which fences older ones.
+//! A marker is written even for a producer without an open transaction: it carries the producer's epoch into
+//! the log, which fences older epochs.
 
 use model::{BatchHeader, EndTxnMarker, LeaderEpoch, Millis, ProducerEpoch, ProducerId};
 
@@ -14,11 +14,12 @@ use crate::producer_state::VerificationGuard;
 use crate::validate::ValidBatch;
 
 impl Log {
-    /// Appends the marker that ends a producer's transaction. `transaction_version` is that of the transaction: from 2 on
-    /// the marker's epoch is a later one than that of the records. Visible when it returns, durable with the next flush.
+    /// Appends the marker that ends a producer's transaction. From `transaction_version` 2 on, the marker has
+    /// a higher epoch than the transaction's records. The marker is visible on return and durable after the
+    /// next flush.
     ///
     /// # Errors
-    /// The producer's or the coordinator's epoch is an older one. Nothing was appended.
+    /// The producer epoch or the coordinator epoch is stale. Nothing was appended.
     pub fn append_marker(
         &mut self,
         (producer_id, producer_epoch): (ProducerId, ProducerEpoch),

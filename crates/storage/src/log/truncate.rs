@@ -1,4 +1,4 @@
-//! Taking records away: at the end when another leader has other ones, at the start when they are old.
+//! Removes records from the end of a log that diverges from the leader's, and old records from its start.
 
 use std::sync::atomic::Ordering;
 
@@ -7,18 +7,18 @@ use model::{Millis, Offset};
 use super::{Log, StorageError};
 
 impl Log {
-    /// Removes records at and behind `offset`; a batch that holds it goes as a whole. Returns the new end, which lies before a gap there. The
-    /// recovery point in the checkpoint must not lie behind `offset` when this is called, see
-    /// `ManagedLog::truncate_to`.
+    /// Removes the records from `offset` on, including the whole batch that holds it. Returns the new log end
+    /// offset, which lies before any gap at that point. The checkpointed recovery point must not be above
+    /// `offset` when this is called; see `ManagedLog::truncate_to`.
     ///
     /// # Errors
-    /// `Io`: the log must be opened anew.
+    /// `Io`. The log must be reopened.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         if self.is_tiered_before(offset) {
             return self.begin_anew_at(offset);
         }
         if offset >= self.log_end_offset {
-            // An epoch that this broker led without a record in it: nobody else knows of it.
+            // Drop an epoch in which this broker led but wrote no record: no other replica knows it.
             let end = self.log_end_offset;
             if self.epochs.truncate_from_end(end)
                 && let Some(stored) = &mut self.stored
@@ -34,7 +34,7 @@ impl Log {
         self.log_end_offset = end;
         self.truncate_gaps();
         self.forget_copies_behind(end);
-        // The start may lie within the batch that went.
+        // The log start offset may lie within the removed batch.
         self.log_start_offset = self.log_start_offset.min(end);
         self.recovery_point = self.recovery_point.min(end);
         self.durable_end = self.durable_end.min(end);
@@ -63,7 +63,7 @@ impl Log {
         Ok(end)
     }
 
-    /// Where [`Self::truncate_to`] would have the log end.
+    /// Returns the log end offset that [`Self::truncate_to`] would produce.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -75,8 +75,9 @@ impl Log {
         Ok(self.end_without(from)?.min(offset))
     }
 
-    /// Where the log would end without the batches from `offset` on, which is not before its start: behind the last one that is left.
-    /// Not in a gap that compaction left behind that one: recovery would take the recovery point there for proof of a loss.
+    /// Returns the end offset of the last batch that remains if the batches from `offset` on are removed.
+    /// `offset` must not be below the log start offset. The result is not inside a compaction gap after that
+    /// batch, because recovery would treat a recovery point there as proof of data loss.
     fn end_without(&self, offset: Offset) -> Result<Offset, StorageError> {
         let Some(stored) = &self.stored else { return Ok(offset) };
         let segment = &stored.segments[stored.segment_of(Offset(offset.0 - 1))];
@@ -84,7 +85,8 @@ impl Log {
         if end >= self.log_start_offset {
             return Ok(end);
         }
-        // The start lies in the gap, where nothing is missed, or within the first batch that goes.
+        // The log start offset lies in the gap, where no record counts as missing, or within the first
+        // removed batch.
         let first_to_go = segment.find(offset)?.map_or(offset, |found| found.header.base_offset);
         Ok(first_to_go.min(self.log_start_offset))
     }
@@ -93,7 +95,7 @@ impl Log {
         let end = self.end_without(offset)?;
         let Some(stored) = &mut self.stored else { return Ok(end) };
         stored.forget_zeros();
-        // The later ones first: a crash in between leaves no gap.
+        // Remove the last segment first, so that a crash midway leaves no gap.
         while stored.segments.len() > 1 && stored.active().base_offset >= offset {
             stored.active().remove()?;
             stored.segments.pop();
@@ -102,10 +104,10 @@ impl Log {
         Ok(end)
     }
 
-    /// Throws everything away and begins anew at `offset`.
+    /// Discards all records and restarts the log at `offset`.
     ///
     /// # Errors
-    /// `Io`: the log must be opened anew.
+    /// `Io`. The log must be reopened.
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Millis) -> Result<(), StorageError> {
         let failed_before = std::mem::replace(&mut self.failed, true);
         if let Some(mut stored) = self.stored.take() {
@@ -130,11 +132,12 @@ impl Log {
         Ok(())
     }
 
-    /// Raises the log's start to `offset`, unless it is higher already. Returns the log's start, which may be in remote storage.
-    /// Segments before it are removed by `put_old_segments_aside`.
+    /// Advances the log start offset to `offset`, unless it is already higher. Returns the log start offset,
+    /// which may be in remote storage. `put_old_segments_aside` removes the segments below it.
     ///
     /// # Errors
-    /// `OffsetOutOfRange` if `offset` lies behind the end. `Io`: the start was raised.
+    /// `OffsetOutOfRange` if `offset` is past the log's end. After `Io`, the log start offset has been
+    /// advanced anyway.
     pub fn delete_records_before(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         if offset > self.log_end_offset {
             return Err(StorageError::OffsetOutOfRange {
@@ -150,7 +153,7 @@ impl Log {
                 stored.epochs_changed |= changed;
             }
             match self.store_epochs() {
-                // Whoever opens the log cuts them off again, and the next write stores them.
+                // Opening the log trims the old epochs again, and the next write stores the checkpoint.
                 Err(error) if error.fault().passes() => {
                     tracing::debug!(partition = %self.partition, %error, "leader epochs stored later");
                 }

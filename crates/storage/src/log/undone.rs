@@ -1,11 +1,11 @@
-//! What a write leaves undone where the disk is full or read-only: it is done before the next one.
+//! Completes work that a write left unfinished on a full or read-only disk, before the next write.
 //!
 //! ```text
 //! a write fails ────────▶ what it left is not cut off      ─┐
 //! an ABORT is written ──▶ no room in the transaction index ─┴▶ catch_up ─▶ the next write
 //! ```
 //!
-//! Until then the log is read as ever, and every write gets the error of the system.
+//! Until then the log stays readable, and every write fails with the OS error.
 
 use std::io;
 use std::sync::atomic::Ordering;
@@ -17,7 +17,7 @@ use crate::fs::serving::elsewhere;
 use crate::txn_index::AbortedTxn;
 
 impl Log {
-    /// Cuts off what a failed write left, or notes that it is there.
+    /// Truncates the bytes left by a failed write, or records that they are still there.
     pub(super) fn undo_write(&mut self, file: &dyn File) {
         let Some(stored) = &mut self.stored else { return };
         stored.forget_zeros();
@@ -25,11 +25,11 @@ impl Log {
         stored.has_torn_end = elsewhere(|| file.set_len(stored.file_len)).is_err();
     }
 
-    /// Does what earlier writes had to leave undone on a disk that was full or read-only. Before that nothing is written behind it
-    /// and no segment sealed.
+    /// Completes the work that earlier writes left unfinished on a full or read-only disk. Until that
+    /// succeeds, nothing is appended and no segment is sealed.
     ///
     /// # Errors
-    /// `Io`: the disk is as it was.
+    /// `Io`: the disk is still full or read-only.
     pub(crate) fn catch_up(&mut self) -> Result<(), StorageError> {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.is_behind()) else { return Ok(()) };
         let path = stored.active().path();
@@ -42,31 +42,31 @@ impl Log {
         while let Some(aborted) = stored.unindexed.first().copied() {
             stored.index(aborted).map_err(failed)?;
             stored.unindexed.remove(0);
-            // A flush that is under way does not sync the entry.
+            // A flush already in progress does not sync this entry.
             self.flush_ceiling.fetch_min(aborted.last_offset.0, Ordering::Relaxed);
             self.settling_ceiling.fetch_min(aborted.last_offset.0, Ordering::Relaxed);
         }
         Ok(())
     }
 
-    /// Whether there is something for [`Self::catch_up`] to do.
+    /// Returns whether [`Self::catch_up`] has work to do.
     pub(crate) fn is_behind(&self) -> bool {
         self.stored.as_ref().is_some_and(|stored| stored.is_behind())
     }
 }
 
 impl Stored {
-    /// Whether a write has left something undone.
+    /// Returns whether a write left work unfinished.
     fn is_behind(&self) -> bool {
         self.has_torn_end || !self.unindexed.is_empty()
     }
 
-    /// Takes note of a transaction that a marker in the active segment has aborted.
+    /// Records a transaction aborted by a marker in the active segment.
     ///
     /// # Errors
-    /// It is not in the transaction index yet. Readers are told of it all the same.
+    /// The transaction is not in the index yet. Readers still see it as aborted.
     pub(super) fn note_aborted(&mut self, aborted: AbortedTxn) -> io::Result<()> {
-        // In the order of the markers.
+        // Index entries must be in marker order.
         let indexed = if self.unindexed.is_empty() { self.index(aborted) } else { Ok(()) };
         if indexed.is_err() || !self.unindexed.is_empty() {
             self.unindexed.push(aborted);

@@ -1,4 +1,4 @@
-//! What is known of a log without opening it.
+//! Information about a log that is available without opening it.
 
 use std::io;
 use std::path::PathBuf;
@@ -9,7 +9,8 @@ use model::{Offset, TopicPartition};
 use super::{LogManager, State, dir_name};
 use crate::log::place::{LOG_SUFFIX, parse_file_name};
 
-/// A log with files that nobody has asked for: as of the last checkpoint, which is exact after a clean stop.
+/// A log on disk that has not been opened. Its offsets come from the last checkpoint, which is exact after a
+/// clean shutdown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClosedLog {
     pub log_start_offset: Offset,
@@ -18,7 +19,7 @@ pub struct ClosedLog {
 }
 
 impl LogManager {
-    /// `None` for a log that is open or is being opened, and where there are no files.
+    /// Returns `None` if the log is open, is being opened, or has no files.
     #[must_use]
     pub fn closed(&self, partition: &TopicPartition) -> Option<ClosedLog> {
         let entry = self.logs.lock().get(partition).cloned()?;
@@ -32,11 +33,11 @@ impl LogManager {
         })
     }
 
-    /// The share of a closed log's sealed segments that is not compacted, by their names and sizes. Looks at the file
-    /// system.
+    /// Estimates a closed log's dirty ratio from the names and sizes of its sealed segments. Accesses the
+    /// file system.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     pub fn closed_dirty_ratio(&self, partition: &TopicPartition, log: &ClosedLog) -> io::Result<f64> {
         let dir = self.logs.lock().get(partition).map(|entry| Arc::clone(&entry.dir));
         let cleaned_up_to = dir.and_then(|dir| dir.cleaned_up_to(partition)).unwrap_or(log.log_start_offset);
@@ -55,10 +56,10 @@ impl LogManager {
         Ok(if dirty == 0 { 0.0 } else { dirty as f64 / (clean + dirty) as f64 })
     }
 
-    /// Bytes of the segments of a log that is not open, without their indexes. Looks at the file system.
+    /// Returns the size of a closed log's segments, excluding indexes. Accesses the file system.
     ///
     /// # Errors
-    /// As the system says.
+    /// The OS error.
     pub fn closed_size_bytes(&self, log: &ClosedLog) -> io::Result<u64> {
         let names = self.fs.read_dir(&log.path)?;
         let segments = names.iter().filter(|name| name.ends_with(".log"));

@@ -1,7 +1,8 @@
-//! Logs that are deleted: gone at once for whoever asks, on the disk a little later.
+//! Log deletion: a deleted log disappears from lookups at once, and from the disk shortly afterwards.
 //!
-//! The metadata says that a topic is no more, and everybody waits until it is said. So the log leaves the table there and then,
-//! and its directory is renamed by who may wait for the disk. A new log of the same name has that done before it begins.
+//! Deletions come from metadata updates, which other work waits for. The log is therefore removed from the
+//! table immediately, and its directory is renamed later by a thread that may block. Creating a new log with
+//! the same name completes the rename first.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -12,20 +13,20 @@ use parking_lot::Mutex;
 
 use super::{DELETE_SUFFIX, Entry, FutureLog, LogManager, State};
 
-/// Logs that left the table, by their names: a topic may be deleted more than once before its files are.
+/// Pending deletions by partition. A topic may be deleted more than once before its files are.
 #[derive(Debug, Default)]
 pub(super) struct Deletions(Mutex<HashMap<TopicPartition, Vec<Arc<Deletion>>>>);
 
 #[derive(Debug)]
 struct Deletion {
     entry: Arc<Entry>,
-    /// Its copy in another directory, if it was moving there.
+    /// The log's future log, if it was moving to another directory.
     future: Mutex<Option<Arc<FutureLog>>>,
 }
 
 impl LogManager {
-    /// Has nobody find the log from now on. Waits for nothing: its files are there until [`Self::finish_deletions`]. A crash
-    /// before that leaves them to the next start, which sets them aside. False: there is no such log.
+    /// Removes the log from the table without blocking. Its files remain until [`Self::finish_deletions`].
+    /// After a crash before that, the next startup quarantines them. Returns false if there is no such log.
     pub fn delete_later(&self, partition: &TopicPartition) -> bool {
         let mut deletions = self.deletions.0.lock();
         let Some(entry) = self.logs.lock().remove(partition) else { return false };
@@ -34,16 +35,16 @@ impl LogManager {
         true
     }
 
-    /// Closes the logs of [`Self::delete_later`] and renames their directories to names that end in `-delete`, with one sync for
-    /// each log directory. They are gone for good when it returns, also after a crash.
+    /// Closes the logs passed to [`Self::delete_later`] and renames their directories to end in `-delete`,
+    /// with one sync per log directory. The deletions are durable on return.
     pub fn finish_deletions(&self) {
         let partitions: Vec<TopicPartition> = self.deletions.0.lock().keys().cloned().collect();
         self.finish_deletions_of(&partitions, None);
         self.note_never_begun();
     }
 
-    /// As [`Self::finish_deletions`], of logs with these names. `own`: the entry whose state the caller has locked, which may have
-    /// been deleted as well.
+    /// Like [`Self::finish_deletions`], for these partitions only. `own` is the entry whose state the caller
+    /// has locked; it is skipped, since it may have been deleted too.
     pub(super) fn finish_deletions_of(&self, partitions: &[TopicPartition], own: Option<&Arc<Entry>>) {
         let mut by_dir: HashMap<PathBuf, Vec<PathBuf>> = HashMap::new();
         let mut done = Vec::new();
@@ -59,22 +60,23 @@ impl LogManager {
         for (dir, renamed) in by_dir {
             match self.fs.sync_dir(&dir) {
                 Ok(()) => self.deleted.lock().extend(renamed),
-                // The next start removes them, or sets them aside.
+                // The next startup removes or quarantines them.
                 Err(error) => {
                     tracing::warn!(log_dir = %dir.display(), logs = renamed.len(), %error, "deleted logs stay behind");
                 }
             }
         }
-        // Only now: whoever makes a new log of that name meanwhile, in another directory perhaps, syncs this one before.
+        // Forget the deletions only after the sync. A thread that creates a log with the same name meanwhile,
+        // possibly in another directory, then syncs this directory first.
         done.iter().for_each(|(partition, done)| self.deletions.forget(partition, done));
     }
 
-    /// Renames the directory of a deleted log. Gives its new path, if there is something left; not durable when it returns.
+    /// Renames a deleted log's directory, without syncing. Returns the new path if any files remain.
     fn put_deleted_aside(&self, partition: &TopicPartition, deletion: &Deletion) -> Option<PathBuf> {
         if let Some(future) = deletion.future.lock().take() {
             self.put_future_aside(&future);
         }
-        // Whoever else is about it holds the lock until it is done.
+        // Another thread that is handling the same deletion holds this lock until it is done.
         let mut state = deletion.entry.state.lock();
         if matches!(*state, State::Gone) {
             return None;

@@ -1,4 +1,5 @@
-//! A log on its way to another directory: a second copy of it, which takes the place of the first when it has all of it.
+//! Moves a log to another directory by building a second copy, the future log, which replaces the original
+//! once it has caught up.
 //!
 //! ```text
 //!                begin_move                       replace_by_future
@@ -6,8 +7,9 @@
 //!                               b/orders-0.<32 hex digits>-future ───▶ b/orders-0
 //! ```
 //!
-//! The old directory is renamed first, and to the name of the new one but for its end: a start that finds both knows that a
-//! crash came between the two renames, and does the second. A copy that a stop cut short is gone on with.
+//! The old directory is renamed first, to the future log's name with a different suffix. If startup finds
+//! both names, it knows that a crash happened between the two renames and does the second. A copy interrupted
+//! by a shutdown is resumed.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -28,7 +30,7 @@ use crate::log::{Log, LogConfig, OpenHint, StorageError};
 use crate::moved_dir::{remove_log_dir, rename_dir, take_away};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 
-/// The copy of a log that moves.
+/// The copy of a log that is moving to another directory.
 #[derive(Debug)]
 pub struct FutureLog {
     partition: TopicPartition,
@@ -39,10 +41,10 @@ pub struct FutureLog {
 
 #[derive(Debug)]
 enum FutureState {
-    /// On disk, from before the start.
+    /// On disk but not opened yet, for example after a restart.
     Closed,
     Open(Box<Log>),
-    /// Given up, or in the place of the log.
+    /// The move was abandoned or has completed.
     Gone,
 }
 
@@ -57,10 +59,10 @@ impl FutureLog {
         &self.dir
     }
 
-    /// The copy, locked.
+    /// Locks and returns the copy.
     ///
     /// # Errors
-    /// The move is over, or the copy was not opened yet.
+    /// The move has ended, or the copy has not been opened yet.
     pub fn lock(&self) -> Result<MappedMutexGuard<'_, Log>, LogGone> {
         MutexGuard::try_map(self.state.lock(), |state| match state {
             FutureState::Open(log) => Some(&mut **log),
@@ -69,10 +71,10 @@ impl FutureLog {
         .map_err(|_| LogGone)
     }
 
-    /// Makes durable what was copied so far, so that little is left for the end.
+    /// Flushes the records copied so far, so that little is left to flush at the switch.
     ///
     /// # Errors
-    /// The disk fails: its directory is offline from now on. Or the move is over.
+    /// The sync failed, which takes the directory offline, or the move has ended.
     pub fn flush(&self) -> Result<(), StorageError> {
         let (fs, handle) = {
             let log = self.lock().map_err(gone)?;
@@ -80,7 +82,8 @@ impl FutureLog {
         };
         let synced = handle.files.iter().try_for_each(|file| file.sync_data());
         let synced = synced.and_then(|()| handle.dirs.iter().try_for_each(|dir| fs.sync_dir(dir)));
-        // Given up meanwhile: its directory has another name then, and that is no failure of the disk.
+        // If the move was abandoned meanwhile, the directory has been renamed and a sync error is not a disk
+        // failure.
         let mut log = self.lock().map_err(gone)?;
         match synced {
             Ok(()) => {
@@ -94,7 +97,7 @@ impl FutureLog {
         }
     }
 
-    /// To be called with what a method of the copy gave, as [`ManagedLog::check_disk`].
+    /// Like [`ManagedLog::check_disk`], for errors returned by the copy.
     pub fn check_disk(&self, error: &StorageError) {
         if error.is_disk_failure() {
             self.dir.take_offline(&io::Error::other(error.to_string()));
@@ -107,11 +110,12 @@ fn gone(gone: LogGone) -> StorageError {
 }
 
 impl LogManager {
-    /// Begins to move a log to the directory `to`, or goes on with it. A move to another directory is given up for it. False:
-    /// the log lies there, and nothing is to be moved (any more).
+    /// Starts or resumes moving a log to the directory `to`, abandoning any move to a different directory.
+    /// Returns false if the log is already there.
     ///
     /// # Errors
-    /// There is no such log, `to` is offline, or the name of the topic is too long for that of a copy's directory.
+    /// There is no such log, `to` is offline, or the topic name is too long for the future log's directory
+    /// name.
     pub fn begin_move(&self, partition: &TopicPartition, to: &Arc<LogDir>) -> Result<bool, LogManagerError> {
         if to.is_offline() {
             return Err(LogManagerError::Offline { dir: to.path().to_owned() });
@@ -130,7 +134,7 @@ impl LogManager {
         }
         let path = self.future_path(partition, to)?;
         let failed = |source| LogManagerError::Io { path: path.clone(), source };
-        // From now on a stop does not make it forgotten.
+        // Create the directory durably, so that the move survives a restart.
         self.fs.create_dir_all(&path).and_then(|()| self.fs.sync_dir(to.path())).map_err(failed)?;
         to.add_log();
         self.futures.lock().insert(partition.clone(), future(partition, to, path));
@@ -143,7 +147,7 @@ impl LogManager {
             let source = io::Error::new(io::ErrorKind::InvalidFilename, "no room for the suffix of a copy");
             return Err(LogManagerError::Io { path: to.path().join(name), source });
         }
-        // Not one whose twin is still about to be removed.
+        // Avoid a name whose `-delete` counterpart is still awaiting removal.
         let is_free = |path: &Path| {
             let twin = twin(path);
             let in_any = self
@@ -162,22 +166,23 @@ impl LogManager {
         }
     }
 
-    /// The copy of a log that moves.
+    /// Returns the future log of a partition that is moving.
     #[must_use]
     pub fn future(&self, partition: &TopicPartition) -> Option<Arc<FutureLog>> {
         self.futures.lock().get(partition).cloned()
     }
 
-    /// The partitions whose logs move, in no order.
+    /// Returns the partitions whose logs are moving, in arbitrary order.
     #[must_use]
     pub fn moving(&self) -> Vec<TopicPartition> {
         self.futures.lock().keys().cloned().collect()
     }
 
-    /// The copy of a log that moves, opened. One that cannot be opened, or is of an older topic of that name, is begun anew.
+    /// Opens and returns a partition's future log. If it cannot be opened, or belongs to an older topic with
+    /// the same name, the copy starts over.
     ///
     /// # Errors
-    /// Nothing moves, the copy's directory is offline, or its disk fails.
+    /// The partition is not moving, the copy's directory is offline, or its disk fails.
     pub fn open_future(
         &self,
         partition: &TopicPartition,
@@ -209,8 +214,9 @@ impl LogManager {
         config: &LogConfig,
         now: Millis,
     ) -> Result<Log, LogManagerError> {
-        // No checkpoint knows of it: every batch of it is looked at, and from the first gap on, which compaction may have left or a
-        // power cut, it is copied again. It begins where its log does, or did.
+        // The copy is in no checkpoint, so every batch is verified. It is copied again from the first gap on,
+        // whether compaction or a power loss caused it. It starts at the original's current or former log
+        // start offset.
         let of_log = self.logs.lock().get(&future.partition).map(|entry| Arc::clone(&entry.dir));
         let log_start_offset = of_log.and_then(|dir| dir.log_start_offset(&future.partition));
         let log_start_offset = Some(log_start_offset.unwrap_or(Offset(0)));
@@ -237,24 +243,24 @@ impl LogManager {
         open().map_err(failed)
     }
 
-    /// Whether the move that this is the copy of was not given up, nor is over.
+    /// Returns whether this future log's move is still in progress.
     #[must_use]
     pub fn is_moving(&self, future: &Arc<FutureLog>) -> bool {
         self.future(&future.partition).is_some_and(|current| Arc::ptr_eq(&current, future))
     }
 
-    /// Gives up the move of a log. Its files go with [`LogManager::remove_deleted`].
+    /// Abandons the move of a log. [`LogManager::remove_deleted`] removes the copy's files.
     pub fn discard_future(&self, partition: &TopicPartition) {
         let future = self.futures.lock().remove(partition);
         future.iter().for_each(|future| self.put_future_aside(future));
     }
 
-    /// Ends the move of a log that is not in the table of those that move any more.
+    /// Closes a future log that was already removed from `futures`, and renames it for deletion.
     pub(super) fn put_future_aside(&self, future: &FutureLog) {
         *future.state.lock() = FutureState::Gone;
         future.dir.remove_log(&future.partition);
         let Some(name) = twin(&future.path) else { return };
-        // Not the name that says that the move has succeeded: it would have to be in another directory for that.
+        // This name does not signal a completed move: it would only do so in a different log directory.
         let path = future.dir.path().join(name);
         match take_away(&*self.fs, &future.path, &path) {
             Ok(true) => self.deleted.lock().push(path),
@@ -265,19 +271,19 @@ impl LogManager {
         }
     }
 
-    /// Gives up the move of a log until the next start, and keeps the files of the copy.
+    /// Suspends the move of a log until the next startup, keeping the copy's files.
     pub fn abandon_future(&self, partition: &TopicPartition) {
         if let Some(future) = self.futures.lock().remove(partition) {
             *future.state.lock() = FutureState::Gone;
         }
     }
 
-    /// Puts the copy, which has all that the log has, in the log's place. Nothing may be appended to the log meanwhile. Waits
-    /// for the disk; the log of before is closed, and its files go with [`LogManager::remove_deleted`].
+    /// Replaces the log with its future log, which must have caught up. Nothing may be appended meanwhile.
+    /// Blocks on disk I/O. The old log is closed, and [`LogManager::remove_deleted`] removes its files.
     ///
     /// # Errors
-    /// If the log of before is open still, nothing has happened but that the move is given up; if not, one of the two
-    /// directories is offline, and the next start finds the log in one of them.
+    /// If the old log is still open, the only effect is that the move was abandoned. Otherwise one of the two
+    /// directories is offline, and the next startup finds the log in one of them.
     pub fn replace_by_future(
         &self,
         partition: &TopicPartition,
@@ -320,7 +326,7 @@ impl LogManager {
         let mut log = match opened {
             Ok((log, _)) => log,
             Err(error) => {
-                // Not forgotten, so that no new log is begun elsewhere.
+                // Keep an entry, so that no new log is created elsewhere.
                 let dir = if entry.dir.is_offline() { &entry.dir } else { &future.dir };
                 let closed = Entry::new(Arc::clone(dir), State::Closed);
                 self.logs.lock().insert(partition.clone(), Arc::new(closed));
@@ -342,7 +348,7 @@ impl LogManager {
         Ok(log)
     }
 
-    /// Closes the copy, and has its directory's checkpoints say of it what is to be said of the log.
+    /// Closes the copy and writes the log's offsets to the checkpoints of the copy's directory.
     fn complete(&self, future: &FutureLog, current: &ManagedLog) -> Result<OpenHint, LogManagerError> {
         let failed = |source| LogManagerError::Log { partition: future.partition.clone(), source };
         let mut state = future.state.lock();
@@ -371,14 +377,15 @@ impl LogManager {
         Ok(OpenHint { recovery_point, log_start_offset, clean_shutdown: true })
     }
 
-    /// The two renames.
+    /// Performs the two renames.
     fn exchange(&self, entry: &Entry, future: &FutureLog) -> Result<(), LogManagerError> {
         let old = entry.dir.path().join(dir_name(&future.partition));
         let new = future.dir.path().join(dir_name(&future.partition));
         if let Some(deleted) = twin(&future.path).filter(|_| self.fs.exists(&old)) {
             let deleted = entry.dir.path().join(deleted);
             let renamed = match self.fs.rename(&old, &deleted) {
-                // The new name says to a start that the copy takes the log's place, with or without files.
+                // The new name, even as an empty directory, tells the next startup that the copy replaces the
+                // log.
                 Err(error) if error.kind() == io::ErrorKind::CrossesDevices => self
                     .fs
                     .create_dir_all(&deleted)
@@ -443,23 +450,23 @@ fn future(partition: &TopicPartition, dir: &Arc<LogDir>, path: PathBuf) -> Arc<F
     Arc::new(FutureLog { partition: partition.clone(), dir: Arc::clone(dir), path, state })
 }
 
-/// The name of the log's own directory once the copy has taken its place.
+/// Returns the name that the original's directory gets when the copy replaces it.
 fn twin(future: &Path) -> Option<String> {
     let name = future.file_name()?.to_str()?;
     Some(format!("{}{DELETE_SUFFIX}", name.strip_suffix(FUTURE_SUFFIX)?))
 }
 
-/// The partition of `orders-0.<32 hex digits>-future`.
+/// Parses the partition from a name like `orders-0.<32 hex digits>-future`.
 pub(super) fn parse_future_name(name: &str) -> Option<TopicPartition> {
     let (log, unique) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;
     let is_unique = unique.len() == 32 && unique.bytes().all(|byte| byte.is_ascii_hexdigit());
     parse_dir_name(log).filter(|_| is_unique)
 }
 
-/// Does the second rename of a move, where a crash came between the two. To be called before the directories are read.
+/// Completes moves that crashed between the two renames. Call this before the directories are read.
 ///
 /// # Errors
-/// As the system says, with the directory.
+/// The OS error, with the directory.
 pub(super) fn finish_moves(fs: &dyn Fs, dirs: &[&Path]) -> Result<(), LogManagerError> {
     for dir in dirs {
         let failed = |source| LogManagerError::Io { path: dir.to_path_buf(), source };
@@ -471,7 +478,7 @@ pub(super) fn finish_moves(fs: &dyn Fs, dirs: &[&Path]) -> Result<(), LogManager
             let Some(old) = dirs.iter().find(is_old).map(|other| other.join(dir_name(&partition))) else {
                 continue;
             };
-            // What could not be renamed was removed file by file, or copied.
+            // A directory that could not be renamed was being removed file by file, or copied.
             let finished = if fs.exists(&old) { remove_log_dir(fs, &old) } else { Ok(()) };
             let finished = finished.and_then(|()| {
                 if fs.exists(&new) { remove_log_dir(fs, &path) } else { rename_dir(fs, &path, &new) }

@@ -1,4 +1,4 @@
-//! One log directory: its lock, its identity, its checkpoints, and whether it can be trusted.
+//! One log directory: its lock, identity, checkpoints and health.
 
 mod checkpoints;
 mod lock;
@@ -39,11 +39,11 @@ use room::Room;
 
 /// Locked for as long as a process uses the directory.
 pub const LOCK_FILE: &str = ".lock";
-/// Present between a clean stop and the next start.
+/// Marker file that exists between a clean shutdown and the next startup.
 pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
-/// Which boot of the system every log in the directory was recovered in.
+/// Holds the ID of the boot during which all logs in the directory were recovered.
 pub(crate) const BOOT_ID: &str = ".boot_id";
-/// A random id that the system takes when it boots.
+/// A random ID that the kernel generates at boot.
 const SYSTEM_BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
 /// A log directory of the broker.
@@ -53,18 +53,18 @@ pub struct LogDir {
     /// Zero if the directory was offline from the start.
     id: Uuid,
     flusher: Flusher,
-    /// The broker epoch in the marker of a clean stop.
+    /// The broker epoch in the clean shutdown marker.
     clean: Option<i64>,
-    /// The system has not gone down since the last run, so all that it wrote is there.
+    /// The machine has not rebooted since the previous process ran, so all of its writes are present.
     is_same_boot: bool,
     names: Vec<String>,
     logs: AtomicUsize,
     is_cordoned: AtomicBool,
-    /// Locked to look and to take note only.
+    /// Locked only briefly, to read or update the in-memory values.
     checkpoints: Mutex<Checkpoints>,
-    /// Held by whoever changes `checkpoints` and writes them, across syncs; taken before a log's lock.
+    /// Held while `checkpoints` is changed and written, including the syncs. Taken before a log's lock.
     writing: Mutex<()>,
-    /// What the last run left in the journal, of logs that were not opened since.
+    /// Journal entries from the previous process, for logs that have not been opened since.
     journaled: Mutex<LeftBehind>,
     room: Room,
     provenance: Provenance,
@@ -72,10 +72,10 @@ pub struct LogDir {
     _lock: Option<Arc<dyn File>>,
 }
 
-/// The cluster id, the directories of logs, and that of the metadata log, which may be one of them.
+/// The cluster ID, the log directories, and the metadata log's directory, which may be one of them.
 pub(super) type Opened = (String, Vec<Arc<LogDir>>, Option<Arc<LogDir>>);
 
-/// Locks all directories, agrees on one cluster id, formats those that have none, and reads the rest.
+/// Locks all directories, determines the cluster ID, formats the unformatted directories, and reads them all.
 pub(super) fn open_all(
     fs: &Arc<dyn Fs>,
     options: LogManagerOptions<'_>,
@@ -84,11 +84,11 @@ pub(super) fn open_all(
     let LogManagerOptions { log_dirs: paths, metadata_log_dir, node_id, cluster_id, random } = options;
     let of_metadata_only = metadata_log_dir.iter().filter(|dir| !paths.contains(dir));
     let all: Vec<&PathBuf> = paths.iter().chain(of_metadata_only).collect();
-    // Before anything is written anywhere.
+    // Take the existing locks before anything is written to any directory.
     let held = all.iter().map(|path| lock_existing(&**fs, path)).collect::<Result<Vec<_>, _>>()?;
     refuse_foreign(&**fs, &all, node_id, cluster_id.as_deref())?;
     for (path, held) in all.iter().zip(&held) {
-        // Somebody may be using it: that its lock cannot be had is said below.
+        // The directory may be in use. The failure to lock it is reported below.
         if held.is_none() && fs.exists(&path.join(LOCK_FILE)) {
             continue;
         }
@@ -97,7 +97,7 @@ pub(super) fn open_all(
     let mut locked = Vec::with_capacity(all.len());
     for (path, held) in all.into_iter().zip(held) {
         locked.push(match lock(&**fs, path, held) {
-            // Without the metadata there is no broker.
+            // A log directory can go offline, but the broker cannot run without the metadata directory.
             Err(LogManagerError::Io { source, .. }) if metadata_log_dir.as_ref() != Some(path) => {
                 Err((path.clone(), source))
             }
@@ -138,7 +138,7 @@ pub(super) fn open_all(
     Ok((cluster_id, dirs, metadata_dir))
 }
 
-/// That the directories are of one cluster and this node, as far as they can be read. Nothing is written.
+/// Verifies that all readable directories belong to one cluster and to this node. Writes nothing.
 fn refuse_foreign(
     fs: &dyn Fs,
     dirs: &[&PathBuf],
@@ -176,7 +176,7 @@ fn check_identity(
     Ok(())
 }
 
-/// The directory's id; writes `meta.properties` if there is none in it yet.
+/// Returns the directory's ID. If it has none yet, generates one and writes `meta.properties`.
 fn identify(
     fs: &dyn Fs,
     dir: &Locked,
@@ -193,7 +193,7 @@ fn identify(
     Ok(id)
 }
 
-/// Copies of one directory must not serve as two.
+/// Rejects duplicate directory IDs: copies of one directory must not be used as two.
 fn refuse_same_id_twice(dirs: &[Arc<LogDir>]) -> Result<(), LogManagerError> {
     let online: Vec<_> = dirs.iter().filter(|dir| !dir.is_offline()).collect();
     for (index, dir) in online.iter().enumerate() {
@@ -218,8 +218,8 @@ fn new_id(random: &mut dyn Random) -> Uuid {
 }
 
 impl LogDir {
-    /// Reads the marker and removes it, then the checkpoints and the names. An unreadable checkpoint costs a longer
-    /// recovery and is no reason to stop.
+    /// Reads and removes the clean shutdown marker, then reads the checkpoints and lists the directory. An
+    /// unreadable checkpoint only makes recovery slower, so it is not an error.
     fn read(fs: &Arc<dyn Fs>, dir: Locked, id: Uuid) -> Result<Self, (PathBuf, io::Error)> {
         let Locked { path, lock, .. } = dir;
         let provenance = Provenance::detect(&**fs, &path);
@@ -311,7 +311,7 @@ impl LogDir {
         &self.flusher
     }
 
-    /// Offline is for ever: until the process starts again.
+    /// Returns whether the directory is offline. It then stays offline until the process restarts.
     #[must_use]
     pub fn is_offline(&self) -> bool {
         self.flusher.is_offline()
@@ -327,12 +327,12 @@ impl LogDir {
         self.is_cordoned.load(Ordering::Relaxed)
     }
 
-    /// True: that is new.
+    /// Sets the flag and returns whether it changed.
     pub fn set_cordoned(&self, is_cordoned: bool) -> bool {
         self.is_cordoned.swap(is_cordoned, Ordering::Relaxed) != is_cordoned
     }
 
-    /// Whether the last run closed every log in here.
+    /// Returns whether the previous process closed every log in this directory.
     #[must_use]
     pub fn was_clean(&self) -> bool {
         self.clean.is_some()
@@ -363,8 +363,8 @@ impl LogDir {
         self.is_same_boot
     }
 
-    /// Every log in here is what was written to it: as long as the system stays up, the next start need not check it.
-    /// Durable or not makes no difference, as it is of use only until the system goes down.
+    /// Records that every log here has been recovered, so the next startup need not verify them unless the
+    /// machine reboots. The file need not be durable, since a reboot invalidates it anyway.
     pub(super) fn mark_recovered(&self, fs: &dyn Fs) {
         if self.is_same_boot || self.is_offline() {
             return;
@@ -382,7 +382,7 @@ impl LogDir {
         self.clean
     }
 
-    /// What was in the directory at the start.
+    /// Returns the names that were in the directory at startup.
     pub(super) fn names(&self) -> &[String] {
         &self.names
     }
@@ -396,13 +396,13 @@ impl LogDir {
         self.logs.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// What the last run left of a log in the journal.
+    /// Returns the log's journal entries from the previous process.
     pub(super) fn journaled(&self, partition: &TopicPartition) -> Vec<JournaledTail> {
         self.journaled.lock().get(partition).cloned().unwrap_or_default()
     }
 
-    /// What the last run left of a log in the journal is durable in its own files, or the log is gone. After the last one
-    /// the journal is used again.
+    /// Records that the log's journal entries from the previous process are durable in its own files, or that
+    /// the log was deleted. After the last such log, the journal is enabled again.
     pub(super) fn settle(&self, fs: &dyn Fs, partition: &TopicPartition) {
         let mut journaled = self.journaled.lock();
         if journaled.remove(partition).is_none() || !journaled.is_empty() {
@@ -414,7 +414,7 @@ impl LogDir {
         }
     }
 
-    /// Forgets a log, also what the checkpoints say of it, so that a new one of the same name starts afresh.
+    /// Forgets a log and its checkpoint entries, so that a new log with the same name starts afresh.
     pub(super) fn remove_log(&self, partition: &TopicPartition) {
         self.logs.fetch_sub(1, Ordering::Relaxed);
         self.provenance.forget(partition);
@@ -422,7 +422,7 @@ impl LogDir {
         self.checkpoints.lock().forget(partition);
     }
 
-    /// Says to the next start that every log in here is closed and durable.
+    /// Writes the marker that tells the next startup that every log here is closed and durable.
     pub(super) fn mark_clean(&self, fs: &dyn Fs, broker_epoch: i64) -> Result<(), TextFileError> {
         let marker = format!("{{\"version\":0,\"brokerEpoch\":{broker_epoch}}}");
         store_text(fs, &self.path.join(CLEAN_SHUTDOWN), &marker)
@@ -437,15 +437,15 @@ fn load_boot_id(fs: &dyn Fs, dir: &Path) -> Option<String> {
     load_text(fs, &dir.join(BOOT_ID)).ok()?
 }
 
-/// The broker epoch of a clean stop, if there was one. The marker is durably gone when this returns, so that a
-/// crash from here on is seen as one.
+/// Returns the broker epoch in the clean shutdown marker, if there is one. Durably removes the marker, so
+/// that a later crash is detected.
 fn take_marker(fs: &dyn Fs, dir: &Path) -> io::Result<Option<i64>> {
     let path = dir.join(CLEAN_SHUTDOWN);
     let text = match load_text(fs, &path) {
         Ok(None) => return Ok(None),
         Ok(Some(text)) => text,
         Err(TextFileError::Io { source, .. }) => return Err(source),
-        // Its presence is what counts.
+        // Only the marker's presence matters.
         Err(TextFileError::Malformed { .. }) => String::new(),
     };
     fs.remove_file(&path)?;
@@ -453,7 +453,7 @@ fn take_marker(fs: &dyn Fs, dir: &Path) -> io::Result<Option<i64>> {
     Ok(Some(parse_broker_epoch(&text).unwrap_or(-1)))
 }
 
-/// From `{"version":0,"brokerEpoch":17}`; the fields in any order, as JSON allows.
+/// Parses `{"version":0,"brokerEpoch":17}`, with the fields in any order.
 fn parse_broker_epoch(text: &str) -> Option<i64> {
     let (_, rest) = text.split_once("\"brokerEpoch\"")?;
     let number = rest.trim_start().strip_prefix(':')?.trim_start();

@@ -1,4 +1,4 @@
-//! One log of the manager at a time: opened, made, deleted, set aside.
+//! Operations on individual logs of the manager: open, create, delete and quarantine.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ pub(super) const FILE_NAME_BYTES_MAX: usize = 255;
 const JOURNALED: &str = "journaled.log.stray";
 
 impl LogManager {
-    /// The log, if it was opened since the start. Waits if it is being opened.
+    /// Returns the log if it has been opened since startup. Waits if it is being opened.
     #[must_use]
     pub fn get(&self, partition: &TopicPartition) -> Option<Arc<ManagedLog>> {
         let entry = self.logs.lock().get(partition).cloned()?;
@@ -31,9 +31,9 @@ impl LogManager {
         }
     }
 
-    /// The log of `partition`: the open one, the one on disk, or a new one in the directory with the fewest logs.
-    /// Files of an older topic with the same name are set aside under a name that ends in `-stray`. Waits for nothing but
-    /// this log.
+    /// Returns the log of `partition`, opening it from disk or creating it in the directory with the fewest
+    /// logs if necessary. Files of an older topic with the same name are quarantined under a name that ends
+    /// in `-stray`. Does not wait for other logs.
     ///
     /// # Errors
     /// The log's directory is offline, or opening it fails; `Unreadable` also for a while after it did.
@@ -81,8 +81,9 @@ impl LogManager {
         }
     }
 
-    /// The entry of `partition`, or a new one in the directory with the fewest logs. All cordoned: nothing new is placed on
-    /// this broker, and what was placed before goes where there is room.
+    /// Returns the entry of `partition`, or creates one in the directory with the fewest logs. If all
+    /// directories are cordoned, no new replicas are assigned to this broker, but one that was assigned
+    /// earlier still gets a directory.
     fn entry(&self, partition: &TopicPartition) -> Result<Arc<Entry>, LogManagerError> {
         let mut logs = self.logs.lock();
         if let Some(entry) = logs.get(partition) {
@@ -98,7 +99,7 @@ impl LogManager {
         Ok(entry)
     }
 
-    /// Opens a log that is new or closed. A new one that cannot be made is forgotten.
+    /// Opens a log that is new or closed. If a new log cannot be created, its entry is removed.
     #[expect(clippy::too_many_arguments, reason = "those of `get_or_create`, and the entry with its lock")]
     pub(super) fn open_entry(
         &self,
@@ -128,7 +129,7 @@ impl LogManager {
                 {
                     dir.take_offline(&io::Error::other(source.to_string()));
                 }
-                // What is said of a failed directory must not be forgotten: it may hold more of the log than was seen.
+                // Keep the entry if the directory has failed: it may hold more of the log than could be seen.
                 if is_new && !dir.is_offline() {
                     self.forget(entry, state, partition);
                 }
@@ -157,8 +158,8 @@ impl LogManager {
         found.is_ok_and(|found| found == Some(topic_id))
     }
 
-    /// Whether the directory of a log that is new is there all the same, with records of another topic: it could not be
-    /// taken away.
+    /// Returns whether a new log's directory already exists with another topic's records, because it could
+    /// not be removed.
     fn is_left_behind(
         &self,
         dir: &LogDir,
@@ -177,18 +178,19 @@ impl LogManager {
         Ok(names.iter().any(|name| parse_file_name(name).is_some_and(|(_, suffix)| suffix == LOG_SUFFIX)))
     }
 
-    /// Closes a log that the metadata does not know, and renames its directory to one that ends in `-stray`, durably: the files
-    /// stay, for the operator to decide.
+    /// Closes a log that is not in the metadata and durably renames its directory to end in `-stray`. The
+    /// files are kept for the operator to inspect.
     ///
     /// # Errors
-    /// There is no such log, or its directory cannot be renamed; the log is closed then all the same.
+    /// There is no such log, or its directory cannot be renamed. In the latter case the log is still closed.
     pub fn set_aside_stray(&self, partition: &TopicPartition) -> Result<(), LogManagerError> {
         serving::elsewhere(|| self.take_stray_away(partition))
     }
 
-    /// Where the log of a partition shall lie if there is none yet; false if there is.
+    /// Sets the directory in which the partition's log will be created. Returns false if the log already
+    /// exists.
     pub fn wish(&self, partition: &TopicPartition, dir: &Arc<LogDir>) -> bool {
-        // As in `entry`: a log is made with both locks held.
+        // Hold both locks, as `entry` does when it creates a log.
         let logs = self.logs.lock();
         let is_new = !logs.contains_key(partition);
         if is_new {
@@ -209,7 +211,7 @@ impl LogManager {
         self.sync(&entry.dir)
     }
 
-    /// Closes the log and renames its directory, if there is one. Gives the new path; not durable when it returns.
+    /// Closes the log and renames its directory, if it has one, without syncing. Returns the new path.
     pub(super) fn set_aside(
         &self,
         entry: &Arc<Entry>,
@@ -236,7 +238,7 @@ impl LogManager {
             self.keep_journaled(&entry.dir, partition, &from);
             rename_dir(&*self.fs, &from, &to).map(|()| Some(to))
         };
-        // Only now: another log of that name must not find these files.
+        // Remove the entry only after the rename: a new log with the same name must not find these files.
         self.forget(entry, state, partition);
         renamed.map_err(failed)
     }
@@ -276,8 +278,8 @@ impl LogManager {
         }
     }
 
-    /// `<topic>-<partition>.<32 hex digits><suffix>`, not in use. A long topic name is cut, as a file name has at
-    /// most 255 bytes.
+    /// Returns an unused path named `<topic>-<partition>.<32 hex digits><suffix>`. A long topic name is
+    /// truncated to fit the 255-byte limit on file names.
     pub(super) fn free_name(&self, dir: &Path, name: &str, salt: Uuid, suffix: &str) -> PathBuf {
         let room = FILE_NAME_BYTES_MAX - 33 - suffix.len() - UNFINISHED_SUFFIX.len();
         let name = name.get(..room.min(name.len())).unwrap_or(name);

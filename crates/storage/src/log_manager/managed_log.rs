@@ -1,4 +1,4 @@
-//! A log in use: its lock, its flusher, its high watermark, and whom to tell when it is durable.
+//! An open log with its lock, flusher, high watermark and durability listener.
 
 use std::fmt;
 use std::io;
@@ -16,40 +16,41 @@ use crate::fs::serving;
 use crate::log::{Log, PutAside, StorageError};
 use crate::wakeups;
 
-/// A log and what belongs to it. Nothing slow happens under its lock: flushes sync without it.
+/// A log and its associated state. Nothing slow happens under its lock; flushes sync without holding it.
 pub struct ManagedLog {
     partition: TopicPartition,
     topic_id: Uuid,
     dir: Arc<LogDir>,
-    /// `None` once the log was deleted or set aside.
+    /// `None` once the log has been deleted or quarantined.
     log: Mutex<Option<Log>>,
-    /// Held by whoever removes, truncates or replaces sealed segments, across syncs; taken before `log`.
+    /// Held while sealed segments are removed, truncated or replaced, including the syncs. Taken before
+    /// `log`.
     structure: Mutex<()>,
-    /// Of the owner; kept here for the checkpoint.
+    /// Set by the log's owner, and kept here for the checkpoint.
     high_watermark: AtomicI64,
     listener: RwLock<Option<Weak<dyn LogListener>>>,
-    /// What the checkpoints say of the log, and in which version of them: see `LogDir::write_checkpoints`.
+    /// The log's checkpointed offsets, with the version of the checkpoints. See `LogDir::write_checkpoints`.
     noted: Mutex<Option<(u64, LogOffsets)>>,
-    /// Where the log ended when `maintain` looked last.
+    /// The log end offset at the last call to `maintain`.
     end_at_last_look: AtomicI64,
     /// Where the unflushed records began that `flush_if_overdue` saw, and when it saw them first.
     unflushed: Mutex<Option<(Offset, Monotonic)>>,
 }
 
-/// The owner of a log, as storage sees it. Called on one of the flusher's threads, without a lock.
+/// Callbacks to the owner of a log. Called on one of the flusher's threads, with no lock held.
 pub trait LogListener: Send + Sync {
-    /// Everything below `up_to` is durable.
+    /// Reports that all records below `up_to` are durable.
     fn flushed(&self, up_to: Offset);
-    /// The log directory is offline: nothing will become durable any more.
+    /// Reports that the log directory is offline, so nothing more will become durable.
     fn failed(&self, error: &io::Error);
 }
 
-/// The log was deleted or set aside.
+/// The log was deleted or quarantined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the log was deleted")]
 pub struct LogGone;
 
-/// What the checkpoints keep of a log.
+/// The offsets of a log that are checkpointed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LogOffsets {
     pub(super) recovery_point: Offset,
@@ -89,7 +90,7 @@ impl ManagedLog {
         &self.dir
     }
 
-    /// The log, locked. Keep it short.
+    /// Locks and returns the log. Hold the guard only briefly.
     ///
     /// # Errors
     /// The log was deleted meanwhile.
@@ -97,26 +98,27 @@ impl ManagedLog {
         MutexGuard::try_map(serving::lock(&self.log), Option::as_mut).map_err(|_| LogGone)
     }
 
-    /// While it is held, sealed segments stay as they are. Not for the way of a request: syncs happen under it.
+    /// Takes the lock that keeps sealed segments unchanged. Do not use it on the request path: it is held
+    /// across syncs.
     pub(crate) fn structure(&self) -> MutexGuard<'_, ()> {
         self.structure.lock()
     }
 
-    /// Notes in the checkpoint, durably, that the log is durable up to `wanted` at least. To be called with `structure` held
-    /// before offsets below it go missing. After a power cut, recovery could not tell a gap behind the recovery point from
-    /// records that were lost, and ends the log there.
+    /// Durably checkpoints a recovery point of at least `wanted`. Call this with `structure` held before
+    /// removing offsets below it. After a power loss, recovery cannot distinguish a gap after the recovery
+    /// point from lost records, and would truncate the log there.
     pub(crate) fn store_recovery_point(&self, wanted: Offset) -> Result<(), StorageError> {
         let Ok(recovery_point) = self.lock().map(|log| log.recovery_point()) else { return Ok(()) };
         let offsets = (wanted.min(recovery_point), recovery_point);
         Ok(self.dir.raise_recovery_point(self.dir.fs(), &self.partition, offsets)?)
     }
 
-    /// Has the checkpoints know of the log's offsets as they are, durably.
+    /// Durably checkpoints the log's current offsets.
     ///
     /// # Errors
-    /// As the disk says.
+    /// The disk error.
     pub fn store_offsets(&self) -> Result<(), StorageError> {
-        // Else it could be truncated before they are written.
+        // Prevents a truncation before the offsets are written.
         let _structure = self.structure();
         let Some(offsets) = self.offsets() else { return Ok(()) };
         self.dir.store_offsets_of(self.dir.fs(), &self.partition, &offsets)?;
@@ -124,17 +126,18 @@ impl ManagedLog {
         Ok(())
     }
 
-    /// The checkpoints have an entry of the log, and that is durable.
+    /// Records that the checkpoints have a durable entry for the log.
     pub(super) fn set_checkpointed(&self) {
         if let Ok(mut log) = self.lock() {
             log.set_checkpointed(true);
         }
     }
 
-    /// Has the checkpoint know of gaps that are synced, which makes what lies behind them durable. `false`: it does not; the next
-    /// flush tries again, which `maintain` asks for, unless the directory is offline.
+    /// Checkpoints a recovery point past the synced gaps, which makes the records after them durable. Returns
+    /// false on failure. Unless the directory is offline, `maintain` then requests another flush, which
+    /// retries.
     pub(super) fn checkpoint_gaps(&self) -> bool {
-        // Else the log could be truncated meanwhile, and get other gaps in the same place.
+        // Otherwise the log could be truncated meanwhile and get different gaps at the same offsets.
         let _structure = self.structure();
         let Some(wanted) = self.lock().ok().and_then(|log| log.checkpoint_for_gaps()) else { return true };
         if let Err(error) = self.store_recovery_point(wanted) {
@@ -147,31 +150,32 @@ impl ManagedLog {
         true
     }
 
-    /// Notes in the checkpoint that everything below `offset` is compacted.
+    /// Checkpoints that all records below `offset` are compacted.
     pub(crate) fn note_cleaned(&self, offset: Offset) -> Result<(), StorageError> {
         let _structure = self.structure();
-        // It may have been truncated since.
+        // The log may have been truncated since it was compacted.
         let Ok(end) = self.lock().map(|log| log.log_end_offset()) else { return Ok(()) };
         Ok(self.dir.store_cleaned_up_to(self.dir.fs(), &self.partition, offset.min(end))?)
     }
 
-    /// At the start the one of the last checkpoint, within the log.
+    /// Returns the high watermark. After startup it is the checkpointed one, clamped to the log's range.
     #[must_use]
     pub fn high_watermark(&self) -> Offset {
         Offset(self.high_watermark.load(Ordering::Acquire))
     }
 
-    /// What the next checkpoint shall say.
+    /// Sets the high watermark for the next checkpoint.
     pub fn set_high_watermark(&self, high_watermark: Offset) {
         self.high_watermark.store(high_watermark.0, Ordering::Release);
     }
 
-    /// Removes records at and behind `offset`; returns the new end. The recovery point in the checkpoint is lowered
-    /// before, durably: after a crash, what is written in the place of the removed records must not be taken for
-    /// durable. To be preferred to `Log::truncate_to`.
+    /// Removes the records from `offset` on and returns the new log end offset. First lowers the checkpointed
+    /// recovery point durably, so that records written in their place are not assumed durable after a crash.
+    /// Prefer this to `Log::truncate_to`.
     ///
     /// # Errors
-    /// The checkpoint cannot be written, or the log was deleted: nothing was removed. Or truncation failed.
+    /// The checkpoint cannot be written or the log was deleted, in which case nothing was removed; or the
+    /// truncation failed.
     pub fn truncate_to(&self, offset: Offset) -> Result<Offset, StorageError> {
         let gone = |gone: LogGone| StorageError::Io { path: PathBuf::new(), source: io::Error::other(gone) };
         let _structure = self.structure();
@@ -181,16 +185,16 @@ impl ManagedLog {
         })
     }
 
-    /// To be called with what a method of the log gave: its directory goes offline if the disk is broken.
+    /// Takes the directory offline if `error`, returned by a method of the log, is a disk failure.
     pub fn check_disk(&self, error: &StorageError) {
         if error.is_disk_failure() {
             self.dir.take_offline(&io::Error::other(error.to_string()));
         }
     }
 
-    /// What a log needs now and then. Gives the files of old segments, if there were any.
+    /// Performs the log's periodic maintenance. Returns the files of deleted segments, if any.
     pub(super) fn maintain(self: &Arc<Self>) -> Option<PutAside> {
-        // Compaction puts a segment in place: next time.
+        // If compaction is swapping in a segment, wait for the next call.
         let _structure = self.structure.try_lock()?;
         let mut log = self.lock().ok()?;
         let (was_behind, has_due_gap) = (log.is_behind(), log.checkpoint_for_gaps().is_some());
@@ -212,10 +216,10 @@ impl ManagedLog {
         let has_copied = log.has_copied_segments();
         drop(log);
         if has_due_gap || was_behind && caught_up.is_ok() {
-            // Whoever waits for it was told nothing by the flush before.
+            // The previous flush did not notify the requests that wait for these records.
             self.request_flush();
         }
-        // An idle log is flushed: the system has written most of it by now, and a recovery need not read it.
+        // Sync an idle log: the kernel has written most of it by now, and recovery then need not scan it.
         if wants_flush || is_idle && recovery_point < end {
             self.dir.flusher().request_sync(Arc::clone(self) as Arc<dyn FlushTarget>);
         }
@@ -226,7 +230,7 @@ impl ManagedLog {
         Some(gone).filter(|gone| gone.segments > 0)
     }
 
-    /// Whether `flush.ms` is set.
+    /// Returns whether `flush.ms` is set.
     pub(super) fn has_flush_time(&self) -> bool {
         self.lock().is_ok_and(|log| log.config().flush_ms != i64::MAX)
     }
@@ -249,12 +253,13 @@ impl ManagedLog {
         }
     }
 
-    /// Who is told of flushes from now on.
+    /// Sets the listener that is notified of flushes.
     pub fn set_listener(&self, listener: Weak<dyn LogListener>) {
         *self.listener.write() = Some(listener);
     }
 
-    /// Has everything appended so far flushed; the listener is told. Does not wait.
+    /// Requests a flush of everything appended so far, without waiting. The listener is notified when it
+    /// completes.
     pub fn request_flush(self: &Arc<Self>) {
         self.dir.flusher().request(Arc::clone(self) as Arc<dyn FlushTarget>);
     }
@@ -278,7 +283,7 @@ impl ManagedLog {
         })
     }
 
-    /// Its offsets, unless this version of the checkpoints has them already.
+    /// Returns the log's offsets, unless this version of the checkpoints already has them.
     pub(super) fn news_for(&self, version: u64) -> Option<LogOffsets> {
         let offsets = self.offsets()?;
         (*self.noted.lock() != Some((version, offsets))).then_some(offsets)
@@ -288,12 +293,12 @@ impl ManagedLog {
         *self.noted.lock() = Some((version, offsets));
     }
 
-    /// From here on `lock` fails.
+    /// Closes the log, after which `lock` fails.
     pub(super) fn close(&self) {
         drop(self.take());
     }
 
-    /// As `close`, for who goes on with what the log knows.
+    /// Like `close`, but returns the log so that the caller can reuse its state.
     pub(super) fn take(&self) -> Option<Log> {
         let _structure = self.structure();
         self.log.lock().take()
@@ -319,7 +324,7 @@ impl FlushTarget for ManagedLog {
         log.mark_settled(up_to);
         let has_due_gap = log.checkpoint_for_gaps().is_some();
         drop(log);
-        // Somebody may wait since a flush that could not write the checkpoint.
+        // Requests may still be waiting from a flush that failed to write the checkpoint.
         if has_due_gap && self.checkpoint_gaps() {
             self.tell_flushed(up_to);
         }

@@ -1,8 +1,8 @@
 //! Files of deleted segments: renamed to `*.deleted`, and removed after `file.delete.delay.ms`.
 //!
-//! Nobody needs the delay here, as who reads a segment holds its file. It is kept because tools that copy a data
-//! directory while it is in use rely on it. What a stop leaves behind is removed when the log is opened, or when retention looks
-//! at it first.
+//! The broker does not need the delay, since readers hold segment files open. It exists for tools that copy a
+//! live data directory. Files left over at shutdown are removed when the log is opened or first scanned by
+//! retention.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,7 +14,7 @@ use super::LogManager;
 use crate::log::PutAside;
 use crate::log::place::remove_if_exists;
 
-/// What waits for its removal.
+/// Files that are waiting to be removed.
 #[derive(Debug, Default)]
 pub(super) struct OldFiles {
     waiting: Mutex<Vec<Waiting>>,
@@ -37,13 +37,13 @@ impl OldFiles {
 }
 
 impl LogManager {
-    /// Segments whose files were renamed since the start.
+    /// Returns the number of segments renamed for deletion since startup.
     #[must_use]
     pub fn segments_deleted(&self) -> u64 {
         self.old_files.segments.load(Ordering::Relaxed)
     }
 
-    /// Whether files of deleted segments wait.
+    /// Returns whether files of deleted segments are waiting to be removed.
     #[must_use]
     pub fn has_old_files(&self) -> bool {
         !self.old_files.waiting.lock().is_empty()
@@ -63,7 +63,7 @@ impl LogManager {
         for path in due.into_iter().flat_map(|entry| entry.files) {
             match remove_if_exists(&*self.fs, &path) {
                 Ok(()) => removed += 1,
-                // It is found again at the next start.
+                // The next startup finds the file again.
                 Err(error) => {
                     tracing::warn!(path = %path.display(), %error, "file of a deleted segment stays behind");
                 }

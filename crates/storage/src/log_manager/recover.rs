@@ -1,4 +1,4 @@
-//! Recovery of the logs that were not closed, several at a time.
+//! Parallel recovery of logs that were not closed cleanly.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -12,13 +12,13 @@ use super::{Entry, LogManager, LogManagerError, State};
 use crate::log::{LogConfig, RecoveryReport};
 
 type Unrecovered = Vec<(TopicPartition, Arc<Entry>)>;
-/// What the cluster's metadata says of a partition.
+/// Looks up a partition's topic ID and configuration in the cluster metadata.
 pub(super) type Known<'a> = dyn Fn(&TopicPartition) -> Option<(Uuid, LogConfig)> + Sync + 'a;
 
 impl LogManager {
-    /// Opens, and so recovers, every log that is `known`, of the directories that were not closed cleanly, `threads` of each
-    /// directory at a time. Whoever asks for a log meanwhile opens it himself, or waits for that one alone. A log that cannot be opened
-    /// is reported and left to whoever asks for it.
+    /// Opens and thereby recovers every `known` log in the directories that were not shut down cleanly, with
+    /// `threads` threads per directory. A caller that needs a log meanwhile opens it itself, or waits only
+    /// for that log. A log that cannot be opened is reported and left for its next user to retry.
     pub fn recover(
         &self,
         threads: usize,
@@ -73,7 +73,7 @@ impl LogManager {
         known: &Known<'_>,
         now: Millis,
     ) -> Result<Option<RecoveryReport>, LogManagerError> {
-        // Before the lock: whoever `known` waits for may be waiting for this log.
+        // Call `known` before locking: it may wait for a thread that is waiting for this log.
         let Some((topic_id, config)) = known(partition) else { return Ok(None) };
         let mut state = entry.state.lock();
         if !matches!(*state, State::Closed) {
@@ -86,8 +86,8 @@ impl LogManager {
         Ok(self.note_opening(partition, topic_id, opened, now)?.map(|(_, report)| report))
     }
 
-    /// A directory whose logs are all recovered says so to the next start, which need not check them as long as the
-    /// system stays up.
+    /// Marks each directory whose logs are all recovered, so that the next startup need not verify them
+    /// unless the machine reboots.
     pub(super) fn mark_recovered(&self) {
         for dir in self.dirs.iter().filter(|dir| !dir.is_same_boot()) {
             let is_closed = |(_, entry): &(_, Arc<Entry>)| matches!(*entry.state.lock(), State::Closed);

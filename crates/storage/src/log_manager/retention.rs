@@ -1,8 +1,8 @@
 //! One pass of retention over all logs.
 //!
-//! A log that is open is asked. One that is not is looked at once, from outside: its files do not change, so what was seen
-//! says for ever when its first segment is due, and only then is it opened. How many are looked at or opened in one pass is
-//! bounded; the rest has its turn in the next one.
+//! An open log enforces retention itself. A closed log is scanned once, without opening it: its files do not
+//! change, so that scan determines when its first segment expires, and only then is it opened. Each pass
+//! scans and opens a bounded number of logs and leaves the rest to the next pass.
 
 use std::io;
 use std::path::Path;
@@ -19,41 +19,41 @@ use crate::log::place::{DELETED_SUFFIX, LOG_SUFFIX, TIME_INDEX_SUFFIX, parse_fil
 use crate::log::{Expired, LogConfig};
 use crate::reserve::{User, with_share_of};
 
-/// Logs that one pass looks at for the first time: 10 to 20 microseconds each.
+/// Maximum number of closed logs scanned per pass, at 10 to 20 microseconds each.
 const LOOKS_MAX: usize = 1_000;
-/// Logs that one pass opens.
+/// Maximum number of logs opened per pass.
 const OPENED_MAX: usize = 100;
 
-/// What a pass did.
+/// The result of a retention pass.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RetentionPass {
     pub expired: Expired,
-    /// Logs that were looked at for the first time, and logs that were opened.
+    /// Number of closed logs scanned for the first time.
     pub looked_at: usize,
     pub opened: usize,
-    /// There are more: the next pass should come soon.
+    /// The pass reached a limit, so the next one should run soon.
     pub is_cut_short: bool,
 }
 
-/// What retention sees of a log that is not open.
+/// The result of scanning a closed log's files for retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ClosedLook {
-    /// There is nothing that could be deleted, whatever the configuration.
+    /// Nothing can be deleted, regardless of the configuration.
     Empty,
-    /// Something is to be tidied up, or cannot be told from outside.
+    /// The log must be opened, because it needs cleanup or the scan was inconclusive.
     Due,
     Segments {
-        /// Of the first segment.
+        /// Largest timestamp in the first segment.
         largest_timestamp: Millis,
         first_bytes: u64,
-        /// Of all segments.
+        /// Total size of all segments.
         bytes: u64,
     },
 }
 
 impl LogManager {
-    /// Has every log that is `known` delete what it has no room for, see [`crate::Log::enforce_retention`]. Then writes the
-    /// checkpoints, if need be, so that the files can follow.
+    /// Enforces retention on every `known` log; see [`crate::Log::enforce_retention`]. Then writes the
+    /// checkpoints if necessary, so that the files can be deleted.
     pub fn enforce_retention(&self, known: &Known<'_>, now: Millis) -> RetentionPass {
         let mut pass = RetentionPass::default();
         for (partition, entry) in self.entries() {
@@ -154,11 +154,11 @@ impl ManagedLog {
 }
 
 impl ClosedLook {
-    /// Looks at the directory of a log. Removes what an earlier run was about to remove.
+    /// Scans a log's directory, and removes `.deleted` files left by an earlier process.
     fn of(fs: &dyn Fs, dir: &Path, log_start_offset: Offset) -> Self {
         Self::read(fs, dir, log_start_offset).unwrap_or_else(|error| match error.kind() {
             io::ErrorKind::NotFound => Self::Empty,
-            // Whoever opens it finds out.
+            // Opening the log will report the error.
             _ => Self::Due,
         })
     }
@@ -213,7 +213,7 @@ impl ClosedLook {
     }
 }
 
-/// The timestamp of the last entry of a time index; `None` if there is none that can be trusted.
+/// Returns the timestamp of a time index's last entry, or `None` if it has no trustworthy one.
 fn last_timestamp(fs: &dyn Fs, path: &Path) -> io::Result<Option<Millis>> {
     const ENTRY_BYTES: u64 = 12;
     let len = match fs.file_len(path) {
@@ -225,6 +225,6 @@ fn last_timestamp(fs: &dyn Fs, path: &Path) -> io::Result<Option<Millis>> {
     }
     let mut timestamp = [0; 8];
     read_exact_at(&*fs.open(path, Open::Read)?, &mut timestamp, len - ENTRY_BYTES)?;
-    // Zeros are space that was made ready.
+    // Zeros are preallocated space.
     Ok(Some(Millis(i64::from_be_bytes(timestamp))).filter(|timestamp| timestamp.0 > 0))
 }

@@ -1,5 +1,5 @@
-//! The log directory of a node that is stopped, for who works on the files themselves. It is locked, so that no node starts on it
-//! meanwhile, and the next start finds it as the last stop left it.
+//! Offline access to the log directory of a stopped node. The directory is locked so that no node starts on
+//! it meanwhile, and the next startup finds it as the last shutdown left it.
 
 mod copy;
 
@@ -21,7 +21,7 @@ use crate::reserve::RESERVE_FILE;
 pub struct StoppedDir {
     path: PathBuf,
     properties: MetaProperties,
-    /// Holds the lock.
+    /// Keeps the directory's file lock.
     _lock: Arc<dyn File>,
 }
 
@@ -38,10 +38,10 @@ pub enum StoppedDirError {
 }
 
 impl StoppedDir {
-    /// Locks the directory; it is free again when the value is dropped.
+    /// Locks the directory until the returned value is dropped.
     ///
     /// # Errors
-    /// A process uses it, no node ever has, or it cannot be read.
+    /// The directory is in use, is not formatted, or cannot be read.
     pub fn lock(fs: &dyn Fs, path: &Path) -> Result<Self, StoppedDirError> {
         let properties = MetaProperties::load(fs, &path.join(META_PROPERTIES))?;
         let properties = properties.ok_or_else(|| StoppedDirError::NotFormatted(path.to_owned()))?;
@@ -68,16 +68,16 @@ impl StoppedDir {
         &self.properties
     }
 
-    /// Whether every log in here was closed when the node stopped.
+    /// Returns whether the node closed every log in this directory when it stopped.
     #[must_use]
     pub fn is_clean(&self, fs: &dyn Fs) -> bool {
         fs.exists(&self.path.join(CLEAN_SHUTDOWN))
     }
 
-    /// Removes what only Ottla has a use for, and can do without. The logs are not touched.
+    /// Removes the optional files that only Ottla uses. The logs are not touched.
     ///
     /// # Errors
-    /// As the system says; then some of it is left.
+    /// The OS error. Some of the files then remain.
     pub fn remove_own_files(&self, fs: &dyn Fs) -> io::Result<()> {
         [BOOT_ID, IDENTITY, RESERVE_FILE]
             .iter()

@@ -83,7 +83,7 @@ fn delete(logs: &LogManager, tp: &TopicPartition) {
     logs.finish_deletions();
 }
 
-/// A partition's directory as an earlier run left it.
+/// Creates a partition directory as an earlier process would have left it.
 fn plant(fs: &SimFs, dir: &str, name: &str, topic_id: u128) {
     let path = Path::new(dir).join(name);
     fs.create_dir_all(&path).unwrap();

@@ -1,8 +1,8 @@
-//! Files of segments that are in remote storage alone.
+//! Deletes local segments that have been copied to remote storage.
 //!
-//! No checkpoint says where the records on this disk begin: the first segment does. A power cut may bring back any of the files
-//! whose new names are not durable, and a gap between them would look like one that compaction left, in which nothing was. So each
-//! segment goes durably before the next one.
+//! The local log start offset is not checkpointed; the first segment determines it. A power loss may bring
+//! back any file whose rename is not durable, and a gap between such files would look like an empty
+//! compaction gap. Each segment is therefore deleted durably before the next.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use super::managed_log::ManagedLog;
 use crate::log::{PutAside, StorageError};
 
 impl ManagedLog {
-    /// Adds to `gone` what was renamed. To be called with `structure` held.
+    /// Renames the locally expired segments for deletion and adds their files to `gone`. The caller must hold
+    /// `structure`.
     pub(super) fn put_copied_segments_aside(&self, gone: &mut PutAside) {
         while let Some(end) = self.lock().ok().and_then(|log| log.end_of_copied_segment()) {
             if let Err(error) = self.put_first_segment_aside(end, gone) {
@@ -24,7 +25,7 @@ impl ManagedLog {
     }
 
     fn put_first_segment_aside(&self, end: Offset, gone: &mut PutAside) -> Result<(), StorageError> {
-        // Else, after a power cut, the log would seem to have lost its beginning.
+        // Otherwise the log would appear to have lost its beginning after a power loss.
         self.store_recovery_point(end)?;
         let Ok(mut log) = self.lock() else { return Ok(()) };
         let PutAside { segments, files, delay_ms } = log.put_old_segments_aside(end)?;

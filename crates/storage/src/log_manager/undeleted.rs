@@ -1,11 +1,12 @@
-//! Logs of a topic that was deleted and comes back: their files wait in directories that end in `-delete`.
+//! Restores the logs of a deleted topic, whose files are kept in directories that end in `-delete`.
 //!
 //! ```text
 //! keep_deleted ─▶ deleted: a note goes with the files ─▶ stay ─┬─ release_deleted ─▶ removed with the next remove_deleted
 //!                                                              └─ comes_back ─▶ retry_unreadable looks for them ─▶ opened
 //! ```
 //!
-//! Until the files were found nobody can open the log: a new one in their place would be taken for all there is.
+//! The log cannot be opened until its files are found, or a new empty log would be mistaken for the complete
+//! one.
 
 use std::collections::{BTreeSet, HashMap};
 use std::io::IoSlice;
@@ -23,17 +24,18 @@ use crate::log::place::remove_if_exists;
 use crate::moved_dir::rename_dir;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 
-/// What the checkpoints said of a log when it was deleted: `topic partition start recovery-point high-watermark`.
+/// File with a log's checkpointed offsets at deletion: `topic partition start recovery-point high-watermark`.
 const NOTE: &str = "deleted-log";
-/// The partitions of a deleted topic that had no files here, as nobody had written to them; in a directory of its own.
+/// File that lists the partitions of a deleted topic that had no files here because they were never written
+/// to. It has its own directory.
 const NEVER_BEGUN: &str = "never-begun";
 
-/// Deleted topics that may come back.
+/// Deleted topics that can still be restored.
 #[derive(Debug, Default)]
 pub(super) struct Kept {
-    /// With the partitions that had no files here; `None`: it is not known yet.
+    /// For each topic, the partitions that had no files here, or `None` if that is not known yet.
     topics: HashMap<Uuid, Option<BTreeSet<i32>>>,
-    /// What the disk is to know of those.
+    /// Partitions without files that are not yet recorded on disk.
     unnoted: HashMap<Uuid, Vec<TopicPartition>>,
 }
 
@@ -44,15 +46,17 @@ impl Kept {
 }
 
 impl LogManager {
-    /// The files of this topic, which is being deleted or was, stay for now: it may come back. On a full disk they go all the same.
+    /// Keeps the files of this deleted topic so that it can be restored. They are still removed if the disk
+    /// fills up.
     pub fn keep_deleted(&self, topic_id: Uuid) {
         self.kept.lock().topics.entry(topic_id).or_default();
     }
 
-    /// These partitions of a topic that is being deleted never had files here: they come back empty.
+    /// Records that these partitions of a topic being deleted never had files here, so they are restored
+    /// empty.
     pub fn never_begun(&self, topic_id: Uuid, partitions: Vec<TopicPartition>) {
         let mut kept = self.kept.lock();
-        // In a directory that is offline there may be one all the same.
+        // An offline directory might hold such a log after all.
         if let Some(known) = kept.topics.get_mut(&topic_id)
             && !self.dirs.iter().any(|dir| dir.is_offline())
         {
@@ -61,7 +65,8 @@ impl LogManager {
         }
     }
 
-    /// Has the next start know of [`Self::never_begun`]. Not synced: whoever does not know takes the files for lost.
+    /// Persists [`Self::never_begun`] for the next startup. The note is not synced: without it, those logs
+    /// are reported as lost.
     pub(super) fn note_never_begun(&self) {
         let unnoted = std::mem::take(&mut self.kept.lock().unnoted);
         for (topic_id, partitions) in unnoted {
@@ -101,12 +106,12 @@ impl LogManager {
         is_one
     }
 
-    /// The topic cannot come back any more.
+    /// Stops keeping the topic's files, once it can no longer be restored.
     pub fn release_deleted(&self, topic_id: Uuid) {
         self.kept.lock().topics.remove(&topic_id);
     }
 
-    /// Whether the files in this directory of a deleted log stay.
+    /// Returns whether this directory of a deleted log must be kept.
     pub(super) fn is_kept(&self, dir: &Path) -> bool {
         let kept = self.kept.lock();
         let is_kept = |id: Uuid| kept.topics.contains_key(&id);
@@ -114,12 +119,13 @@ impl LogManager {
             && load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)).is_ok_and(|id| id.is_some_and(is_kept))
     }
 
-    /// Leaves a note of what the checkpoints would forget. It is not synced: without it the log is checked from its beginning.
+    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The note is
+    /// not synced: without it, the log is verified from its beginning.
     pub(super) fn note_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
         if self.kept.lock().topics.is_empty() {
             return;
         }
-        // The first record makes the directory: a log that was only read has none.
+        // The first record creates the directory, so a log that was only read has none.
         if let State::Open(log) = state
             && log.lock().is_ok_and(|log| log.log_end_offset() == Offset(0))
             && !self.fs.exists(dir)
@@ -146,22 +152,24 @@ impl LogManager {
         }
     }
 
-    /// The logs of a topic that comes back, all that it has here, are looked for with the next [`Self::retry_unreadable`], and
-    /// placed in [`Uuid::LOST_DIR`] if there are no files of them. Until then their files stay.
+    /// Schedules the restore of a topic; `partitions` must be all its partitions on this broker. The next
+    /// [`Self::retry_unreadable`] searches for their files and places those without any in
+    /// [`Uuid::LOST_DIR`]. The files are kept until then.
     pub fn comes_back(&self, partitions: &[TopicPartition], topic_id: Uuid) {
         self.keep_deleted(topic_id);
         self.unreadable.comes_back(partitions, topic_id);
     }
 
-    /// Another replica leads, and nobody counts on this one: without its files it is filled from there.
+    /// Lets a replica whose files were not found start empty and replicate from the leader. Call this only if
+    /// another replica leads and nothing depends on this one.
     pub fn begins_anew(&self, partition: &TopicPartition) {
         self.unreadable.begins_anew(partition);
     }
 
-    /// Looks for the files, and makes them a log again. False: there are none.
+    /// Finds a deleted log's files and restores the log. Returns false if there are none.
     ///
     /// # Errors
-    /// As the system says; it may be tried again.
+    /// The OS error. The call may be retried.
     pub(super) fn bring_back(
         &self,
         partition: &TopicPartition,
@@ -170,7 +178,7 @@ impl LogManager {
         self.finish_deletions_of(std::slice::from_ref(partition), None);
         let known = self.logs.lock().get(partition).cloned();
         if let Some(entry) = known {
-            // The process ended behind the renaming.
+            // An earlier process ended after the rename.
             return self.is_of(&entry.dir, partition, topic_id);
         }
         let Some((dir, path, offsets)) = self.find_deleted(partition, topic_id) else {
@@ -191,7 +199,7 @@ impl LogManager {
         Ok(true)
     }
 
-    /// The files of the last log of this partition that was deleted, and what its note says.
+    /// Returns the directory of this partition's most recently deleted log, and the offsets in its note.
     fn find_deleted(
         &self,
         partition: &TopicPartition,
@@ -201,7 +209,7 @@ impl LogManager {
         let is_of_name = |path: &&PathBuf| {
             let found =
                 path.file_name().and_then(|name| name.to_str()).and_then(|name| name.rsplit_once('.'));
-            // A long name was cut.
+            // A long name may have been truncated.
             found.is_some_and(|(found, _)| name.starts_with(found))
         };
         let mut candidates: Vec<PathBuf> = self.deleted.lock().iter().filter(is_of_name).cloned().collect();
@@ -219,14 +227,14 @@ impl LogManager {
             (id == Some(topic_id) && is_its_own)
                 .then(|| (Arc::clone(dir), path, note.map(|(_, offsets)| offsets)))
         });
-        // A replica that had moved away and come back has left older ones.
+        // A replica that moved away and back has left older directories too.
         found.max_by_key(|(.., offsets)| {
             offsets.as_ref().map(|offsets| (offsets.high_watermark, offsets.recovery_point))
         })
     }
 
-    /// What came of looking for a log that comes back: it is opened next, or offline. After the last one of its topic whatever is
-    /// left there may go.
+    /// Tries to restore a log and returns whether it succeeded. A log that was found is opened next; a
+    /// missing one goes offline. After the topic's last log, its remaining deleted files may be removed.
     pub(super) fn look_for_deleted(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
         let found = match self.bring_back(partition, topic_id) {
             Ok(found) => found,

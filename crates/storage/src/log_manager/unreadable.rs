@@ -1,7 +1,8 @@
-//! Logs that cannot be opened although their disk works: their files belong to another user, or are damaged.
+//! Logs that cannot be opened although their disk works, because their files belong to another user or are
+//! corrupt.
 //!
 //! ```text
-//! not opened ─▶ said once, with what helps; placed in no directory, so that the controller takes the replica for offline
+//! not opened ─▶ logged once, with the remedy; placed in no directory, so that the controller treats the replica as offline
 //!      ▲  │ wait, longer each time
 //!      └──┘
 //!      └─▶ opened ─▶ placed where it is
@@ -20,26 +21,26 @@ use crate::checkpoint::TextFileError;
 use crate::fault::Fault;
 use crate::log::StorageError;
 
-/// Between attempts: opening a damaged log may mean reading much of it.
+/// Minimum delay between attempts, since opening a corrupt log may read much of it.
 const WAIT_MIN_MS: i64 = 5_000;
 const WAIT_MAX_MS: i64 = 60_000;
 
-/// The logs that could not be opened. Empty as a rule.
+/// The logs that could not be opened. Normally empty.
 #[derive(Debug, Default)]
 pub(super) struct Unreadable(Mutex<BTreeMap<TopicPartition, Attempt>>);
 
 #[derive(Clone, Debug)]
 struct Attempt {
     topic_id: Uuid,
-    /// Empty if an earlier run could not open it, and this one has not tried.
+    /// Empty if an earlier process failed to open the log and this one has not tried yet.
     reason: String,
     wait_ms: i64,
     next: Millis,
-    /// Its files are those of a deleted topic.
+    /// Set if the log's files must first be restored from a deleted topic.
     search: Option<Search>,
 }
 
-/// For the files of a log that was deleted.
+/// The state of the search for a deleted log's files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Search {
     Due,
@@ -51,11 +52,12 @@ impl Unreadable {
     pub(super) fn comes_back(&self, partitions: &[TopicPartition], topic_id: Uuid) {
         let reason = "the files of the deleted topic are being looked for".to_owned();
         let attempt = Attempt { topic_id, reason, wait_ms: 0, next: Millis(0), search: Some(Search::Due) };
-        // All at once: the search for the topic is over when none is due.
+        // Insert all under one lock: the topic's search counts as finished when none is due.
         self.0.lock().extend(partitions.iter().map(|partition| (partition.clone(), attempt.clone())));
     }
 
-    /// Its files were looked for. Without them it stays as it is, until it begins anew. True: those of the whole topic were.
+    /// Records the result of a search. A log without files stays unreadable until `begins_anew`. Returns true
+    /// once all of the topic's logs have been searched for.
     pub(super) fn looked_for(&self, partition: &TopicPartition, topic_id: Uuid, found: bool) -> bool {
         let mut attempts = self.0.lock();
         if found {
@@ -75,8 +77,8 @@ impl Unreadable {
 }
 
 impl LogManager {
-    /// Refuses to open a log that could not be opened a moment ago, or whose files were taken away since: whoever puts others
-    /// in their place must not find a new log there.
+    /// Refuses to open a log that recently failed to open, or whose files have been removed since. An
+    /// operator who is replacing the files must not find a new log there.
     pub(super) fn check_readable(
         &self,
         partition: &TopicPartition,
@@ -88,7 +90,7 @@ impl LogManager {
         let Some(last) = last.filter(|last| last.topic_id == topic_id && !last.reason.is_empty()) else {
             return Ok(());
         };
-        // A clock that was set back makes nobody wait for longer.
+        // A clock that was set back must not lengthen the wait.
         let is_early = now < last.next && last.next.0 - now.0 <= WAIT_MAX_MS;
         if last.search.is_some()
             || is_early
@@ -99,18 +101,19 @@ impl LogManager {
         Ok(())
     }
 
-    /// The directory of a log that is known.
+    /// Returns the directory of a known log.
     pub(super) fn dir_of(&self, partition: &TopicPartition) -> Option<PathBuf> {
         self.logs.lock().get(partition).map(|entry| entry.dir.path().join(dir_name(partition)))
     }
 
-    /// An earlier run could not open the log: it is tried with the next [`Self::retry_unreadable`].
+    /// Records that an earlier process could not open the log. The next [`Self::retry_unreadable`] tries
+    /// again.
     pub fn was_unreadable(&self, partition: &TopicPartition, topic_id: Uuid) {
         let attempt = Attempt { topic_id, reason: String::new(), wait_ms: 0, next: Millis(0), search: None };
         self.unreadable.0.lock().entry(partition.clone()).or_insert(attempt);
     }
 
-    /// Takes note of what came of opening a log. An error that lasts until somebody does something is `Unreadable` then.
+    /// Records the result of opening a log. An error that needs operator action becomes `Unreadable`.
     pub(super) fn note_opening<T>(
         &self,
         partition: &TopicPartition,
@@ -161,13 +164,13 @@ impl LogManager {
         )
     }
 
-    /// Whether there are logs that could not be opened.
+    /// Returns whether any log could not be opened.
     #[must_use]
     pub fn has_unreadable(&self) -> bool {
         !self.unreadable.0.lock().is_empty()
     }
 
-    /// Tries those again that could not be opened and whose time has come. Waits for the disk. `known`: as of
+    /// Retries the unreadable logs whose backoff has expired. Blocks on disk I/O. `known` is the same as for
     /// [`LogManager::recover`].
     pub fn retry_unreadable(&self, known: &Known<'_>, now: Millis) {
         let attempts = self.unreadable.0.lock();
@@ -179,20 +182,21 @@ impl LogManager {
             match known(&partition) {
                 Some(_) if search == Some(Search::InVain) => {}
                 Some((topic_id, _)) if search.is_some() && !self.look_for_deleted(&partition, topic_id) => {}
-                // What comes of it is noted there.
+                // `get_or_create` records the result.
                 Some((topic_id, config)) => drop(self.get_or_create(&partition, topic_id, config, now)),
                 None => drop(self.unreadable.0.lock().remove(&partition)),
             }
         }
         if has_searched {
-            // Also the note of what was never written to, which would be wrong when the topic is deleted again.
+            // This also removes the list of never-written partitions, which would be wrong if the topic were
+            // deleted again.
             self.remove_deleted();
         }
     }
 }
 
-/// Whether the error stays until somebody sees to the files. Disks that fail or are full, and tables of the system that are,
-/// are another matter.
+/// Returns whether the error persists until an operator repairs the files. Failed or full disks and exhausted
+/// system resources are handled elsewhere.
 fn lasts(error: &LogManagerError) -> bool {
     match error {
         LogManagerError::Short { .. }
@@ -207,7 +211,7 @@ fn lasts(error: &LogManagerError) -> bool {
 }
 
 impl LogManagerError {
-    /// Whether the same may work later, with the disk as it is.
+    /// Returns whether the error is transient: a retry may succeed without repairing the disk.
     #[must_use]
     pub fn passes(&self) -> bool {
         io_error(self).is_some_and(|error| Fault::of(error).passes())

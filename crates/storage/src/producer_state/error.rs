@@ -1,8 +1,8 @@
-//! Why a producer's batch or marker is refused.
+//! Errors for a producer's batches and markers.
 
 use model::{ErrorCode, ProducerEpoch, ProducerId};
 
-/// Why a producer's batch is refused.
+/// The reason a producer's batch is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProducerError {
     #[error(

@@ -1,5 +1,5 @@
-//! The state on disk: a snapshot beside each segment (version 1), of which the newest is read at a start and the batches
-//! behind it are replayed. Only the last batch of each producer is kept.
+//! Producer snapshots (version 1), one next to each segment. Startup reads the newest and replays the batches
+//! after it. A snapshot holds only the last batch of each producer.
 //!
 //! ```text
 //! version i16 = 1 · CRC-32C u32 of all that follows · count i32 · count times 46 bytes:
@@ -28,7 +28,7 @@ pub enum SnapshotError {
 }
 
 impl ProducerState {
-    /// The snapshot's bytes.
+    /// Encodes the state as a snapshot.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut entries: Vec<&ProducerEntry> = self.producers.values().collect();
@@ -62,7 +62,7 @@ impl ProducerState {
     /// Reads a snapshot.
     ///
     /// # Errors
-    /// The bytes are not a whole snapshot of a version that is known.
+    /// The bytes are not a complete snapshot of a known version.
     pub fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         let mut input = Input(bytes);
         let version = i16::from_be_bytes(input.take()?);

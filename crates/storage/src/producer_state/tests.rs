@@ -88,7 +88,7 @@ fn a_snapshot_keeps_the_last_batch_of_each_producer() {
     assert_eq!(state.encode(), read.encode());
 }
 
-/// Has a conversation as a log would: appends what passes.
+/// Handles a producer's requests as a log would, appending the batches that pass the checks.
 #[derive(Default)]
 struct Partition {
     state: ProducerState,
@@ -96,7 +96,7 @@ struct Partition {
 }
 
 impl Partition {
-    /// The answer in the words of `producers.txt`.
+    /// Returns the response in the notation of `producers.txt`.
     fn answer(&mut self, question: &str) -> String {
         let (kind, numbers) = question.split_once(' ').unwrap();
         let numbers: Vec<i64> = numbers.split(' ').map(|number| number.parse().unwrap()).collect();

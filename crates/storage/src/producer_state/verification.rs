@@ -1,12 +1,13 @@
-//! Whether a coordinator knows that a partition is part of a transaction (KIP-890). It is asked before the first batch of
-//! a transaction there: a batch that comes late, when the transaction is over, would begin one that nobody ever ends.
+//! Verifies with the coordinator that a partition is part of a transaction (KIP-890), before the
+//! transaction's first batch is appended there. Otherwise a late batch that arrives after its transaction has
+//! ended would open a new one that never ends.
 //!
 //! ```text
-//! none ── begin ──▶ asked ── confirm ──▶ verified ── first batch ──▶ none: the open transaction says it
+//! none ── begin ──▶ asked ── confirm ──▶ verified ── first batch ──▶ none: the transaction is now open
 //!                     │                     │
 //!                     └─ abandon, marker ───┴─ marker ──▶ none
 //! ```
-//! In memory only: after a restart or a truncation the coordinator is asked again.
+//! The state is in memory only: after a restart or a truncation, verification is repeated.
 
 use std::collections::HashMap;
 
@@ -14,7 +15,8 @@ use model::{BatchHeader, Millis, ProducerEpoch, ProducerId};
 
 use super::{NO_SEQUENCE, ProducerError, ProducerState};
 
-/// Stands for one question to the coordinator: its answer counts only if nothing has happened to the producer meanwhile.
+/// Identifies one verification request. Its response counts only if the producer's state has not changed
+/// meanwhile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VerificationGuard(u64);
 
@@ -28,18 +30,19 @@ pub(super) struct Verifications {
 struct Verification {
     guard: VerificationGuard,
     epoch: ProducerEpoch,
-    /// Of the batches that it was asked for: the first of them must not come after a later one.
+    /// Lowest sequence number among the batches that await this verification. The first batch must not be
+    /// overtaken by a later one.
     lowest_sequence: i32,
-    /// From transaction version 2 on each transaction has an epoch of its own.
+    /// Set from transaction version 2 on, where each transaction has its own epoch.
     begins_at_zero: bool,
     is_verified: bool,
     asked_at: Millis,
 }
 
 impl ProducerState {
-    /// To be called before a transactional batch is appended. `None` if its transaction is open already; otherwise the
-    /// coordinator is to be asked, and its answer given to [`Self::end_verification`]. `begins_at_zero`: the producer's
-    /// epoch is of this transaction alone.
+    /// Starts a verification before a transactional batch is appended. Returns `None` if its transaction is
+    /// already open. Otherwise ask the coordinator and pass the response to [`Self::end_verification`].
+    /// `begins_at_zero` means that the producer's epoch is specific to this transaction.
     pub fn begin_verification(
         &mut self,
         batch: &BatchHeader,
@@ -63,14 +66,14 @@ impl ProducerState {
         if known.epoch < new.epoch {
             *known = new;
         } else if known.epoch > new.epoch {
-            // An older incarnation: whatever its answer, it does not count.
+            // A stale epoch gets a guard that matches nothing, so its response is ignored.
             return Some(new.guard);
         }
         known.lowest_sequence = known.lowest_sequence.min(batch.base_sequence);
         Some(known.guard)
     }
 
-    /// What the coordinator answered. `is_known`: the partition is part of the transaction.
+    /// Records the coordinator's response. `is_known` means that the partition is part of the transaction.
     pub fn end_verification(&mut self, producer_id: ProducerId, guard: VerificationGuard, is_known: bool) {
         let verifications = &mut self.verifications.by_producer;
         let Some(asked) = verifications.get_mut(&producer_id).filter(|asked| asked.guard == guard) else {
@@ -83,10 +86,10 @@ impl ProducerState {
         }
     }
 
-    /// Whether a transactional batch may be appended for all that the coordinator knows.
+    /// Checks that a transactional batch has been verified with the coordinator.
     ///
     /// # Errors
-    /// `NotVerified`, or it is not the first one of its transaction.
+    /// `NotVerified`, or `OutOfOrderSequence` if the batch is not the first of its transaction.
     pub fn check_verified(&self, batch: &BatchHeader) -> Result<(), ProducerError> {
         let producer_id = batch.producer_id;
         if self.has_open_transaction(producer_id, batch.producer_epoch) {
@@ -107,13 +110,13 @@ impl ProducerState {
         Ok(())
     }
 
-    /// The first batch of the transaction is in the log.
+    /// Drops the verification once the transaction's first batch is in the log.
     pub(super) fn forget_verification(&mut self, producer_id: ProducerId) {
         self.verifications.by_producer.remove(&producer_id);
     }
 
-    /// A marker is in the log. Where each transaction has an epoch of its own, the marker has that of the next one, which
-    /// may have been asked about already: its answer counts.
+    /// Drops the verification once a marker is in the log. If each transaction has its own epoch, the marker
+    /// carries the next transaction's epoch, so a verification already started for that one is kept.
     pub(super) fn forget_ended_verification(&mut self, producer_id: ProducerId, epoch: ProducerEpoch) {
         let verifications = &mut self.verifications.by_producer;
         let is_of_next = |known: &Verification| known.begins_at_zero && known.epoch >= epoch;
@@ -196,7 +199,7 @@ mod tests {
         state.end_transaction(&next, 1);
         state.end_verification(ProducerId(7), guard, true);
         assert_eq!(state.check_verified(&next), Ok(()));
-        // One of a later epoch fences it.
+        // A marker with a later epoch fences it.
         state.end_transaction(&batch(2, 0), 1);
         assert!(matches!(state.check_verified(&next), Err(ProducerError::NotVerified { .. })));
     }
@@ -218,7 +221,7 @@ mod tests {
     #[test]
     fn kafka_14920_the_second_batch_does_not_overtake_the_first() {
         let mut state = ProducerState::default();
-        // Its answer got lost: nobody has ended this question.
+        // The response to this verification is lost, so it never ends.
         begin(&mut state, &batch(0, 0));
         let guard = begin(&mut state, &batch(0, 5));
         state.end_verification(ProducerId(7), guard, true);
@@ -234,7 +237,7 @@ mod tests {
         let guard = state.begin_verification(&late, true, NOW).unwrap();
         state.end_verification(ProducerId(7), guard, true);
         assert!(matches!(state.check_verified(&late), Err(ProducerError::OutOfOrderSequence { .. })));
-        // What a coordinator writes has no sequence.
+        // Batches written by a coordinator have no sequence number.
         let of_coordinator = batch(0, -1);
         let guard = state.begin_verification(&of_coordinator, true, NOW).unwrap();
         state.end_verification(ProducerId(7), guard, true);

@@ -1,4 +1,5 @@
-//! What is to be done before a log is walked through: its first segments may be deleted ones, or none of its own.
+//! Checks the first segments before a log is scanned: they may be deleted ones, or the log's beginning may be
+//! lost.
 
 use model::Offset;
 
@@ -9,9 +10,9 @@ use crate::log::producers::remove_snapshots;
 use crate::log::{OpenHint, StorageError};
 use crate::segment::Segment;
 
-/// Nothing of the log was flushed, and its first segment is not there, though later ones are: a power cut can take
-/// the names of files away in any order. (Segments of old records are removed only when the checkpoint knows.) It takes
-/// both checkpoints to prove that.
+/// Returns whether nothing of the log was flushed and its first segment is missing although later ones exist.
+/// A power loss can drop directory entries in any order, whereas retention removes segments only after the
+/// checkpoint is updated. Proving this takes both checkpoints.
 pub(super) fn lost_its_beginning(segments: &[Segment], hint: OpenHint) -> bool {
     let (Some(recovery_point), Some(start)) = (hint.recovery_point, hint.log_start_offset) else {
         return false;
@@ -19,8 +20,8 @@ pub(super) fn lost_its_beginning(segments: &[Segment], hint: OpenHint) -> bool {
     recovery_point <= start && segments.first().is_some_and(|first| first.base_offset > start)
 }
 
-/// Segments that lie wholly before the log's start were removed, or were to be. A power cut may bring some of them back,
-/// and between them there may be gaps.
+/// Removes the segments that lie entirely below the log start offset. They were deleted or about to be, but a
+/// power loss may bring some back, with gaps between them.
 pub(super) fn remove_deleted(
     segments: &mut Vec<Segment>,
     log_start_offset: Offset,
@@ -39,16 +40,16 @@ pub(super) fn remove_all(
     files: &Files,
     reason: &str,
 ) -> Result<(), StorageError> {
-    // The last first: a crash in between leaves no gap.
+    // Remove the last segment first, so that a crash midway leaves no gap.
     while let Some(last) = segments.pop() {
         set_aside(place, &last, reason)?;
     }
     let removed = remove_snapshots(place, &files.snapshots);
-    // The log goes on empty, and what was in it must not come again behind a recovery point that is not its own.
+    // The log restarts empty. Sync, so that its old files cannot reappear under the new log's recovery point.
     removed.and_then(|()| place.fs.sync_dir(&place.dir)).map_err(|error| StorageError::io(&place.dir, error))
 }
 
-/// Whether the system still has in mind every file that was not flushed to its end.
+/// Returns whether every segment that was not fully flushed still has its in-memory inode marker.
 pub(super) fn is_in_mind(segments: &[Segment], hint: OpenHint) -> Result<bool, StorageError> {
     let recovery_point = hint.recovery_point.unwrap_or(Offset(0));
     let first = segments.partition_point(|segment| segment.base_offset <= recovery_point).saturating_sub(1);

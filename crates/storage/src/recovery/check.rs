@@ -1,4 +1,4 @@
-//! Decides of each batch of a segment whether it belongs to the log.
+//! Decides whether each batch of a segment belongs to the log.
 
 use std::ops::Not as _;
 use std::path::Path;
@@ -11,52 +11,52 @@ use crate::fs::File;
 use crate::fs::mapped_reads::{try_copy, try_inspect};
 use crate::log::{StorageError, is_padding};
 
-/// Read at once where only headers are looked at.
+/// Size of one read when only headers are needed.
 const HOP_BYTES: usize = 2 << 10;
-/// Read at once where batches are checked and the map cannot serve them.
+/// Size of one read when batches are verified and the map cannot serve them.
 const CHECK_BYTES: usize = 256 << 10;
 
-/// A walk through a segment's file.
+/// A verifying scan of a segment file.
 pub(super) struct Check<'a> {
     pub(super) file: &'a dyn File,
     pub(super) path: &'a Path,
     pub(super) file_len: u64,
     /// Batches that end at or before this offset need not be checked.
     pub(super) trusted_below: Offset,
-    /// And these were durable.
+    /// Batches that end at or before this offset were durable, so they must be present.
     pub(super) flushed_below: Offset,
-    /// Where the next segment begins, if there is one.
+    /// Base offset of the next segment, if there is one.
     pub(super) next_base: Option<Offset>,
     pub(super) trust: Trust,
-    /// The offset that comes next; `None`: whatever comes first.
+    /// The next expected offset. `None` accepts any.
     pub(super) expected: Option<Offset>,
-    /// Offsets may be missing, as compaction leaves it. See `ManagedLog::store_recovery_point`.
+    /// Whether compaction gaps are allowed here. See `ManagedLog::store_recovery_point`.
     pub(super) gaps: bool,
     pub(super) epoch: LeaderEpoch,
     pub(super) window: Window,
-    /// Why what follows the last batch is none; `None`: nothing follows, or zeros.
+    /// The reason the bytes after the last batch are not a batch. `None` if nothing follows, or only zeros.
     pub(super) stopped_at: Option<String>,
 }
 
-/// A part of the file in memory.
+/// A read buffer that holds part of the file.
 #[derive(Default)]
 pub(super) struct Window {
     position: u64,
     bytes: Vec<u8>,
 }
 
-/// Why the bytes at a position are not the next batch.
+/// The reason the bytes at a position are not the next batch.
 enum Mismatch {
-    /// Space that was made ready, or the end of the file.
+    /// Preallocated space, or the end of the file.
     Empty,
     NotABatch(String),
 }
 
 impl Check<'_> {
-    /// The batch at `position`, or `None` if the log ends there.
+    /// Returns the batch at `position`, or `None` if the log ends there.
     ///
     /// # Errors
-    /// `Corrupt` if a batch was there that was durable.
+    /// `Corrupt` if a durable batch should be there.
     pub(super) fn next(&mut self, position: u64) -> Result<Option<BatchHeader>, StorageError> {
         if position == self.file_len && (self.is_behind_flushed() || self.is_followed()) {
             return Ok(None);
@@ -80,23 +80,24 @@ impl Check<'_> {
         Ok(None)
     }
 
-    /// Whether the batch that comes next may be missing.
+    /// Returns whether the next batch is past the flushed part, so that it may be missing.
     fn is_behind_flushed(&self) -> bool {
         self.trust == Trust::Closed || self.expected.is_some_and(|expected| expected >= self.flushed_below)
     }
 
-    /// Whether the next segment has what comes next. Where compaction leaves gaps, it may have taken the last batches.
+    /// Returns whether the next segment continues at the expected offset. Where gaps are allowed, compaction
+    /// may have removed the last batches.
     fn is_followed(&self) -> bool {
         let Some(next_base) = self.next_base else { return false };
         self.expected.is_none_or(|expected| expected == next_base || self.gaps && expected < next_base)
     }
 
-    /// Whether it is the last one of the file that was being written when the process died.
+    /// Returns whether this is the last batch of a file that was being written when the process died.
     fn is_last_written(&mut self, header: &BatchHeader, position: u64) -> Result<bool, StorageError> {
         if self.trust != Trust::Written || header.next_offset() <= self.flushed_below {
             return Ok(false);
         }
-        // Which is what is looked at next.
+        // Peek at the following header, which the scan reads next anyway.
         let position = position + header.size() as u64;
         let next = BatchHeader::parse(self.window.at(
             self.file,
@@ -133,7 +134,8 @@ impl Check<'_> {
         Ok(Ok(header))
     }
 
-    /// The checksum covers neither offset nor leader epoch, so these must make sense by themselves.
+    /// Returns the reason the header is implausible here, if it is. The checksum covers neither the offset
+    /// nor the leader epoch, so they need their own checks.
     fn contradicts(&self, header: &BatchHeader, position: u64) -> Option<String> {
         let next = self.expected.unwrap_or(header.base_offset);
         if position + header.size() as u64 > self.file_len {
@@ -174,7 +176,7 @@ impl Window {
         (start.checked_add(len)? <= self.bytes.len()).then_some(start)
     }
 
-    /// The bytes from `position` on, at least `wanted` of them if the file has as many.
+    /// Returns the bytes from `position` on: at least `wanted`, unless the file ends first.
     fn at(
         &mut self,
         file: &dyn File,

@@ -1,4 +1,5 @@
-//! The files of a partition directory, after what compaction and deletion left unfinished is finished or thrown away.
+//! Lists the files of a partition directory, after completing or discarding interrupted compactions and
+//! deletions.
 //!
 //! ```text
 //! <segment>.cleaned   compaction was writing it        thrown away
@@ -26,12 +27,12 @@ use crate::segment::Segment;
 
 const UNFINISHED: [&str; 3] = [CLEANED_SUFFIX, DELETED_SUFFIX, ".tmp"];
 
-/// What is in a partition directory.
+/// The files in a partition directory.
 pub(super) struct Files {
     logs: BTreeSet<Offset>,
     /// Segments that have both indexes.
     indexed: BTreeSet<Offset>,
-    /// Ascending.
+    /// Offsets of the producer snapshots, in ascending order.
     pub(super) snapshots: Vec<Offset>,
 }
 
@@ -51,7 +52,8 @@ impl Files {
             parsed.filter(|(_, suffix)| *suffix == wanted).map(|(offset, _)| offset).collect()
         };
         let logs = with(LOG_SUFFIX);
-        // A power cut may take the log's name alone. The next log of that name must not find what is said of this one.
+        // A power loss may drop only the `.log` file. A later segment with that name must not inherit its
+        // indexes.
         for (offset, suffix) in found.iter().filter_map(|name| parse_file_name(name)) {
             if SEGMENT_SUFFIXES.contains(&suffix) && !logs.contains(&offset) {
                 let path = place.path(offset, suffix);
@@ -76,7 +78,7 @@ impl Files {
     }
 }
 
-/// Returns whether anything was changed.
+/// Completes or discards interrupted compactions and deletions. Returns whether anything changed.
 fn tidy(place: &Place, names: &[String]) -> Result<bool, StorageError> {
     let mut changed = false;
     let cleaned = names.iter().filter_map(|name| parse_file_name(name));
@@ -87,7 +89,8 @@ fn tidy(place: &Place, names: &[String]) -> Result<bool, StorageError> {
             suffix.ends_with(SWAP_SUFFIX) && unfinished_from.is_some_and(|from| offset >= from)
         })
     };
-    // The swap files first: as long as a `.cleaned` one is there, the next start knows what they are.
+    // Remove the swap files first: as long as a `.cleaned` file exists, the next startup knows that they are
+    // incomplete.
     for name in names.iter().filter(is_unfinished_swap) {
         let path = place.dir.join(name);
         remove_if_exists(&*place.fs, &path).map_err(|error| StorageError::io(&path, error))?;
@@ -111,10 +114,10 @@ fn tidy(place: &Place, names: &[String]) -> Result<bool, StorageError> {
         remove_replaced(place, *offset, &logs)?;
     }
     if !swapped.is_empty() {
-        // Else, if the power fails now, a replaced segment could be there beside the one that replaces it.
+        // Otherwise a power loss now could leave a replaced segment next to its replacement.
         place.fs.sync_dir(&place.dir).map_err(|error| StorageError::io(&place.dir, error))?;
     }
-    // An index may have a log that is in place already.
+    // An index may still be a swap file although its log file has already been renamed.
     for suffix in SEGMENT_SUFFIXES {
         for offset in parsed(names, &format!("{suffix}{SWAP_SUFFIX}")) {
             let (from, to) =
@@ -131,8 +134,8 @@ fn parsed(names: &[String], wanted: &str) -> Vec<Offset> {
     found.filter(|(_, suffix)| *suffix == wanted).map(|(offset, _)| offset).collect()
 }
 
-/// Removes the segments that the compacted one at `offset` replaces: those that begin before it ends. That at the same
-/// offset is replaced by renaming.
+/// Removes the segments that the compacted segment at `offset` replaces, which are those that begin before it
+/// ends. The one at the same offset is replaced by the rename.
 fn remove_replaced(place: &Place, offset: Offset, logs: &[Offset]) -> Result<(), StorageError> {
     let path = place.path(offset, &format!("{LOG_SUFFIX}{SWAP_SUFFIX}"));
     let failed = |error| StorageError::io(&path, error);

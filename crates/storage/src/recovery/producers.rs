@@ -1,4 +1,4 @@
-//! What a log that is opened knows of its producers and their transactions.
+//! Rebuilds the producer and transaction state when a log is opened.
 
 use model::{Millis, Offset};
 
@@ -11,12 +11,13 @@ use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
-/// A producer that wrote nothing for so long does not send again what it wrote.
+/// A producer that has been idle for this long is assumed not to retry its batches.
 const RESENT_WITHIN_MS: i64 = 60 * 60 * 1000;
 
 impl Recovery {
-    /// From the last snapshot that can be trusted and the batches behind it. Fills the transaction indexes too, and gives each segment on
-    /// the way its snapshot again: once compaction has taken markers, a replay from an older one would find their transactions open.
+    /// Loads the last trusted snapshot and replays the batches after it. Also fills the transaction indexes
+    /// and rewrites the snapshot of each segment on the way: once compaction has removed markers, a replay
+    /// from an older snapshot would find their transactions open.
     pub(super) fn load_producers(
         &mut self,
         place: &Place,
@@ -30,7 +31,7 @@ impl Recovery {
             files.snapshots.iter().partition(|offset| **offset <= trusted);
         remove_snapshots(place, &stale).map_err(failed)?;
         let (mut from, mut producers) = load_snapshot(place, &usable).map_err(failed)?;
-        // Those that wrote later live until the next look, as Kafka has it.
+        // As in Kafka, producers found in later batches stay until the next expiration check.
         producers.remove_expired(self.now, self.producer_id_expiration_ms);
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
         remember_batches(segments, from, &mut producers, since)?;
@@ -46,7 +47,7 @@ impl Recovery {
                     snapshot_offset = base_offset;
                     self.scanned.push(file);
                 }
-                // A full disk is no reason not to serve the log.
+                // A full disk must not prevent the log from being served.
                 Err(error) if error.fault().passes() => tracing::warn!(%error, "an older snapshot has to do"),
                 Err(error) => return Err(error),
             }
@@ -55,8 +56,8 @@ impl Recovery {
         Ok((snapshot_offset, producers))
     }
 
-    /// Adds to the transaction indexes what they lack of `aborted`. Before a snapshot behind these is written: recovery looks for
-    /// them behind the snapshot alone.
+    /// Adds the missing entries of `aborted` to the transaction indexes. Call this before writing a later
+    /// snapshot, since recovery scans for aborted transactions only after the snapshot.
     fn index_aborted(
         &mut self,
         place: &Place,
@@ -64,21 +65,22 @@ impl Recovery {
         aborted: &[AbortedTxn],
     ) -> Result<(), StorageError> {
         let failed = |error| StorageError::io(&place.dir, error);
-        // A process can die between a marker and its entry.
+        // The process may have died between writing a marker and its index entry.
         let from_here = if self.trust == Trust::Written { Offset(0) } else { self.rewritten_from };
         let mut pushed = Vec::new();
         for entry in aborted.iter().filter(|entry| entry.last_offset >= from_here) {
             let holder = segments.iter().rev().find(|segment| segment.base_offset <= entry.last_offset);
             let Some(segment) = holder else { continue };
-            // By its marker: where its records begin a replay may know less exactly than the entry.
+            // Compare by marker offset: a replay may know the first offset less exactly than the existing
+            // entry.
             let known = segment.txn_index.load().map_err(failed)?.last().map(|last| last.last_offset);
             if known < Some(entry.last_offset) {
                 pushed.push(segment.txn_index.push(*entry).map_err(failed)?);
             }
         }
         if self.rewritten_from < self.recovery_point && !pushed.is_empty() {
-            // The next recovery believes what it says of transactions below the recovery point, if there are offset and
-            // time index: these are written later.
+            // Sync now, before the offset and time indexes are written. Once those exist, the next recovery
+            // trusts the transaction index below the recovery point.
             pushed.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;
             place.fs.sync_dir(&place.dir).map_err(failed)?;
         }

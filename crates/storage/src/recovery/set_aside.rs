@@ -1,12 +1,12 @@
-//! What recovery takes out of a log, kept beside it for the operator to decide.
+//! Quarantines data that recovery removes from a log, in files next to it, for the operator to inspect.
 //!
 //! ```text
-//! <base offset>.log.stray      a segment that the log has no place for
-//! <offset>.log.stray           batches behind a damaged one, where the log ended at that offset
+//! <base offset>.log.stray      a segment that does not fit into the log
+//! <offset>.log.stray           batches after a corrupt one, where the log ended at that offset
 //! <offset>.log.stray.1 …       when there is one of that name already
 //! ```
 //!
-//! No start takes such a file for a segment. It goes with the partition's directory.
+//! Startup never treats such a file as a segment. It is deleted with the partition's directory.
 
 use std::path::{Path, PathBuf};
 
@@ -20,13 +20,13 @@ use crate::log::place::{LOG_SUFFIX, Place};
 use crate::segment::Segment;
 
 const STRAY_SUFFIX: &str = ".stray";
-/// Read at a time.
+/// Size of one read.
 const CHUNK_BYTES: usize = 1 << 20;
-/// Where the version of the format stands in a batch, and which one it is.
+/// Position and value of the magic byte in a batch.
 const MAGIC: (usize, u8) = (16, 2);
 
-/// Takes a segment out of the log; its records are kept under another name. Indexes are not, nor is a file without a whole batch,
-/// nor anything of a copy.
+/// Removes a segment from the log and keeps its records under another name. Indexes, files without an intact
+/// batch, and segments of a future log are not kept.
 pub(super) fn set_aside(place: &Place, segment: &Segment, reason: &str) -> Result<(), StorageError> {
     let path = segment.path();
     let file = segment.file()?;
@@ -43,7 +43,7 @@ pub(super) fn set_aside(place: &Place, segment: &Segment, reason: &str) -> Resul
     segment.remove()
 }
 
-/// Copies a part of a file, which is then to be cut off. Durable when it returns.
+/// Durably copies the part of a file that is about to be truncated.
 pub(super) fn set_tail_aside(
     place: &Place,
     (file, path): (&dyn File, &Path),
@@ -59,7 +59,7 @@ pub(super) fn set_tail_aside(
         place.fs.sync_dir(&place.dir)
     })();
     if let Err(error) = copied {
-        // Each attempt would leave another one, and the disk may be full.
+        // Otherwise each attempt would leave another file, and the disk may be full.
         drop(place.fs.remove_file(&kept_as));
         return Err(StorageError::io(&kept_as, error));
     }
@@ -78,7 +78,8 @@ fn free_name(place: &Place, offset: Offset) -> PathBuf {
     name
 }
 
-/// Whether there is a whole batch of offsets from `from_offset` on in a part of a file, wherever it begins.
+/// Returns whether a range of a file holds an intact batch at or after `from_offset`, starting at any byte
+/// position.
 pub(super) fn has_batch(
     file: &dyn File,
     path: &Path,
@@ -96,7 +97,7 @@ pub(super) fn has_batch(
                 continue;
             }
             let Ok(header) = BatchHeader::parse(bytes) else { continue };
-            // Of one segment: everything else is chance.
+            // Only offsets within one segment's range are plausible; any other match is a coincidence.
             let distance = header.base_offset.0.checked_sub(from_offset.0).unwrap_or(-1);
             let fits = position + header.size() as u64 <= to && header.last_offset_delta >= 0;
             if !fits || !(0..=i64::from(i32::MAX)).contains(&distance) {

@@ -1,4 +1,4 @@
-//! A file system whose writes get room from the reserve when there is none.
+//! A file system whose writes draw on the reserve when the disk is full.
 
 use std::io::{self, IoSlice};
 use std::os::fd::BorrowedFd;
@@ -11,7 +11,7 @@ use super::{Reserve, SHARE, User};
 use crate::fault::Fault;
 use crate::fs::{File, FileCache, Fs, Open, Viewed};
 
-/// The log directories of a broker, or one of them, as one user sees them.
+/// One or all of a broker's log directories, as seen by one class of writer.
 #[derive(Clone, Debug)]
 pub(crate) struct ReservedFs {
     inner: Arc<dyn Fs>,
@@ -20,7 +20,7 @@ pub(crate) struct ReservedFs {
 }
 
 impl ReservedFs {
-    /// `inner` itself if there are no reserves.
+    /// Wraps `inner`, or returns it unchanged if there are no reserves.
     pub(crate) fn over(inner: &Arc<dyn Fs>, reserves: Vec<Arc<Reserve>>, user: User) -> Arc<dyn Fs> {
         if reserves.is_empty() {
             return Arc::clone(inner);
@@ -29,7 +29,7 @@ impl ReservedFs {
     }
 
     fn reserve_of(&self, path: &Path) -> Option<&Arc<Reserve>> {
-        // The metadata log may have a directory within another one.
+        // The metadata log's directory may be nested in another one.
         let of_path = self.reserves.iter().filter(|reserve| path.starts_with(&reserve.dir));
         of_path.max_by_key(|reserve| reserve.dir.as_os_str().len())
     }
@@ -39,7 +39,7 @@ impl ReservedFs {
     }
 }
 
-/// Calls `act` again for as long as it finds no room and is given some.
+/// Retries `act` as long as it fails for lack of space and the reserve releases some.
 fn with_room<T>(reserve: Option<&Reserve>, user: User, act: impl Fn() -> io::Result<T>) -> io::Result<T> {
     loop {
         match act() {
@@ -147,7 +147,7 @@ impl File for ReservedFile {
         self.with_room(|| self.file.set_len(len))
     }
 
-    /// Space that is made ready ahead is not worth the reserve.
+    /// Preallocation does not draw on the reserve.
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {
         self.file.allocate_zeroed(from, to)
     }
@@ -156,7 +156,7 @@ impl File for ReservedFile {
         self.file.allocate(from, to)
     }
 
-    /// What a failed sync should have written is lost, whatever the reason: it is not called again.
+    /// Never retried: whatever the cause, the data of a failed sync is lost.
     fn sync_data(&self) -> io::Result<()> {
         self.file.sync_data()
     }

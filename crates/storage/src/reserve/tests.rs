@@ -20,7 +20,7 @@ fn view(fs: &SimFs, reserve: &Arc<Reserve>, user: User) -> Arc<dyn Fs> {
     ReservedFs::over(&plain, vec![Arc::clone(reserve)], user)
 }
 
-/// How many bytes are written to a new file until there is no room.
+/// Writes to a new file until the disk is full, and returns the number of bytes written.
 fn fill(fs: &dyn Fs, name: &str) -> u64 {
     let file = fs.open(Path::new(name), Open::CreateNew).unwrap();
     (0..).find(|at| file.write_at(&[IoSlice::new(&[7])], *at).is_err()).unwrap()
@@ -42,7 +42,7 @@ fn each_user_gets_its_share_of_a_full_disk_and_records_are_taken_again_when_ther
     assert_eq!(fill(&*records, "/a/none"), 0);
     assert_eq!(fill(&*metadata, "/a/metadata"), BYTES / 4);
 
-    // Room for a part of it is kept, and is no reason to take records.
+    // Space for part of the reserve is claimed, but is not enough to accept records.
     fs.set_capacity(Some(fs.used_bytes() + BYTES / 2));
     reserve.restore().unwrap();
     assert!(records.check_takes_records().is_err());

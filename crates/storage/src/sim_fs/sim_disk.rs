@@ -17,20 +17,20 @@ const ROOT: NodeId = 0;
 #[derive(Clone, Debug)]
 pub(super) struct SimDisk {
     nodes: Vec<Node>,
-    /// Oldest first, over all directories.
+    /// Unsynced changes to all directories, oldest first.
     unsynced: Vec<EntryChange>,
     pub(super) faults: Vec<Fault>,
     pub(super) capacity_bytes: Option<u64>,
     pub(super) reserve_bytes: u64,
     pub(super) counts: Counts,
-    /// What files say of when they were written.
+    /// The modification time given to written files.
     pub(super) time: Millis,
     pub(super) flushes_by_hand: bool,
     pub(super) is_cold: bool,
     /// Number of calls to `File::view`.
     pub(super) views: u64,
     pub(super) has_large_pages: bool,
-    /// Directories with a smaller number cannot be renamed.
+    /// Directories with a smaller node ID cannot be renamed.
     fixed_below: NodeId,
 }
 
@@ -46,11 +46,11 @@ struct EntryChange {
     removed: Option<(NodeId, String)>,
     added: Option<(NodeId, String)>,
     node: NodeId,
-    /// The node that takes the place that this one leaves.
+    /// In an exchange, the node that takes this one's old name.
     exchanged: Option<NodeId>,
 }
 
-/// The operation, counted from now, that fails.
+/// An injected failure of the `after`th matching operation from now.
 #[derive(Clone, Debug)]
 pub(super) struct Fault {
     pub(super) on: Operation,
@@ -60,18 +60,18 @@ pub(super) struct Fault {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Operation {
-    /// In a fault: any of the others.
+    /// In a fault, matches every operation.
     Any,
     Write,
     Sync,
     Entry,
 }
 
-/// How often the disk was asked for what.
+/// Counts of disk operations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
     pub writes: u64,
-    /// Of files and of directories.
+    /// File and directory syncs.
     pub syncs: u64,
     pub opens: u64,
     /// Positioned reads and valid views.
@@ -136,7 +136,7 @@ impl SimDisk {
         self.files_len(None)
     }
 
-    /// Of all files but one.
+    /// Returns the total size of all files except `but`.
     fn files_len(&self, but: Option<NodeId>) -> u64 {
         let counted = self.nodes.iter().enumerate().filter(|(id, _)| Some(*id) != but);
         let len = |(_, node): (_, &Node)| match node {
@@ -146,7 +146,7 @@ impl SimDisk {
         counted.map(len).sum()
     }
 
-    /// Refuses to make file `id` `len` bytes long if the disk is too small for it.
+    /// Fails if the disk has no space to grow file `id` to `len` bytes.
     pub(super) fn reserve(&self, id: NodeId, len: u64) -> io::Result<()> {
         let Some(capacity) = self.capacity_bytes else { return Ok(()) };
         let used = self.files_len(Some(id));
@@ -264,7 +264,7 @@ impl SimDisk {
         self.unsynced.push(change);
     }
 
-    /// Makes the entries of `dir` durable, not the files behind them.
+    /// Makes the entries of `dir` durable, but not the contents of its files.
     pub(super) fn sync_dir(&mut self, dir: &Path) -> io::Result<()> {
         let dir = self.lookup(dir)?;
         self.entries(dir)?;
@@ -291,7 +291,8 @@ impl SimDisk {
         }
     }
 
-    /// The disk as a power cut could leave it: directory changes survive up to some point, or any of them do.
+    /// Returns the disk as a power loss could leave it. Either a prefix or an arbitrary subset of the
+    /// directory changes survives.
     pub(super) fn crash(&self, dice: Dice) -> Self {
         let changes = self.unsynced.len() as u64;
         let kind = dice.roll(10, 0) % 4;
@@ -302,7 +303,7 @@ impl SimDisk {
             2 => index < common,
             _ => dice.roll(12, index).is_multiple_of(2),
         };
-        // Names first, so that the bytes of files that no longer have one need not be copied.
+        // Resolve the names first, so that the contents of unlinked files need not be copied.
         let mut nodes: Vec<Node> = self.nodes.iter().map(Node::names_only).collect();
         for (index, change) in (0..).zip(&self.unsynced) {
             if survives(index) {
@@ -341,7 +342,8 @@ fn durable_entries(node: &mut Node) -> Option<&mut Entries> {
     }
 }
 
-/// A change whose node is not where the change takes it from does nothing: what it builds on was lost.
+/// Applies a directory change. It has no effect if its source entry is missing, because the change that it
+/// depends on was lost.
 fn apply(nodes: &mut [Node], change: &EntryChange, entries: fn(&mut Node) -> Option<&mut Entries>) {
     let mut of = |dir: NodeId, then: &mut dyn FnMut(&mut Entries)| {
         if let Some(entries) = nodes.get_mut(dir).and_then(entries) {

@@ -1,19 +1,19 @@
-//! One simulated file: what is durable, what a reader sees now, and the changes between the two.
+//! One simulated file: its durable contents, its visible contents, and the changes between the two.
 
 use model::Millis;
 
-/// The unit that a disk writes whole; anything longer can tear.
+/// The unit that a disk writes atomically. Longer writes can tear.
 const SECTOR_BYTES: u64 = 512;
 const PAGE_BYTES: u64 = 4096;
 
-/// The contents of a file now, and of its durable part.
+/// The visible and the durable contents of a file.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SimInode {
     durable: Vec<u8>,
     now: Vec<u8>,
     unsynced: Vec<Change>,
-    /// A sync has failed: as with Linux, what it should have written can be read and is not written later, unless its page
-    /// changes again.
+    /// A sync has failed. As on Linux, its data stays readable but is not written later, unless its page is
+    /// modified again.
     has_lost: bool,
     pub(super) modified: Millis,
     /// See `File::keep_in_mind`.
@@ -49,7 +49,7 @@ impl SimInode {
         self.unsynced.push(if self.has_lost { self.whole_pages(change) } else { change });
     }
 
-    /// The change, with what is in its first and last page beside it.
+    /// Extends a write to whole pages, using their current contents.
     fn whole_pages(&self, change: Change) -> Change {
         let Change::Write { at, .. } = change else { return change };
         let from = at / PAGE_BYTES * PAGE_BYTES;
@@ -81,7 +81,7 @@ impl SimInode {
         let survivors = |sector: u64| match kind {
             0 => 0,
             1 => changes,
-            // In order, up to a torn one.
+            // Changes survive in order, and the last one is torn.
             2 => common + dice.roll(2, sector) % 2,
             3 => dice.roll(2, sector) % (changes + 1),
             4 => dice.roll(2, sector / (PAGE_BYTES / SECTOR_BYTES)) % (changes + 1),
@@ -135,7 +135,7 @@ impl Change {
         }
     }
 
-    /// Carries out the change in the sectors that are `kept`.
+    /// Applies the change to the sectors that are `kept`.
     fn apply(&self, file: &mut Vec<u8>, kept: impl Fn(u64) -> bool) {
         let (start, bytes) = match self {
             Self::Write { at, bytes } => (*at, Some(bytes)),
@@ -167,7 +167,7 @@ impl Change {
     }
 }
 
-/// Chance as a function of a seed, so that an image can be made again.
+/// Randomness derived from a seed, so that a crash image is reproducible.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Dice(pub(super) u64);
 
@@ -176,7 +176,7 @@ impl Dice {
         mix(mix(mix(self.0) ^ purpose) ^ item)
     }
 
-    /// Other dice for a part of the whole.
+    /// Derives an independent generator for one part.
     pub(super) fn of(self, part: u64) -> Self {
         Self(self.roll(u64::MAX, part))
     }

@@ -1,8 +1,8 @@
-//! Why a batch is refused.
+//! Batch validation errors.
 
 use model::{BatchError, ErrorCode};
 
-/// Why a batch is refused. The texts are what the client shows.
+/// The reason a batch is rejected. Clients display these messages.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidBatch {
     #[error("Produce requests must have exactly one record batch per partition, this one has {0}")]
@@ -27,7 +27,8 @@ pub enum InvalidBatch {
     LargerThanSegment { size: usize, limit: i32 },
     #[error("{0}")]
     InvalidRecord(String),
-    /// Single records are wrong: a few of them, by their place in the batch, each with its reason.
+    /// Individual records are invalid. Lists the first of them, each with its index in the batch and its
+    /// reason.
     #[error("{reason}")]
     Records { reason: String, is_timestamp: bool, record_errors: Vec<(i32, String)> },
 }
@@ -48,7 +49,7 @@ impl InvalidBatch {
         }
     }
 
-    /// Which records are wrong, by their place in the batch, and why.
+    /// Returns the index in the batch and the reason for each invalid record.
     #[must_use]
     pub fn record_errors(&self) -> &[(i32, String)] {
         match self {

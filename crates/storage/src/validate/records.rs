@@ -1,5 +1,5 @@
-//! The walk over the records of a batch. Every batch is walked, as in Kafka, so a record that is in order costs a few
-//! nanoseconds; what is said of a wrong one is put together elsewhere.
+//! Validates the records of a batch. As in Kafka, every record is checked, so the path for a valid one takes
+//! only a few nanoseconds and error messages are built outside it.
 
 use model::record::{Record, Records};
 use model::{BatchHeader, Millis, TimestampType};
@@ -8,11 +8,12 @@ use super::{InvalidBatch, ValidationRules};
 
 /// The timestamp of a record that has none.
 const NO_TIMESTAMP: i64 = -1;
-/// So many wrong records are named in the answer, which a client could otherwise blow up a thousandfold.
+/// Maximum number of invalid records listed in the response, which a client could otherwise inflate a
+/// thousandfold.
 const RECORD_ERRORS_MAX: usize = 1000;
-/// So many are named in the message, as in Kafka.
+/// Number of invalid records listed in the error message, as in Kafka.
 const RECORD_ERRORS_SHOWN: usize = 3;
-/// What is said of a record without a key in a compacted topic; whoever knows the partition adds its name.
+/// The error for a record without a key in a compacted topic. The caller appends the partition's name.
 pub const NO_KEY: &str = "Compacted topic cannot accept message without key";
 
 /// Walks the records of the uncompressed `block`. Returns the maximum of their timestamps.
@@ -36,7 +37,7 @@ pub(super) fn check_records(
     wrong.into_result().map(|()| max_timestamp)
 }
 
-/// Whether the records of a block that was compressed are as small as the topic wants them.
+/// Checks that no record of a decompressed block exceeds the topic's size limit.
 pub(super) fn check_sizes(block: &[u8], count: i32, bytes_max: i32) -> Result<(), InvalidBatch> {
     // No record is larger than the block.
     let bytes_max_len = usize::try_from(bytes_max).unwrap_or(0);
@@ -57,9 +58,9 @@ pub(super) fn check_sizes(block: &[u8], count: i32, bytes_max: i32) -> Result<()
 
 struct Checks {
     needs_key: bool,
-    /// The producer claims to set the time of the append.
+    /// The producer marked the batch as LogAppendTime.
     claims_append_time: bool,
-    /// Of every record, where the producer claims so.
+    /// The timestamp of every record, if the batch is marked as LogAppendTime.
     append_time: i64,
     checks_time: bool,
     earliest: i64,
@@ -88,7 +89,7 @@ impl Checks {
             }
     }
 
-    /// What is wrong with a record that did not pass; one thing, even if there are several.
+    /// Returns the first defect of a record that failed `pass`.
     #[cold]
     fn fault(&self, index: i32, record: &Record<'_>, timestamp: i64) -> Fault {
         if record.offset_delta != index {
@@ -111,7 +112,7 @@ impl Checks {
     }
 }
 
-/// What a client is told of one record.
+/// The error reported to the client for one record.
 #[derive(Debug, thiserror::Error)]
 enum Fault {
     #[error("Record does not have incremental offsets: expected {expected}, found {found}")]
@@ -133,7 +134,7 @@ enum Fault {
 #[derive(Default)]
 struct WrongRecords {
     count: usize,
-    /// The first ones.
+    /// The first `RECORD_ERRORS_MAX` errors.
     errors: Vec<(i32, String)>,
     is_timestamp: bool,
 }

@@ -1,4 +1,4 @@
-//! What of a batch is changed before it is stored: as little as can be.
+//! Makes the minimal changes that a batch needs before it is stored.
 
 use bytes::{Bytes, BytesMut};
 use model::batch::{CRC_FROM, crc};
@@ -9,7 +9,7 @@ use model::{
 
 use super::{InvalidBatch, TopicCompression, ValidBatch, ValidationRules, over};
 
-/// How a batch is stored.
+/// The changes to apply to a batch when it is stored.
 pub(super) struct Stored {
     max_message_bytes: i32,
     timestamp_type: TimestampType,
@@ -20,7 +20,7 @@ pub(super) struct Stored {
 }
 
 impl Stored {
-    /// `sent` is the codec and `max_timestamp` that of the records, as the producer sent them.
+    /// `sent` and `max_timestamp` are the codec and the largest record timestamp as the producer sent them.
     pub(super) fn new(rules: &ValidationRules, now: Millis, sent: Compression, max_timestamp: i64) -> Self {
         let timestamp_type = rules.timestamp_type;
         let log_append_time = (timestamp_type == TimestampType::LogAppendTime).then_some(now);
@@ -69,12 +69,12 @@ impl Stored {
         Ok(ValidBatch { log_append_time: self.log_append_time, ..batch })
     }
 
-    /// The batch with other attributes, maximum timestamp and records, and so with another length and CRC.
+    /// Returns the batch with new attributes, maximum timestamp and records, and an updated length and CRC.
     fn rewritten(&self, batch: &Bytes, attributes: Attributes, block: &[u8]) -> Bytes {
         let mut out = BytesMut::with_capacity(BATCH_HEADER_LEN + block.len());
         out.extend_from_slice(batch.get(..BATCH_HEADER_LEN).unwrap_or_default());
         out.extend_from_slice(block);
-        // A length that does not fit is over every limit.
+        // A length that overflows exceeds every limit anyway.
         let length = i32::try_from(out.len() - LOG_OVERHEAD).unwrap_or(i32::MAX);
         out[8..12].copy_from_slice(&length.to_be_bytes());
         out[21..23].copy_from_slice(&attributes.0.to_be_bytes());
@@ -86,10 +86,11 @@ impl Stored {
 }
 
 impl ValidBatch {
-    /// A batch that this broker has built and nobody else has touched: offset commits, transaction markers.
+    /// Wraps a batch that this broker built itself, such as an offset commit or a transaction marker, without
+    /// validating it.
     ///
     /// # Errors
-    /// It is not one whole batch.
+    /// The bytes are not exactly one complete batch.
     pub fn built_here(bytes: Bytes) -> Result<Self, BatchError> {
         let header = BatchHeader::parse(&bytes)?;
         if header.size() != bytes.len() {

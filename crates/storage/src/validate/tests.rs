@@ -1,4 +1,4 @@
-//! What is refused, compared with what Apache Kafka refuses.
+//! Compares the batches that are rejected here with those that Apache Kafka rejects.
 
 mod cases;
 mod speed;
@@ -14,11 +14,11 @@ use proptest::prelude::{Strategy, any, prop, proptest};
 
 use super::*;
 
-/// When the corpus was sent to Kafka.
+/// The time at which the corpus was sent to Kafka.
 const NOW: Millis = Millis(1_795_561_000_000);
 const HOUR_MS: i64 = 3_600_000;
 
-/// The rules by the name of their directory; `tests/kafka/produce.py` has the topics.
+/// Returns the rules for a corpus directory. `tests/kafka/produce.py` defines the matching topics.
 fn rules(name: &str) -> ValidationRules {
     let plain = ValidationRules {
         max_message_bytes: 1_048_588,
@@ -44,7 +44,7 @@ fn rules(name: &str) -> ValidationRules {
     }
 }
 
-/// Where the answer differs from Kafka's, and why. A `*` stands for anything.
+/// Cases in which our response differs from Kafka's, with the reason. `*` is a wildcard.
 const DIFFERENCES: &[(&str, i16, ErrorCode, &str)] = &[
     ("plain/codec-*", -1, ErrorCode::InvalidRecord, "Kafka has no error for it"),
     ("plain/length-2147483647", -1, ErrorCode::InvalidRecord, "Kafka overflows"),
@@ -107,7 +107,7 @@ fn testdata() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/produced")
 }
 
-/// `<rules>/<case>`, the error code, the indexes of the wrong records.
+/// Maps `<rules>/<case>` to Kafka's error code and the indexes of the invalid records.
 fn kafkas_answers() -> BTreeMap<String, (i16, Vec<i32>)> {
     let text = std::fs::read_to_string(testdata().join("kafka-4.3.1.tsv")).unwrap();
     let answer = |line: &str| {
@@ -155,7 +155,7 @@ fn what_kafka_refuses_is_refused_with_its_error() {
     assert!(wrong.is_empty(), "\n{wrong}");
 }
 
-/// Whatever passed is one whole batch that agrees with its header.
+/// Checks that an accepted batch is one complete batch that agrees with its header.
 fn check_stored(valid: &ValidBatch) {
     let batches: Vec<_> = Batches::new(&valid.bytes).collect::<Result<_, _>>().unwrap();
     assert_eq!(batches, [(valid.header, &valid.bytes[..])]);

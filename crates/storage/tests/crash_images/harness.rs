@@ -1,5 +1,5 @@
-//! Drives a log through random appends, flushes and truncations, cuts the power at every change of the disk, and
-//! compares what recovery finds with what was promised.
+//! Drives a log through random appends, flushes and truncations, cuts the power at every change to the disk,
+//! and compares the recovered log with the durability guarantees given.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,25 +10,25 @@ use storage::sim_fs::SimFs;
 
 /// A log under test.
 pub(crate) trait Subject: Sized {
-    /// Opens what is on the disk, recovering it after an unclean stop.
+    /// Opens the log on the disk, recovering it after an unclean shutdown.
     fn open(fs: &SimFs) -> Result<Self, String>;
     /// Appends a batch whose base offset is the log's end.
     fn append(&mut self, batch: &[u8]) -> Result<(), String>;
-    /// Makes everything durable; returns up to which offset.
+    /// Makes everything durable and returns the durable end offset.
     fn flush(&mut self) -> Result<i64, String>;
     fn truncate_to(&mut self, offset: i64) -> Result<(), String>;
     fn end(&self) -> i64;
-    /// All batches.
+    /// Returns all batches.
     fn contents(&self) -> Result<Vec<u8>, String>;
 }
 
-/// What one run does.
+/// The parameters of one run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Plan {
     pub(crate) seed: u64,
     pub(crate) operations: u64,
     pub(crate) images_per_point: u64,
-    /// Some write, sync or rename fails, and the run ends there.
+    /// Whether a write, sync or rename fails, which ends the run.
     pub(crate) with_fault: bool,
 }
 
@@ -36,12 +36,12 @@ pub(crate) struct Plan {
 struct Oracle {
     /// Every batch that was ever handed to the log.
     attempted: BTreeSet<Vec<u8>>,
-    /// What the log holds, by base offset.
+    /// The log's current batches, by base offset.
     current: BTreeMap<i64, Vec<u8>>,
     flushed: i64,
 }
 
-/// Runs `plan` and returns how many images were judged, or the first one that was wrong.
+/// Runs `plan` and returns the number of images checked, or the first failure.
 pub(crate) fn run<S: Subject>(plan: Plan) -> Result<u64, String> {
     let fs = SimFs::new();
     let oracle = Arc::new(Mutex::new(Oracle::default()));
@@ -113,7 +113,7 @@ fn operate<S: Subject>(log: &mut S, oracle: &Mutex<Oracle>, dice: &mut Dice) -> 
     }
 }
 
-/// Opens an image and compares it with what is allowed.
+/// Opens an image and checks it against the oracle.
 fn judge<S: Subject>(image: &SimFs, oracle: &Oracle, seed: u64) -> Result<(), String> {
     let mut log = S::open(image).map_err(|error| format!("recovery fails: {error}"))?;
     let found = compare(&log, oracle)?;
@@ -203,13 +203,13 @@ pub(crate) fn next_offset(batch: &[u8]) -> i64 {
     base_offset(batch) + i64::from(delta) + 1
 }
 
-/// The size that the header of the first batch of `bytes` claims.
+/// Returns the size declared in the header of the first batch in `bytes`.
 pub(crate) fn batch_size(bytes: &[u8]) -> Option<usize> {
     let length = i32::from_be_bytes(bytes.get(8..12)?.try_into().unwrap());
     usize::try_from(length).ok().filter(|length| *length >= 49).map(|length| length + 12)
 }
 
-/// Chance from a seed.
+/// A seeded random number generator.
 #[derive(Debug)]
 pub(crate) struct Dice(pub(crate) u64);
 

@@ -91,7 +91,7 @@ fn batches_of_16_kib_take_one_sync_per_round_and_survive_power_cuts() {
         if let Some(image) = unsynced.filter(|_| rounds > 1) {
             assert_recovers(&image, &written, &durable);
         }
-        // Most depends on the journal right after its files were switched.
+        // Durability depends most on the journal right after it has switched files.
         if generations(&fs) != generations_before {
             let all: Vec<usize> = written.iter().map(Vec::len).collect();
             (0..3).for_each(|seed| assert_recovers(&fs.crash(3 * rounds + seed), &written, &all));

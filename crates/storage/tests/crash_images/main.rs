@@ -1,4 +1,5 @@
-//! Power cuts at every change of the disk: what was flushed is there, what was never written is not.
+//! Power losses at every change to the disk: flushed data survives, and nothing appears that was never
+//! written.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "all of this is a test")]
 
 mod harness;

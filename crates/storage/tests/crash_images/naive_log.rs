@@ -1,4 +1,4 @@
-//! The simplest log that keeps its promises, and ways to break them: the harness must find each.
+//! The simplest correct log, with optional planted bugs that the harness must each detect.
 
 use std::io::IoSlice;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The crash harness is worth something only if it finds a log that breaks its promises.
+//! Checks that the crash harness detects a log that violates its durability guarantees.
 
 use crate::harness::{Plan, Subject, run};
 use crate::naive_log::{CORRECT, NO_CHECKSUM, NO_DIRECTORY_SYNC, NO_FILE_SYNC, NO_OFFSET_CHECK, NaiveLog};

@@ -1,6 +1,6 @@
 //! The storage crate's own log under the harness.
 //!
-//! `CRASH_IMAGES` sets how many images are judged at least; the default is what fits into an ordinary test run.
+//! `CRASH_IMAGES` sets the minimum number of images to check. The default suits an ordinary test run.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Random lives of a log, each read by readers of both isolations: short ones, and a day.
+//! Runs random operation sequences on a log, both short and a simulated day long, and reads it at both
+//! isolation levels.
 
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -7,7 +8,7 @@ use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
 use super::life::{Life, Operation, operation};
 use super::world::PRODUCERS;
 
-/// Ends what is open, and compacts until nothing is left to do.
+/// Ends the open transactions and compacts until nothing is left to do.
 fn finish(mut life: Life) {
     for producer in 0..PRODUCERS {
         life.end(producer, producer % 2 == 0);
@@ -43,7 +44,7 @@ proptest! {
 const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 const RETENTION_INTERVAL_MS: i64 = 5 * 60 * 1_000;
 
-/// A day by the log's clock. Retention looks every five minutes, and every hour a reader.
+/// Simulates one day. Retention runs every five minutes, and a reader checks the log every hour.
 fn live_for_a_day(seed: u8) {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[seed; 32]);
     let mut runner = TestRunner::new_with_rng(ProptestConfig::default(), rng);
@@ -85,7 +86,7 @@ fn months_of_random_life() {
     }
 }
 
-/// `SEED=17` begins with that one.
+/// Returns the first seed to run. Set it with, for example, `SEED=17`.
 fn first_seed() -> u8 {
     std::env::var("SEED").map_or(4, |seed| seed.parse().expect("a number up to 255"))
 }

@@ -1,4 +1,4 @@
-//! Power may fail, or the process die, after any change of the disk.
+//! Simulates a power loss or a process crash after every change to the disk.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::cleaner::CleanerOptions;
 use crate::log::LogConfig;
 use crate::sim_fs::SimFs;
 
-/// Keys that are written again and again, tombstones, transactions of both kinds.
+/// Writes repeated keys, tombstones, and both committed and aborted transactions.
 fn write_some(world: &mut World, rounds: u32, salt: u32) {
     for round in 0..rounds {
         let key = |i: u32| ((round * 7 + i * 3 + salt) % 11) as u8;
@@ -30,7 +30,7 @@ fn write_some(world: &mut World, rounds: u32, salt: u32) {
     }
 }
 
-/// The state of the disk after every change that `work` makes.
+/// Returns the crash images of the disk after every change that `work` makes.
 fn images(fs: &SimFs, work: impl FnOnce()) -> Vec<SimFs> {
     let images = Arc::new(Mutex::new(Vec::new()));
     let seen = Arc::clone(&images);
@@ -49,7 +49,7 @@ fn images(fs: &SimFs, work: impl FnOnce()) -> Vec<SimFs> {
 
 #[test]
 fn a_crash_at_any_point_leaves_what_a_reader_may_find() {
-    // With room for all keys, and for few.
+    // Once with a map that holds all keys, and once with a tiny one.
     for (salt, dedupe_buffer_bytes) in [(0, 1 << 20), (1, 0)] {
         let options = CleanerOptions { dedupe_buffer_bytes, ..CleanerOptions::default() };
         let mut world = World::on(SimFs::new(), compacted(), options);
@@ -74,7 +74,7 @@ fn a_crash_at_any_point_leaves_what_a_reader_may_find() {
         };
         let known = producers(&world);
         for (index, image) in images.into_iter().enumerate() {
-            // The history of before says less: that more may be there.
+            // The history from before the run is the weaker check: it allows more records to remain.
             world.history = before.clone();
             world.restart_from(image);
             world.check();
@@ -82,7 +82,7 @@ fn a_crash_at_any_point_leaves_what_a_reader_may_find() {
             let names = world.names();
             let is_left = |name: &&String| name.ends_with(".cleaned") || name.ends_with(".swap");
             assert!(!names.iter().any(|name| is_left(&name)), "image {index}: {names:?}");
-            // And once more, to the end.
+            // Compact again, to completion.
             world.history = after.clone().unwrap();
             while world.clean().is_some() {}
             world.check();
@@ -90,7 +90,7 @@ fn a_crash_at_any_point_leaves_what_a_reader_may_find() {
     }
 }
 
-/// What compaction leaves out is no damage, also where the topic is not compacted any more.
+/// Compaction gaps do not count as corruption, even if the topic is no longer compacted.
 #[test]
 fn a_log_that_was_compacted_outlives_a_power_cut_under_another_policy() {
     for seed in 0..20 {
@@ -105,7 +105,8 @@ fn a_log_that_was_compacted_outlives_a_power_cut_under_another_policy() {
     }
 }
 
-/// And what a power cut takes is not mistaken for compacted: a replica would never ask for it again.
+/// Records lost in a power failure must not look like a compaction gap: a replica would never fetch them
+/// again.
 #[test]
 fn a_power_cut_leaves_no_hole_in_a_compacted_log() {
     let mut cut_short = 0;

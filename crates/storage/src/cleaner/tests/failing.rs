@@ -1,4 +1,4 @@
-//! Disks that are full or broken, and damaged segments: the log stays as it was, and is set aside.
+//! Full disks, failed disks and corrupt segments: the log is unchanged and is marked uncleanable.
 
 use std::io::IoSlice;
 use std::path::Path;
@@ -19,7 +19,7 @@ fn dirty() -> World {
     world
 }
 
-/// Of more keys than the map has room for.
+/// Builds a dirty log with more keys than the map can hold.
 fn dirty_with_a_small_map() -> World {
     let options = CleanerOptions { dedupe_buffer_bytes: 0, ..CleanerOptions::default() };
     let mut world = World::on(SimFs::new(), compacted(), options);

@@ -1,4 +1,4 @@
-//! All that was ever written to a log, and what a reader may find of it after compactions.
+//! A model of every record written to a log, used to check the records that a reader finds after compaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,9 +21,9 @@ pub(super) struct Written {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Plain,
-    /// Of a transaction that is open.
+    /// Part of this producer's open transaction.
     Open(i64),
-    /// Of a producer's transaction, and where the marker is that ended it.
+    /// Part of an ended transaction: the producer, the marker and the marker's offset.
     Ended(i64, TransactionMarker, i64),
 }
 
@@ -43,9 +43,9 @@ pub(super) type Found = (i64, u8, Option<u32>, i64);
 #[derive(Clone, Debug, Default)]
 pub(super) struct History {
     written: Vec<Written>,
-    /// How far the log was clean after each run, and when tombstones may go that it saw first.
+    /// For each run, its end offset and the time from which the tombstones that it saw first may be removed.
     cleaned: Vec<(i64, i64)>,
-    /// A run that failed may have compacted what is before.
+    /// A failed run may have compacted the records before this offset.
     tried_up_to: i64,
 }
 
@@ -71,7 +71,7 @@ impl History {
         self.tried_up_to = self.tried_up_to.max(up_to.0);
     }
 
-    /// What was written at and behind `offset` is gone, markers too: what they ended is open again.
+    /// Removes the records and markers from `offset` on. Transactions that lose their marker are open again.
     pub(super) fn truncate(&mut self, offset: Offset) {
         self.written.retain(|record| record.offset < offset.0);
         for record in &mut self.written {
@@ -92,7 +92,7 @@ impl History {
         self.cleaned.last().map_or(0, |(end, _)| *end)
     }
 
-    /// `found` are the records that a reader got who takes everything, from `start` to `end`.
+    /// Checks `found`, the records that a read-uncommitted reader got from `start` to `end`.
     pub(super) fn check_all(&self, found: &[Found], start: Offset, end: Offset) {
         let within = |record: &&Written| (start.0..end.0).contains(&record.offset);
         let written: BTreeMap<i64, Found> =
@@ -101,7 +101,7 @@ impl History {
         for record in found {
             assert_eq!(written.get(&record.0), Some(record));
         }
-        // A checkpoint that is lost has the next run begin anew, and perhaps end earlier.
+        // If the checkpoint is lost, the next run starts over and may end earlier.
         let seen_up_to = self.cleaned.iter().map(|(end, _)| *end).max().unwrap_or(0).max(self.tried_up_to);
         let dirty = |record: &i64| *record >= seen_up_to;
         let there: BTreeSet<i64> = found.iter().map(|record| record.0).filter(dirty).collect();
@@ -109,7 +109,7 @@ impl History {
         assert!(gone.is_empty(), "{gone:?} of {start} to {end} are gone, and no run has seen them");
     }
 
-    /// `found` are the records that a reader of committed records got, from `start` to the last stable offset.
+    /// Checks `found`, the records that a read-committed reader got from `start` to the last stable offset.
     pub(super) fn check(&self, found: &[Found], (start, end): (Offset, Offset), now: Millis) {
         let readable = |record: &&Written| record.is_committed() && (start.0..end.0).contains(&record.offset);
         let committed: BTreeMap<i64, &Written> =
@@ -136,7 +136,7 @@ impl History {
                 "the newest value of {key} before {end} is gone: {newest:?}, {:?}",
                 self.cleaned.iter().rev().take(4).collect::<Vec<_>>()
             );
-            // It was seen by a run, and stayed for its time behind it.
+            // A run must have seen the tombstone, and its retention must have expired since.
             let first_seen = self.cleaned.iter().find(|(end, _)| *end > newest.offset);
             let may_go = first_seen.is_some_and(|(_, at)| *at <= now.0);
             assert!(may_go, "a tombstone is gone early: {newest:?}, {:?}, {now:?}", self.cleaned);
@@ -150,14 +150,14 @@ impl History {
     }
 }
 
-/// What a reader takes.
+/// A reader's isolation level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reader {
     Everything,
     Committed,
 }
 
-/// The records from the log's start to `end`, as a client gets them.
+/// Reads the records from the log start to `end`, as a client would receive them.
 pub(super) fn read(log: &Log, end: Offset, reader: Reader) -> Vec<Found> {
     let mut from = log.log_start_offset();
     let start = from;

@@ -1,4 +1,5 @@
-//! The life of a log: everything that clients, administrators, time and misfortune do to it, one after the other.
+//! Applies a sequence of operations to a log: client writes, administrative changes, passing time and
+//! failures.
 
 use std::path::Path;
 
@@ -33,7 +34,7 @@ pub(super) enum Operation {
     PowerCut { seed: u64 },
 }
 
-/// Keys of a topic's configuration that are set anew.
+/// A change to the topic's configuration.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Change {
     Policy(CleanupPolicy),
@@ -65,7 +66,7 @@ fn change() -> impl Strategy<Value = Change> {
     ]
 }
 
-/// Between two operations up to `pass_ms_max` pass at a time.
+/// Generates an operation. One operation advances the clock by at most `pass_ms_max`.
 pub(super) fn operation(pass_ms_max: i64) -> impl Strategy<Value = Operation> {
     use Operation as O;
     let producer = || 0..PRODUCERS;
@@ -92,7 +93,7 @@ pub(super) struct Life {
 }
 
 impl Life {
-    /// `buffer`: for the cleaner's map of keys, in bytes.
+    /// `buffer` is the size of the cleaner's key map in bytes.
     pub(super) fn new(buffer: u64) -> Self {
         let options = CleanerOptions { dedupe_buffer_bytes: buffer, ..CleanerOptions::default() };
         let config = LogConfig { min_cleanable_dirty_ratio: 0.1, retention_ms: -1, ..compacted() };
@@ -135,7 +136,7 @@ impl Life {
         }
     }
 
-    /// Beside what the history says, nothing goes that is younger than `min.compaction.lag.ms`.
+    /// Compacts, and also checks that no record younger than `min.compaction.lag.ms` was removed.
     fn clean(&mut self) {
         let (lag_ms, now) = (self.world.config.min_compaction_lag_ms, self.world.now().0);
         let young = |found: Vec<Found>| found.into_iter().filter(move |it| it.3 > now - lag_ms);
@@ -146,7 +147,7 @@ impl Life {
         }
     }
 
-    /// Nothing goes without a reason, and what has one goes.
+    /// Runs retention, and checks that it deletes exactly the data that the limits call for.
     pub(super) fn retain(&mut self) {
         let world = &mut self.world;
         let LogConfig { cleanup_policy, retention_ms, retention_bytes, .. } = world.config;
@@ -204,13 +205,13 @@ impl Life {
         self.world.manager.write_checkpoints();
     }
 
-    /// As a follower does whose leader has other records: never below the high watermark.
+    /// Truncates like a follower that has diverged from its leader, never below the high watermark.
     fn truncate(&mut self, back: i64) {
         let end = self.world.log.lock().unwrap().log_end_offset();
         let to = Offset(end.0 - back).max(self.world.log.high_watermark());
         let end = self.world.log.truncate_to(to).unwrap();
         self.world.history.truncate(end);
-        // What was cut off, and never durable, may come again with the power until the next flush.
+        // Until the next flush, truncated records that were never durable may reappear after a power loss.
         let before = (self.world.flushes, self.world.commits);
         (self.world.flushes, self.world.commits) = (true, false);
         self.world.settle();
@@ -218,7 +219,7 @@ impl Life {
         self.world.settle();
     }
 
-    /// Another replica that takes what there is sees the same, and knows the same of transactions.
+    /// Checks that a new replica that copies the log has the same records and transaction state.
     fn follow(&mut self) {
         let world = &self.world;
         let id = TopicPartition::new("copy", 0);
@@ -242,7 +243,8 @@ impl Life {
         let committed = world.log.high_watermark();
         let stable = |log: &mut Log| log.first_unstable_offset(committed).unwrap_or(committed);
         let (here, there) = (stable(&mut leader), stable(&mut follower));
-        // Who never had a transaction's records, as they were deleted, does not wait for its end.
+        // A replica that never received a transaction's records, because they were deleted, does not wait for
+        // its marker.
         let is_known = here > leader.log_start_offset();
         assert!(here == there || !is_known && here < there, "{here} and {there}");
         drop((leader, follower));

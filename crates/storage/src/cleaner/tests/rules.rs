@@ -1,4 +1,4 @@
-//! Kafka's rules, one by one.
+//! One test for each of Kafka's compaction rules.
 
 use model::{Batches, Compression, Offset, TransactionMarker};
 use timebase::Monotonic;
@@ -125,7 +125,7 @@ fn the_last_batch_of_a_producer_stays_as_a_header() {
     assert_eq!(offsets(&world), [4, 5]);
     let first = headers(&world)[0];
     assert_eq!((first.base_offset, first.records_count, first.base_sequence), (Offset(2), 0, 2));
-    // As a follower learns it, and a broker whose snapshots are lost.
+    // Rebuild the producer state from the log, like a follower or a broker that lost its snapshots.
     for name in world.names().iter().filter(|name| name.ends_with(".snapshot")) {
         crate::fs::Fs::remove_file(&world.fs, &std::path::Path::new(super::world::DIR).join(name)).unwrap();
     }
@@ -156,7 +156,8 @@ fn small_segments_are_joined_and_the_checkpoint_is_kafkas() {
     assert!(world.clean().is_none(), "the checkpoint is read at the start");
 }
 
-/// A log with 250 keys, each written so often, and a cleaner whose map has room for `dedupe_buffer_bytes`.
+/// Builds a log with 250 keys, each written `rounds` times, and a cleaner with a map of
+/// `dedupe_buffer_bytes`.
 fn with_many_keys(rounds: u32, dedupe_buffer_bytes: u64) -> World {
     let options = CleanerOptions { dedupe_buffer_bytes, ..CleanerOptions::default() };
     let mut world = World::on(SimFs::new(), compacted(), options);
@@ -182,7 +183,7 @@ fn more_keys_than_the_map_holds_take_one_run() {
         for world in &mut worlds {
             assert!(world.clean().is_none(), "all of it was compacted");
             world.pass(1_000);
-            // Fewer keys than before: what is clean already has most of them.
+            // The dirty part now has few keys; most are in the clean part.
             world.write(&[(1, Some(1)), (2, None), (3, Some(3))], Compression::Zstd);
             world.roll();
         }

@@ -47,7 +47,7 @@ impl Random for Same {
     }
 }
 
-/// Time that a test sets.
+/// A clock that the test controls.
 #[derive(Debug, Default)]
 pub(super) struct TestPace {
     pub(super) now: AtomicI64,
@@ -72,7 +72,6 @@ impl Pace for TestPace {
     }
 }
 
-/// See the module's description.
 pub(super) struct World {
     pub(super) fs: SimFs,
     pub(super) config: LogConfig,
@@ -82,7 +81,7 @@ pub(super) struct World {
     pub(super) log: Arc<ManagedLog>,
     pub(super) history: History,
     pub(super) pace: Arc<TestPace>,
-    /// Whether what is appended becomes durable, and if so, whether it is committed.
+    /// Whether appends are made durable. If so, `commits` says whether they are also committed.
     pub(super) flushes: bool,
     pub(super) commits: bool,
     pub(super) last_marker_at: i64,
@@ -122,19 +121,19 @@ impl World {
         self.pace.now.fetch_add(ms, Ordering::Relaxed);
     }
 
-    /// A batch of records without a producer.
+    /// Writes a batch without a producer ID.
     pub(super) fn write(&mut self, records: &[(u8, Option<u32>)], codec: Compression) -> Offset {
         self.append(records, BatchBuilder::new().with_compression(codec, None), Kind::Plain)
     }
 
-    /// A batch of a producer, in its transaction.
+    /// Writes a batch in the producer's transaction.
     pub(super) fn write_in_transaction(&mut self, producer: i64, records: &[(u8, Option<u32>)]) -> Offset {
         let (epoch, sequence) = self.next_of(ProducerId(producer));
         let builder = BatchBuilder::new().with_producer(ProducerId(producer), epoch, sequence);
         self.append(records, builder.transactional(), Kind::Open(producer))
     }
 
-    /// A batch of an idempotent producer. Its id is none of those with transactions.
+    /// Writes a batch as an idempotent producer, whose ID differs from all transactional ones.
     pub(super) fn write_idempotent(&mut self, producer: i64, records: &[(u8, Option<u32>)]) -> Offset {
         let id = ProducerId(100 + producer);
         let (epoch, sequence) = self.next_of(id);
@@ -142,13 +141,13 @@ impl World {
         self.append(records, builder, Kind::Plain)
     }
 
-    /// The epoch of a producer, and its next sequence number.
+    /// Returns a producer's epoch and next sequence number.
     fn next_of(&self, id: ProducerId) -> (ProducerEpoch, i32) {
         let last = self.log.lock().unwrap().producers().iter().find(|p| p.producer_id == id).cloned();
         last.map_or((ProducerEpoch(0), 0), |entry| (entry.producer_epoch, entry.last_sequence() + 1))
     }
 
-    /// Producers with odd ids have an epoch for each transaction.
+    /// Writes a marker. Producers with odd IDs bump their epoch with each transaction.
     pub(super) fn end_transaction(&mut self, producer: i64, marker: TransactionMarker) {
         let end = EndTxnMarker { marker, coordinator_epoch: 0 };
         let (ProducerEpoch(epoch), _) = self.next_of(ProducerId(producer));
@@ -185,7 +184,7 @@ impl World {
         base
     }
 
-    /// Everything is durable and committed, unless that is to wait.
+    /// Flushes and commits all records, as far as `flushes` and `commits` allow.
     pub(super) fn settle(&self) {
         if !self.flushes {
             return;
@@ -200,7 +199,7 @@ impl World {
         }
     }
 
-    /// Begins a new segment, so that what was written can be compacted.
+    /// Rolls a new segment, so that the records written so far can be compacted.
     pub(super) fn roll(&mut self) {
         let segments = |world: &Self| world.log.lock().unwrap().segment_count();
         let before = segments(self);
@@ -221,7 +220,7 @@ impl World {
         cleaned
     }
 
-    /// Reads with either isolation.
+    /// Checks the log against the history at both isolation levels.
     pub(super) fn check(&self) {
         let mut log = self.log.lock().unwrap();
         log.check();
@@ -233,12 +232,12 @@ impl World {
         self.history.check(&read(&log, bounds.1, Reader::Committed), bounds, self.now());
     }
 
-    /// All that can be read by who takes everything.
+    /// Returns all records that a read-uncommitted reader sees.
     pub(super) fn all(&self) -> Vec<Found> {
         read(&self.log.lock().unwrap(), self.log.high_watermark(), Reader::Everything)
     }
 
-    /// Stops without a word, and starts anew from what is on disk. What was not durable may be gone.
+    /// Restarts from `fs` without a clean shutdown. Records that were not durable may be lost.
     pub(super) fn restart_from(&mut self, fs: SimFs) {
         let committed = self.log.high_watermark();
         (self.manager, self.log, self.cleaner) = open(&fs, &self.config, self.options);
@@ -275,7 +274,7 @@ fn open(
     let manager = Arc::new(manager.unwrap());
     let id = Uuid::from_u128(1 << 90);
     let log = manager.get_or_create(&partition(), id, config.clone(), Millis(10_000)).unwrap();
-    // Before that it begins no second segment.
+    // The log does not roll a second segment until it is checkpointed.
     manager.write_checkpoints();
     let cleaner = LogCleaner::new(Arc::clone(&manager), options, 42);
     (manager, log, cleaner)

@@ -1,4 +1,4 @@
-//! Maps of real files: what the kernel shows of them, and what happens when a file changes under them.
+//! Tests maps of real files: how the kernel lists them, and their behaviour when a mapped file changes.
 
 use std::cell::Cell;
 use std::fs;

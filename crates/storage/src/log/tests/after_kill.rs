@@ -1,4 +1,4 @@
-//! A start after the process died and the system did not: what it knows, and that it reads little for it.
+//! Startup after a process crash without a reboot: the recovered state is right, and recovery reads little.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ fn reopen(fs: &SimFs, log: &Log) -> Log {
     open_after_kill(&fs.crash_of_process(), log.config(), hint(Offset(0), Offset(0), false))
 }
 
-/// Many more batches than index entries wait in memory.
+/// Many more batches than an index buffers entries.
 const BATCHES: i64 = 1_500;
 
 #[test]
@@ -39,7 +39,7 @@ fn the_largest_timestamp_is_known_wherever_it_is() {
         };
         let killed = reopen(&fs, &log);
         assert_eq!(of(&killed), (9_000, Offset(latest)));
-        // The machine goes down with indexes that were written at other times.
+        // Lose power while the indexes are written up to different points.
         for seed in 0..10 {
             let image = fs.crash(seed);
             let after_power_cut = open(&image, &config, hint(Offset(0), Offset(0), false));

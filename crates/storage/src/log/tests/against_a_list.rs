@@ -1,4 +1,4 @@
-//! Random operations on a log and on a list of batches must come to the same.
+//! Applies random operations to a log and to a list of batches, and compares the results.
 
 use bytes::Bytes;
 use model::{LeaderEpoch, Millis, Offset};
@@ -112,7 +112,7 @@ impl World {
                 let offset = self.offset_at(share);
                 assert_eq!(self.log.delete_records_before(Offset(offset)).unwrap(), Offset(offset));
                 self.start = offset;
-                // The checkpoint is written, and the log told.
+                // Act as if the new log start offset had been checkpointed.
                 self.log.remove_old_segments(Offset(offset)).unwrap();
             }
             Operation::Retain { share, retention_ms, retention_bytes } => {
@@ -125,7 +125,7 @@ impl World {
                 self.fs.sync_all();
             }
             Operation::Kill => self.reopen(open_after_kill, false),
-            // And nothing was lost, but the log cannot know.
+            // No data is lost, but the log cannot know that.
             Operation::PowerFailsNowhere => self.reopen(open, false),
             Operation::Read { share, bound, max_bytes, min_one_batch } => {
                 self.read(self.offset_at(share), self.offset_at(bound), max_bytes, min_one_batch);
@@ -148,7 +148,7 @@ impl World {
             bytes.extend(batch.bytes());
             self.add(batch);
         }
-        // A batch that is cut is left out.
+        // A trailing partial batch is ignored.
         bytes.extend(&[0, 0, 0][..]);
         self.log.append_as_follower(Bytes::from(bytes), NOW).unwrap();
     }
@@ -163,7 +163,8 @@ impl World {
         assert_eq!(end.0, self.end);
     }
 
-    /// All of what goes breaks a limit, and what is left does not, as far as whole segments can be told from here.
+    /// Checks that all deleted data exceeded a limit and the rest does not, as far as the model can tell
+    /// without segment boundaries.
     fn retain(&mut self, high_watermark: i64, retention_ms: i64, retention_bytes: i64) {
         const LATEST: i64 = 3000;
         let config = LogConfig { retention_ms, retention_bytes, ..self.config.clone() };
@@ -172,7 +173,7 @@ impl World {
         let expired = self.log.enforce_retention(Offset(high_watermark), Millis(LATEST)).unwrap();
         let start = self.log.log_start_offset().0;
         assert_eq!(before - expired.bytes, self.log.size_bytes());
-        // The last segment may have had nothing but deleted records.
+        // The last segment may have held only deleted records.
         assert!(expired.segments() > 0 || start == self.start, "whole segments or none");
         assert!(start <= high_watermark.max(self.start));
         if expired.by_size > 0 && expired.by_time == 0 {
@@ -194,7 +195,7 @@ impl World {
         self.log = open(&self.fs, &self.config, hint);
         assert_eq!(self.log.log_end_offset().0, self.end, "clean: {clean}");
         assert_eq!(self.log.log_start_offset().0, self.start);
-        // An epoch without a batch is lost by a kill.
+        // A kill loses an epoch that has no batch.
         self.log.assign_epoch_start(LeaderEpoch(self.epoch));
     }
 

@@ -15,7 +15,7 @@ use crate::validate::ValidBatch;
 
 pub(crate) const NOW: Millis = Millis(1_000_000);
 
-/// What a test varies of a batch.
+/// The parameters of a test batch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BatchOf {
     pub(crate) base_offset: i64,
@@ -46,7 +46,7 @@ impl BatchOf {
         self.base_offset + i64::from(self.records)
     }
 
-    /// The timestamp of each record is one more than the one before.
+    /// Encodes the batch. Record timestamps increase by one.
     pub(crate) fn bytes(&self) -> Bytes {
         let value = vec![b'v'; self.value_len];
         let mut records = Vec::new();
@@ -89,7 +89,7 @@ impl BatchOf {
         Bytes::from(batch)
     }
 
-    /// As a leader gets it: without offset and epoch.
+    /// Returns the batch as a leader receives it, without offset and epoch.
     pub(crate) fn valid(&self) -> ValidBatch {
         valid(&Self { base_offset: 0, epoch: -1, ..*self }.bytes())
     }
@@ -110,7 +110,7 @@ pub(crate) fn open(fs: &SimFs, config: &LogConfig, hint: OpenHint) -> Log {
     open_by(Log::open, fs, config, hint)
 }
 
-/// As `open`, when only the process died.
+/// Like `open`, after a process crash without a reboot.
 pub(crate) fn open_after_kill(fs: &SimFs, config: &LogConfig, hint: OpenHint) -> Log {
     open_by(Log::open_after_kill, fs, config, hint)
 }
@@ -134,7 +134,7 @@ pub(crate) fn new_log(fs: &SimFs, config: &LogConfig) -> Log {
     open(fs, config, hint(Offset(0), Offset(0), false))
 }
 
-/// Syncs what the handle names, as the flusher does.
+/// Syncs the files of the flush handle, as the flusher does.
 pub(crate) fn flush(fs: &SimFs, log: &mut Log) {
     let handle = log.flush_handle();
     handle.files.iter().for_each(|file| file.sync_data().unwrap());
@@ -146,7 +146,7 @@ pub(crate) fn flush(fs: &SimFs, log: &mut Log) {
     }
 }
 
-/// All bytes from `from` to the end, read in pieces of at most `max_bytes`.
+/// Returns all bytes from `from` to the end, read in chunks of at most `max_bytes`.
 pub(crate) fn contents(log: &Log, from: Offset, max_bytes: usize) -> Vec<u8> {
     let mut out = Vec::new();
     let mut next = from;

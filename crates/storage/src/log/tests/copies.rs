@@ -17,7 +17,7 @@ fn log() -> Log {
 }
 
 fn at(base_offset: i64, records: i32) -> BatchOf {
-    // Another cluster's leaders have other epochs.
+    // Another cluster has its own leader epochs.
     BatchOf { base_offset, records, epoch: 90, ..BatchOf::default() }
 }
 

@@ -1,4 +1,4 @@
-//! Damage below the recovery point is reported; behind it the log ends before it.
+//! Corruption below the recovery point is reported. After it, the log is truncated at the corruption.
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use crate::fs::{Fs, Open};
 use crate::log::{Log, LogConfig, OpenHint, RecoveryReport, StorageError};
 use crate::sim_fs::SimFs;
 
-/// Three segments of three batches each.
+/// Writes three segments of three batches each.
 fn written() -> (SimFs, LogConfig, Vec<u8>) {
     let fs = SimFs::new();
     fs.create_dir_all(Path::new("/data")).unwrap();
@@ -53,7 +53,7 @@ fn a_damaged_byte_behind_the_recovery_point_ends_the_log_wherever_it_is() {
         overwrite(&image, &name, at, &[!before]);
         let (log, report) = open(&image, &config, hint(Offset(0), Offset(0), false)).unwrap();
         let end = log.log_end_offset().0 as u64;
-        // A larger leader epoch is the one thing that may be anything.
+        // The leader epoch is the only field in which any larger value is valid.
         let is_epoch = (12..16).contains(&(position % BATCH_BYTES));
         assert!(end == batch || is_epoch && end <= 9, "byte {position}: the log ends at {end}");
         assert_eq!(report.log_end_offset.0 as u64, end);

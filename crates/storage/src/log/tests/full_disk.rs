@@ -1,4 +1,4 @@
-//! Writes that a full or read-only disk leaves half done.
+//! Writes that a full or read-only disk leaves incomplete.
 
 use std::path::Path;
 
@@ -48,7 +48,7 @@ fn a_write_that_cannot_be_undone_now_is_undone_before_the_next() {
     let fs = SimFs::new();
     let mut log = log_on(&fs);
     append(&mut log, 0).unwrap();
-    // The write, its undoing, and what the next one begins with.
+    // Fail the write, its rollback, and the retried rollback at the start of the next write.
     (0..3).for_each(|after| fs.fail_write(after, Errno::ROFS));
     for _ in 0..2 {
         assert_eq!(append(&mut log, 1).unwrap_err().fault(), Fault::ReadOnly);
@@ -64,7 +64,7 @@ fn an_aborted_transaction_is_known_to_readers_and_after_a_crash_though_its_index
     let mut log = log_on(&fs);
     append(&mut log, 0).unwrap();
     flush(&fs, &mut log);
-    // Behind the marker.
+    // Fail the write that follows the marker's.
     fs.fail_write(1, Errno::NOSPC);
     assert_eq!(abort(&mut log), Offset(1));
     assert_eq!(aborted(&log), [(0, 1)]);

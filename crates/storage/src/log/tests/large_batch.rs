@@ -1,4 +1,4 @@
-//! A batch that unpacks to far more than it has bytes.
+//! A batch that decompresses to many times its size.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ fn a_record_of_a_batch_that_may_be_appended_is_found_by_its_time() {
     let fs = SimFs::new();
     fs.create_dir_all(Path::new("/data")).unwrap();
     let mut log = new_log(&fs, &LogConfig::default());
-    // 32 times `max.message.bytes` of 9 MiB: a producer may send that.
+    // 32 times a `max.message.bytes` of 9 MiB, which a producer may send.
     let value = vec![0; 288 << 20];
     let mut batch =
         BatchBuilder::new().with_leader_epoch(LeaderEpoch(1)).with_compression(Compression::Zstd, None);

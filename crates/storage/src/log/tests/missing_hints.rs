@@ -1,4 +1,5 @@
-//! A log without the checkpoints of its directory has all its records; what is taken out of one is kept beside it.
+//! A log keeps all its records when the directory's checkpoints are missing. Data that recovery removes is
+//! preserved next to it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,12 +21,13 @@ fn disk() -> SimFs {
     fs
 }
 
-/// One batch a segment.
+/// One batch per segment.
 fn small_segments() -> LogConfig {
     LogConfig { segment_bytes: BatchOf::default().bytes().len() as i32, ..LogConfig::default() }
 }
 
-/// Batches of one record at these offsets, as a follower gets them of a leader that compacts.
+/// Builds a log of single-record batches at these offsets, as a follower receives them from a compacted
+/// leader.
 fn log_at(fs: &SimFs, config: &LogConfig, offsets: &[i64]) -> Log {
     let mut log = new_log(fs, config);
     for base_offset in offsets {
@@ -66,7 +68,7 @@ fn a_log_that_begins_behind_0_begins_with_its_first_segment() {
         assert_eq!((log.log_start_offset(), log.log_end_offset()), (first, end));
         assert_eq!((contents(&log, first, 1 << 20), report.segments_removed), (bytes.clone(), 0));
     }
-    // Both checkpoints say that it had a beginning, and that nothing of it was flushed.
+    // Here the checkpoints say that the log started at 0 and that nothing was flushed.
     let lost = open(&fs.crash(1), &config, hint(Offset(0), Offset(0), false));
     assert_eq!((lost.log_start_offset(), lost.log_end_offset()), (Offset(0), Offset(0)));
 }
@@ -110,7 +112,7 @@ fn what_follows_a_damaged_batch_is_kept_beside_the_log_and_a_torn_end_is_not() {
         let (log, _) = reopen(&image, &config, NOTHING_KNOWN);
         assert_eq!(log.log_end_offset(), Offset(1));
         assert!(!strays(&image).is_empty());
-        // Again, with other records in their place.
+        // Reopen the log, with other records in place of the removed ones.
         drop(log);
         let again = reopen(&image, &config, NOTHING_KNOWN).0;
         assert_eq!(

@@ -11,7 +11,7 @@ use crate::log::{CleanupPolicy, Expired, Log, LogConfig};
 use crate::sim_fs::SimFs;
 
 const EPOCH: LeaderEpoch = LeaderEpoch(3);
-/// The first records of a transaction, as a follower gets them: nobody asks who it is.
+/// The first batch of a transaction as a follower receives it, without producer verification.
 const TRANSACTIONAL: BatchOf = BatchOf {
     base_offset: 0,
     records: 1,
@@ -34,7 +34,7 @@ fn append(log: &mut Log, batch: BatchOf) {
     log.append_as_leader(&batch.valid(), EPOCH, NOW).unwrap();
 }
 
-/// One batch a segment, with these timestamps.
+/// Builds a log of one batch per segment, with these timestamps.
 fn log_of(fs: &SimFs, timestamps: &[i64], config: &LogConfig) -> Log {
     let bytes = BatchOf::default().bytes().len() as i32;
     let mut log = new_log(fs, &LogConfig { segment_bytes: bytes, ..config.clone() });
@@ -44,7 +44,7 @@ fn log_of(fs: &SimFs, timestamps: &[i64], config: &LogConfig) -> Log {
     log
 }
 
-/// (by size, by time), and where the log starts then.
+/// Returns the segments expired by size, those expired by time, and the new log start offset.
 fn retain(log: &mut Log, high_watermark: Offset, now: i64) -> (u64, u64, i64) {
     let Expired { by_size, by_time, .. } = log.enforce_retention(high_watermark, Millis(now)).unwrap();
     log.check();
@@ -135,7 +135,7 @@ fn nothing_at_or_above_the_high_watermark_goes() {
     assert_eq!(retain(&mut log, Offset(3), 9_000).2, 3);
 }
 
-/// The kind of KAFKA-20732: after an election, size retention counted what does not stay.
+/// Similar to KAFKA-20732: after an election, size-based retention counted records that were later truncated.
 #[test]
 fn what_the_next_leader_may_cut_does_not_cost_older_records() {
     let fs = disk();
@@ -264,7 +264,7 @@ fn what_a_segment_may_hold_can_be_set_aside_when_it_is_begun() {
     assert_eq!(open(&fs, &config, hint(Offset(4), Offset(0), true)).log_end_offset(), Offset(4));
 }
 
-/// What must be there after a power cut.
+/// The state that must survive a power loss.
 #[derive(Default)]
 struct Promised {
     checkpoint: Offset,
@@ -289,7 +289,8 @@ impl Promised {
     }
 }
 
-/// Appends, flushes, retention, checkpoints and removal in a random order; the power may fail after every change of the disk.
+/// Runs appends, flushes, retention, checkpoints and file removal in random order, with a power loss after
+/// every change to the disk.
 #[test]
 fn a_power_cut_during_deletion_neither_loses_nor_brings_back_records() {
     for history in 0..30u64 {

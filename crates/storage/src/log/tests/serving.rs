@@ -1,4 +1,4 @@
-//! What a thread that serves connections does of a log's work itself, and what it leaves to others.
+//! Tests which log operations run inline on a serving thread and which are handed off.
 
 use std::cell::Cell;
 use std::path::Path;
@@ -21,7 +21,7 @@ fn hand_over(work: &mut dyn FnMut()) {
     work();
 }
 
-/// Whether `work` left the thread.
+/// Returns whether `work` handed off the thread.
 fn leaves(work: impl FnOnce()) -> bool {
     LEFT.set(0);
     work();
@@ -54,7 +54,7 @@ fn producers_are_stored_in_the_middle_of_a_segment_without_a_wait() {
     let mut log = new_log(&fs, &LogConfig::default());
     append(&mut log);
     for end in 2..4 {
-        // As if so much had been written.
+        // Pretend that this much has been written.
         log.stored.as_mut().unwrap().bytes_since_snapshot = 1 << 30;
         serving::begin(hand_over);
         assert!(leaves(|| append(&mut log)));

@@ -159,7 +159,7 @@ fn a_full_disk_refuses_the_append_and_leaves_the_log_as_it_was() {
                 }
                 Err(other) => panic!("{other}"),
                 Ok(_) => {
-                    // It took fewer steps. Spend what is left of the fault.
+                    // The append took fewer steps than that. Use up the pending fault.
                     while fs.create_dir_all(Path::new("/spent")).is_ok()
                         && fs.remove_dir_all(Path::new("/spent")).is_ok()
                     {}
@@ -444,7 +444,7 @@ fn a_follower_begins_within_the_first_batch_of_a_leader_that_does() {
     assert_eq!((again.log_start_offset(), again.log_end_offset()), (Offset(12), Offset(20)));
 }
 
-/// As many batches as a producer has in flight; it sends those again whose answers were lost.
+/// Covers as many batches as a producer can have in flight, since it retries those whose responses were lost.
 #[test]
 fn a_batch_that_is_sent_again_is_known_after_a_restart_and_after_a_cut() {
     let fs = disk();
@@ -481,7 +481,7 @@ fn what_a_failed_sync_left_in_the_page_cache_is_written_again_at_the_next_start(
         fs.fail_sync(0, Errno::IO);
         assert!(file.sync_data().is_err());
     }
-    // The process ends for it; the system does not go down.
+    // The failure ends the process, but the machine stays up.
     let fs = fs.crash_of_process();
     let mut log = open(&fs, log.config(), hint(durable, Offset(0), false));
     assert_eq!(log.log_end_offset(), Offset(10));

@@ -24,7 +24,7 @@ fn tiered() -> TieredConfig {
     }
 }
 
-/// One batch a segment.
+/// One batch per segment.
 fn config(tiered: TieredConfig) -> LogConfig {
     let segment_bytes = BatchOf::default().bytes().len() as i32;
     LogConfig { segment_bytes, retention_ms: -1, tiered: Some(tiered), ..LogConfig::default() }
@@ -119,7 +119,7 @@ fn a_log_without_remote_storage_any_more_begins_where_its_disk_does() {
     log.put_old_segments_aside(Offset(4)).unwrap();
     log.close_clean().unwrap();
 
-    // No checkpoint knows of it yet.
+    // No checkpoint has the new log start offset yet.
     let mut log = open(&fs, &off, hint(Offset(6), Offset(0), true));
     assert_eq!(starts(&log), (4, 4));
     log.update_config(config(tiered()));
@@ -141,7 +141,8 @@ fn retention_and_deleted_records_count_for_the_log_as_a_whole() {
     assert_eq!(log.epoch_for_offset(Offset(1)), None);
     assert_eq!(log.delete_records_before(Offset(5)).unwrap(), Offset(5));
     assert_eq!(starts(&log), (5, 5));
-    // What was never copied is too old all the same: the disk is not kept full for ever by a store that is away.
+    // Segments that were never copied still expire, so an unreachable remote store cannot keep the disk full
+    // forever.
     log.update_config(LogConfig { retention_ms: 20, ..config(tiered()) });
     assert_eq!(log.enforce_retention(END, LATER).unwrap().by_time, 1);
     assert_eq!(starts(&log), (6, 6));

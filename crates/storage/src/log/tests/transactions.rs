@@ -1,4 +1,4 @@
-//! Transactions in a log: random ones against a naive model, and the refusals one by one.
+//! Transactions in a log: random ones checked against a naive model, and each kind of rejection.
 
 mod model;
 mod world;
@@ -61,7 +61,7 @@ fn a_marker_ends_the_transaction_and_fences_older_epochs_and_coordinators() {
     assert!(matches!(end(&mut log, 3, 4, 1), Err(ProducerError::CoordinatorFenced { .. })));
     let aborted = log.aborted_transactions(Offset(0), Offset(2)).unwrap();
     assert_eq!(aborted.iter().map(|it| (it.first_offset.0, it.last_offset.0)).collect::<Vec<_>>(), [(0, 1)]);
-    // The same marker once more does no harm, and aborts nothing.
+    // A repeated marker is harmless and aborts nothing.
     assert_eq!(end(&mut log, 3, 5, 1), Ok(2));
     assert_eq!(log.aborted_transactions(Offset(0), Offset(3)).unwrap().len(), 1);
 }

@@ -1,4 +1,5 @@
-//! The checkpoint files of a log directory: how far logs are durable, committed and compacted, and where they begin.
+//! The checkpoint files of a log directory: each log's recovery point, high watermark, cleaner offset and
+//! start offset.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,20 +15,23 @@ use crate::fs::Fs;
 use crate::log::StorageError;
 use crate::log_manager::managed_log::{LogOffsets, ManagedLog};
 
-/// As they are on disk. For logs that are not open they are the only place that knows.
+/// The checkpoints as they are on disk. For logs that are not open, they are the only source of these
+/// offsets.
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
     pub(super) recovery_points: Offsets,
     pub(super) log_start_offsets: Offsets,
     pub(super) high_watermarks: Offsets,
-    /// Written as soon as it changes, and not with the others.
+    /// Written as soon as it changes, separately from the other checkpoints.
     pub(super) cleaned_up_to: Offsets,
-    /// Partitions without a log that the files still have entries of. A new log of such a name must not start
-    /// before they are gone: after a crash it would seem flushed up to where the old one was.
+    /// Partitions without a log that still have entries in the files. A new log with such a name must not
+    /// start until they are removed, or after a crash it would appear flushed up to the old log's recovery
+    /// point.
     pub(super) stale: BTreeSet<TopicPartition>,
-    /// Another one since something was changed that the logs do not know of: what they have noted of their entries counts no more.
+    /// Incremented on any change that the logs did not see. This invalidates their cached copies of their
+    /// entries.
     pub(super) version: u64,
-    /// Logs that were deleted and are back since the start.
+    /// Deleted logs that have been restored since startup.
     pub(super) put_back: BTreeSet<TopicPartition>,
 }
 
@@ -53,7 +57,7 @@ impl Checkpoints {
 }
 
 impl LogDir {
-    /// To be called before a new log is made: returns when no checkpoint has an entry of an older one.
+    /// Durably removes an older log's checkpoint entries. Call this before creating a log.
     pub(in crate::log_manager) fn forget_durably(
         &self,
         fs: &dyn Fs,
@@ -66,8 +70,9 @@ impl LogDir {
         }
     }
 
-    /// What is compacted is durable too: Apache Kafka may have noted the one and not yet the other. `None`: nothing is
-    /// known, as the checkpoint is gone, or the log was put here by hand, or is newer.
+    /// Returns the checkpointed recovery point, raised to the cleaner offset: compacted records are durable,
+    /// and Apache Kafka may have checkpointed only the latter. Returns `None` if the checkpoint is missing,
+    /// or the log was placed here manually or is newer than the checkpoint.
     pub(in crate::log_manager) fn recovery_point(&self, partition: &TopicPartition) -> Option<Offset> {
         let checkpoints = self.checkpoints.lock();
         let cleaned_up_to = checkpoints.cleaned_up_to.get(partition).copied();
@@ -88,18 +93,20 @@ impl LogDir {
         self.was_clean() && (points.is_empty() || points.contains_key(partition))
     }
 
-    /// A log that was deleted is here again.
+    /// Records that a deleted log has been restored.
     pub(in crate::log_manager) fn put_back(&self, partition: &TopicPartition) {
         self.checkpoints.lock().put_back.insert(partition.clone());
     }
 
-    /// Whether the end of this log must be checked, however the last run ended: nobody flushed or recovered it while it was deleted.
+    /// Returns whether the log was restored. Its end must then be verified even after a clean shutdown,
+    /// because it was neither flushed nor recovered while deleted.
     pub(in crate::log_manager) fn was_put_back(&self, partition: &TopicPartition) -> bool {
         self.checkpoints.lock().put_back.contains(partition)
     }
 
-    /// Runs `truncate`, which removes records at and behind `end`, once the checkpoints count none of these as durable or compacted.
-    /// Until it is done nobody writes checkpoints: they would count what the log still has.
+    /// Runs `truncate`, which removes the records from `end` on, after lowering the checkpoints so that none
+    /// of those count as durable or compacted. Checkpoint writes are blocked until it finishes, since they
+    /// would count the records that the log still has.
     pub(in crate::log_manager) fn lower_offsets_while<T>(
         &self,
         fs: &dyn Fs,
@@ -122,7 +129,8 @@ impl LogDir {
         truncate()
     }
 
-    /// Makes sure that the checkpoint counts records below `wanted` as durable; `recovery_point`: all that are.
+    /// Ensures that the checkpointed recovery point is at least `wanted`, by writing the log's actual
+    /// `recovery_point` if necessary.
     pub(in crate::log_manager) fn raise_recovery_point(
         &self,
         fs: &dyn Fs,
@@ -136,7 +144,7 @@ impl LogDir {
         self.store_recovery_point(fs, partition, recovery_point)
     }
 
-    /// With `writing` held.
+    /// The caller must hold `writing`.
     fn store_recovery_point(
         &self,
         fs: &dyn Fs,
@@ -152,7 +160,7 @@ impl LogDir {
         Ok(())
     }
 
-    /// `None`: the first segment knows.
+    /// Returns the checkpointed log start offset. If it is `None`, the first segment determines it.
     pub(in crate::log_manager) fn log_start_offset(&self, partition: &TopicPartition) -> Option<Offset> {
         self.checkpoints.lock().log_start_offsets.get(partition).copied()
     }
@@ -161,12 +169,12 @@ impl LogDir {
         self.checkpoints.lock().high_watermarks.get(partition).copied().unwrap_or(Offset(0))
     }
 
-    /// Everything below is compacted; `None`: nothing was yet.
+    /// Returns the offset below which the log is compacted, or `None` if it never was.
     pub(crate) fn cleaned_up_to(&self, partition: &TopicPartition) -> Option<Offset> {
         self.checkpoints.lock().cleaned_up_to.get(partition).copied()
     }
 
-    /// Notes, durably, how far a log is compacted.
+    /// Durably records how far a log is compacted.
     pub(in crate::log_manager) fn store_cleaned_up_to(
         &self,
         fs: &dyn Fs,
@@ -177,7 +185,7 @@ impl LogDir {
         self.store_cleaned_up_to_as_writer(fs, partition, offset)
     }
 
-    /// With `writing` held.
+    /// The caller must hold `writing`.
     fn store_cleaned_up_to_as_writer(
         &self,
         fs: &dyn Fs,
@@ -191,7 +199,7 @@ impl LogDir {
         Ok(())
     }
 
-    /// Notes, durably, what the checkpoints are to say of a log that will be in this directory.
+    /// Durably writes the checkpoint entries of a log that is about to move into this directory.
     pub(in crate::log_manager) fn store_offsets_of(
         &self,
         fs: &dyn Fs,
@@ -209,7 +217,7 @@ impl LogDir {
         let log_start_offsets = changed(&checkpoints.log_start_offsets, offsets.log_start_offset);
         let high_watermarks = changed(&checkpoints.high_watermarks, offsets.high_watermark);
         drop(checkpoints);
-        // Its start first: it must never be lost, while a log without the others is only slower to open.
+        // Write the log start offset first. It must never be lost, whereas the others only speed up opening.
         store_offsets(fs, &self.path.join(LOG_START_OFFSET_CHECKPOINT), &log_start_offsets)?;
         store_offsets(fs, &self.path.join(RECOVERY_POINT_CHECKPOINT), &recovery_points)?;
         store_offsets(fs, &self.path.join(REPLICATION_OFFSET_CHECKPOINT), &high_watermarks)?;
@@ -221,8 +229,8 @@ impl LogDir {
         Ok(())
     }
 
-    /// Writes those of the three checkpoints that differ from what is on disk. Logs that are not open keep their
-    /// entries.
+    /// Writes each of the three checkpoints that differs from its file on disk. Logs that are not open keep
+    /// their entries.
     pub(in crate::log_manager) fn write_checkpoints(
         &self,
         fs: &dyn Fs,
@@ -232,7 +240,7 @@ impl LogDir {
         let checkpoints = self.checkpoints.lock();
         let (version, is_stale) = (checkpoints.version, !checkpoints.stale.is_empty());
         drop(checkpoints);
-        // Most logs are idle, and cost no more than this look.
+        // Most logs are idle and cost only this check.
         let logs: Vec<_> = open.iter().filter_map(|log| Some((log, log.news_for(version)?))).collect();
         if logs.is_empty() && !is_stale {
             return Ok(());
@@ -249,7 +257,7 @@ impl LogDir {
             })
         };
         let recovery_points = changed(&checkpoints.recovery_points, |log| log.recovery_point);
-        // Also 0: that proves that something is lost where the first segment begins behind.
+        // Write 0 too: it proves data loss if the first segment turns out to start later.
         let log_start_offsets = changed(&checkpoints.log_start_offsets, |log| log.log_start_offset);
         let high_watermarks = changed(&checkpoints.high_watermarks, |log| log.high_watermark);
         let cleaned_up_to = is_stale.then(|| checkpoints.cleaned_up_to.clone());
@@ -263,7 +271,7 @@ impl LogDir {
         replace(RECOVERY_POINT_CHECKPOINT, |it| &mut it.recovery_points, recovery_points)?;
         replace(LOG_START_OFFSET_CHECKPOINT, |it| &mut it.log_start_offsets, log_start_offsets)?;
         replace(REPLICATION_OFFSET_CHECKPOINT, |it| &mut it.high_watermarks, high_watermarks)?;
-        // Kept to the logs that there are; no news of these.
+        // Rewritten only to drop stale entries; open logs contribute no changes here.
         replace(CLEANER_OFFSET_CHECKPOINT, |it| &mut it.cleaned_up_to, cleaned_up_to)?;
         self.checkpoints.lock().stale.clear();
         logs.iter().for_each(|(log, offsets)| log.note(version, *offsets));

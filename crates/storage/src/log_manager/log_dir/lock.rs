@@ -1,8 +1,9 @@
-//! Whose a log directory is: locked by this process, by another, or left behind by Apache Kafka.
+//! Log directory ownership: locked by this process, locked by another, or left behind by Apache Kafka.
 //!
-//! Apache Kafka locks `.lock` with an fcntl lock, which an flock does not see, and the reverse. So both are taken. An fcntl
-//! lock goes when the process closes any descriptor of the file: nobody else may open it. Over NFS an flock is an fcntl lock of
-//! another owner, see flock(2): there the two are in each other's way, and one of them is enough.
+//! Apache Kafka locks `.lock` with an fcntl lock, which does not conflict with an flock, so both are taken.
+//! An fcntl lock is released when the process closes any descriptor of the file, so no other code may open
+//! it. On NFS an flock is an fcntl lock with a different owner (see flock(2)). There the two conflict, and
+//! one is enough.
 
 use std::io;
 use std::os::fd::BorrowedFd;
@@ -18,17 +19,17 @@ use crate::fs::{File, Fs, Open};
 use crate::log_manager::{LogManagerError, METADATA_TOPIC};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 
-/// What `kafka-storage.sh format` writes. A snapshot of ours has an entry at least.
+/// The empty snapshot that `kafka-storage.sh format` writes. Our snapshots have at least one entry.
 const FIRST_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
 
-/// A directory whose lock is ours, before it has an identity.
+/// A directory that we have locked but not yet given an identity.
 pub(super) struct Locked {
     pub(super) path: PathBuf,
     pub(super) lock: Arc<dyn File>,
     pub(super) properties: Option<MetaProperties>,
 }
 
-/// Locks a directory if it has a lock file, and changes nothing in it. What the system cannot read is for [`lock`] to find out.
+/// Locks a directory if it has a lock file, without modifying it. I/O errors are left for [`lock`] to report.
 ///
 /// # Errors
 /// `Held` by another process.
@@ -41,7 +42,7 @@ pub(super) fn lock_existing(fs: &dyn Fs, path: &Path) -> Result<Option<Arc<dyn F
     Ok(lock.filter(|_| taken.is_ok()))
 }
 
-/// Makes the directory if need be, and locks it unless `held` is its lock.
+/// Creates the directory if necessary and locks it, unless `held` is already its lock.
 pub(super) fn lock(fs: &dyn Fs, path: &Path, held: Option<Arc<dyn File>>) -> Result<Locked, LogManagerError> {
     let lock_path = path.join(LOCK_FILE);
     let failed = |source| LogManagerError::Io { path: lock_path.clone(), source };
@@ -72,7 +73,8 @@ pub(super) fn lock(fs: &dyn Fs, path: &Path, held: Option<Arc<dyn File>>) -> Res
     }
 }
 
-/// Both locks, or the fcntl lock alone where ours is in its way. Not to be called twice: there the second flock would fail.
+/// Takes both locks, or only the fcntl lock where our own flock conflicts with it. Must not be called twice,
+/// since the second flock would fail on such a file system.
 pub(in crate::log_manager) fn take(lock: BorrowedFd<'_>) -> Result<(), Errno> {
     flock(lock, FlockOperation::NonBlockingLockExclusive)?;
     match fcntl_lock(lock, FlockOperation::NonBlockingLockExclusive) {
@@ -84,8 +86,9 @@ pub(in crate::log_manager) fn take(lock: BorrowedFd<'_>) -> Result<(), Errno> {
     }
 }
 
-/// Whether the metadata log in `dir`, a log directory, was written by Apache Kafka: its `quorum-state` is JSON, ours is not. One that was
-/// formatted and never used has none, but a snapshot of nothing.
+/// Returns whether the metadata log in the log directory `dir` was written by Apache Kafka, whose
+/// `quorum-state` is JSON, unlike ours. A directory that Kafka formatted but never used has an empty snapshot
+/// instead.
 #[must_use]
 pub fn is_of_kafka(fs: &dyn Fs, dir: &Path) -> bool {
     let dir = dir.join(format!("{METADATA_TOPIC}-0"));
@@ -96,12 +99,12 @@ pub fn is_of_kafka(fs: &dyn Fs, dir: &Path) -> bool {
     }
 }
 
-/// Creates `path` and its missing parents so that a crash does not take them away again.
+/// Durably creates `path` and its missing parents.
 fn create_durably(fs: &dyn Fs, path: &Path) -> io::Result<()> {
     let missing: Vec<&Path> = path.ancestors().take_while(|dir| !fs.exists(dir)).collect();
     fs.create_dir_all(path)?;
     missing.into_iter().filter_map(Path::parent).try_for_each(|parent| {
-        // A relative path's first parent is the empty one.
+        // The topmost parent of a relative path is the empty path.
         fs.sync_dir(if parent.as_os_str().is_empty() { Path::new(".") } else { parent })
     })
 }

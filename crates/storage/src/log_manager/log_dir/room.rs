@@ -1,4 +1,4 @@
-//! Room on the disk of a log directory, as those see it who write to it.
+//! The disk space reserve of a log directory, and each kind of writer's view of it.
 
 use std::io;
 use std::path::Path;
@@ -11,7 +11,7 @@ use crate::fs::Fs;
 use crate::log::StorageError;
 use crate::reserve::{Reserve, ReservedFs, User};
 
-/// The topics of the coordinators: without them nobody reads on.
+/// The coordinators' internal topics. Consumers cannot make progress unless these are writable.
 const COORDINATOR_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
 /// The reserve, if there is one, and the file system for each of its users.
@@ -43,31 +43,33 @@ impl LogDir {
         self.room.reserve.as_ref()
     }
 
-    /// For a log in this directory.
+    /// Returns the file system for a log in this directory.
     pub(in crate::log_manager) fn fs_of_log(&self, partition: &TopicPartition) -> Arc<dyn Fs> {
         let is_of_coordinator = COORDINATOR_TOPICS.contains(&&*partition.topic);
         Arc::clone(if is_of_coordinator { &self.room.coordinators } else { &self.room.records })
     }
 
-    /// For what belongs to the directory itself.
+    /// Returns the file system for the directory's own files.
     pub(in crate::log_manager) fn fs(&self) -> &dyn Fs {
         &*self.room.metadata
     }
 
-    /// Whether the disk is full or read-only: then records are refused, and everything else goes on.
+    /// Returns whether the disk is full or read-only. Records are then rejected, while everything else
+    /// continues.
     #[must_use]
     pub fn refuses_records(&self) -> bool {
         self.reserve().is_some_and(|reserve| reserve.refuses_records())
     }
 
-    /// Looks whether records can be taken again.
+    /// Checks whether records can be accepted again.
     pub(in crate::log_manager) fn restore_room(&self) {
         if let Some(Err(error)) = self.reserve().map(|reserve| reserve.restore()) {
             self.take_offline(&error);
         }
     }
 
-    /// To be called when the log directory itself could not be written: it goes offline, unless the same may work later.
+    /// Handles a failed write to the log directory's own files. The directory goes offline unless the fault
+    /// is transient.
     pub(in crate::log_manager) fn failed(&self, error: &StorageError) {
         if error.fault().passes() {
             tracing::warn!(log_dir = %self.path().display(), %error, "not written, and tried again later");

@@ -1,7 +1,8 @@
-//! A copy of a log directory that another program may go on writing to, while the original stays as it is.
+//! Copies a log directory so that another program can write to the copy without affecting the original.
 //!
-//! Segments that nobody changes any more are not copied but get a second name. Those are sealed, and committed: a replica may
-//! cut what is not. Their other files are small, and may be made anew.
+//! Immutable segments are hard-linked instead of copied. They must be both sealed and committed, since a
+//! replica may truncate uncommitted records. Their other files are copied, because they are small and may be
+//! rebuilt.
 
 use std::ffi::OsString;
 use std::fs;
@@ -31,10 +32,11 @@ const CHECKPOINTS: [&str; 4] = [
 ];
 
 impl StoppedDir {
-    /// Copies the logs and their checkpoints to `to`, which is made. Without [`StoppedDir::finish_copy`] no node starts on it.
+    /// Creates `to` and copies the logs and their checkpoints into it. No node can start on the copy until
+    /// [`StoppedDir::finish_copy`] is called.
     ///
     /// # Errors
-    /// As the system says; a part may have been copied.
+    /// The OS error. The copy may be partial.
     pub fn copy_logs(&self, fs: &dyn Fs, to: &Path) -> Result<(), StoppedDirError> {
         let high_watermarks = load_offsets(fs, &self.path.join(REPLICATION_OFFSET_CHECKPOINT))?;
         make_dir(to)?;
@@ -49,10 +51,10 @@ impl StoppedDir {
         Ok(())
     }
 
-    /// Makes the copy one that a node takes for its own. Everything in it is durable when this returns.
+    /// Adds the identity files that let a node start on the copy. The whole copy is durable on return.
     ///
     /// # Errors
-    /// As the system says; then no node starts on it.
+    /// The OS error. No node starts on the copy then.
     pub fn finish_copy(&self, to: &Path) -> Result<(), StoppedDirError> {
         sync_file_system(to)?;
         for name in [CLEAN_SHUTDOWN, META_PROPERTIES] {
@@ -64,7 +66,7 @@ impl StoppedDir {
     }
 }
 
-/// Copies the files that a log is made of.
+/// Copies the files of one log.
 fn copy_log(from: &Path, to: &Path, committed: Offset) -> Result<(), StoppedDirError> {
     make_dir(to)?;
     let names = read_dir(from)?;
@@ -81,7 +83,7 @@ fn copy_log(from: &Path, to: &Path, committed: Offset) -> Result<(), StoppedDirE
         let end = base_offset(name).and_then(|base| bases.iter().find(|next| **next > base));
         let is_final = name.ends_with(LOG_SUFFIX) && end.is_some_and(|end| *end <= committed);
         let (from, to) = (from.join(name), to.join(name));
-        // Another file system, or one that has no second names.
+        // Linking fails across file systems and on those without hard links.
         if !is_final || fs::hard_link(&from, &to).is_err() {
             copy_file(&from, &to)?;
         }

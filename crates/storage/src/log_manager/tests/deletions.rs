@@ -50,7 +50,7 @@ fn a_new_log_begins_empty_though_the_deleted_one_of_its_name_is_still_there() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a", "/b"]);
     let tp = partition("orders", 0);
-    // The same topic: its replica moved away and came back.
+    // A repeated topic ID means that the replica moved away and came back.
     for topic_id in [7, 7, 8] {
         let log = create(&logs, &tp, topic_id);
         assert_eq!(log.lock().unwrap().log_end_offset(), Offset(0));
@@ -95,7 +95,7 @@ fn a_deleted_log_does_not_come_back_beside_a_new_one_in_another_directory() {
         let Some(mut first) = first.try_lock() else { return };
         match &*first {
             None => *first = partitions.iter().find(is_gone).cloned(),
-            // The other one is being renamed, and nothing is synced yet.
+            // The other log is being renamed, and nothing is synced yet.
             Some(tp) if !is_judged.swap(true, Ordering::Relaxed) => {
                 assert!(manager.wish(tp, &manager.dirs()[1]));
                 append(&create(&manager, tp, 8));

@@ -28,7 +28,7 @@ fn a_disk_that_fails_takes_its_own_logs_offline_and_no_others() {
     assert_eq!(placed.len(), 4);
     assert!(placed.iter().all(|placed| placed.topic_id == id(7)) && logs.take_placed().is_empty());
 
-    // A full disk is none that fails.
+    // A full disk is not a disk failure.
     fs.fail_write(0, Errno::NOSPC);
     assert!(append(&opened[0]).is_err());
     assert!(logs.offline_partitions().is_empty());
@@ -80,7 +80,7 @@ fn a_failing_directory_of_the_metadata_stops_the_start_and_belongs_to_the_node_l
     drop(open_as(&fs, &["/other"], 2, None).unwrap());
     let message = with_metadata_in("/other", 1).unwrap_err().to_string();
     assert!(message.contains("/other/meta.properties"), "{message}");
-    // A directory that cannot be used is no obstacle, unless the metadata is in it.
+    // An unusable directory does not prevent startup, unless it holds the metadata log.
     fs.remove_dir_all(Path::new("/b")).unwrap();
     fs.open(Path::new("/b"), Open::CreateNew).unwrap();
     assert!(with_metadata_in("/m", 1).unwrap().dirs()[1].is_offline());

@@ -1,4 +1,5 @@
-//! Copies of compacted logs: what lies behind a gap counts as durable only when a power cut would leave it.
+//! Replicas of compacted logs: records after a gap count as durable only once they would survive a power
+//! loss.
 
 use parking_lot::Mutex;
 use rustix::io::Errno;
@@ -27,7 +28,7 @@ impl LogListener for Told {
 }
 
 impl Follower {
-    /// Its first record is durable, and the checkpoint says so.
+    /// Creates a follower whose first record is durable and checkpointed.
     fn new() -> Self {
         let follower = Self::on(SimFs::new());
         follower.append(0);
@@ -52,7 +53,7 @@ impl Follower {
         self.log.lock().unwrap().append_as_follower(batch, NOW).unwrap();
     }
 
-    /// A round whose files are synced, and which has told nobody yet.
+    /// Returns a round that has synced its files but not notified the logs yet.
     fn synced_round(&self) -> FlushRound {
         self.log.request_flush();
         let mut round = self.log.dir().flusher().begin_round().unwrap();
@@ -64,7 +65,7 @@ impl Follower {
         self.synced_round().end();
     }
 
-    /// A flush that finds no room for the checkpoint.
+    /// Flushes, with a full disk when the checkpoint is written.
     fn flush_on_a_full_disk(&self) {
         let round = self.synced_round();
         self.fs.fail_operation(0, Errno::NOSPC);

@@ -1,4 +1,5 @@
-//! The flush journal through many logs, and power cuts: what was said to be durable is there, in its place.
+//! The flush journal with many logs and power losses: every record reported as durable is recovered at its
+//! offset.
 
 use std::collections::HashMap;
 
@@ -10,7 +11,7 @@ use crate::log::tests::batches::BatchOf;
 
 const PARTITIONS: i32 = 6;
 
-/// Repeats itself for a seed.
+/// A seeded, deterministic random number generator.
 struct Dice(u64);
 
 impl Dice {
@@ -20,7 +21,7 @@ impl Dice {
     }
 }
 
-/// What a log should hold: the mark of each record.
+/// The expected contents of a log, as one mark per record.
 #[derive(Clone, Default)]
 struct Expected {
     topic_id: u128,
@@ -76,7 +77,8 @@ impl World {
         log.request_flush();
     }
 
-    /// Something for each log, flushed together: the flusher cannot begin before all are queued. Waits until it is durable.
+    /// Appends to every log and waits until all are durable. The flusher is held until all are queued, so
+    /// they share a round.
     fn append_to_all(&mut self) {
         let logs: Vec<_> = self.expected.keys().map(|tp| (tp.clone(), self.open_log(tp))).collect();
         let held = logs[0].1.lock().unwrap();
@@ -100,7 +102,7 @@ impl World {
         }
     }
 
-    /// As a follower does when there is another leader.
+    /// Truncates a log, as a follower does after a leader change.
     fn truncate(&mut self) {
         let (tp, log) = self.any();
         let expected = self.expected.get_mut(&tp).unwrap();
@@ -117,8 +119,8 @@ impl World {
         self.expected.insert(tp, Expected { topic_id, ..Expected::default() });
     }
 
-    /// The power fails, and everything is opened again. What was not durable may be gone; what comes in its place is not
-    /// known to anybody.
+    /// Cuts the power and reopens all logs. Records that were not durable may be lost, and the contents at
+    /// their offsets are then unspecified.
     fn crash(&mut self) {
         let durable: HashMap<TopicPartition, Offset> = self
             .expected
@@ -151,7 +153,7 @@ impl World {
     }
 }
 
-/// The system takes another id each time that it starts.
+/// Simulates a reboot, which gives the kernel a new boot ID.
 fn boot(fs: &SimFs, number: u64) {
     let path = Path::new("/proc/sys/kernel/random/boot_id");
     fs.create_dir_all(path.parent().unwrap()).unwrap();
@@ -191,7 +193,7 @@ fn what_is_durable_outlives_power_cuts_wherever_it_lies() {
                 _ => world.append(),
             }
         }
-        // What the second one writes lies behind what is known to be durable.
+        // The second round writes past the offset that is known to be durable.
         (0..2).for_each(|_| world.append_to_all());
         world.crash();
         journals_left += world.journals_left;

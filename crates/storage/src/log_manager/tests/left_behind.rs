@@ -1,4 +1,4 @@
-//! Directories that are somebody else's: of a deleted topic, and of Apache Kafka.
+//! Directories left behind by a deleted topic or by Apache Kafka.
 
 use model::LeaderEpoch;
 
@@ -145,7 +145,7 @@ fn nothing_is_taken_over_before_locks_and_identities_are_certain() {
     );
 
     let fs = SimFs::new();
-    // It cannot be opened for writing, as another user's.
+    // Make the lock file unwritable, as if it belonged to another user.
     fs.create_dir_all(Path::new("/a/.lock")).unwrap();
     let (error, taken) = open(&fs);
     assert!(matches!(error, LogManagerError::Io { .. }), "{error}");

@@ -1,4 +1,4 @@
-//! Logs whose checkpoints are gone, or never knew them.
+//! Logs whose checkpoints are missing or have no entry for them.
 
 use model::LeaderEpoch;
 

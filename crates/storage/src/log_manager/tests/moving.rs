@@ -15,7 +15,7 @@ fn orders() -> TopicPartition {
     partition("orders", 0)
 }
 
-/// A log of five records in `/a`, the first two deleted, and its id.
+/// Creates a log of five records in `/a`, with the first two deleted.
 fn written(fs: &SimFs) -> (LogManager, Arc<ManagedLog>) {
     let logs = open(fs, &["/a", "/b"]);
     assert!(logs.wish(&orders(), &logs.dirs()[0]));
@@ -74,7 +74,7 @@ fn a_copy_takes_the_place_of_its_log() {
     assert_eq!(logs.remove_deleted(), 1);
     assert_eq!(names_like(&fs, "/a", "orders"), Vec::<String>::new());
     assert_eq!(names_like(&fs, "/b", "orders"), ["orders-0"]);
-    // A duplicate is known as one.
+    // A duplicate is still detected.
     let again = BatchOf { producer: Some((4, 0, RECORDS as i32 - 1)), ..BatchOf::default() };
     let appended = new.lock().unwrap().append_as_leader(&again.valid(), LeaderEpoch(3), NOW);
     assert!(appended.unwrap().is_duplicate);
@@ -133,7 +133,7 @@ fn a_start_goes_on_with_a_copy_and_knows_of_an_older_topic() {
     let future = logs.open_future(&orders(), id(7), &LogConfig::default(), NOW).unwrap();
     assert_eq!(future.lock().unwrap().log_end_offset(), Offset(RECORDS));
     drop((logs, future));
-    // Another topic of that name has come meanwhile.
+    // The topic has been recreated with another ID meanwhile.
     let logs = open(&fs.crash(1), &["/a", "/b"]);
     let future = logs.open_future(&orders(), id(9), &LogConfig::default(), NOW).unwrap();
     assert_eq!(future.lock().unwrap().size_bytes(), 0);

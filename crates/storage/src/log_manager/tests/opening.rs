@@ -14,7 +14,7 @@ fn append(log: &crate::log_manager::ManagedLog) {
     log.lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();
 }
 
-/// Two directories with four logs of three batches each, not closed.
+/// Creates two directories with four logs of three batches each, without a clean shutdown.
 fn not_closed(fs: &SimFs) -> Vec<TopicPartition> {
     let logs = open(fs, &["/a", "/b"]);
     let partitions: Vec<_> = (0..8).map(|number| partition("orders", number)).collect();
@@ -102,7 +102,7 @@ fn a_log_that_is_made_and_deleted_by_many_is_there_once() {
                 for round in 0..50 {
                     let tp = partition("orders", round % 3);
                     if (thread + round) % 4 == 0 {
-                        // Another may have been first.
+                        // Another thread may have deleted it first.
                         logs.delete_later(&tp);
                         logs.finish_deletions();
                     } else if let Ok(mut log) = create(logs, &tp, 7).lock() {

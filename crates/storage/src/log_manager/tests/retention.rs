@@ -1,4 +1,4 @@
-//! Retention over many logs, most of which nobody has opened.
+//! Retention over many logs, most of which are not open.
 
 use model::LeaderEpoch;
 use timebase::Monotonic;
@@ -7,7 +7,7 @@ use super::*;
 use crate::log::tests::batches::BatchOf;
 use crate::log_manager::{ManagedLog, RetentionPass};
 
-/// One batch a segment.
+/// One batch per segment.
 fn config(retention_ms: i64) -> LogConfig {
     let segment_bytes = BatchOf::default().bytes().len() as i32;
     LogConfig { retention_ms, segment_bytes, file_delete_delay_ms: 60, ..LogConfig::default() }
@@ -22,13 +22,13 @@ fn append(log: &ManagedLog, timestamps: &[i64]) {
     log.set_high_watermark(end);
 }
 
-/// A directory with logs of these timestamps, closed, and a manager that has not opened them.
+/// Writes and closes logs with these timestamps, and returns a new manager that has not opened them.
 fn closed(fs: &SimFs, count: i32, timestamps: &[i64]) -> LogManager {
     let logs = open(fs, &["/a"]);
     for number in 0..count {
         let tp = partition("orders", number);
         let log = logs.get_or_create(&tp, id(7), config(-1), NOW).unwrap();
-        // Before that, or a flush, it begins no second segment.
+        // A log does not roll a second segment until it is checkpointed or flushed.
         logs.write_checkpoints();
         append(&log, timestamps);
     }

@@ -1,4 +1,4 @@
-//! What a round of flushes syncs and writes, and what it leaves out: none of that may cost a record.
+//! Tests which files a flush round syncs and writes, and that skipping the others never loses a record.
 
 use model::LeaderEpoch;
 use rustix::io::Errno;
@@ -9,7 +9,7 @@ use crate::log_manager::ManagedLog;
 
 const SEGMENT: &str = "/a/t-0/00000000000000000000.log";
 
-/// One log, of which each batch has an entry in the indexes.
+/// A single log in which every batch has an index entry.
 struct Busy {
     fs: SimFs,
     logs: LogManager,
@@ -17,7 +17,7 @@ struct Busy {
 }
 
 impl Busy {
-    /// Its files are durable.
+    /// Creates the log with its files already durable.
     fn new() -> Self {
         let busy = Self::on(SimFs::new());
         busy.append(10);
@@ -44,7 +44,8 @@ impl Busy {
         log.append_as_leader(&batch.valid(), epoch, now).unwrap();
     }
 
-    /// Gives how many files were synced while somebody waited: none if the log was settled just before.
+    /// Flushes and returns the number of files synced in the foreground, which is 0 if the log was just
+    /// settled.
     fn flush(&self) -> u64 {
         self.log.request_flush();
         let flusher = self.log.dir().flusher();
@@ -68,7 +69,7 @@ impl Busy {
         }
     }
 
-    /// Bytes behind the last batch.
+    /// Returns the number of bytes after the last batch.
     fn zeros(&self) -> u64 {
         self.file_len(SEGMENT) - self.log.lock().unwrap().size_bytes()
     }
@@ -194,18 +195,18 @@ fn a_slow_log_has_no_zeros_though_it_is_never_idle_and_a_busy_one_that_gets_slow
     assert_eq!(busy.zeros(), 0);
 }
 
-/// `FileLogInputStream.nextBatch` of Apache Kafka throws where a length is below that of the smallest record.
+/// Apache Kafka's `FileLogInputStream.nextBatch` throws if a length is smaller than the smallest record.
 #[test]
 fn kafka_takes_what_follows_the_last_batch_for_one_that_is_being_written() {
     let busy = Busy::new();
     let mut ends_seen = 0;
-    // The last ones are slow, and land in the zeros of the others.
+    // The last appends come slowly and land in the padding of the earlier ones.
     for (value_len, now) in (0..300).map(|len| (len, NOW)).chain([(10, Millis(10_000)), (10, Millis(20_000))])
     {
         busy.append_at(value_len, now);
         let (file, mut rest) = (busy.fs.open(Path::new(SEGMENT), Open::Read).unwrap(), [0; 18]);
         let end = busy.log.lock().unwrap().size_bytes();
-        // It does not look at less.
+        // Kafka ignores a remainder shorter than this.
         if file.read_at(&mut rest, end).unwrap() == rest.len() {
             assert_eq!(i32::from_be_bytes(rest[8..12].try_into().unwrap()), i32::MAX, "at {end}");
             ends_seen += 1;
@@ -220,7 +221,7 @@ fn kafka_takes_what_follows_the_last_batch_for_one_that_is_being_written() {
 fn space_is_made_ready_for_small_flushes_only_while_the_journal_cannot_take_them() {
     let busy = Busy::new();
     for _ in 0..20 {
-        // Something that the journal does not take, as a new leader's epoch is.
+        // A new leader epoch is a change that the journal cannot take.
         let mut log = busy.log.lock().unwrap();
         let epoch = LeaderEpoch(log.latest_epoch().unwrap().0 + 1);
         let now = Millis(i64::from(epoch.0) * 10_000);

@@ -1,11 +1,11 @@
-//! Snapshots of the producers, after a power cut.
+//! Producer snapshots after a power loss.
 
 use model::LeaderEpoch;
 
 use super::*;
 use crate::log::tests::batches::BatchOf;
 
-/// Compaction counts on them: it takes markers that a replay from an older snapshot would need.
+/// Compaction relies on these snapshots: it removes markers that a replay from an older snapshot would need.
 #[test]
 fn segments_behind_the_recovery_point_get_their_snapshots_again() {
     let open_log = |fs: &SimFs| {

@@ -1,4 +1,4 @@
-//! Files of segments that are in remote storage alone.
+//! Deletion of local segments that have been copied to remote storage.
 
 use model::{LeaderEpoch, Offset};
 
@@ -18,7 +18,7 @@ fn config() -> LogConfig {
     LogConfig { segment_bytes, retention_ms: -1, tiered: Some(tiered), ..LogConfig::default() }
 }
 
-/// Whatever the names of files do in a power cut, no record is missed between the first on the disk and the last.
+/// Whichever renames survive a power loss, no record is missing between the first and the last on disk.
 #[test]
 fn after_a_power_cut_the_disk_has_no_gap_that_remote_storage_would_have_to_fill() {
     for seed in 0..40 {
@@ -36,7 +36,7 @@ fn after_a_power_cut_the_disk_has_no_gap_that_remote_storage_would_have_to_fill(
         log.lock().unwrap().mark_flushed(handle.up_to);
         log.set_high_watermark(Offset(8));
         log.lock().unwrap().set_copied_up_to(Offset(6));
-        // Anywhere in the removal of six segments.
+        // Fail at an arbitrary step in the removal of six segments.
         fs.fail_operation(seed * 2, rustix::io::Errno::IO);
         logs.enforce_retention(&|_| Some((id(7), config())), Millis(1 << 40));
         let fs = fs.crash(seed);

@@ -1,4 +1,4 @@
-//! Logs that are cut while the checkpoints are written.
+//! Logs that are truncated while the checkpoints are being written.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;

@@ -6,14 +6,14 @@ use crate::log::tests::batches::BatchOf;
 use crate::log_manager::{LogManager, LogManagerError};
 use crate::sim_fs::SimFs;
 
-/// Looks for what comes back, and says where logs are.
+/// Searches for the logs of restored topics and returns the IDs of their directories.
 fn look(logs: &LogManager) -> Vec<Uuid> {
     let known = |_: &TopicPartition| Some((id(7), LogConfig::default()));
     logs.retry_unreadable(&known, Millis(NOW.0 + 1));
     logs.take_placed().iter().map(|placed| placed.dir).collect()
 }
 
-/// Three records, the first of them deleted, and then the log as well.
+/// Writes three records, deletes the first, and then deletes the log.
 fn deleted(fs: &SimFs, tp: &TopicPartition) -> LogManager {
     let logs = open(fs, &["/a", "/b"]);
     let log = create(&logs, tp, 7);
@@ -86,7 +86,7 @@ fn a_partition_that_nobody_had_written_to_comes_back_empty() {
         for (tp, end) in [(&tp, 3), (&idle, 0), (&only_read, 0)] {
             assert_eq!(create(&logs, tp, 7).lock().unwrap().log_end_offset(), Offset(end));
         }
-        // What was noted of it then is not believed the next time.
+        // The note from the first deletion must not be trusted after the second.
         let batch = BatchOf::default().valid();
         let log = create(&logs, &idle, 7);
         log.lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();

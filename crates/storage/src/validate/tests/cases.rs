@@ -1,14 +1,14 @@
-//! The corpus: batches as clients send them and should not. `UPDATE=1` writes them to `testdata/produced`, from where
-//! `tests/kafka/produce.py` sends them to Apache Kafka.
+//! The corpus of valid and invalid client batches. `UPDATE=1` writes it to `testdata/produced`, from where
+//! `tests/kafka/produce.py` sends it to Apache Kafka.
 
 use model::batch::{CRC_FROM, crc};
 use model::record::{Headers, Record};
 use model::{Attributes, BATCH_HEADER_LEN, BatchHeader, Compression, LOG_OVERHEAD, LeaderEpoch};
 use model::{Offset, ProducerEpoch, ProducerId, compress};
 
-/// What the records of most cases say. The broker's clock is later.
+/// The record timestamp in most cases. It is earlier than the broker's clock.
 pub(super) const TIMESTAMP: i64 = 1_700_000_000_000;
-/// Long after any clock that reads the corpus.
+/// A time far ahead of any clock that reads the corpus.
 const FUTURE_MS: i64 = 3_000_000_000_000;
 
 pub(super) struct Case {
@@ -17,7 +17,7 @@ pub(super) struct Case {
     pub(super) bytes: Vec<u8>,
 }
 
-/// A batch in the making: the header that is written, but for length and CRC, and the block of records.
+/// A batch under construction: its header, except for the length and CRC, and its block of records.
 #[derive(Clone, Debug)]
 pub(super) struct Sent {
     pub(super) header: BatchHeader,
@@ -63,7 +63,7 @@ impl Sent {
         self.with_block(codec, block)
     }
 
-    /// The codec's bits, and `block` in the place of what it would have written.
+    /// Sets the codec's attribute bits, and uses `block` instead of the codec's output.
     fn with_block(mut self, codec: Compression, block: Vec<u8>) -> Self {
         self.header.attributes = self.header.attributes.with_compression(codec);
         self.block = block;
@@ -101,7 +101,7 @@ pub(super) fn record<'a>(
     Record { offset_delta, timestamp_delta, key, value, headers: Headers::default() }
 }
 
-/// Puts the right CRC in place.
+/// Fills in the correct CRC.
 pub(super) fn seal(batch: &mut [u8]) {
     let checksum = crc(&batch[CRC_FROM..]);
     batch[17..21].copy_from_slice(&checksum.to_be_bytes());
@@ -367,7 +367,7 @@ fn broken_blocks(cases: &mut Cases) {
     add(Compression::Zstd, "window-of-a-terabyte", vec![0x28, 0xb5, 0x2f, 0xfd, 0, 0xff, 1, 0, 0]);
 }
 
-/// Frames of blocks that are stored as they are, with everything that a frame may have besides.
+/// LZ4 frames of uncompressed blocks, covering all optional frame fields.
 fn lz4_frames(block: &[u8], mut add: impl FnMut(&str, Vec<u8>)) {
     use twox_hash::XxHash32;
     let length = u32::try_from(block.len()).unwrap() | 1 << 31;
@@ -403,7 +403,7 @@ fn lz4_frames(block: &[u8], mut add: impl FnMut(&str, Vec<u8>)) {
     frame("version-2", &[0xa0, 0x40], 0);
 }
 
-/// One raw snappy block of nothing but literals.
+/// Encodes a raw snappy block that contains only literals.
 fn snap(input: &[u8]) -> Vec<u8> {
     let length = u8::try_from(input.len()).unwrap();
     assert!((1..=60).contains(&length), "the length is one byte, and so is a literal's tag");

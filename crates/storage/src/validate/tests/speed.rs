@@ -1,5 +1,5 @@
-//! What validation costs beside the CRC, for batches of 64 KiB. `cargo test --release -p storage speed -- --ignored
-//! --nocapture` prints it.
+//! Measures the cost of validation beyond the CRC, for 64 KiB batches. Run
+//! `cargo test --release -p storage speed -- --ignored --nocapture`.
 
 use std::hint::black_box;
 use std::time::{Duration, Instant};
@@ -36,7 +36,7 @@ fn filled(record_bytes: usize) -> Sent {
     Sent::block(count, block)
 }
 
-/// The lowest duration of many, as other processes only ever add to it.
+/// Returns the minimum duration of many runs, since other processes can only add to it.
 #[expect(clippy::disallowed_methods, reason = "a measurement")]
 fn lowest(mut work: impl FnMut()) -> Duration {
     let one = || {

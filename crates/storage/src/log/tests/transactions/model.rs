@@ -1,4 +1,4 @@
-//! A log of transactions as a list of batches, in which everything is looked up from the beginning.
+//! A naive model of a transactional log: a list of batches that every query scans from the start.
 
 use bytes::Bytes;
 
@@ -35,14 +35,14 @@ impl Model {
         self.batches.last().map_or(0, |batch| batch.next).max(self.start)
     }
 
-    /// The marker that ends the transaction of a batch.
+    /// Returns the marker that ends a batch's transaction.
     fn marker_of(&self, index: usize) -> Option<&Batch> {
         let id = self.batches[index].producer_id();
         let is_marker = |batch: &&Batch| matches!(batch.kind, Kind::Marker { .. });
         self.batches[index..].iter().filter(is_marker).find(|batch| batch.producer_id() == id)
     }
 
-    /// Whether a reader of committed records is given the batch.
+    /// Returns whether a read-committed consumer receives the batch.
     pub(super) fn is_committed(&self, index: usize) -> bool {
         match self.batches[index].kind {
             Kind::Plain => true,
@@ -51,8 +51,9 @@ impl Model {
         }
     }
 
-    /// Where the first transaction begins that a marker below the high watermark does not end: at the lowest and at the
-    /// highest, as the log may have forgotten what lies before its start.
+    /// Returns the lower and upper bound of the last stable offset: the start of the first transaction
+    /// without a marker below the high watermark. It is a range because the log may have forgotten batches
+    /// before its start.
     pub(super) fn last_stable(&self, high_watermark: i64) -> (i64, i64) {
         let open = (0..self.batches.len()).filter(|index| {
             let is_open = |marker: Option<&Batch>| marker.is_none_or(|it| it.base >= high_watermark);
@@ -74,7 +75,7 @@ impl Model {
         self.batches.iter().rev().find(|batch| batch.producer_id() == Some(producer_id))
     }
 
-    /// The epoch of a producer, and its next sequence number.
+    /// Returns a producer's epoch and next sequence number.
     pub(super) fn next_of(&self, producer_id: i64) -> (i16, i32) {
         let of_producer = || self.batches.iter().rev().filter(|it| it.producer_id() == Some(producer_id));
         let Some(epoch) = of_producer().next().and_then(|it| it.producer).map(|(_, epoch, _)| epoch) else {
@@ -90,7 +91,7 @@ impl Model {
 
     pub(super) fn truncate(&mut self, offset: i64) {
         if let Some(first_to_go) = self.batches.iter().position(|batch| batch.next > offset) {
-            // The start may lie within the batch that goes.
+            // The log start offset may lie within the removed batch.
             self.start = self.start.min(self.batches[first_to_go].base);
             self.batches.truncate(first_to_go);
         }

@@ -17,7 +17,7 @@ use crate::sim_fs::SimFs;
 
 #[derive(Clone, Debug)]
 pub(super) enum Operation {
-    /// Producers 0 to 3 are transactional, 4 is idempotent, 5 nothing.
+    /// Producers 0 to 3 are transactional, 4 is idempotent, and 5 is neither.
     Produce {
         producer: i64,
         records: i32,
@@ -150,7 +150,7 @@ impl World {
             Operation::PowerFails { seed } => {
                 self.fs = self.fs.crash(seed);
                 self.reopen(open, false);
-                // What was never durable may come and go until the next flush.
+                // Until the next flush, records that were never durable may vanish or reappear.
                 flush(&self.fs, &mut self.log);
             }
             Operation::Follow => self.follow(),
@@ -212,12 +212,13 @@ impl World {
         self.add(1, Some((producer, epoch, -1)), kind, bytes.into());
     }
 
-    /// Known for sure: what a producer wrote last is in the log.
+    /// Returns whether the log is sure to know the producer, because its last batch is still in the log.
     fn remembers(&self, producer: i64) -> bool {
         self.model.last_of(producer).is_some_and(|batch| batch.base >= self.model.start)
     }
 
-    /// A marker may be all that is left of a producer after a restart, when its records were deleted.
+    /// Returns whether the log still has data of the producer. If its records were deleted, a marker may be
+    /// all that is left after a restart.
     fn remembers_data(&self, producer: i64) -> bool {
         let batches = self.model.batches.iter().filter(|batch| batch.base >= self.model.start);
         let mut data = batches.filter(|batch| batch.kind == Kind::Data || batch.kind == Kind::Plain);
@@ -263,7 +264,7 @@ impl World {
     fn truncate(&mut self, offset: i64) {
         let offset = offset.max(self.model.start);
         self.log.truncate_to(Offset(offset)).unwrap();
-        // Otherwise what was cut off may come again with the power.
+        // Without a flush, truncated records may reappear after a power loss.
         flush(&self.fs, &mut self.log);
         self.model.truncate(offset);
         assert_eq!(self.log.log_end_offset().0, self.model.end());
@@ -285,13 +286,13 @@ impl World {
         assert!(end <= self.model.end() && end >= recovery_point.0, "{end} of {}", self.model.end());
         self.model.batches.retain(|batch| batch.next <= end);
         assert_eq!(self.model.end(), end, "a batch is whole or gone");
-        // The last replica there is.
+        // Act as the last remaining replica.
         self.high_watermark = end;
-        // Another broker may coordinate from now on.
+        // The coordinator may have moved to another broker.
         self.coordinator_epoch += 1;
     }
 
-    /// What a follower makes of the leader's batches.
+    /// Checks the state that a follower builds from the leader's batches.
     fn follow(&mut self) {
         if self.model.start > 0 {
             return;
@@ -319,7 +320,7 @@ impl World {
         assert!((lowest..=highest).contains(&found), "{found} is not within {lowest} to {highest}");
     }
 
-    /// Reads once as a consumer does, and says where it goes on.
+    /// Does one read as a read-committed consumer, and returns the next offset to fetch.
     fn read_committed(&mut self, from: i64, max_bytes: usize) -> i64 {
         let end = self.last_stable();
         if from >= end {
