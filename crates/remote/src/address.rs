@@ -1,4 +1,4 @@
-//! Where the store is: `s3://bucket/prefix?region=…` or `file:///dir`.
+//! Parses the address of the remote store: `s3://bucket/prefix?region=…` or `file:///dir`.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use object_store::path::Path;
 use url::Url;
 
-/// What is wrong with an address, with what would be right.
+/// The reason an address is invalid, with the expected form.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     #[error("it is no URL ({0}): expected s3://bucket/prefix or file:///dir")]
@@ -46,7 +46,7 @@ pub(crate) struct S3Address {
     pub(crate) bucket: String,
     pub(crate) prefix: Path,
     pub(crate) region: Option<String>,
-    /// Of another store than Amazon's.
+    /// The endpoint of an S3-compatible store other than Amazon's.
     pub(crate) endpoint: Option<String>,
     pub(crate) allow_http: Option<bool>,
     /// The bucket is part of the endpoint's host, not of the path.
@@ -126,7 +126,7 @@ fn endpoint(value: &str) -> Result<String, AddressError> {
     if is_server { Ok(value.trim_end_matches('/').to_owned()) } else { Err(bad()) }
 }
 
-/// Without parameters.
+/// Displays the address without its query parameters.
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -1,6 +1,6 @@
-//! A cache bounded in bytes whose values are loaded once, however many wait for them.
+//! A size-bounded cache that loads each value once, however many callers wait for it.
 //!
-//! A load is a task of its own: whoever asked may go away, and the next who asks finds what came.
+//! Each load runs in its own task, so it survives a cancelled caller and the next caller finds the result.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
@@ -20,7 +20,7 @@ pub(crate) struct LoadingCache<K, V> {
 #[derive(Debug)]
 struct State<K, V> {
     ready: HashMap<K, Ready<V>>,
-    /// The keys of `ready`, the one that was not used for the longest time first.
+    /// The keys of `ready`, least recently used first.
     by_use: BTreeMap<u64, K>,
     uses: u64,
     /// `uses` at the last call of `trim`.
@@ -38,7 +38,7 @@ struct Ready<V> {
 
 type Loading<V> = watch::Receiver<Option<Result<V, RemoteError>>>;
 
-/// A value that is there, or on its way.
+/// A value that is cached or being loaded.
 #[derive(Debug)]
 pub(crate) enum Found<V> {
     Ready(V),
@@ -76,12 +76,13 @@ where
         Arc::new(Self { bytes_max, state: Mutex::new(state) })
     }
 
-    /// The value, if it is there.
+    /// Returns the value if it is cached.
     pub(crate) fn get(&self, key: &K) -> Option<V> {
         self.state.lock().touch(key)
     }
 
-    /// The value, or its load, which begins now unless it is under way. `load` says how many bytes the value takes.
+    /// Returns the cached value or its load, which is started unless it is already in progress. `load` yields
+    /// the value and its size in bytes.
     pub(crate) fn get_or_load<F>(self: &Arc<Self>, key: &K, load: impl FnOnce() -> F) -> Found<V>
     where
         F: Future<Output = Result<(V, usize), RemoteError>> + Send + 'static,
@@ -90,7 +91,7 @@ where
         if let Some(value) = state.touch(key) {
             return Found::Ready(value);
         }
-        // Closed without a result: its runtime is gone.
+        // A channel that closed without a result means that the load's runtime has shut down.
         if let Some(loading) = state.loading.get(key).filter(|loading| loading.has_changed().is_ok()) {
             return Found::Loading(loading.clone());
         }
@@ -111,7 +112,7 @@ where
         Found::Loading(receiver)
     }
 
-    /// The value is not what it should be.
+    /// Evicts a value that turned out to be invalid.
     pub(crate) fn forget(&self, key: &K) {
         let mut state = self.state.lock();
         if let Some(ready) = state.ready.remove(key) {
@@ -120,7 +121,7 @@ where
         }
     }
 
-    /// Forgets what was not used since the last call.
+    /// Evicts the values that were not used since the last call.
     pub(crate) fn trim(&self) {
         let mut state = self.state.lock();
         let since = state.trimmed_at;
@@ -145,7 +146,7 @@ impl<K: Clone + Eq + Hash, V: Clone> State<K, V> {
         while self.bytes.saturating_add(bytes) > bytes_max && !self.ready.is_empty() {
             self.forget_oldest();
         }
-        // One that is too large for the cache serves those who wait for it.
+        // A value that is too large for the cache is only delivered to the current waiters.
         if bytes <= bytes_max {
             self.uses += 1;
             self.bytes += bytes;

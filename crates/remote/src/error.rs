@@ -1,26 +1,26 @@
-//! What can go wrong between a broker and its object store, in words for whoever runs it.
+//! Errors between a broker and its object store, worded for operators.
 
 use std::fmt;
 
 use model::{Offset, Uuid};
 
-/// Why something was not done in the remote tier. Never has a secret in it.
+/// The reason a remote storage operation failed. Never contains a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RemoteError {
-    /// Slow, away, overloaded, full, or the connection was cut. Worth another try later.
+    /// The store is slow, unreachable, overloaded or full, or the connection was lost. Worth retrying later.
     #[error("the object store did not {action} {object}: {reason}")]
     Unavailable { action: &'static str, object: String, reason: String },
-    /// Credentials, permissions or the bucket are not right.
+    /// The credentials, permissions or bucket are wrong.
     #[error(
         "the object store refuses to {action} {object}: {reason}; check the bucket, the credentials and what they allow"
     )]
     Refused { action: &'static str, object: String, reason: String },
     #[error("the object store has no {object}")]
     Missing { object: String },
-    /// What is in the store, or came from there, is not what was put there.
+    /// The stored or received data differs from the data that was uploaded.
     #[error("{object} in the object store is damaged: {reason}")]
     Damaged { object: String, reason: String },
-    /// The segment's file on the local disk cannot be read, or is not what it should be; nothing was copied.
+    /// The local segment file is unreadable or corrupt. Nothing was copied.
     #[error("{object} was not copied, its local file is not usable: {reason}")]
     Local { object: String, reason: String },
     #[error(
@@ -28,7 +28,8 @@ pub enum RemoteError {
          or remove the object {marker} if the other cluster is gone for good"
     )]
     OtherCluster { address: String, marker: String, found: String, cluster_id: String },
-    /// The place is there, but no store: a folder that is not mounted, or a wrong address.
+    /// The location exists but has no store marker, because a directory is not mounted or the address is
+    /// wrong.
     #[error(
         "{address} has no object {marker}, so it is not the store that the segments are in: mount it, or correct the address; \
          if the store was moved, copy all of its objects, that one too"
@@ -43,7 +44,7 @@ pub enum RemoteError {
     OffsetOutOfRange { offset: Offset, start: Offset, end: Offset },
 }
 
-/// So much of what a store answers is repeated.
+/// Maximum number of characters quoted from a store's error response.
 const REASON_CHARS_MAX: usize = 400;
 /// S3 error codes that come with status 400 although a retry can succeed.
 const TRANSIENT_CODES: [&str; 7] = [
@@ -57,7 +58,7 @@ const TRANSIENT_CODES: [&str; 7] = [
 ];
 
 impl RemoteError {
-    /// Whether the same may succeed later without anybody doing anything.
+    /// Returns whether a retry may succeed without operator action.
     #[must_use]
     pub fn is_temporary(&self) -> bool {
         matches!(self, Self::Unavailable { .. })

@@ -1,4 +1,4 @@
-//! A store that fails, for tests: by a seed, so that a run can be had again.
+//! An object store for tests that injects faults, reproducibly from a seed.
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,21 +16,21 @@ use object_store::{
 };
 use parking_lot::Mutex;
 
-/// What goes wrong, in percent of the requests.
+/// Fault rates, in percent of requests.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Faults {
-    /// Answered by 503 Slow Down; whether the request was carried out is left open.
+    /// The response is 503 Slow Down. The request may or may not have been carried out.
     pub errors: u8,
-    /// The connection is cut within the answer.
+    /// The connection is lost in the middle of the response.
     pub cuts: u8,
-    /// The answer ends too early, and nothing says so.
+    /// The response is silently truncated.
     pub truncations: u8,
-    /// Before a request is carried out.
+    /// The request is delayed by `delay` before it is carried out.
     pub delays: u8,
     pub delay: Duration,
 }
 
-/// A store over another one, with faults that can be changed at any time.
+/// Wraps another store and injects faults, which can be changed at any time.
 pub struct FaultyStore {
     inner: Arc<dyn ObjectStore>,
     state: Arc<Mutex<State>>,
@@ -44,14 +44,14 @@ struct State {
 }
 
 impl FaultyStore {
-    /// Without faults at first.
+    /// Creates the wrapper, initially without faults.
     #[must_use]
     pub fn new(inner: Arc<dyn ObjectStore>, seed: u64) -> Self {
         let state = State { faults: Faults::default(), random: seed, requests: 0 };
         Self { inner, state: Arc::new(Mutex::new(state)) }
     }
 
-    /// Over a store in memory.
+    /// Wraps an in-memory store.
     #[must_use]
     pub fn in_memory(seed: u64) -> Self {
         Self::new(Arc::new(InMemory::new()), seed)
@@ -61,12 +61,12 @@ impl FaultyStore {
         self.state.lock().faults = faults;
     }
 
-    /// Nothing works until [`FaultyStore::set`] is called again.
+    /// Fails every request until [`FaultyStore::set`] is called again.
     pub fn go_away(&self) {
         self.set(Faults { errors: 100, ..Faults::default() });
     }
 
-    /// Requests so far.
+    /// Returns the number of requests so far.
     #[must_use]
     pub fn requests(&self) -> u64 {
         self.state.lock().requests
@@ -74,7 +74,7 @@ impl FaultyStore {
 }
 
 impl State {
-    /// Whether a fault of so many percent happens now.
+    /// Returns true with a probability of `percent` percent.
     fn happens(&mut self, percent: u8) -> bool {
         // SplitMix64.
         self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -89,7 +89,7 @@ fn fault(what: &'static str) -> Error {
     Error::Generic { store: "faulty", source: what.into() }
 }
 
-/// Carries out `request`, with the faults of any request.
+/// Runs `request`, injecting the faults that apply to every kind of request.
 async fn attempt<T>(state: &Mutex<State>, request: impl Future<Output = Result<T>> + Send) -> Result<T> {
     let (delay, error_before, error_behind) = {
         let mut state = state.lock();

@@ -1,12 +1,13 @@
-//! The `.indexes` object of a remote segment: where its batches are, what was aborted in it, and the state of the log at its end.
-//! docs/formats.md has its bytes.
+//! The `.indexes` object of a remote segment: its batch positions, its aborted transactions, and the log's
+//! state at its end. The format is described in docs/formats.md.
 
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, ProducerId, Uuid};
 use storage::AbortedTxn;
 use storage::epoch_cache::EpochStart;
 
-/// An entry for at least so many bytes of batches: less than is read at a time anyway.
+/// Minimum number of batch bytes between index entries. It is smaller than the unit in which segments are
+/// read.
 pub(crate) const INTERVAL_BYTES: u64 = 64 << 10;
 
 const MAGIC: [u8; 4] = *b"OTRI";
@@ -21,36 +22,36 @@ const EPOCH_BYTES: usize = 12;
 pub(crate) struct SegmentIndexes {
     pub(crate) segment_id: Uuid,
     pub(crate) start_offset: Offset,
-    /// Of the `.log`.
+    /// Size of the `.log` object.
     pub(crate) log_bytes: u64,
-    /// Ascending in all fields; the first is that of the first batch.
+    /// Ascending in all fields. The first entry is for the first batch.
     pub(crate) entries: Vec<IndexEntry>,
-    /// In the order of their markers.
+    /// Aborted transactions, in the order of their markers.
     pub(crate) aborted: Vec<AbortedTxn>,
     pub(crate) leader_epochs: Vec<EpochStart>,
     pub(crate) producer_snapshot: Bytes,
 }
 
-/// A batch.
+/// The index entry of one batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct IndexEntry {
-    /// Its base offset, less the segment's start offset.
+    /// The batch's base offset minus the segment's start offset.
     pub(crate) relative_offset: u32,
-    /// Where it begins in the `.log`.
+    /// The batch's position in the `.log` object.
     pub(crate) position: u32,
     /// The largest timestamp of the batches before it; −1 for the first.
     pub(crate) timestamp_before: i64,
 }
 
 impl SegmentIndexes {
-    /// Where a batch begins that is not behind the one that has `offset`.
+    /// Returns the position of a batch at or before the one that holds `offset`.
     pub(crate) fn position_of(&self, offset: Offset) -> u64 {
         let relative = offset.0.saturating_sub(self.start_offset.0);
         let behind = self.entries.partition_point(|it| i64::from(it.relative_offset) <= relative);
         self.position_before(behind)
     }
 
-    /// Where a batch begins that is not behind the first one that has a timestamp of at least `timestamp`.
+    /// Returns the position of a batch at or before the first one with a timestamp of at least `timestamp`.
     pub(crate) fn position_of_timestamp(&self, timestamp: i64) -> u64 {
         let behind = self.entries.partition_point(|it| it.timestamp_before < timestamp);
         self.position_before(behind)
@@ -60,12 +61,12 @@ impl SegmentIndexes {
         self.entries.get(behind.saturating_sub(1)).map_or(0, |it| it.position.into())
     }
 
-    /// What look-ups need, without the rest.
+    /// Drops the parts that lookups do not need.
     pub(crate) fn for_look_up(self) -> Self {
         Self { leader_epochs: Vec::new(), producer_snapshot: Bytes::new(), ..self }
     }
 
-    /// What it takes of memory.
+    /// Returns the memory used, in bytes.
     pub(crate) fn memory_bytes(&self) -> usize {
         size_of::<Self>()
             + self.entries.capacity() * size_of::<IndexEntry>()
@@ -82,7 +83,7 @@ impl SegmentIndexes {
         let lens =
             [self.entries.len(), self.aborted.len(), self.leader_epochs.len(), self.producer_snapshot.len()];
         for len in lens {
-            // Each is far smaller: a segment has at most 2 GiB.
+            // Each length fits easily, since a segment has at most 2 GiB.
             out.extend(u32::try_from(len).unwrap_or(u32::MAX).to_be_bytes());
         }
         for entry in &self.entries {
@@ -113,10 +114,10 @@ impl SegmentIndexes {
             + CRC_BYTES
     }
 
-    /// Reads what [`SegmentIndexes::encode`] wrote.
+    /// Decodes the output of [`SegmentIndexes::encode`].
     ///
     /// # Errors
-    /// What is wrong with the bytes.
+    /// A description of the defect in the bytes.
     pub(crate) fn decode(bytes: &Bytes) -> Result<Self, String> {
         let (content, crc) = bytes.split_last_chunk().ok_or("it is too short")?;
         let (stored, found) = (u32::from_be_bytes(*crc), crc32c::crc32c(content));

@@ -1,16 +1,20 @@
-//! The remote tier (KIP-405): segments of partitions in an object store or a folder, and what is known of them.
+//! The remote tier (KIP-405): partition segments in an object store or a directory, and their metadata.
 //!
-//! Knows the store and the remote segments of a partition; no broker, no network protocol, no clock.
+//! This crate knows the store and a partition's remote segments, but no broker, network protocol or clock.
 //!
-//! - **A copy**, by the leader, of a closed segment below the last stable offset: write a [`RemoteEvent::Segment`] in state
-//!   `CopyStarted` to `__remote_log_metadata`, then [`RemoteStore::copy`], then a [`RemoteEvent::Update`] to `CopyFinished`. After an
-//!   error or a crash the segment is among [`RemotePartition::unfinished`]: delete it, and copy again under a new id.
-//! - **What is known**: each broker replays the records into a [`RemotePartition`]; [`RemotePartition::log`] gives, for the leader epochs of
-//!   the log (from the log's start on, not only the local ones), a [`RemoteLog`]: an immutable value to read from without a lock.
-//! - **A read**: [`RemoteStore::read`] with that log. If its `aborted` are not complete, add those of the local log.
-//! - **A look-up by time**: [`RemoteStore::find_by_timestamp`]; `None` means that the local log has to be asked.
-//! - **Expiry**, by the leader: [`RemoteLog::expired`] says what goes and where the log starts then. For each segment, and for the
-//!   `unfinished` and `superseded` ones: update to `DeleteStarted`, [`RemoteStore::delete`], update to `DeleteFinished`.
+//! - **Copying**: for a closed segment below the last stable offset, the leader writes a
+//!   [`RemoteEvent::Segment`] in state `CopyStarted` to `__remote_log_metadata`, calls [`RemoteStore::copy`],
+//!   and writes a [`RemoteEvent::Update`] to `CopyFinished`. After an error or a crash the segment is listed
+//!   by [`RemotePartition::unfinished`]: delete it and copy it again under a new ID.
+//! - **Metadata**: each broker replays the records into a [`RemotePartition`]. Given the log's leader epochs
+//!   (from the log start offset on, not only the local ones), [`RemotePartition::log`] returns a
+//!   [`RemoteLog`], an immutable value that can be read without a lock.
+//! - **Reading**: call [`RemoteStore::read`] with that log. If the result's `aborted` list is incomplete, add
+//!   the local log's aborted transactions.
+//! - **Lookup by time**: call [`RemoteStore::find_by_timestamp`]. If it returns `None`, search the local log.
+//! - **Retention**: on the leader, [`RemoteLog::expired`] returns the segments to delete and the new log
+//!   start offset. For each of them, and for the `unfinished` and `superseded` ones, update to
+//!   `DeleteStarted`, call [`RemoteStore::delete`], and update to `DeleteFinished`.
 //! - **Orphans**: [`RemoteStore::remove_orphans`] removes the objects of segments that are [`RemotePartition::is_abandoned`].
 
 mod address;

@@ -4,7 +4,7 @@
 //! value = frame version (unsigned varint, 1) · type (unsigned varint) · version (unsigned varint) · body
 //! ```
 //!
-//! They have no key, and lie in the partition that [`TopicIdPartition::metadata_partition`] names.
+//! The records have no key, and go to the partition given by [`TopicIdPartition::metadata_partition`].
 
 use std::sync::Arc;
 
@@ -25,19 +25,19 @@ use delete_record::RemotePartitionDeleteMetadataRecord;
 /// The only frame version that Kafka has ever written.
 const FRAME_VERSION: u32 = 1;
 
-/// What a record says, with the partition that it is of.
+/// A metadata event and the partition that it applies to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemoteMetadataRecord {
     pub partition: TopicIdPartition,
     pub event: RemoteEvent,
 }
 
-/// One step in the life of a remote segment, or of all those of a partition.
+/// A state change of one remote segment, or of all segments of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RemoteEvent {
-    /// All that is known of a segment. Written before a copy begins.
+    /// A segment's full metadata. Written before its copy begins.
     Segment(RemoteSegment),
-    /// A segment that is known goes to another state.
+    /// A known segment changes state.
     Update(SegmentUpdate),
     /// The topic is deleted, and its segments with it.
     PartitionDelete { state: PartitionDeleteState, broker_id: BrokerId, event_timestamp: Millis },
@@ -52,7 +52,7 @@ pub struct SegmentUpdate {
     pub custom_metadata: Option<Bytes>,
 }
 
-/// How far the deletion of a partition has come.
+/// The progress of a partition's deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PartitionDeleteState {
     Marked,
@@ -60,7 +60,7 @@ pub enum PartitionDeleteState {
     Finished,
 }
 
-/// Why bytes are no record of `__remote_log_metadata`, or a record cannot become bytes.
+/// A failure to decode or encode a record of `__remote_log_metadata`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
     #[error("frame version {0} is not {FRAME_VERSION}")]
@@ -76,10 +76,10 @@ pub enum RecordError {
 }
 
 impl RemoteMetadataRecord {
-    /// The value of the Kafka record.
+    /// Encodes the value of the Kafka record.
     ///
     /// # Errors
-    /// A string or an array is longer than its length field can say, or a segment larger than 2 GiB.
+    /// A string or array is too long for its length field, or a segment is larger than 2 GiB.
     pub fn encode(&self) -> Result<Bytes, RecordError> {
         let (name, id, partition) =
             (&*self.partition.topic, self.partition.topic_id, self.partition.partition);
@@ -119,10 +119,10 @@ impl RemoteMetadataRecord {
         }
     }
 
-    /// Reads what [`RemoteMetadataRecord::encode`] or Apache Kafka wrote.
+    /// Decodes a value written by [`RemoteMetadataRecord::encode`] or by Apache Kafka.
     ///
     /// # Errors
-    /// The bytes are no record that this program knows, or it says what cannot be.
+    /// The bytes are not a known record, or a field has an invalid value.
     pub fn decode(value: Bytes) -> Result<Self, RecordError> {
         let mut input = Decoder::new(value);
         let frame_version = input.unsigned_varint()?;

@@ -1,4 +1,4 @@
-//! Objects by name, whatever store has them. What comes back is as long as it was said to be, or an error.
+//! Access to named objects in any kind of store. A read returns exactly the announced length, or an error.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -22,26 +22,28 @@ use crate::address::{Address, S3Address};
 use crate::error::{RemoteError, http_status};
 use crate::uploads::Uploads;
 
-/// How long a store may take to answer, and between two pieces of an answer: what comes slowly goes on coming.
+/// Maximum wait for a response, and between two parts of its body. A slow transfer continues as long as it
+/// makes progress.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 /// Upper limit for a request including its body: enough for all concurrent parts of 8 MiB over a link of 1 Mbit/s. Uploads start with a
 /// much shorter limit, see `uploads.rs`.
 const REQUEST_MAX: Duration = Duration::from_secs(10 * 60);
 const CONNECT_TIMEOUT: &str = "3s";
-/// With the last request that begins before it ends, a call whose store is silent takes less than
+/// Time limit for starting retries. Even with the last retry, a call to an unresponsive store takes less than
 /// `remote.list.offsets.request.timeout.ms`.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(8);
 const RETRIES_MAX: usize = 4;
-/// No room is made for more before it has come.
+/// Maximum buffer size that is allocated before the data has arrived.
 const ROOM_BYTES_MAX: usize = 1 << 20;
 
-/// Who the broker is to an S3-compatible store. Never printed.
+/// The broker's credentials for an S3-compatible store. Never printed.
 #[derive(Clone, Default)]
 pub enum Credentials {
-    /// The usual chain: `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, a web identity, the container's role, the machine's.
+    /// The usual chain: `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, a web identity, the container's
+    /// role, the instance's role.
     #[default]
     Environment,
-    /// These, and nothing of the environment.
+    /// Explicit credentials. The environment is ignored.
     Static { access_key_id: String, secret_access_key: String, session_token: Option<String> },
 }
 
@@ -62,7 +64,7 @@ pub(crate) struct Objects {
     /// Before all names.
     prefix: Path,
     address: String,
-    /// Where the objects are files.
+    /// The root directory, if objects are stored as files.
     folder: Option<PathBuf>,
 }
 
@@ -74,7 +76,7 @@ impl fmt::Debug for Objects {
 
 impl Objects {
     /// # Errors
-    /// What the library says.
+    /// The library's error message.
     pub(crate) fn open(address: &Address, credentials: &Credentials) -> Result<Self, String> {
         let (store, uploads, prefix): (Arc<dyn ObjectStore>, _, _) = match address {
             Address::S3(s3) => {
@@ -82,7 +84,8 @@ impl Objects {
                 (Arc::new(store), uploads, s3.prefix.clone())
             }
             Address::Folder(path) => {
-                // One that is made here would be on this machine's own disk, if the right one is not mounted.
+                // Do not create the directory: if the shared one is not mounted, it would end up on this
+                // machine's own disk.
                 if !path.is_dir() {
                     return Err(
                         "there is no such folder: mount it, or create it on a disk that all brokers share"
@@ -138,12 +141,12 @@ impl Objects {
         &self.address
     }
 
-    /// The path of an object or a folder of them.
+    /// Returns the path of an object or a folder of objects.
     pub(crate) fn path<'a>(&self, parts: impl IntoIterator<Item = &'a str>) -> Path {
         parts.into_iter().fold(self.prefix.clone(), |path, part| path.join(part))
     }
 
-    /// A part of an object that has `size` bytes.
+    /// Reads a range of an object whose total size must be `size`.
     pub(crate) async fn read(&self, path: &Path, range: Range<u64>, size: u64) -> Result<Bytes, RemoteError> {
         let options = GetOptions { range: Some(GetRange::Bounded(range.clone())), ..GetOptions::default() };
         let found = self.store.get_opts(path, options).await;
@@ -163,7 +166,7 @@ impl Objects {
         body(path, found).await
     }
 
-    /// An object of at most `bytes_max` bytes.
+    /// Reads a whole object of at most `bytes_max` bytes.
     pub(crate) async fn read_whole(&self, path: &Path, bytes_max: u64) -> Result<Bytes, RemoteError> {
         let found = self.store.get(path).await.map_err(|error| RemoteError::of("read", path, &error))?;
         if found.meta.size > bytes_max {
@@ -178,7 +181,7 @@ impl Objects {
         self.uploads.send(path, bytes.len(), client.put(path, bytes.into())).await.map(drop)
     }
 
-    /// False if there is one already.
+    /// Creates an object. Returns false if it already exists.
     pub(crate) async fn write_new(&self, path: &Path, bytes: Bytes) -> Result<bool, RemoteError> {
         let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
         self.check_writable("write", path)?;
@@ -195,7 +198,7 @@ impl Objects {
         }
     }
 
-    /// Begins an object that is written in parts.
+    /// Starts a multipart upload.
     pub(crate) async fn begin(&self, path: &Path) -> Result<Box<dyn MultipartUpload>, RemoteError> {
         self.check_writable("write", path)?;
         let client = self.uploads.client();
@@ -214,7 +217,7 @@ impl Objects {
         found.map(|meta| meta.size).map_err(|error| RemoteError::of("find", path, &error))
     }
 
-    /// An object that is not there is no error.
+    /// Deletes an object. A missing object is not an error.
     pub(crate) async fn delete(&self, path: &Path) -> Result<(), RemoteError> {
         self.check_writable("delete", path)?;
         match self.store.delete(path).await.map_err(|error| RemoteError::of("delete", path, &error)) {
@@ -223,7 +226,7 @@ impl Objects {
         }
     }
 
-    /// Those objects under `folder` that `filter` takes.
+    /// Lists the objects under `folder` that pass `filter`.
     pub(crate) async fn list(
         &self,
         folder: &Path,
@@ -234,8 +237,8 @@ impl Objects {
         found.map_err(|error| RemoteError::of("list", folder, &error))
     }
 
-    /// Removes what a process that died has left of objects in `folder`, if it is older than `written_before`. A folder keeps them as
-    /// files that are not listed; of an S3-compatible store that is the work of a lifecycle rule.
+    /// Removes partial uploads older than `written_before` that a crashed process left in `folder`. In a
+    /// directory they are files that listings hide. An S3-compatible store needs a lifecycle rule for this.
     pub(crate) async fn remove_unfinished(&self, folder: &Path, written_before: Millis) {
         let Some(root) = self.folder.as_ref().filter(|_| !self.is_read_only) else { return };
         let folder = folder.parts().fold(root.clone(), |path, part| path.join(part.as_ref()));
@@ -319,7 +322,7 @@ fn s3_builder(address: &S3Address, credentials: &Credentials) -> AmazonS3Builder
         builder = builder.with_region(region);
     }
     if let Some(endpoint) = &address.endpoint {
-        // The one that counts before all others, also before that of the environment.
+        // This key overrides all other endpoint settings, including the environment's.
         builder = builder.with_config(AmazonS3ConfigKey::S3Endpoint, endpoint);
     }
     if let Some(allow_http) = address.allow_http {
@@ -340,12 +343,12 @@ fn s3_builder(address: &S3Address, credentials: &Credentials) -> AmazonS3Builder
             format!("{}s", REQUEST_MAX.as_secs()),
         )
         .with_config(AmazonS3ConfigKey::Client(ClientConfigKey::ConnectTimeout), CONNECT_TIMEOUT)
-        // Not every store knows the request that deletes many.
+        // Not every store supports bulk deletion.
         .with_disable_bulk_delete(true)
         .with_retry(RetryConfig { backoff, max_retries: RETRIES_MAX, retry_timeout: RETRY_TIMEOUT })
 }
 
-/// All of what was found, and not more.
+/// Reads a response body and checks that it has exactly the announced length.
 async fn body(path: &Path, found: GetResult) -> Result<Bytes, RemoteError> {
     let len = usize::try_from(found.range.end - found.range.start).unwrap_or(usize::MAX);
     let failed = |error| RemoteError::of("read", path, &error);
@@ -390,7 +393,7 @@ mod tests {
 
     const SILENCE_MAX: Duration = Duration::from_millis(500);
 
-    /// Takes what it is sent, says nothing for so long, and then sends a byte ten times as often.
+    /// Reads the request, stays silent for `silence`, and then sends one byte every tenth of that time.
     fn serve(connection: &TcpStream, silence: Duration) -> io::Result<()> {
         let mut lines = BufReader::new(connection);
         let (mut line, mut head, mut body) = (String::new(), String::new(), 0);

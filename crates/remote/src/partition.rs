@@ -1,4 +1,4 @@
-//! The remote segments of one partition, as the records of `__remote_log_metadata` say. Pure.
+//! The remote segments of one partition, according to the records of `__remote_log_metadata`. Pure.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::metadata_record::{PartitionDeleteState, RemoteEvent, SegmentUpdate};
 use crate::remote_log::RemoteLog;
 use crate::segment::{RemoteSegment, SegmentState};
 
-/// All remote segments of a partition that are not deleted, in whatever state, of whatever leader.
+/// All remote segments of a partition that are not deleted, in any state and from any leader.
 #[derive(Clone, Debug, Default)]
 pub struct RemotePartition {
     segments: HashMap<Uuid, Arc<RemoteSegment>>,
@@ -20,8 +20,8 @@ pub struct RemotePartition {
     abandoned: HashSet<Uuid>,
 }
 
-/// Why a record changed nothing. No harm is done: a deposed leader writes such records, and so does one that begins a step
-/// again after a crash.
+/// The reason a record had no effect. This is harmless: a deposed leader writes such records, and so does a
+/// leader that repeats a step after a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
     #[error("segment {0} is not known, or deleted")]
@@ -33,10 +33,11 @@ pub enum ReplayError {
 }
 
 impl RemotePartition {
-    /// The only function that changes it. Records are replayed in the order of their partition, from its beginning.
+    /// Applies a record; this is the only mutator. Records must be replayed in order from the beginning of
+    /// their partition.
     ///
     /// # Errors
-    /// The record does not fit to those before it, and is passed over.
+    /// The record is inconsistent with the earlier ones and is skipped.
     pub fn replay(&mut self, event: &RemoteEvent) -> Result<(), ReplayError> {
         match event {
             RemoteEvent::Segment(segment) => self.replay_segment(segment),
@@ -89,16 +90,16 @@ impl RemotePartition {
         Ok(())
     }
 
-    /// The segments that can be read, as one log, where the leader epochs of the log are `epochs`: from the start of the log, the
-    /// part that is only remote included, to its end. To be made anew after a record or a new epoch; cheap to share.
+    /// Returns the readable segments as one log. `epochs` must cover the whole log, including the part that
+    /// is only remote. Rebuild the result after each record or new epoch; it is cheap to share.
     #[must_use]
     pub fn log(&self, epochs: &LeaderEpochCache) -> RemoteLog {
         let finished = self.segments.values().filter(|it| it.state == SegmentState::CopyFinished);
         RemoteLog::new(finished, epochs.entries())
     }
 
-    /// What failed copies and deletions have left: to be deleted by the leader, one after the other. `is_copying` says which
-    /// copies are under way; those of a leader that was deposed are not.
+    /// Returns the segments left by failed copies and deletions, which the leader deletes one by one.
+    /// `is_copying` identifies the copies in progress, which do not include those of a deposed leader.
     #[must_use]
     pub fn unfinished(&self, is_copying: impl Fn(Uuid) -> bool) -> Vec<Arc<RemoteSegment>> {
         let is_left = |it: &&Arc<RemoteSegment>| match it.state {
@@ -109,12 +110,13 @@ impl RemotePartition {
         self.sorted(is_left)
     }
 
-    /// Copies that `log`, which was made with `epochs`, does not read: another leader copied the same, or what it copied is no
-    /// longer part of the log. To be deleted by the leader, and by no other broker, whose epochs may be old.
+    /// Returns the finished copies that `log`, built with `epochs`, does not read: another leader copied the
+    /// same records, or the copied records are no longer part of the log. Only the leader may delete them,
+    /// since another broker's epochs may be stale.
     #[must_use]
     pub fn superseded(&self, log: &RemoteLog, epochs: &LeaderEpochCache) -> Vec<Arc<RemoteSegment>> {
         let Some(latest) = epochs.latest() else { return Vec::new() };
-        // Of a later leader: this one was deposed and does not know it yet.
+        // A segment from a later epoch means that this leader was deposed and does not know it yet.
         let is_older = |epochs: &[EpochStart]| epochs.last().is_some_and(|last| last.epoch <= latest);
         self.sorted(|it| {
             it.state == SegmentState::CopyFinished
@@ -129,13 +131,14 @@ impl RemotePartition {
         found
     }
 
-    /// Every segment that is known, in any state, by start offset.
+    /// Returns every known segment, in any state, sorted by start offset.
     #[must_use]
     pub fn segments(&self) -> Vec<Arc<RemoteSegment>> {
         self.sorted(|_| true)
     }
 
-    /// Where the last of the finished copies ended that were deleted, or are being deleted; 0: there is none.
+    /// Returns the highest end offset among finished copies that were or are being deleted, or 0 if there are
+    /// none.
     #[must_use]
     pub fn deleted_up_to(&self) -> Offset {
         self.deleted_up_to
@@ -153,19 +156,21 @@ impl RemotePartition {
 
     /// Returns whether the metadata proves that objects of this segment are garbage: its upload was started and then deleted.
     ///
-    /// Not knowing a segment proves nothing. This node may have been restored from a backup that is older than the segment.
+    /// An unknown segment proves nothing: this node may have been restored from a backup that is older than
+    /// the segment.
     #[must_use]
     pub fn is_abandoned(&self, segment_id: Uuid) -> bool {
         self.abandoned.contains(&segment_id) && !self.is_known(segment_id)
     }
 
-    /// Whether the partition is being deleted, and how far that has come.
+    /// Returns the progress of the partition's deletion, if it is being deleted.
     #[must_use]
     pub fn deletion(&self) -> Option<PartitionDeleteState> {
         self.deletion
     }
 
-    /// The end of what has been copied in the log's lineage: where the next copy begins. `None`: nothing is remote.
+    /// Returns the end of the copied records in the log's lineage, where the next copy begins, or `None` if
+    /// nothing is remote.
     #[must_use]
     pub fn copied_end(&self, epochs: &LeaderEpochCache) -> Option<Offset> {
         self.log(epochs).end_offset()

@@ -1,7 +1,8 @@
 //! The remote part of a partition's log, in one lineage of leader epochs. Pure.
 //!
-//! A leader epoch and an offset name one record, whoever has it. So a segment may be read as far as its epochs are those of the
-//! log, and no further: what a deposed leader copied behind that point went another way.
+//! A leader epoch and an offset identify one record on any replica. A segment may therefore be read as far as
+//! its epochs match the log's, and no further: records that a deposed leader copied past that point have
+//! diverged.
 //!
 //! ```text
 //! epochs of the log   3 ─────────┬ 5 ──────────────
@@ -18,7 +19,7 @@ use storage::epoch_cache::EpochStart;
 
 use crate::segment::RemoteSegment;
 
-/// The remote segments that a log can be read from, in order, without overlap.
+/// The readable remote segments of a log, in order and without overlap.
 #[derive(Clone, Debug, Default)]
 pub struct RemoteLog {
     pieces: Vec<Piece>,
@@ -28,36 +29,38 @@ pub struct RemoteLog {
 #[derive(Clone, Debug)]
 pub struct Piece {
     pub segment: Arc<RemoteSegment>,
-    /// At or behind the segment's start offset.
+    /// At or after the segment's start offset.
     pub start: Offset,
-    /// The offset behind its last record.
+    /// The offset after the piece's last record.
     pub end: Offset,
 }
 
-/// What decides about expiry. The numbers are the topic's `retention.ms` and `retention.bytes`, `None` for −1.
+/// The inputs to retention. The limits are the topic's `retention.ms` and `retention.bytes`, with `None` for
+/// −1.
 #[derive(Clone, Copy, Debug)]
 pub struct Retention {
     pub retention_ms: Option<i64>,
     pub retention_bytes: Option<u64>,
     pub now: Millis,
-    /// Segments that end before it are of no use (DeleteRecords).
+    /// Segments that end before this offset are obsolete (DeleteRecords).
     pub log_start_offset: Offset,
-    /// The size of the local segments that begin at or behind the end of the remote log.
+    /// Size of the local segments that begin at or after the end of the remote log.
     pub local_only_bytes: u64,
 }
 
-/// What is to be deleted.
+/// The segments that retention deletes.
 #[derive(Clone, Debug, Default)]
 pub struct Expired {
-    /// From the log's start on.
+    /// Oldest first.
     pub segments: Vec<Arc<RemoteSegment>>,
-    /// Where the log starts without them. To be made known before they are deleted.
+    /// The log start offset without these segments. Publish it before deleting them.
     pub log_start_offset: Option<Offset>,
 }
 
 impl Piece {
-    /// Its share of the segment, by offsets. So what two leaders copied counts once, and the pieces of a log have together what the
-    /// log would have on one disk; which batches those are is known by the store alone. Most pieces are whole segments, and exact.
+    /// Estimates the piece's size from its share of the segment's offsets, since only the store knows the
+    /// exact batches. Records that two leaders copied thus count once, and the pieces add up to the size of
+    /// the log on one disk. Most pieces are whole segments, for which the size is exact.
     #[must_use]
     pub fn size_bytes(&self) -> u64 {
         let offsets = |from: Offset, to: Offset| u128::try_from(to.0.saturating_sub(from.0)).unwrap_or(0);
@@ -89,7 +92,7 @@ impl RemoteLog {
         Self { pieces }
     }
 
-    /// By their offsets. There may be gaps, though only where copying was switched off for a time.
+    /// Returns the pieces in offset order. There are gaps only where copying was disabled for a while.
     #[must_use]
     pub fn pieces(&self) -> &[Piece] {
         &self.pieces
@@ -100,20 +103,20 @@ impl RemoteLog {
         self.pieces.is_empty()
     }
 
-    /// Where remote data starts. The log may start later, after DeleteRecords.
+    /// Returns the first remote offset. After DeleteRecords, the log start offset may be higher.
     #[must_use]
     pub fn start_offset(&self) -> Option<Offset> {
         self.pieces.first().map(|it| it.start)
     }
 
-    /// The offset behind the last record that is remote: local segments that end there or before may be deleted, and the next
-    /// one to copy is that which holds it.
+    /// Returns the offset after the last remote record. Local segments that end at or before it may be
+    /// deleted, and the one that holds it is copied next.
     #[must_use]
     pub fn end_offset(&self) -> Option<Offset> {
         self.pieces.last().map(|it| it.end)
     }
 
-    /// The piece that has `offset`.
+    /// Returns the piece that holds `offset`.
     #[must_use]
     pub fn holding(&self, offset: Offset) -> Option<&Piece> {
         self.pieces.get(self.index_of(offset)?)
@@ -124,20 +127,20 @@ impl RemoteLog {
         self.pieces.get(index).is_some_and(|it| it.start <= offset).then_some(index)
     }
 
-    /// Of its records: where segments overlap they count once.
+    /// Returns the size of the log, counting overlapping segments once.
     #[must_use]
     pub fn size_bytes(&self) -> u64 {
         self.pieces.iter().map(Piece::size_bytes).sum()
     }
 
-    /// The largest timestamp of all; −1: none.
+    /// Returns the largest timestamp of all segments, or −1 if there is none.
     #[must_use]
     pub fn max_timestamp(&self) -> i64 {
         self.pieces.iter().map(|it| it.segment.max_timestamp).max().unwrap_or(-1)
     }
 
-    /// The segments that the topic keeps no longer: by time or size, from the oldest on, or because the log starts behind them.
-    /// A segment goes by size if what is left without it still reaches `retention.bytes`.
+    /// Returns the oldest segments that have expired by time or size, or that lie below the log start offset.
+    /// A segment expires by size if the log without it still reaches `retention.bytes`.
     #[must_use]
     pub fn expired(&self, retention: &Retention) -> Expired {
         let mut left_bytes = self.size_bytes().saturating_add(retention.local_only_bytes);
@@ -161,8 +164,8 @@ impl RemoteLog {
     }
 }
 
-/// The offsets of the segment that have the same epoch in a log with these epochs. Where two logs agree on the epoch of an offset
-/// they agree on all before it, so this is one run.
+/// Returns the range of the segment's offsets that have the same epoch in a log with these epochs. Two logs
+/// that agree on the epoch of an offset agree on all earlier ones, so the range is contiguous.
 fn common(segment: &RemoteSegment, epochs: &[EpochStart]) -> Option<(Offset, Offset)> {
     let mut run: Option<(Offset, Offset)> = None;
     for (index, of_segment) in segment.leader_epochs.iter().enumerate() {
@@ -172,7 +175,8 @@ fn common(segment: &RemoteSegment, epochs: &[EpochStart]) -> Option<(Offset, Off
             next.unwrap_or(segment.end_offset()).min(segment.end_offset()),
         );
         let Some((log_from, log_to)) = range_of(of_segment.epoch, epochs) else {
-            // Before the log's first epoch, which may have begun before the log's start; or another way.
+            // This epoch either precedes the log's first epoch, which may have begun before the log's start,
+            // or has diverged.
             if run.is_none() && epochs.first().is_some_and(|first| of_segment.epoch < first.epoch) {
                 continue;
             }
@@ -191,7 +195,7 @@ fn common(segment: &RemoteSegment, epochs: &[EpochStart]) -> Option<(Offset, Off
     run
 }
 
-/// From where to where the log has `epoch`.
+/// Returns the offset range of `epoch` in the log.
 fn range_of(epoch: LeaderEpoch, epochs: &[EpochStart]) -> Option<(Offset, Offset)> {
     let index = epochs.binary_search_by_key(&epoch, |it| it.epoch).ok()?;
     let end = epochs.get(index + 1).map_or(Offset(i64::MAX), |next| next.start_offset);

@@ -1,4 +1,4 @@
-//! Which of the bytes that came from the store are the records asked for. Pure.
+//! Selects the requested batches from bytes read from the store. Pure.
 
 use std::ops::Range;
 
@@ -7,13 +7,13 @@ use model::{BatchError, BatchHeader, Offset};
 
 use crate::walk::BATCH_BYTES_MAX;
 
-/// What is asked for.
+/// The requested range.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wanted {
     pub(crate) from: Offset,
-    /// Batches at or behind it are of no use.
+    /// Batches at or after this offset are not wanted.
     pub(crate) end: Offset,
-    /// Of the whole segment, which has no batches there.
+    /// End offset of the whole segment. No batch may extend past it.
     pub(crate) segment_end: Offset,
     pub(crate) max_bytes: usize,
 }
@@ -24,20 +24,21 @@ pub(crate) enum Selected {
         range: Range<usize>,
         next_offset: Offset,
     },
-    /// There are none yet: at least `needed` bytes are, from `at` on.
+    /// No batch is available yet: read at least `needed` bytes from `at`.
     More {
         at: usize,
         needed: usize,
     },
-    /// The segment has none.
+    /// The segment has no matching batch.
     Nothing,
 }
 
-/// Whole batches from the one that holds `from` on, at least one, otherwise at most `max_bytes` of them. `bytes` begins with a
-/// batch; `left` is how many bytes the segment has from there on.
+/// Selects whole batches, starting with the one that holds `from`: at least one, and otherwise at most
+/// `max_bytes`. `bytes` must begin with a batch, and `left` is the number of bytes from there to the end of
+/// the segment.
 ///
 /// # Errors
-/// What is wrong with the bytes. Only batches that are selected are checked by their checksums.
+/// A description of the defect in the bytes. Checksums are verified only for the selected batches.
 pub(crate) fn select(bytes: &[u8], left: u64, wanted: &Wanted) -> Result<Selected, String> {
     let (mut at, mut next_offset) = (0, Offset::ZERO);
     let mut range: Option<Range<usize>> = None;

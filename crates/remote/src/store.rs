@@ -1,4 +1,4 @@
-//! The object store as a broker uses it.
+//! The broker's interface to the object store.
 
 mod aborted;
 mod clean_up;
@@ -30,8 +30,8 @@ use crate::objects::{Credentials, Objects};
 use aborted::PieceKey;
 pub use inventory::ListedObject;
 
-/// Segments in an object store. Cheap to clone; all clones share connections and caches. Calls need a Tokio runtime, and may be
-/// dropped at any time: what is being read goes on into the cache, so that the next call finds it.
+/// Segments in an object store. Clones are cheap and share connections and caches. Calls need a Tokio runtime
+/// and may be cancelled at any time: reads in progress continue into the cache for the next call.
 #[derive(Clone)]
 pub struct RemoteStore {
     inner: Arc<Inner>,
@@ -40,48 +40,48 @@ pub struct RemoteStore {
 struct Inner {
     objects: Objects,
     cluster_id: String,
-    /// Of the store, as its marker said last.
+    /// The store ID last read from the marker.
     id: Mutex<Option<Uuid>>,
     copy_pace: Option<Pace>,
-    /// For each part of a copy that is in memory.
+    /// One permit for each upload part in memory.
     parts: Arc<Semaphore>,
-    /// For each chunk that is being read.
+    /// One permit for each chunk being read.
     reads: Arc<Semaphore>,
     /// Chunks of segments, by segment and number.
     chunks: Arc<LoadingCache<(Uuid, u32), Bytes>>,
     indexes: Arc<LoadingCache<Uuid, Arc<SegmentIndexes>>>,
-    /// Of segments, what readers before them need: see `aborted.rs`.
+    /// For each piece, the aborted transactions that readers of earlier offsets need; see `aborted.rs`.
     reaching_back: Arc<LoadingCache<PieceKey, Arc<[AbortedTxn]>>>,
 }
 
-/// Parts of copies that are in memory at a time.
+/// Maximum number of upload parts in memory.
 const PARTS_MAX: usize = 8;
-/// Chunks that are read at a time.
+/// Maximum number of concurrent chunk reads.
 const READS_MAX: usize = 16;
-/// For aborted transactions that reach back: some ten thousand segments.
+/// Size of the `reaching_back` cache, enough for roughly ten thousand segments.
 const REACHING_BACK_BYTES_MAX: usize = 4 << 20;
 
-/// Where the store is, and how much memory it may take.
+/// The store's address and memory limits.
 #[derive(Clone)]
 pub struct StoreOptions {
     /// `s3://bucket/prefix?region=…&endpoint=…&allow_http=…` or `file:///dir`.
     pub url: String,
-    /// The store has a marker with it; one with another cluster's is refused.
+    /// Checked against the store's marker. A store of another cluster is rejected.
     pub cluster_id: String,
     pub credentials: Credentials,
-    /// For what was read of segments; up to 16 MiB that are on their way come on top.
+    /// Size of the segment data cache. Reads in flight use up to 16 MiB more.
     pub data_cache_bytes: usize,
-    /// For indexes (`remote.log.index.file.cache.total.size.bytes`).
+    /// Size of the index cache (`remote.log.index.file.cache.total.size.bytes`).
     pub index_cache_bytes: usize,
-    /// See [`Pace`]. `None`: as fast as the store takes it.
+    /// See [`Pace`]. With `None`, uploads are not throttled.
     pub copy_pace: Option<Pace>,
 }
 
-/// Asked before each part of a segment is read from the disk and sent, with its bytes: how long to wait first. For a quota on
-/// copies, whose user it is that counts.
+/// Throttles uploads. Called with the size of each segment part before it is read from disk and sent, and
+/// returns how long to wait first. The caller does the quota accounting.
 pub type Pace = Arc<dyn Fn(usize) -> Duration + Send + Sync>;
 
-/// Why a store cannot be used as it is configured.
+/// An error in the store's configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
     #[error("the address of the remote store: {0}")]
@@ -90,58 +90,59 @@ pub enum OpenError {
     Store { address: String, reason: String },
 }
 
-/// What is copied of a segment, beside what [`RemoteSegment`](crate::RemoteSegment) says.
+/// The data uploaded for a segment, in addition to its [`RemoteSegment`](crate::RemoteSegment) metadata.
 #[derive(Clone, Debug)]
 pub struct SegmentFiles {
-    /// The `.log`: `size_bytes` of it. Its batches are checked on the way, and indexes made from them.
+    /// The `.log` file, of which `size_bytes` are copied. Its batches are verified and indexed during the
+    /// upload.
     pub log: Arc<dyn File>,
     /// The entries of the `.txnindex`.
     pub aborted: Vec<AbortedTxn>,
     /// The `.snapshot` of the producers' state at the segment's end; may be empty.
     pub producer_snapshot: Bytes,
-    /// All epochs of the log up to the segment's end, from the log's start on.
+    /// All leader epochs from the log's start to the segment's end.
     pub leader_epochs: Vec<EpochStart>,
 }
 
-/// What a replica needs that begins its log behind a remote segment.
+/// The state that a replica needs to start its log after a remote segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogState {
     pub leader_epochs: Vec<EpochStart>,
     pub producer_snapshot: Bytes,
 }
 
-/// What to read.
+/// The parameters of a remote read.
 #[derive(Clone, Copy, Debug)]
 pub struct ReadRequest {
     pub from: Offset,
     /// The first batch is returned even if it is longer.
     pub max_bytes: usize,
-    /// For a reader of committed records, who needs to know the aborted transactions.
+    /// Whether to return aborted transactions, which a read-committed consumer needs.
     pub with_aborted: bool,
 }
 
-/// Records of the remote tier.
+/// Records read from the remote tier.
 #[derive(Clone, Debug, Default)]
 pub struct RemoteRead {
-    /// Whole batches, the first of which has the offset asked for or, if there is no such record, lies behind it.
+    /// Whole batches. The first holds the requested offset, or follows it if that record does not exist.
     pub records: Bytes,
-    /// The offset behind them: where to go on, in the remote log or the local one.
+    /// The offset after these batches, where the next read starts, in the remote or the local log.
     pub next_offset: Offset,
-    /// The aborted transactions between the offset asked for and `next_offset`, by their first offsets.
+    /// The aborted transactions between the requested offset and `next_offset`, sorted by first offset.
     pub aborted: Vec<AbortedTxn>,
-    /// Whether those are all. Otherwise the transaction indexes of the local log may have more: see
+    /// Whether `aborted` is complete. If not, the local log's transaction indexes may have more; see
     /// [`RemoteRead::add_aborted`].
     pub is_aborted_complete: bool,
 }
 
-/// What a clean-up removed.
+/// Totals of the objects that a clean-up removed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Removed {
     pub objects: usize,
     pub bytes: u64,
 }
 
-/// An object of a segment, which may be known or not.
+/// A stored object of a segment, which may or may not be in the metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StoredObject {
     pub segment_id: Uuid,
@@ -156,7 +157,8 @@ pub struct StoredTopic {
 }
 
 impl StoreOptions {
-    /// With the credentials of the environment, 64 MiB for data, 32 MiB for indexes, and no pace.
+    /// Creates options with credentials from the environment, 64 MiB for data, 32 MiB for indexes, and no
+    /// throttle.
     #[must_use]
     pub fn new(url: impl Into<String>, cluster_id: impl Into<String>) -> Self {
         Self {
@@ -188,7 +190,8 @@ impl fmt::Debug for RemoteStore {
 }
 
 impl RemoteRead {
-    /// Adds what [`storage::Log::aborted_transactions`] has for the same offsets; what both tiers know is kept once.
+    /// Merges in the result of [`storage::Log::aborted_transactions`] for the same offsets, dropping
+    /// duplicates.
     pub fn add_aborted(&mut self, local: impl IntoIterator<Item = AbortedTxn>) {
         self.aborted.extend(local);
         self.aborted.sort_unstable_by_key(|it| (it.first_offset, it.last_offset));
@@ -198,11 +201,11 @@ impl RemoteRead {
 }
 
 impl RemoteStore {
-    /// Reads the configuration. No request is made, so that a broker starts while its store is away; a folder has to be
-    /// there.
+    /// Creates the client without making a request, so that a broker can start while its store is
+    /// unreachable. A directory must already exist.
     ///
     /// # Errors
-    /// The address or a parameter of it is not right; the text says which, and what is.
+    /// The address or one of its parameters is invalid. The message names it and the expected form.
     pub fn open(options: &StoreOptions) -> Result<Self, OpenError> {
         let address = Address::parse(&options.url)?;
         let objects = Objects::open(&address, &options.credentials)
@@ -210,7 +213,7 @@ impl RemoteStore {
         Ok(Self::with_objects(objects.read_only(Address::is_read_only(&options.url)), options))
     }
 
-    /// Uses `store` in place of that of the address: for tests, with a [`crate::FaultyStore`].
+    /// Uses `store` instead of the configured address. For tests, with a [`crate::FaultyStore`].
     #[must_use]
     pub fn over(store: Arc<dyn ObjectStore>, options: &StoreOptions) -> Self {
         Self::with_objects(Objects::over(store), options)

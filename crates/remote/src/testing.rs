@@ -11,7 +11,8 @@ use storage::sim_fs::SimFs;
 
 use crate::segment::{RemoteSegment, SegmentState};
 
-/// A batch of `count` records that are `value_bytes` long together, all with the same timestamp and of epoch 0.
+/// A batch with epoch 0 and `count` records, which have the same timestamp and `value_bytes` of values in
+/// total.
 pub(crate) fn batch(base_offset: i64, count: i64, timestamp: i64, value_bytes: usize) -> Vec<u8> {
     batch_of_epoch(0, (base_offset, count), timestamp, value_bytes)
 }
@@ -31,7 +32,7 @@ pub(crate) fn batch_of_epoch(
     builder.build().to_vec()
 }
 
-/// A finished segment of epoch 0 that has the offsets from `start` to before `end`.
+/// A finished segment with epoch 0 and the offsets `start..end`.
 pub(crate) fn segment(id: u8, start: i64, end: i64) -> RemoteSegment {
     RemoteSegment {
         id: Uuid([id; 16]),
@@ -55,11 +56,11 @@ pub(crate) fn file(bytes: &[u8]) -> Arc<dyn File> {
     file
 }
 
-/// Numbers that depend on a seed alone.
+/// A seeded, deterministic random number generator.
 pub(crate) struct Random(pub(crate) u64);
 
 impl Random {
-    /// Below `end`.
+    /// Returns a number below `end`.
     pub(crate) fn below(&mut self, end: i64) -> i64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         ((self.0 >> 33) as i64) % end

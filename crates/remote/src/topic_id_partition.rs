@@ -1,11 +1,11 @@
-//! A partition by topic id: names are used again, ids never.
+//! Identifies a partition by topic ID, since topic names are reused and IDs never are.
 
 use std::fmt;
 use std::sync::Arc;
 
 use model::Uuid;
 
-/// A partition of one topic, which another topic of the same name does not have.
+/// A partition of one topic, distinct from that of any other topic with the same name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicIdPartition {
     pub topic_id: Uuid,
@@ -19,8 +19,8 @@ impl TopicIdPartition {
         Self { topic_id, topic: topic.into(), partition }
     }
 
-    /// The partition of `__remote_log_metadata` that has the records of this one, if that topic has `count` partitions: as
-    /// Apache Kafka chooses it.
+    /// Returns the partition of `__remote_log_metadata` that holds this partition's records, given that
+    /// topic's partition `count`. Matches Apache Kafka's choice.
     #[must_use]
     pub fn metadata_partition(&self, count: i32) -> i32 {
         let id = self.topic_id.as_u128();
@@ -40,7 +40,7 @@ impl fmt::Display for TopicIdPartition {
     }
 }
 
-/// Kafka's hash of keys, of four bytes.
+/// Kafka's key hash, for a four-byte key.
 fn murmur2(bytes: [u8; 4]) -> i32 {
     const M: u32 = 0x5bd1_e995;
     let mut k = u32::from_le_bytes(bytes).wrapping_mul(M);

@@ -1,6 +1,8 @@
-//! A segment's bytes as they go by on their way to the store: whether they are whole batches of that segment, and where.
+//! Verifies and indexes a segment's bytes while they are uploaded: they must be whole batches of that
+//! segment.
 //!
-//! What is copied is the last copy once the local ones are deleted. So a damaged one does not become it.
+//! The remote copy becomes the only one once the local replicas delete the segment, so a corrupt segment must
+//! not be uploaded.
 
 use model::batch::{BATCH_HEADER_LEN, CRC_FROM, crc};
 use model::{BatchHeader, Offset};
@@ -8,7 +10,7 @@ use model::{BatchHeader, Offset};
 use crate::indexes::{INTERVAL_BYTES, IndexEntry};
 use crate::segment::RemoteSegment;
 
-/// No batch is larger: a header that says so is damaged.
+/// Maximum batch size. A header that claims more is corrupt.
 pub(crate) const BATCH_BYTES_MAX: usize = 256 << 20;
 
 #[derive(Debug)]
@@ -17,19 +19,19 @@ pub(crate) struct SegmentWalk {
     end_offset: Offset,
     /// Compaction may have left a segment without any batch.
     is_empty: bool,
-    /// How many bytes were taken.
+    /// Number of bytes consumed.
     position: u64,
     batch: Batch,
-    /// The least base offset of the next batch.
+    /// The minimum base offset of the next batch.
     next_offset: Offset,
     max_timestamp: i64,
     entries: Vec<IndexEntry>,
 }
 
-/// The batch that the last bytes taken are of.
+/// The parser's state within the current batch.
 #[derive(Debug)]
 enum Batch {
-    /// As much of its header as was taken.
+    /// The header bytes consumed so far.
     Header(Vec<u8>),
     Records {
         left: usize,
@@ -52,10 +54,10 @@ impl SegmentWalk {
         }
     }
 
-    /// Takes the next bytes.
+    /// Consumes the next bytes.
     ///
     /// # Errors
-    /// What is wrong with them.
+    /// A description of the defect in the bytes.
     pub(crate) fn take(&mut self, mut bytes: &[u8]) -> Result<(), String> {
         while !bytes.is_empty() {
             let taken = match &mut self.batch {
@@ -123,10 +125,10 @@ impl SegmentWalk {
         Ok(())
     }
 
-    /// The index, when all bytes were taken.
+    /// Returns the index, once all bytes have been consumed.
     ///
     /// # Errors
-    /// They end within a batch, or there are none though the segment has some.
+    /// The bytes end within a batch, or there are none although the segment is not empty.
     pub(crate) fn finish(self) -> Result<Vec<IndexEntry>, String> {
         match self.batch {
             Batch::Header(header) if header.is_empty() && self.entries.is_empty() == self.is_empty => {

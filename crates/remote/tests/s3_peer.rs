@@ -1,5 +1,5 @@
-//! The same over the network: `moto_server`, which speaks S3's protocol, on a free port of the loopback. The credentials are
-//! always given, so that nobody is asked for any.
+//! Tests the store over the network against `moto_server`, an S3 implementation, on a free loopback port.
+//! Credentials are always explicit, so that no credential provider is contacted.
 
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
@@ -42,12 +42,12 @@ impl Moto {
         let address = lines
             .find_map(|line| line.unwrap().split_once("http://")?.1.split_whitespace().next()?.parse().ok())
             .expect("it says where it listens");
-        // Else it stops when its log is full.
+        // Drain its log, or it blocks when the pipe is full.
         std::thread::spawn(move || lines.for_each(drop));
         Self { process, address }
     }
 
-    /// A request that needs no signature.
+    /// Sends a request that needs no signature.
     fn request(&self, method: &str, path: &str) -> String {
         let mut connection = TcpStream::connect(self.address).unwrap();
         write!(connection, "{method} {path} HTTP/1.0\r\nHost: {}\r\nContent-Length: 0\r\n\r\n", self.address)

@@ -1,4 +1,4 @@
-//! The bytes are those that Apache Kafka 4.4's `RemoteLogMetadataSerde` makes.
+//! The expected bytes were produced by Apache Kafka 4.4's `RemoteLogMetadataSerde`.
 
 use bytes::Bytes;
 use model::{BrokerId, LeaderEpoch, Millis, Offset, Uuid};

@@ -82,7 +82,7 @@ fn copies_that_are_under_way_are_not_among_those_that_failed() {
 #[test]
 fn a_copy_of_what_is_copied_already_or_went_another_way_is_superseded() {
     let mut partition = RemotePartition::default();
-    // 1 and 2 are the same; 3 is of epoch 0 where the log has epoch 1; 4 is of a leader that is newer than this one.
+    // Segments 1 and 2 are identical; 3 has epoch 0 where the log has epoch 1; 4 comes from a newer leader.
     let mut segments = [segment(1, 0, 10), segment(2, 0, 10), segment(3, 10, 20), segment(4, 10, 20)];
     segments[3].leader_epochs[0].epoch = LeaderEpoch(2);
     for segment in segments {
@@ -131,7 +131,7 @@ fn only_an_upload_that_was_started_and_deleted_is_garbage() {
     let mut partition = RemotePartition::default();
     let abandoned =
         |partition: &RemotePartition| [1, 2, 3, 4].map(|id| partition.is_abandoned(Uuid([id; 16])));
-    // Segment 4 stands for what the live cluster uploaded after this metadata was backed up.
+    // Segment 4 stands for a segment that the live cluster uploaded after this metadata was backed up.
     for event in [
         started(1, 0, 10),
         started(2, 0, 10),

@@ -13,7 +13,7 @@ fn epochs(entries: &[(i32, i64)]) -> Vec<EpochStart> {
     entries.iter().map(entry).collect()
 }
 
-/// The pieces of the log: segment, start, end.
+/// Returns the pieces of the log as (segment, start, end).
 fn pieces(segments: &[RemoteSegment], of_log: &[(i32, i64)]) -> Vec<(u8, i64, i64)> {
     let segments: Vec<_> = segments.iter().cloned().map(Arc::new).collect();
     let log = RemoteLog::new(segments.iter(), &epochs(of_log));
@@ -57,7 +57,7 @@ fn of_two_copies_one_is_read() {
     );
 }
 
-/// Four segments of 1000 bytes, ten offsets and the timestamps 10, 20, 30, 40.
+/// Runs retention on four segments of 1000 bytes and ten offsets each, with the timestamps 10, 20, 30 and 40.
 fn expired(retention_ms: Option<i64>, retention_bytes: Option<u64>, log_start: i64) -> (usize, Option<i64>) {
     let segments: Vec<_> =
         (0..4).map(|i| Arc::new(segment(i, i64::from(i) * 10, i64::from(i) * 10 + 10))).collect();

@@ -1,6 +1,6 @@
-//! The aborted transactions among records that were read.
+//! Finds the aborted transactions among records that were read.
 //!
-//! An entry lies in the segment of its marker, which may be many segments behind the records:
+//! An index entry is in the segment of its marker, which may be many segments after the records:
 //!
 //! ```text
 //! segments      ├─────── 1 ───────┼─────── 2 ───────┼─────── 3 ───────┤
@@ -8,8 +8,8 @@
 //!                         └ is read here                      └ its entry is here
 //! ```
 //!
-//! So who reads within a long transaction has to look into all segments up to its end, with each read. What it needs of them is
-//! little, and is kept apart from their indexes.
+//! Each read within a long transaction must therefore consult all segments up to its end. It needs little
+//! from each, so that part is cached separately from their indexes.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -23,16 +23,16 @@ use crate::error::RemoteError;
 use crate::remote_log::Piece;
 use crate::topic_id_partition::TopicIdPartition;
 
-/// Segments that are asked at a time where the way is long.
+/// Maximum number of later segments that are consulted concurrently.
 const AT_ONCE: usize = 16;
-/// About what an entry of the cache takes beside the transactions.
+/// Approximate size of a cache entry, excluding its transactions.
 const ENTRY_BYTES: usize = 256;
 
-/// A piece of a log: the segment, and from where to where.
+/// Identifies a piece of a log: segment ID, start offset and end offset.
 pub(super) type PieceKey = (Uuid, Offset, Offset);
 
 impl Inner {
-    /// Adds the aborted transactions of what was read, which is of the first of `pieces`.
+    /// Adds the aborted transactions to `read`, whose records come from the first of `pieces`.
     pub(super) async fn find_aborted(
         self: &Arc<Self>,
         partition: &TopicIdPartition,
@@ -58,14 +58,15 @@ impl Inner {
         Ok(())
     }
 
-    /// Has the first segment asked that a reader before `later` may need, and the one that it needs when it is there.
+    /// Prefetches the aborted transactions of the first two pieces in `later` that have any: one for the
+    /// current reader, and one for when it reaches that piece.
     pub(super) fn expect_aborted(self: &Arc<Self>, partition: &TopicIdPartition, later: &[Piece]) {
         for piece in later.iter().filter(has_aborted).take(2) {
             drop(self.reaching_back(partition, piece));
         }
     }
 
-    /// The aborted transactions that matter to readers before the piece.
+    /// Returns the piece's aborted transactions that matter to readers of earlier offsets.
     fn reaching_back(
         self: &Arc<Self>,
         partition: &TopicIdPartition,
@@ -98,7 +99,8 @@ fn is_of(piece: &Piece, aborted: &AbortedTxn) -> bool {
     (piece.start..piece.end).contains(&aborted.last_offset)
 }
 
-/// Those that began before the piece; and the last one, which tells best what had ended by then.
+/// Keeps the transactions that began before the piece, and the last one, which has the highest last stable
+/// offset.
 fn only_reaching_back(aborted: &[AbortedTxn], piece: &Piece) -> Arc<[AbortedTxn]> {
     let mut of_piece = aborted.iter().filter(|it| is_of(piece, it)).copied().peekable();
     let mut kept = Vec::new();
@@ -110,13 +112,13 @@ fn only_reaching_back(aborted: &[AbortedTxn], piece: &Piece) -> Arc<[AbortedTxn]
     kept.into()
 }
 
-/// Adds those that have records among what was read.
+/// Adds the transactions that overlap the records in `read`.
 fn add(aborted: &[AbortedTxn], piece: &Piece, from: Offset, read: &mut RemoteRead) {
     for it in aborted.iter().filter(|it| is_of(piece, it)) {
         if it.last_offset >= from && it.first_offset < read.next_offset {
             read.aborted.push(*it);
         }
-        // All that began before it had ended.
+        // All transactions that began before `next_offset` had ended by this entry.
         if it.last_stable_offset >= read.next_offset {
             read.is_aborted_complete = true;
             break;

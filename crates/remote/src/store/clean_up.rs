@@ -1,4 +1,5 @@
-//! Objects that nobody remembers: of copies that were under way when a broker died, and of topics that are gone.
+//! Finds and removes orphaned objects, left by uploads that were in progress when a broker died and by
+//! deleted topics.
 
 use model::Millis;
 use object_store::ObjectMeta;
@@ -13,7 +14,7 @@ impl RemoteStore {
     /// as [`crate::RemotePartition::is_abandoned`]. `written_before` must leave more time than any upload takes.
     ///
     /// # Errors
-    /// Some may be left.
+    /// Some orphans may remain.
     pub async fn remove_orphans(
         &self,
         partition: &TopicIdPartition,
@@ -21,7 +22,7 @@ impl RemoteStore {
         written_before: Millis,
     ) -> Result<Removed, RemoteError> {
         let folder = &self.inner.folder_of(partition);
-        // Each time: another store may be mounted there by now, and what it has is nobody's orphan.
+        // Check every time: another store may be mounted there by now, and its objects are not orphans.
         self.check_again().await?;
         let filter = |meta: &ObjectMeta| {
             let written = Millis(meta.last_modified.timestamp_millis());

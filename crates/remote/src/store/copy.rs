@@ -1,4 +1,4 @@
-//! Segments on their way to the store, part by part, and out of it again.
+//! Uploads segments in parts, and deletes them.
 
 use std::sync::Arc;
 
@@ -20,23 +20,23 @@ use crate::topic_id_partition::TopicIdPartition;
 use crate::uploads::Uploads;
 use crate::walk::SegmentWalk;
 
-/// The stores ask for 5 MiB at least. A smaller segment is sent with one request.
+/// Size of an upload part; stores require at least 5 MiB. A smaller segment is sent in one request.
 const PART_BYTES: u64 = 8 << 20;
-/// Parts of one segment that are on their way at a time.
+/// Maximum number of parts of one segment in flight.
 const PARTS_AT_ONCE: usize = 3;
-/// Bytes of a part that one system call writes. The kernel lets others run between two calls, and on some systems not within one: a
-/// part in one piece would keep requests of clients waiting for milliseconds.
+/// Bytes of a part written per system call. Some kernels do not preempt within a call, so writing a part in
+/// one piece would delay client requests by milliseconds.
 const PIECE_BYTES: usize = 128 << 10;
-/// An `.indexes` object is not larger.
+/// Maximum size of an `.indexes` object.
 pub(super) const INDEXES_BYTES_MAX: u64 = 256 << 20;
 
 impl RemoteStore {
-    /// Copies a segment. When it returns the store has all of it; returns the bytes sent. Parts of 8 MiB are read on the blocking
-    /// pool, at most eight of them at a time for all copies together.
+    /// Uploads a segment and returns the number of bytes sent. The store has all of it on return. Parts of 8
+    /// MiB are read on the blocking pool, at most eight at a time across all uploads.
     ///
     /// # Errors
-    /// `Local` if the batches of the file are damaged or are not those of the segment. After any error, as after a drop, objects
-    /// may be left: see [`RemoteStore::delete`].
+    /// `Local` if the file's batches are corrupt or do not belong to the segment. After any error or
+    /// cancellation, objects may be left behind; see [`RemoteStore::delete`].
     pub async fn copy(
         &self,
         partition: &TopicIdPartition,
@@ -60,21 +60,22 @@ impl RemoteStore {
         let indexes = Bytes::from(indexes.encode());
         let bytes = u64::from(segment.size_bytes) + indexes.len() as u64;
         self.inner.objects.write(&self.inner.path_of(partition, segment, INDEXES), indexes).await?;
-        // What was written to a folder that is no longer mounted is no copy, nor is what others look for in another store.
+        // The upload does not count if the directory has been unmounted, or if other brokers will look for it
+        // in another store.
         self.check_is_still(segment.store_id().unwrap_or(store_id)).await?;
         Ok(bytes)
     }
 
-    /// Deletes the objects of a segment, as many as there are.
+    /// Deletes whichever objects of a segment exist.
     ///
     /// # Errors
-    /// Some may be left; to be called again.
+    /// Some objects may remain, so call it again.
     pub async fn delete(
         &self,
         partition: &TopicIdPartition,
         segment: &RemoteSegment,
     ) -> Result<(), RemoteError> {
-        // Where nothing is, everything looks deleted.
+        // Check the marker: in an empty or unmounted location, every object looks deleted.
         self.check_again().await?;
         for suffix in [LOG, INDEXES] {
             self.inner.objects.delete(&self.inner.path_of(partition, segment, suffix)).await?;
@@ -82,10 +83,10 @@ impl RemoteStore {
         Ok(())
     }
 
-    /// The state of the log at the end of a segment.
+    /// Returns the state of the log at the end of a segment.
     ///
     /// # Errors
-    /// `Missing`, `Damaged`, or the store is not to be had.
+    /// `Missing`, `Damaged`, or the store is unavailable.
     pub async fn log_state(
         &self,
         partition: &TopicIdPartition,
@@ -113,7 +114,7 @@ impl Inner {
     }
 }
 
-/// The copy of a `.log`.
+/// The upload of a `.log` file.
 struct Copying<'a> {
     inner: &'a Inner,
     path: &'a Path,
@@ -176,7 +177,7 @@ impl Copying<'_> {
         walk.finish().map_err(|reason| self.unusable(reason))
     }
 
-    /// The part that begins at `position`, when the quota allows it.
+    /// Reads and verifies the part at `position`, once the quota allows it.
     async fn part(&self, mut walk: SegmentWalk, position: u64) -> Result<(SegmentWalk, Bytes), RemoteError> {
         let len = usize::try_from((self.size - position).min(PART_BYTES)).unwrap_or_default();
         if let Some(pace) = &self.inner.copy_pace {
@@ -204,8 +205,8 @@ fn in_pieces(bytes: &Bytes) -> PutPayload {
     pieces.map(|from| bytes.slice(from..bytes.len().min(from + PIECE_BYTES))).collect()
 }
 
-/// An object whose parts are being written. If it does not become whole, the store is told to forget them: it would keep them, and
-/// have them paid for, without showing them.
+/// A multipart upload that is aborted unless it completes. Otherwise the store would keep and bill its parts
+/// without listing them.
 struct Upload(Option<Box<dyn MultipartUpload>>);
 
 impl Upload {

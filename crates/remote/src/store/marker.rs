@@ -1,7 +1,8 @@
-//! The object that makes a place a store, and says which: of which cluster, and with which id.
+//! The marker object that identifies a location as a store, with its cluster ID and store ID.
 //!
-//! A folder that is not mounted, one that each broker has for itself and a wrong prefix all look like an empty store. So nothing is
-//! written where there is no marker, and a copy counts only where its store's id is.
+//! An unmounted directory, a directory that is private to each broker and a wrong prefix all look like an
+//! empty store. Nothing is therefore written where there is no marker, and a copy counts only in the store
+//! whose ID it carries.
 
 use std::sync::Arc;
 
@@ -17,17 +18,18 @@ const CLUSTER_ID: &str = "cluster.id=";
 const STORE_ID: &str = "store.id=";
 
 impl RemoteStore {
-    /// The id of the store that was seen last; `None`: none was, since this process began, or it is there no more.
+    /// Returns the last seen store ID, or `None` if no marker has been seen since startup or it has
+    /// disappeared.
     #[must_use]
     pub fn id(&self) -> Option<Uuid> {
         *self.inner.id.lock()
     }
 
-    /// Makes sure that the store belongs to this cluster, and gives its id. Every other call does so before anything else, until it
-    /// has succeeded once.
+    /// Verifies that the store belongs to this cluster and returns its ID. Every other call does this first,
+    /// until it has succeeded once.
     ///
     /// # Errors
-    /// `NoStore`, `OtherCluster`, or the store is not to be had.
+    /// `NoStore`, `OtherCluster`, or the store is unavailable.
     pub async fn check(&self) -> Result<Uuid, RemoteError> {
         match self.id() {
             Some(id) => Ok(id),
@@ -35,14 +37,15 @@ impl RemoteStore {
         }
     }
 
-    /// Marks an empty place as a new store with that id, unless somebody else was faster, and gives the store's id. To be called only
-    /// if nothing was ever copied: what was copied is in a store that has a marker. The marker is there as a whole or not at all.
+    /// Atomically marks an empty location as a new store with this ID, unless another broker did so first,
+    /// and returns the store's ID. Call this only if nothing was ever copied, since existing copies are in a
+    /// store that has a marker.
     ///
-    /// Where two do so at once and the place knows no condition for a write, the later one counts; the other one is told with its first
-    /// copy, which comes to nothing.
+    /// If two brokers race and the store lacks conditional writes, the later marker wins. The other broker
+    /// finds out when its first copy fails.
     ///
     /// # Errors
-    /// As for [`RemoteStore::check`].
+    /// Same as [`RemoteStore::check`].
     pub async fn mark(&self, id: Uuid) -> Result<Uuid, RemoteError> {
         let inner = &*self.inner;
         let content = format!("version=1\n{CLUSTER_ID}{}\n{STORE_ID}{id}\n", inner.cluster_id);
@@ -50,10 +53,10 @@ impl RemoteStore {
         self.check_again().await
     }
 
-    /// Makes sure that all finished copies among `segments` are in this store.
+    /// Verifies that all finished copies among `segments` are in this store.
     ///
     /// # Errors
-    /// `OtherStore`, or as for [`RemoteStore::check`].
+    /// `OtherStore`, or the errors of [`RemoteStore::check`].
     pub async fn check_has(&self, segments: &[Arc<RemoteSegment>]) -> Result<(), RemoteError> {
         let elsewhere = |id| {
             let mut finished = segments.iter().filter(|it| it.state == SegmentState::CopyFinished);
@@ -62,26 +65,27 @@ impl RemoteStore {
         if elsewhere(self.check().await?).is_none() {
             return Ok(());
         }
-        // The right one may have been mounted since.
+        // The correct store may have been mounted since.
         let id = self.check_again().await?;
         elsewhere(id).map_or(Ok(()), |other| Err(self.other_store(id, other.store_id())))
     }
 
-    /// Makes sure that the store is still the one with that id.
+    /// Verifies that the store still has this ID.
     pub(super) async fn check_is_still(&self, id: Uuid) -> Result<(), RemoteError> {
         let found = self.check_again().await?;
         if found == id { Ok(()) } else { Err(self.other_store(found, Some(id))) }
     }
 
-    /// As [`RemoteStore::check`], also if the store was there before: a folder may have been unmounted since, or another one mounted.
+    /// Like [`RemoteStore::check`], but always rereads the marker: a directory may have been unmounted or
+    /// replaced since.
     ///
     /// # Errors
-    /// As for [`RemoteStore::check`].
+    /// Same as [`RemoteStore::check`].
     pub async fn check_again(&self) -> Result<Uuid, RemoteError> {
         let found = self.read_marker().await;
         match &found {
             Ok(id) => *self.inner.id.lock() = Some(*id),
-            // Slow or away: what was copied is in it still.
+            // A slow or unreachable store still holds its copies.
             Err(error) if error.is_temporary() => {}
             Err(_) => *self.inner.id.lock() = None,
         }

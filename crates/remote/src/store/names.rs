@@ -1,4 +1,4 @@
-//! What objects are called.
+//! The names of objects.
 //!
 //! ```text
 //! <prefix>/ottla-cluster-id
@@ -16,7 +16,7 @@ use crate::topic_id_partition::TopicIdPartition;
 pub(super) const MARKER: &str = "ottla-cluster-id";
 pub(super) const LOG: &str = "log";
 pub(super) const INDEXES: &str = "indexes";
-/// Of an id as text.
+/// Length of an ID in text form.
 const ID_CHARS: usize = 22;
 
 impl Inner {
@@ -40,7 +40,7 @@ impl Inner {
     }
 }
 
-/// The segment that an object is of. `None`: it is not of this program.
+/// Parses a segment's start offset and ID from an object name. Returns `None` if the object is not ours.
 pub(super) fn segment_of(path: &Path) -> Option<(Offset, Uuid)> {
     let (name, suffix) = path.filename()?.split_once('.')?;
     let (offset, id) = name.split_once('-')?;
@@ -48,7 +48,7 @@ pub(super) fn segment_of(path: &Path) -> Option<(Offset, Uuid)> {
     is_ours.then(|| Some((Offset(offset.parse().ok()?), id.parse().ok()?)))?
 }
 
-/// The topic that a folder is of. `None`: it is not of this program.
+/// Parses the topic from a folder name. Returns `None` if the folder is not ours.
 pub(super) fn topic_of(folder: &str) -> Option<StoredTopic> {
     let (topic, id) = folder.split_at_checked(folder.len().checked_sub(ID_CHARS)?)?;
     let topic = topic.strip_suffix('-').filter(|topic| !topic.is_empty())?;

@@ -1,4 +1,4 @@
-//! Reading: from an offset to records.
+//! Reads records by offset.
 
 use std::sync::Arc;
 
@@ -13,11 +13,12 @@ use crate::select::{Selected, Wanted, select};
 use crate::topic_id_partition::TopicIdPartition;
 
 impl RemoteStore {
-    /// Whole batches of one segment from the one that holds an offset on. No records and the end of the log if there is nothing at
-    /// or behind it.
+    /// Reads whole batches of one segment, starting with the one that holds the requested offset. If there
+    /// are none at or after it, returns no records and the log's end offset.
     ///
     /// # Errors
-    /// `OffsetOutOfRange` if the log does not have the offset; its end is none. `Missing`, `Damaged`, or the store is not to be had.
+    /// `OffsetOutOfRange` if the offset is outside the log; its end offset is in range. `Missing`, `Damaged`,
+    /// or the store is unavailable.
     pub async fn read(
         &self,
         partition: &TopicIdPartition,
@@ -34,7 +35,8 @@ impl RemoteStore {
         self.check().await?;
         let mut left = log.pieces().get(first..).unwrap_or_default();
         while let Some((piece, following)) = left.split_first() {
-            // Compaction, before the topic became a tiered one, may have left a segment without records behind the offset.
+            // Compaction before the topic was tiered may have left a segment with no records from this offset
+            // on.
             if piece.segment.size_bytes > 0
                 && let Some(mut read) = self.read_piece(partition, piece, following, request).await?
             {
@@ -56,8 +58,8 @@ impl RemoteStore {
         request: ReadRequest,
     ) -> Result<Option<RemoteRead>, RemoteError> {
         let mut reader = SegmentReader::new(&self.inner, partition, &piece.segment, following);
-        // All that is certain to be needed is asked for before anything is waited for. Who begins with the first record needs the index
-        // for the second read.
+        // Start all loads that are certain to be needed before awaiting any. A reader that starts at the
+        // first record needs the index for its second read.
         let indexes = self.inner.indexes(partition, &piece.segment);
         if request.with_aborted {
             self.inner.expect_aborted(partition, following);
@@ -76,7 +78,7 @@ impl RemoteStore {
             segment_end: piece.segment.end_offset(),
             max_bytes: request.max_bytes,
         };
-        // The index may lead to so much before the offset.
+        // The index may point up to this many bytes before the offset.
         let before = usize::try_from(INTERVAL_BYTES).unwrap_or_default();
         let bytes_max = request.max_bytes.saturating_add(before);
         let mut needed = 1;
@@ -97,7 +99,7 @@ impl RemoteStore {
 }
 
 impl Inner {
-    /// For look-ups; without the state of the log.
+    /// Returns a segment's cached indexes for lookups, without the log state.
     pub(super) fn indexes(
         self: &Arc<Self>,
         partition: &TopicIdPartition,

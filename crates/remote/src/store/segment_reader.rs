@@ -1,6 +1,6 @@
-//! The bytes of a `.log`, in chunks of 1 MiB that many readers share.
+//! Reads a `.log` object in chunks of 1 MiB that are shared between readers.
 //!
-//! Whoever reads on finds the next chunks on their way already, also those of the next segments.
+//! For a sequential reader, the next chunks are prefetched, including those of the following segments.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::segment::RemoteSegment;
 use crate::topic_id_partition::TopicIdPartition;
 
 const CHUNK_BYTES: u64 = 1 << 20;
-/// Chunks that are read ahead for one who reads on, and for one who has just come.
+/// Number of chunks read ahead for a sequential reader. A new reader gets `AHEAD_AT_FIRST`.
 const AHEAD: usize = 8;
 const AHEAD_AT_FIRST: usize = 1;
 
@@ -25,7 +25,7 @@ pub(super) struct SegmentReader<'a> {
     inner: &'a Arc<Inner>,
     partition: &'a TopicIdPartition,
     segment: &'a Arc<RemoteSegment>,
-    /// What is read behind this segment.
+    /// The pieces that follow this segment.
     following: &'a [Piece],
     has_guessed: bool,
     path: Path,
@@ -43,8 +43,8 @@ impl<'a> SegmentReader<'a> {
         Self { inner, partition, segment, following, has_guessed: false, path, size }
     }
 
-    /// Has the chunks read that `offset` is in if all records are equally long. For one who waits for the index, which says where it
-    /// is: both come in one round trip then.
+    /// Prefetches the chunks that would hold `offset` if all records had the same size. Used while waiting
+    /// for the index, so that index and data arrive in one round trip.
     pub(super) fn guess(&mut self, offset: Offset) {
         self.has_guessed = true;
         let offsets = |from: Offset, to: Offset| u128::try_from(to.0.saturating_sub(from.0)).unwrap_or(0);
@@ -52,12 +52,12 @@ impl<'a> SegmentReader<'a> {
         let position = u128::from(self.size) * offsets(start, offset) / offsets(start, end).max(1);
         let border =
             u64::try_from(position).unwrap_or(self.size).saturating_add(CHUNK_BYTES / 2) / CHUNK_BYTES;
-        // Those on both sides of the border that is nearest.
+        // Fetch the chunks on both sides of the nearest boundary.
         self.inner.expect_chunks(self.partition, self.chunks_from(border.saturating_sub(1)).take(2));
     }
 
-    /// The bytes from `position` on: at least `needed`, or `Damaged` if the segment ends before; up to `wanted` if they need not be
-    /// waited for.
+    /// Returns at least `needed` bytes from `position`, or `Damaged` if the segment ends first. Returns up to
+    /// `wanted` bytes if they are already cached.
     pub(super) async fn read(
         &self,
         position: u64,
@@ -97,7 +97,8 @@ impl<'a> SegmentReader<'a> {
         Ok(all.freeze())
     }
 
-    /// Those bytes are no batches. Should they have become so on their way, the next read gets better ones.
+    /// Returns the error for bytes that are not valid batches. Evicts their chunks, so that the next read
+    /// refetches them in case they were corrupted in transit.
     pub(super) fn damaged(&self, position: u64, len: usize, reason: String) -> RemoteError {
         for number in position / CHUNK_BYTES..=(position + len as u64) / CHUNK_BYTES {
             self.inner.chunks.forget(&key(self.segment, number));
@@ -113,7 +114,7 @@ impl<'a> SegmentReader<'a> {
         self.inner.chunk(self.partition, self.segment, number)
     }
 
-    /// The chunks of this segment from `number` on, and those of the segments behind it.
+    /// Returns the chunks of this segment from `number` on, followed by those of the later segments.
     fn chunks_from(&self, number: u64) -> impl Iterator<Item = (&'a Arc<RemoteSegment>, u64)> {
         let of = |segment: &'a Arc<RemoteSegment>, from| {
             let end = u64::from(segment.size_bytes).div_ceil(CHUNK_BYTES);
@@ -148,7 +149,7 @@ impl Inner {
         })
     }
 
-    /// Has chunks read that will be asked for, unless others are waiting for theirs.
+    /// Prefetches chunks, unless all read permits are in use.
     fn expect_chunks<'a>(
         self: &Arc<Self>,
         partition: &TopicIdPartition,
@@ -160,7 +161,7 @@ impl Inner {
             }
             drop(self.chunk(partition, segment, number));
             if number == 0 {
-                // Whoever reads on behind the first records needs it.
+                // A reader that continues past the first records needs the index.
                 drop(self.indexes(partition, segment));
             }
         }

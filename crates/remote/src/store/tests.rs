@@ -1,4 +1,4 @@
-//! The store over one in memory that fails as it is told to.
+//! Tests the remote store on an in-memory store with injected faults.
 
 mod against_a_flat_log;
 mod round_trips;
@@ -152,7 +152,7 @@ async fn a_place_without_its_marker_is_no_store_and_takes_no_copy() {
     assert_eq!(store.mark(Uuid([8; 16])).await, Ok(ID), "the first counts");
     store.copy(&partition(), &segment, files(&bytes)).await.unwrap();
 
-    // As if it was unmounted while the broker runs, and then another one was mounted.
+    // Simulate unmounting the store while the broker runs, and then mounting another one.
     objects.delete(&Path::from("ottla-cluster-id")).await.unwrap();
     let copied = store.copy(&partition(), &segment, files(&bytes)).await;
     assert!(matches!(copied, Err(RemoteError::NoStore { .. })), "{copied:?}");

@@ -12,11 +12,11 @@ use crate::select::{Selected, Wanted, select};
 use crate::topic_id_partition::TopicIdPartition;
 
 impl RemoteStore {
-    /// The first record at or behind `from` whose timestamp is at least `timestamp`. For the record with the largest timestamp ask for
-    /// [`RemoteLog::max_timestamp`].
+    /// Returns the first record at or after `from` whose timestamp is at least `timestamp`. To find the
+    /// record with the largest timestamp, pass [`RemoteLog::max_timestamp`].
     ///
     /// # Errors
-    /// `Missing`, `Damaged`, or the store is not to be had.
+    /// `Missing`, `Damaged`, or the store is unavailable.
     pub async fn find_by_timestamp(
         &self,
         partition: &TopicIdPartition,
@@ -66,7 +66,7 @@ impl RemoteStore {
             let (batch, end) = (bytes.slice(range.clone()), range.end);
             let header = BatchHeader::parse(&batch).map_err(|error| damaged(error.to_string()))?;
             if header.max_timestamp >= timestamp {
-                // It may have to be decompressed.
+                // Use the blocking pool, since the batch may have to be decompressed.
                 let search = may_wait(move || first_record_at(&header, &batch, from, timestamp));
                 let found = tokio::task::spawn_blocking(search).await;
                 let found = found.unwrap_or_else(|error| Err(error.to_string())).map_err(damaged)?;

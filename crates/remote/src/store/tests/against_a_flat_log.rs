@@ -24,10 +24,10 @@ struct Batch {
     bytes: Vec<u8>,
 }
 
-/// What is true.
+/// The reference model.
 struct FlatLog {
     batches: Vec<Batch>,
-    /// Where segments begin, in batches, and the end.
+    /// Index of each segment's first batch, followed by the total number of batches.
     segments: Vec<usize>,
     epochs: LeaderEpochCache,
     aborted: Vec<AbortedTxn>,
@@ -133,7 +133,7 @@ impl Run {
         }
     }
 
-    /// Deletes what is left of copies, and now and then the first segment.
+    /// Deletes unfinished copies, and occasionally the first segment.
     async fn delete(&mut self) {
         let mut segments = self.remote.unfinished(|_| false);
         if self.random.below(4) == 0 {

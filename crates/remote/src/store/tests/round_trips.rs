@@ -1,4 +1,4 @@
-//! How often a reader waits for the store: counted by one that answers when it is told to.
+//! Counts a reader's round trips, using a store that responds only when the test lets it.
 
 use std::fmt;
 use std::future::poll_fn;
@@ -27,7 +27,7 @@ use crate::testing::{batch, segment};
 
 const MIB: usize = 1 << 20;
 
-/// Whoever reads from it waits for the next round.
+/// A store whose reads wait for the next round.
 #[derive(Debug)]
 struct InRounds {
     inner: Arc<InMemory>,
@@ -37,14 +37,14 @@ struct InRounds {
 }
 
 impl InRounds {
-    /// Answers all who wait now.
+    /// Responds to all pending reads.
     async fn answer(&self) {
         settle().await;
         self.round.send_modify(|round| *round += 1);
         settle().await;
     }
 
-    /// What comes of `call`, and how many answers it has waited for, one behind the other.
+    /// Returns the result of `call` and the number of sequential round trips that it waited for.
     async fn count<T>(&self, call: impl Future<Output = T>) -> (T, u32) {
         let (mut call, mut round_trips) = (pin!(call), 0);
         loop {
@@ -59,7 +59,7 @@ impl InRounds {
         }
     }
 
-    /// How many requests there were for objects whose names end so, since the last call.
+    /// Returns the number of requests since the last call for objects whose names end in `suffix`.
     fn take_asked(&self, suffix: &str) -> usize {
         let mut asked = self.asked.lock();
         let before = asked.len();
@@ -68,7 +68,7 @@ impl InRounds {
     }
 }
 
-/// More than any task needs until it waits for the store.
+/// More scheduler turns than any task needs to reach its next wait for the store.
 const TURNS: usize = 100;
 
 async fn settle() {
@@ -128,7 +128,7 @@ struct Copied {
 }
 
 impl Copied {
-    /// For each segment the sizes of its batches and its aborted transactions.
+    /// Takes each segment's batch sizes and aborted transactions.
     async fn new(segments: &[(Vec<usize>, Vec<AbortedTxn>)]) -> Self {
         let objects = Arc::new(InMemory::new());
         let store = RemoteStore::over(Arc::clone(&objects) as _, &StoreOptions::new("", "cluster"));
@@ -152,7 +152,7 @@ impl Copied {
         Self { objects, log: log_of(&copied.iter().collect::<Vec<_>>()) }
     }
 
-    /// As a broker has it that has just begun.
+    /// Opens the store with cold caches, like a broker that has just started.
     async fn open(&self, index_cache_bytes: usize) -> (Arc<InRounds>, RemoteStore) {
         let (inner, round) = (Arc::clone(&self.objects), watch::Sender::new(0));
         let objects = Arc::new(InRounds { inner, round, asked: Mutex::default() });
@@ -184,7 +184,7 @@ fn aborted(first_offset: i64, last_offset: i64, last_stable_offset: i64) -> Abor
 
 #[tokio::test]
 async fn the_first_records_take_one_round_trip_wherever_they_are() {
-    // The second segment says what was aborted in the first.
+    // The second segment's index lists a transaction that began in the first.
     let segments = [(vec![100_000; 80], vec![]), (vec![100_000], vec![aborted(79_500, 80_100, 80_101)])];
     let copied = Copied::new(&segments).await;
     for from in [0, 1, 1_500, 40_000, 66_666, 79_999] {
@@ -217,7 +217,7 @@ async fn who_reads_from_the_start_waits_for_the_store_once() {
     while next < 122_000 {
         let (found, round_trips) = copied.read((&objects, &store), read(next, MIB)).await;
         (next, reads, waited) = (found.next_offset.0, reads + 1, waited + u32::from(round_trips > 0));
-        // It takes as long over what it got as the store over an answer.
+        // The reader takes one round trip's time to process each result.
         objects.answer().await;
     }
     assert_eq!(waited, 1, "of {reads} reads");
@@ -228,7 +228,8 @@ async fn who_reads_from_the_start_waits_for_the_store_once() {
 #[tokio::test]
 async fn within_a_long_transaction_the_indexes_of_later_segments_are_not_loaded_again() {
     const SEGMENTS: i64 = 60;
-    // One transaction is open from the first record on, and is aborted in the last segment; others are in each.
+    // One transaction is open from the start and is aborted in the last segment. Each segment also has a
+    // short one.
     let segment = |number: i64| {
         let start = number * 2_000;
         let short = aborted(start + 10, start + 20, 5);
@@ -236,7 +237,7 @@ async fn within_a_long_transaction_the_indexes_of_later_segments_are_not_loaded_
         (vec![1_000; 2], if number == SEGMENTS - 1 { vec![short, long] } else { vec![short] })
     };
     let copied = Copied::new(&(0..SEGMENTS).map(segment).collect::<Vec<_>>()).await;
-    // Room for the indexes of some fifteen: more than are read ahead, and fewer than the transaction has.
+    // The cache holds about fifteen indexes: more than are read ahead, and fewer than the transaction spans.
     let (objects, store) = copied.open(5_000).await;
     let (mut next, mut most) = (0, 0);
     while next < SEGMENTS * 2_000 {
