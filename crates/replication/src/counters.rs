@@ -1,17 +1,17 @@
-//! What goes in and out of a partition, for metrics.
+//! Per-partition traffic counters, for metrics.
 //!
-//! Each partition has its own counters: whoever adds to them has just held the partition's lock, so that the cache line
-//! is at hand, and sums are made when somebody asks.
+//! Each partition has its own counters. A thread that updates them has just held the partition's lock, so the
+//! cache line is already local. Sums are computed on demand.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 macro_rules! counters {
     ($($(#[doc = $doc:literal])+ $name:ident),*) => {
-        /// Since the broker started.
+        /// Counters since the broker started.
         #[derive(Debug, Default)]
         pub struct PartitionCounters {
             $($(#[doc = $doc])+ pub $name: Counter,)*
-            /// Of a follower: committed records that it does not have yet, when it was last answered.
+            /// On a follower, the number of committed records that it lacked at its last fetch response.
             pub missing: AtomicI64,
         }
 
@@ -36,29 +36,29 @@ counters! {
     messages_in,
     /// Bytes of batches that were appended.
     bytes_in,
-    /// Bytes of batches that consumers were sent.
+    /// Bytes of batches sent to consumers.
     bytes_out,
     /// Bytes of batches that were too large.
     bytes_rejected,
-    /// Times that the partition was part of a produce request.
+    /// Produce requests that included the partition.
     produce_requests,
-    /// Times that it was part of a consumer's fetch request.
+    /// Consumer fetch requests that included the partition.
     fetch_requests,
-    /// Produce requests in which it failed.
+    /// Produce requests that failed for the partition.
     failed_produce_requests,
-    /// Fetch requests in which it failed.
+    /// Fetch requests that failed for the partition.
     failed_fetch_requests,
-    /// Times that a replica left the ISR while this broker led.
+    /// Times that a replica left the ISR while this broker was the leader.
     isr_shrinks,
-    /// Times that one joined it.
+    /// Times that a replica joined the ISR while this broker was the leader.
     isr_expands,
-    /// Bytes of batches that this broker has got as a follower.
+    /// Bytes of batches received as a follower.
     replication_bytes_in,
-    /// Bytes of batches that followers were sent.
+    /// Bytes of batches sent to followers.
     replication_bytes_out
 }
 
-/// A number that only grows.
+/// A monotonically increasing counter.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
 

@@ -1,4 +1,4 @@
-//! Keeps the replicas of this broker in step with one leader broker: one fetch for all partitions that it leads.
+//! Replicates partitions from one leader broker, with a single fetch for all partitions that it leads.
 //!
 //! ```text
 //!          ┌────────────────────────────── again ◀──────────────────────────────┐
@@ -7,9 +7,10 @@
 //!                              ▼ all wait                 ▼ the partition waits, or is set aside
 //! ```
 //!
-//! Only what is asked differently than last time is told to the endpoint, which has a session with the leader: idle
-//! partitions cost nothing. Where the leader counts what is fsynced, the next fetch waits for the fsync, so that its
-//! offset is what is durable: one round trip acknowledges it. When much comes at a time, more is fetched during the fsync.
+//! The endpoint keeps a fetch session with the leader and receives only the partitions whose fetch position
+//! has changed, so idle partitions cost nothing. If the leader counts only fsynced records, the next fetch
+//! waits for the fsync, so that its offset is durable and one round trip acknowledges it. Under heavy load,
+//! fetching continues during the fsync.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,23 +28,23 @@ use crate::counters::Counter;
 use crate::follower::FetchPosition;
 use crate::partition::{LeaderOffsets, Partition, PartitionError};
 
-/// After an error; doubled with each one more, up to `replica.fetch.backoff.ms`.
+/// Backoff after the first error. It doubles with each further error, up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
-/// New partitions wait this long for the fetch that is under way; then it is given up for them.
+/// How long new partitions wait for the fetch in progress before it is abandoned.
 const PATIENCE: Duration = Duration::from_millis(15);
 
-/// After a response with so many bytes of records there are probably more.
+/// A response with this many record bytes suggests that the leader has more.
 const BUSY_BYTES: usize = 128 << 10;
-/// So much may have come that is not fsynced.
+/// Maximum number of fetched bytes that may be awaiting an fsync.
 const UNFLUSHED_BYTES_MAX: usize = 16 << 20;
 
-/// A throttled partition is looked at this often, as the limit may have changed.
+/// Maximum delay before a throttled partition is rechecked, since the limit may have changed.
 const THROTTLED_MAX: Duration = Duration::from_secs(1);
 
 /// A partition by topic id and index.
 pub type PartitionKey = (Uuid, i32);
 
-/// What is asked of the leader for one partition.
+/// The fetch request for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionFetch {
     pub key: PartitionKey,
@@ -51,7 +52,7 @@ pub struct PartitionFetch {
     pub position: FetchPosition,
 }
 
-/// What the leader said of one partition.
+/// The leader's response for one partition.
 #[derive(Clone, Debug)]
 pub struct Fetched {
     pub key: PartitionKey,
@@ -64,37 +65,38 @@ pub enum Answer {
         records: Bytes,
         offsets: LeaderOffsets,
     },
-    /// The largest epoch that both may share, and where it ends at the leader.
+    /// The logs diverge: the largest epoch that both may share, and its end offset on the leader.
     Diverging {
         epoch: LeaderEpoch,
         end_offset: Offset,
     },
-    /// The offset lies before the leader's log start.
+    /// The offset is below the leader's log start offset.
     OutOfRange {
         log_start_offset: Offset,
     },
-    /// The offset is in the leader's log, and in remote storage alone.
+    /// The offset is in the leader's log, but only in remote storage.
     MovedToTieredStorage,
-    /// Another leader or epoch, or the leader cannot answer now.
+    /// The leader or its epoch has changed, or the leader cannot serve the partition now.
     Refused(String),
 }
 
-/// The leader broker did not answer, or has forgotten the session: everything is asked anew.
+/// The leader did not respond or has lost the fetch session. All partitions are requested again.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{reason}")]
 pub struct EndpointError {
     pub reason: String,
-    /// The leader is there, only the session is not: no reason to wait.
+    /// The leader is reachable and only the session is lost, so no backoff is needed.
     pub is_session_lost: bool,
 }
 
-/// The way to one leader broker. Implemented by the server over the wire.
+/// The connection to one leader broker. The server implements it over the network.
 pub trait LeaderEndpoint: Send {
-    /// Whether the next fetch waits for records, or gives at once what there is.
+    /// Sets whether the next fetch waits for records or returns immediately.
     fn set_waits(&mut self, _waits: bool) {}
-    /// Asks for `changed` in place of what was asked for them before, for the rest as before, and no more for
-    /// `forgotten`. Waits for records as long as the configuration says, or until `interrupted`: `None` then, and nothing is known of
-    /// the session any more. A response that has begun to come is taken, however long that takes.
+    /// Fetches with updated positions for `changed`, without `forgotten`, and with the previous positions for
+    /// all other partitions. Waits for records as long as configured. If `interrupted` completes first,
+    /// returns `None` and the session state is lost. A response that has started to arrive is always read to
+    /// its end.
     fn fetch(
         &mut self,
         changed: Vec<PartitionFetch>,
@@ -103,12 +105,12 @@ pub trait LeaderEndpoint: Send {
     ) -> impl Future<Output = Result<Option<Vec<Fetched>>, EndpointError>> + Send;
 }
 
-/// What a fetcher is told.
+/// The command queue of a fetcher.
 #[derive(Debug, Default)]
 pub struct Mailbox {
     commands: Mutex<Vec<Command>>,
     signal: Notify,
-    /// Fetches that were answered.
+    /// Number of fetches that got a response.
     pub answered: Counter,
 }
 
@@ -120,7 +122,7 @@ enum Command {
 }
 
 impl Mailbox {
-    /// The leader leads this partition in this epoch.
+    /// Starts following this partition, which the fetcher's leader leads in `leader_epoch`.
     pub fn follow(&self, partition: &Arc<Partition>, leader_epoch: LeaderEpoch) {
         self.send(Command::Follow(Arc::clone(partition), leader_epoch));
     }
@@ -143,14 +145,14 @@ impl Mailbox {
 struct Followed {
     partition: Arc<Partition>,
     leader_epoch: LeaderEpoch,
-    /// What the leader's session has; `None` if it does not have the partition.
+    /// The position in the leader's fetch session, or `None` if the session does not include the partition.
     asked: Option<FetchPosition>,
-    /// Not asked for before.
+    /// The partition is not fetched before this time.
     delayed_until: Option<Instant>,
     failures: u32,
 }
 
-/// One fetcher.
+/// The fetch loop for one leader broker.
 #[derive(Debug)]
 pub struct Fetcher<E> {
     endpoint: E,
@@ -158,19 +160,19 @@ pub struct Fetcher<E> {
     clock: fn() -> Millis,
     backoff_max: Duration,
     partitions: HashMap<PartitionKey, Followed>,
-    /// Those of which something may have changed since they were asked for.
+    /// Partitions whose position may have changed since they were last requested.
     dirty: Vec<PartitionKey>,
-    /// Those that are not asked for before some time.
+    /// Partitions that are backing off or throttled.
     delayed: Vec<PartitionKey>,
     forgotten: Vec<(PartitionKey, Arc<str>)>,
     unflushed: Unflushed,
     failures: u32,
 }
 
-/// What has come and is to be acknowledged once it is fsynced.
+/// Fetched records that are acknowledged once they are fsynced.
 #[derive(Debug, Default)]
 struct Unflushed {
-    /// Up to where.
+    /// The end offset to wait for in each partition.
     ends: HashMap<PartitionKey, (Arc<Partition>, Offset)>,
     bytes: usize,
 }
@@ -191,7 +193,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         }
     }
 
-    /// Fetches until it is told to stop.
+    /// Fetches until it receives a stop command.
     pub async fn run(mut self) {
         loop {
             if self.obey().await {
@@ -206,7 +208,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         }
     }
 
-    /// Carries out what it was told; `true` for stop.
+    /// Applies the queued commands. Returns `true` if the fetcher must stop.
     async fn obey(&mut self) -> bool {
         let commands = std::mem::take(&mut *self.mailbox.commands.lock());
         let mut unflushed = Vec::new();
@@ -217,7 +219,8 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 Command::Follow(partition, leader_epoch) => {
                     let key = (partition.topic_id(), partition.id().partition);
                     self.forget(key);
-                    // What this log has and the leader counts only once it is fsynced.
+                    // Flush the records already in this log, if the leader counts them only once they are
+                    // fsynced.
                     if let Ok(Some(end)) = partition.flush_as_follower(leader_epoch, (self.clock)()) {
                         unflushed.push((Arc::clone(&partition), end));
                     }
@@ -233,7 +236,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     }
 
     fn forget(&mut self, key: PartitionKey) {
-        // It may be cut and led by others from now on: nobody here waits for it.
+        // The partition may be truncated under another leader from now on, so stop waiting for its flush.
         self.unflushed.ends.remove(&key);
         if let Some(followed) = self.partitions.remove(&key)
             && followed.asked.is_some()
@@ -242,7 +245,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         }
     }
 
-    /// What is to be asked differently than before.
+    /// Returns the partitions whose fetch position has changed.
     fn changed(&mut self) -> Vec<PartitionFetch> {
         let now = Instant::now();
         let (partitions, dirty) = (&mut self.partitions, &mut self.dirty);
@@ -285,10 +288,10 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         changed
     }
 
-    /// This replica did not do what it should. Later it may.
+    /// Handles a local error for a partition, with a backoff if a retry may succeed.
     fn refused(&mut self, key: PartitionKey, error: &PartitionError) {
         match error {
-            // It is said where it was found out.
+            // The error has already been logged where it was detected.
             error if error.passes() => {
                 tracing::debug!(partition = ?key, %error, "replica followed later");
                 self.delay(key);
@@ -301,7 +304,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         }
     }
 
-    /// It cannot be followed any more, until the metadata says something new of it.
+    /// Stops following the partition until its metadata changes.
     fn set_aside(&mut self, key: PartitionKey, error: &PartitionError) {
         let is_news = matches!(
             error,
@@ -315,7 +318,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         self.forget(key);
     }
 
-    /// When the first of those that are delayed is to be asked for.
+    /// Returns the earliest time at which a delayed partition is due.
     fn next_delayed(&self) -> Option<Instant> {
         self.delayed.iter().filter_map(|key| self.partitions.get(key)?.delayed_until).min()
     }
@@ -329,7 +332,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     }
 
     async fn round(&mut self, changed: Vec<PartitionFetch>) {
-        // What is not fsynced yet is to be acknowledged soon.
+        // Do not wait for records while unflushed ones need to be acknowledged soon.
         self.endpoint.set_waits(self.unflushed.ends.is_empty());
         let forgotten = std::mem::take(&mut self.forgotten);
         let signal = &self.mailbox.signal;
@@ -375,14 +378,14 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         tokio::select! {
             () = sleep(wait) => {}
             () = self.mailbox.signal.notified() => {
-                // It is looked at in the next round; the leader is not asked more often for it.
+                // The next round handles the command, which must not make us retry the leader more often.
                 self.mailbox.signal.notify_one();
                 sleep(BACKOFF_MIN).await;
             }
         }
     }
 
-    /// Appends the records among the answers, and gives how many bytes they have.
+    /// Appends the records in the responses and returns their size in bytes.
     fn append(&mut self, fetched: &[Fetched]) -> usize {
         let (mut received, now) = (0, (self.clock)());
         for Fetched { key, answer } in fetched {
@@ -402,7 +405,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         received
     }
 
-    /// What came of an answer that this replica was to follow.
+    /// Records the result of applying a partition's response.
     fn note(&mut self, key: PartitionKey, done: Result<(), PartitionError>) {
         self.dirty.push(key);
         if let Err(error) = done {
@@ -448,12 +451,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             self.dirty.extend(ends.keys());
             wait_until_durable(ends.into_values()).await;
         } else {
-            // The next fetch says how much of them is fsynced by then.
+            // The next fetch reports how much has been fsynced by then.
             self.dirty.extend(self.unflushed.ends.keys());
         }
     }
 
-    /// The partition is not asked for until a while has passed.
+    /// Backs off from fetching the partition.
     fn delay(&mut self, key: PartitionKey) {
         let Some(followed) = self.partitions.get_mut(&key) else { return };
         let wait = BACKOFF_MIN.saturating_mul(1 << followed.failures.min(10)).min(self.backoff_max);
@@ -466,7 +469,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     }
 }
 
-/// What waits for the disk for longer than a write.
+/// Runs `work` on the blocking pool, for disk I/O that takes longer than a write.
 async fn off_thread(
     work: impl FnOnce() -> Result<(), PartitionError> + Send + 'static,
 ) -> Result<(), PartitionError> {
@@ -477,7 +480,7 @@ async fn off_thread(
 async fn wait_until_durable(unflushed: impl IntoIterator<Item = (Arc<Partition>, Offset)>) {
     let signal = Arc::new(Notify::new());
     for (partition, end) in unflushed {
-        // One that is gone is found to be so by the next who asks for it.
+        // If the partition is gone, its next use reports that.
         while let Ok(false) = partition.is_durable_or_register(end, &signal) {
             signal.notified().await;
         }

@@ -1,43 +1,45 @@
-//! What a follower of one partition does with what its leader answers.
+//! Decides how a partition's follower handles the leader's fetch responses.
 //!
 //! ```text
 //!             records                 ▶ append, high watermark of the leader, as far as the log goes
-//! fetch ────▶ another history         ▶ cut the log where both still agree, fetch again
-//!             offset is not there     ▶ begin anew at the leader's start, if that lies behind our end
+//! fetch ────▶ diverging epoch         ▶ truncate to where both logs still agree, fetch again
+//!             offset out of range     ▶ restart at the leader's log start, if that is past our end
 //!             another leader or epoch ▶ wait for the metadata
 //! ```
 //!
-//! Never cut to the high watermark (KIP-101): only what the leader is known not to have goes. The leader names the largest
-//! epoch that both may share and where it ends; if the follower has no such epoch, it cuts to the end of the one before
-//! and asks again (KIP-279), as often as needed.
+//! A follower never truncates to the high watermark (KIP-101); it removes only records that the leader is
+//! known not to have. The leader returns the largest epoch that both may share and its end offset. If the
+//! follower lacks that epoch, it truncates to the end of the previous one and fetches again (KIP-279), as
+//! often as needed.
 //!
 //! Pure: no clock, no lock, no I/O.
 
 use model::{LeaderEpoch, Offset};
 
-/// What is asked of the leader.
+/// A follower's position, as sent in a fetch request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchPosition {
     pub leader_epoch: LeaderEpoch,
     pub offset: Offset,
-    /// Of the last record; −1 for a log without any.
+    /// Epoch of the last record, or −1 for an empty log.
     pub last_fetched_epoch: LeaderEpoch,
     pub log_start_offset: Offset,
-    /// What is fsynced.
+    /// End offset of the fsynced records.
     pub durable_end: Offset,
 }
 
-/// What the log of the follower says of epochs.
+/// The leader epochs of the follower's log.
 pub trait Epochs {
     fn log_end_offset(&self) -> Offset;
-    /// The largest known epoch at or below `epoch` and where it ends; (−1, −1) if `epoch` is above all of them.
+    /// Returns the largest known epoch at or below `epoch` and its end offset, or (−1, −1) if `epoch` is
+    /// above all known epochs.
     fn end_offset_for_epoch(&self, epoch: LeaderEpoch) -> (LeaderEpoch, Offset);
-    /// Of the last record.
+    /// Returns the epoch of the last record.
     fn latest_epoch(&self) -> Option<LeaderEpoch>;
 }
 
-/// Where the follower's log is to end, when the leader says that `diverging` is the largest epoch that both may share, and
-/// where it ends there.
+/// Returns the offset to which the follower truncates. `diverging` is the largest epoch that both logs may
+/// share, with its end offset on the leader.
 #[must_use]
 pub fn truncation_offset(log: &impl Epochs, diverging: (LeaderEpoch, Offset)) -> Offset {
     let (leader_epoch, leader_end) = diverging;
@@ -57,7 +59,7 @@ pub fn truncation_offset(log: &impl Epochs, diverging: (LeaderEpoch, Offset)) ->
     agreed.min(end).max(Offset(0))
 }
 
-/// The high watermark of a follower whose log ends at `log_end_offset`.
+/// Returns the high watermark of a follower whose log ends at `log_end_offset`.
 #[must_use]
 pub fn high_watermark(known: Offset, of_leader: Offset, log_end_offset: Offset) -> Offset {
     // A new leader may know less than the one before; what was committed stays so.

@@ -1,4 +1,4 @@
-//! Which replicas are in sync, as the leader of a partition sees it.
+//! The in-sync replica set (ISR) of a partition, as tracked by its leader.
 //!
 //! ```text
 //!                    counts for the high watermark (the maximal ISR)
@@ -6,24 +6,24 @@
 //!               ── proposed: fewer ─────▶ committed ISR, all of it       ──▶ controller has agreed
 //! ```
 //!
-//! Between the proposal and its answer nobody knows which ISR the controller elects from, so that a record is committed
-//! only when both have it: the larger one counts.
+//! Between a proposal and its response, the controller may elect from either the old or the new ISR. A record
+//! is therefore committed only when both have it, so the larger set counts.
 //!
 //! Pure: no clock, no lock, no I/O.
 
 use model::{BrokerEpoch, BrokerId, Offset};
 use timebase::Monotonic;
 
-/// What the leader knows of another replica.
+/// The leader's state for one follower.
 #[derive(Clone, Copy, Debug)]
 pub struct Follower {
     pub id: BrokerId,
-    /// What it has: where it fetches from. −1 before its first fetch.
+    /// The follower's fetch offset, or −1 before its first fetch.
     pub log_end_offset: Offset,
-    /// What of it is fsynced.
+    /// End offset of the follower's fsynced records.
     pub durable_end: Offset,
     pub log_start_offset: Offset,
-    /// Of its registration, as it said with its last fetch; −1: it did not say.
+    /// The broker epoch in the follower's last fetch, or −1 if it sent none.
     pub broker_epoch: BrokerEpoch,
     /// When it had everything that there was at that moment.
     caught_up_at: Monotonic,
@@ -41,36 +41,37 @@ pub struct FollowerFetch {
     pub durable_end: Offset,
     pub log_start_offset: Offset,
     pub broker_epoch: BrokerEpoch,
-    /// Its broker is neither fenced nor about to stop, and its epoch is the registered one. Matters outside of the ISR.
+    /// The follower's broker is neither fenced nor shutting down, and has the registered broker epoch.
+    /// Relevant only outside the ISR.
     pub is_eligible: bool,
     pub now: Monotonic,
 }
 
-/// A change of the ISR that the controller has not answered yet.
+/// An ISR change that awaits the controller's response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Proposal {
     Expand(BrokerId),
     Shrink(Vec<BrokerId>),
 }
 
-/// The replicas of a partition but its leader, and which of them are in sync.
+/// A partition's followers and its ISR.
 #[derive(Clone, Debug)]
 pub struct Isr {
     followers: Vec<Follower>,
-    /// With the leader. As the controller last said.
+    /// The ISR last confirmed by the controller, including the leader.
     committed: Vec<BrokerId>,
     partition_epoch: i32,
     proposal: Option<Proposal>,
 }
 
-/// The leader's own state at a moment.
+/// A snapshot of the leader's own state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LeaderView {
     pub(crate) log_end_offset: Offset,
     pub(crate) high_watermark: Offset,
-    /// Where its leadership began.
+    /// Start offset of the current leader epoch.
     pub(crate) epoch_start: Offset,
-    /// Only what is fsynced counts.
+    /// Only fsynced records count as replicated.
     pub(crate) counts_durable: bool,
     pub(crate) lag_time_max_ms: i64,
 }
@@ -111,7 +112,7 @@ impl Follower {
             self.caught_up_at = self.caught_up_at.max(fetch.now);
             self.mark = (leader.log_end_offset, fetch.now);
         } else if counted >= self.mark.0 {
-            // Under load it never has everything; but it has what there was then.
+            // Under load a follower never has everything, but it now has all that existed at the mark.
             self.caught_up_at = self.caught_up_at.max(self.mark.1);
             self.mark = (leader.log_end_offset, fetch.now);
         }
@@ -119,7 +120,7 @@ impl Follower {
 }
 
 impl Isr {
-    /// `replicas` and `isr` with the leader, which is `leader_id`.
+    /// Both `replicas` and `isr` include the leader, `leader_id`.
     pub(crate) fn new(
         leader_id: BrokerId,
         (replicas, isr, partition_epoch): (&[BrokerId], &[BrokerId], i32),
@@ -141,7 +142,7 @@ impl Isr {
         &self.followers
     }
 
-    /// As the controller last said, with the leader.
+    /// Returns the ISR last confirmed by the controller, including the leader.
     #[must_use]
     pub fn committed(&self) -> &[BrokerId] {
         &self.committed
@@ -152,8 +153,8 @@ impl Isr {
         self.partition_epoch
     }
 
-    /// The member of the ISR, other than the leader, that has `offset` and is `near`; of several the one that has most, and
-    /// had it last (KIP-392).
+    /// Returns the follower in the ISR that has `offset` and satisfies `is_near` (KIP-392). Among several,
+    /// picks the one with the highest log end offset, then the most recently caught up.
     pub(crate) fn nearest(&self, offset: Offset, is_near: impl Fn(BrokerId) -> bool) -> Option<BrokerId> {
         let has_it =
             |follower: &&Follower| follower.log_start_offset <= offset && offset <= follower.log_end_offset;
@@ -163,7 +164,7 @@ impl Isr {
             .map(|follower| follower.id)
     }
 
-    /// Members of the maximal ISR.
+    /// Returns the size of the maximal ISR.
     #[must_use]
     pub fn maximal_len(&self) -> usize {
         self.committed.len() + usize::from(matches!(self.proposal, Some(Proposal::Expand(_))))
@@ -179,7 +180,7 @@ impl Isr {
         self.proposal.is_some()
     }
 
-    /// The ISR that the controller is asked for, with the epochs of the brokers. That of the leader is −1 here.
+    /// Returns the proposed ISR with its broker epochs. The leader's own epoch is −1 here.
     #[must_use]
     pub fn proposed(&self) -> Option<Vec<(BrokerId, BrokerEpoch)>> {
         let mut ids: Vec<BrokerId> = match self.proposal.as_ref()? {
@@ -188,7 +189,7 @@ impl Isr {
                 self.committed.iter().filter(|id| !gone.contains(id)).copied().collect()
             }
         };
-        ids.sort_unstable(); // as Apache Kafka tells them, and tools show them
+        ids.sort_unstable(); // the order that Apache Kafka reports and tools show
         let epoch = |id: BrokerId| {
             let follower = self.followers.iter().find(|follower| follower.id == id);
             follower.map_or(BrokerEpoch(-1), |follower| follower.broker_epoch)
@@ -239,7 +240,8 @@ impl Isr {
         is_new
     }
 
-    /// The controller has another ISR, or other replicas. `false` if that is older than what is known.
+    /// Applies a new ISR or replica set from the metadata. Returns `false` if it is not newer than the
+    /// current state.
     pub(crate) fn changed(
         &mut self,
         leader_id: BrokerId,
@@ -260,13 +262,14 @@ impl Isr {
         true
     }
 
-    /// The controller agreed to an ISR. `false` if that is older than what is known.
+    /// Applies an ISR that the controller accepted. Returns `false` if it is not newer than the current
+    /// state.
     pub(crate) fn agreed(&mut self, isr: &[BrokerId], partition_epoch: i32) -> bool {
         let is_news = partition_epoch > self.partition_epoch;
         if is_news {
             self.committed_by_controller(isr, partition_epoch);
         } else if partition_epoch == self.partition_epoch {
-            // Nothing came of it: it was so already.
+            // The proposal changed nothing, because the ISR already matched it.
             self.proposal = None;
         }
         is_news
@@ -282,7 +285,7 @@ impl Isr {
         }
     }
 
-    /// The controller refused for good: nothing of the proposal has come about, nor will.
+    /// Drops a proposal that the controller definitively rejected.
     pub(crate) fn refused(&mut self) {
         self.proposal = None;
     }

@@ -1,4 +1,4 @@
-//! What the leader of one partition knows, and how the high watermark moves.
+//! The state of a partition's leader, and the rules that advance the high watermark.
 //!
 //! Pure: no clock, no lock, no I/O. The caller passes events in and carries out the effects.
 //!
@@ -6,33 +6,36 @@
 //! log_start_offset ≤ last_stable_offset ≤ high_watermark ≤ log_end_offset
 //! ```
 //!
-//! A record is committed once every member of the maximal ISR has it (see [`crate::isr`]), and never while the ISR is
-//! smaller than `min.insync.replicas` (KIP-966): what is committed survives the loss of all but one of so many.
+//! A record is committed once every member of the maximal ISR has it (see [`crate::isr`]), and never while
+//! the ISR is smaller than `min.insync.replicas` (KIP-966). A committed record therefore survives the loss of
+//! all but one of that many replicas.
 //!
-//! With `flush.messages=1` a replica has a record once it is fsynced there: on this broker up to the durable end, on
-//! another one up to the durable end that it reports. Otherwise it has what is in its log, as in Kafka. A flush is
-//! asked for when somebody waits for it (an acks=all producer, a consumer at the high watermark) or when
-//! [`UNFLUSHED_BYTES_MAX`] were written: an acks=1 producer that nobody reads from pays for few flushes.
+//! With `flush.messages=1`, a replica has a record only once it is fsynced there: up to the local durable end
+//! on this broker, and up to the reported durable end on a follower. Otherwise a replica has everything in
+//! its log, as in Kafka. A flush is requested when a client waits for it (an acks=all producer, or a consumer
+//! at the high watermark) or after [`UNFLUSHED_BYTES_MAX`] were written, so an acks=1 producer without
+//! consumers causes few flushes.
 
 use model::{BrokerEpoch, BrokerId, Offset};
 use timebase::Monotonic;
 
 use crate::isr::{FollowerFetch, Isr, LeaderView};
 
-/// So much is written before a flush is asked for although nobody waits for one.
+/// Bytes written before a flush is requested even though no client waits for one.
 pub const UNFLUSHED_BYTES_MAX: u64 = 4 << 20;
 
 #[derive(Clone, Copy, Debug)]
 pub enum Event {
-    /// `bytes` more of records were written, up to this offset. `is_awaited`: somebody waits for their commit.
+    /// `bytes` of records were appended, up to `log_end_offset`. `is_awaited` means that a client waits for
+    /// their commit.
     Appended { log_end_offset: Offset, bytes: u64, is_awaited: bool },
-    /// Somebody waits for what is written to be committed.
+    /// A client waits for the written records to be committed.
     CommitAwaited,
     /// Everything before this offset is fsynced.
     Flushed { durable_end: Offset },
     /// `flush.messages` or `min.insync.replicas` was changed.
     ConfigChanged { flush_messages: i64, min_insync_replicas: usize },
-    /// Another replica asks for what it does not have yet.
+    /// A follower sent a fetch request.
     FollowerFetched(FollowerFetch),
     /// Time to look for replicas that lag.
     Tick { now: Monotonic },
@@ -40,28 +43,28 @@ pub enum Event {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Tell who waits for it.
+    /// Publish the new high watermark and wake its waiters.
     AdvanceHighWatermark(Offset),
-    /// Start an fsync; [`Event::Flushed`] reports its end.
+    /// Start an fsync. [`Event::Flushed`] reports its completion.
     Flush,
-    /// Ask the controller for the ISR that [`Isr::proposed`] gives; [`Leader::isr_agreed`] or [`Leader::isr_refused`]
-    /// reports its answer.
+    /// Send the ISR from [`Isr::proposed`] to the controller. [`Leader::isr_agreed`] or
+    /// [`Leader::isr_refused`] reports the response.
     AlterIsr,
 }
 
-/// What a leadership begins with.
+/// The initial state of a new leader.
 #[derive(Clone, Copy, Debug)]
 pub struct Leadership<'a> {
     pub leader_id: BrokerId,
-    /// All replicas, with the leader.
+    /// All replicas, including the leader.
     pub replicas: &'a [BrokerId],
-    /// With the leader.
+    /// The ISR, including the leader.
     pub isr: &'a [BrokerId],
     pub partition_epoch: i32,
     pub log_end_offset: Offset,
-    /// What is known to be fsynced.
+    /// End offset of the records known to be fsynced.
     pub durable_end: Offset,
-    /// What is known to be committed.
+    /// End offset of the records known to be committed.
     pub high_watermark: Offset,
     pub config: LeaderConfig,
     pub now: Monotonic,
@@ -81,19 +84,19 @@ pub struct Leader {
     log_end_offset: Offset,
     high_watermark: Offset,
     durable_end: Offset,
-    /// Log end at the last fsync that was asked for.
+    /// Log end offset at the last flush request.
     flush_asked: Offset,
-    /// Written since then.
+    /// Bytes written since the last flush request.
     unflushed_bytes: u64,
     config: LeaderConfig,
-    /// Where the leadership began.
+    /// Start offset of the current leader epoch.
     epoch_start: Offset,
     isr: Isr,
 }
 
 impl Leader {
-    /// With a single replica everything that this broker has is committed: there is nobody to disagree. What was read back
-    /// from the log after a crash is no more durable than it was before.
+    /// Creates the leader. With a single replica, everything that this broker has is committed, since no
+    /// other replica can diverge. Records recovered after a crash are no more durable than they were before.
     #[must_use]
     pub fn new(begin: Leadership<'_>) -> Self {
         let durable_end = begin.durable_end.min(begin.log_end_offset);
@@ -111,7 +114,7 @@ impl Leader {
             epoch_start: begin.log_end_offset,
             isr: Isr::new(begin.leader_id, replicas, begin.log_end_offset, begin.now),
         };
-        // Who is told of it looks for itself.
+        // The effect can be dropped: the caller reads the initial high watermark itself.
         let _ = leader.maybe_advance();
         leader.check();
         leader
@@ -127,7 +130,8 @@ impl Leader {
         self.log_end_offset
     }
 
-    /// Nothing but this broker's disk stands between what is written and its commit: no other replica is in the ISR.
+    /// Returns whether written records are uncommitted only because of this broker's disk, with no other
+    /// replica in the ISR.
     #[must_use]
     pub fn waits_for_disk_alone(&self) -> bool {
         self.high_watermark < self.log_end_offset && self.isr.maximal_len() == 1
@@ -138,7 +142,7 @@ impl Leader {
         self.durable_end
     }
 
-    /// Where the leadership began.
+    /// Returns the start offset of the current leader epoch.
     #[must_use]
     pub fn epoch_start(&self) -> Offset {
         self.epoch_start
@@ -149,13 +153,13 @@ impl Leader {
         &self.isr
     }
 
-    /// `min.insync.replicas`, of as many replicas as there are.
+    /// Returns `min.insync.replicas`, capped at the number of replicas.
     #[must_use]
     pub fn min_isr(&self) -> usize {
         self.config.min_insync_replicas.min(self.isr.replica_count())
     }
 
-    /// Whether too few replicas are in sync for an acks=all producer.
+    /// Returns whether too few replicas are in sync for an acks=all producer.
     #[must_use]
     pub fn is_under_min_isr(&self) -> bool {
         self.isr.committed().len() < self.min_isr()
@@ -169,7 +173,7 @@ impl Leader {
                 self.unflushed_bytes = self.unflushed_bytes.saturating_add(bytes);
                 self.is_flush_due(is_awaited)
             }
-            // A flush helps only where that is what is missing.
+            // A flush helps only if commits depend on it.
             Event::CommitAwaited => self.counts_durable() && self.high_watermark < self.log_end_offset,
             Event::Flushed { durable_end } => {
                 self.durable_end = self.durable_end.max(durable_end.min(self.log_end_offset));
@@ -194,7 +198,7 @@ impl Leader {
         effects
     }
 
-    /// The controller has another ISR or other replicas, and the leadership goes on.
+    /// Applies a new ISR or replica set from the metadata, within the same leader epoch.
     pub fn replicas_changed(
         &mut self,
         leader_id: BrokerId,
@@ -206,13 +210,13 @@ impl Leader {
         self.after_isr()
     }
 
-    /// The controller agreed to an ISR.
+    /// Applies an ISR that the controller accepted.
     pub fn isr_agreed(&mut self, isr: &[BrokerId], partition_epoch: i32) -> Effects {
         self.isr.agreed(isr, partition_epoch);
         self.after_isr()
     }
 
-    /// The controller refused the proposed ISR, and it is certain that nothing came of it.
+    /// Drops the proposed ISR after the controller has definitively rejected it.
     pub fn isr_refused(&mut self) -> Effects {
         self.isr.refused();
         self.after_isr()
@@ -224,7 +228,7 @@ impl Leader {
         effects
     }
 
-    /// The epoch of the broker with which a replica fetched last; `None` for one that is no replica.
+    /// Returns the broker epoch of a follower's last fetch, or `None` if `id` is not a follower.
     #[must_use]
     pub fn follower_epoch(&self, id: BrokerId) -> Option<BrokerEpoch> {
         let mut followers = self.isr.followers().iter();
@@ -241,7 +245,7 @@ impl Leader {
         }
     }
 
-    /// Whether something is not committed before it is fsynced, and no flush was asked for.
+    /// Returns whether records need an fsync to be committed and no flush has been requested for them.
     #[must_use]
     pub fn has_leftovers(&self) -> bool {
         self.counts_durable() && self.flush_asked < self.log_end_offset
@@ -282,7 +286,7 @@ impl Leader {
         })
     }
 
-    /// All invariants.
+    /// Asserts all invariants.
     fn check(&self) {
         assert!(self.high_watermark <= self.log_end_offset, "{self:?}");
         assert!(self.durable_end <= self.log_end_offset, "{self:?}");
@@ -402,7 +406,7 @@ mod tests {
 
     const ALL: &[BrokerId] = &[BrokerId(1), BrokerId(2), BrokerId(3)];
 
-    /// Of three replicas, which are in sync, with records up to 10 of which 4 are known to be committed.
+    /// A leader of three in-sync replicas, with log end offset 10 and high watermark 4.
     fn of_three(flush_messages: i64, min_insync_replicas: usize) -> Leader {
         let begin = begin(flush_messages);
         Leader::new(Leadership {
@@ -476,7 +480,7 @@ mod tests {
         assert!(leader.is_under_min_isr());
         assert_eq!(append(&mut leader, 12, true), []);
         assert_eq!(leader.high_watermark(), Offset(4));
-        // 2 joins when it has what is committed and what the leadership began with.
+        // Broker 2 joins once it has reached both the high watermark and the start of the leader epoch.
         assert_eq!(fetched(&mut leader, 2, 9, 2), [], "before the epoch's start");
         assert_eq!(fetched(&mut leader, 2, 11, 3), [Effect::AlterIsr]);
         assert_eq!(leader.high_watermark(), Offset(4), "not yet agreed");
@@ -509,7 +513,7 @@ mod tests {
         assert_eq!(fetched(&mut leader, 2, 20, 5003), [], "what there was just now, so it is waited for");
         assert_eq!(append(&mut leader, 40, true), []);
         assert_eq!(fetched(&mut leader, 2, 30, 5004), [Effect::AlterIsr]);
-        // If it dies now, it is waited for no longer than the lag allows.
+        // If the follower dies now, the leader waits for it no longer than the lag limit.
         let _ = leader.isr_refused();
         assert_eq!(
             leader.step(Event::Tick { now: Monotonic(9000) }).collect::<Vec<_>>(),

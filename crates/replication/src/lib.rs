@@ -1,4 +1,4 @@
-//! Partitions and their replicas: who leads, what is committed, who waits for what.
+//! Partitions and their replicas: leadership, the high watermark, and requests that wait on them.
 //!
 //! The decisions ([`leader`], [`isr`], [`follower`]) are pure. Nothing here knows the wire protocol.
 

@@ -1,8 +1,8 @@
-//! One partition on this broker: its log, its leadership, and who waits for it.
+//! One partition on this broker: its log, its role, and its waiters.
 //!
-//! Lock order: a partition's own lock, then its log's. Both are short and never held across an `await`; an fsync
-//! happens under neither. The log is opened when it is first asked for, so that a broker with many idle partitions
-//! starts at once and owns little.
+//! Lock order: the partition's lock, then its log's. Both are held briefly, and never across an `await` or an
+//! fsync. The log is opened on first use, so that a broker with many idle partitions starts at once and uses
+//! few resources.
 
 mod committed;
 mod copying;
@@ -51,16 +51,16 @@ pub use tiered::{RemoteBatches, RemoteRecords, RemoteWish};
 use waiters::Waiters;
 use watch::{Watcher, Watchers};
 
-/// Where a partition finds its log and its configuration.
+/// The broker services that partitions share, such as logs and configuration.
 #[derive(Debug)]
 pub struct Host {
     pub node_id: BrokerId,
     pub log_manager: Arc<LogManager>,
     pub configs: Arc<dyn TopicConfigs>,
     pub brokers: Arc<dyn Brokers>,
-    /// Where partitions say that they want another ISR.
+    /// Queue of partitions with a proposed ISR change.
     pub isr_changes: IsrChanges,
-    /// Where partitions say that somebody has to ask for their flush.
+    /// Queue of partitions with written records that still need a flush request.
     pub leftovers: Leftovers,
     pub throttles: ReplicationThrottles,
     /// `replica.lag.time.max.ms`
@@ -71,17 +71,18 @@ pub struct Host {
     pub remote: OnceLock<Arc<dyn RemoteRecords>>,
 }
 
-/// The effective configuration of topics, and of this broker as far as it can change.
+/// The effective configuration of topics, and the dynamic configuration of this broker.
 pub trait TopicConfigs: Send + Sync + fmt::Debug {
     fn log_config(&self, topic: &str) -> LogConfig;
     fn throttles(&self, topic: &str) -> TopicThrottles;
-    /// `leader.` and `follower.replication.throttled.rate`
+    /// Returns `leader.replication.throttled.rate` and `follower.replication.throttled.rate`.
     fn throttled_rates(&self) -> (i64, i64);
 }
 
-/// What the metadata says of the other brokers.
+/// The state of other brokers according to the metadata.
 pub trait Brokers: Send + Sync + fmt::Debug {
-    /// Whether it may be in an ISR: registered with this epoch (−1: whichever), neither fenced nor about to stop.
+    /// Returns whether the broker may join an ISR: it is registered with this epoch (−1 matches any), and is
+    /// neither fenced nor shutting down.
     fn is_eligible(&self, id: BrokerId, epoch: BrokerEpoch) -> bool;
 
     /// Returns whether a full disk keeps the replica on broker `id` out of the partition's ISR.
@@ -102,27 +103,28 @@ pub struct Partition {
 
 #[derive(Debug)]
 struct State {
-    /// What the controller last said of it.
+    /// The partition's latest metadata from the controller.
     image: Arc<PartitionImage>,
-    /// As the topic had it last. The metadata of a topic that is being deleted says nothing of it any more, while its logs are there.
+    /// The topic's last known configuration. Kept here because the metadata no longer has it while a deleted
+    /// topic's logs still exist.
     config: Arc<LogConfig>,
-    /// With its log, once that is open.
+    /// The log and role, once the log is open.
     open: Option<OpenPartition>,
     waiters: Waiters,
     /// The partition was deleted, or its log directory failed.
     closed: Option<Closed>,
     throttles: Arc<TopicThrottles>,
-    /// It stands in the host's leftovers.
+    /// The partition is queued in the host's `leftovers`.
     is_left_over: bool,
 }
 
 impl State {
-    /// That of a partition without any leader so far counts as the first.
+    /// Returns the leader epoch, or 0 if the partition has never had a leader.
     fn leader_epoch(&self) -> LeaderEpoch {
         self.image.leader_epoch.max(LeaderEpoch(0))
     }
 
-    /// The high watermark has moved: the log knows, and who waits for it.
+    /// Passes a new high watermark to the log and wakes its waiters.
     fn committed(&mut self, high_watermark: Offset) {
         let Some(open) = &self.open else { return };
         open.log.set_high_watermark(high_watermark);
@@ -191,11 +193,12 @@ impl Partition {
         (state.image.leader, state.leader_epoch())
     }
 
-    /// Writes a batch. When it returns, the records are in the page cache: a crash of the process does not lose
-    /// them, a power cut may, until the high watermark passes them. `is_awaited`: the caller will wait for that.
+    /// Appends a batch. On return the records are in the page cache, so they survive a process crash. A power
+    /// loss may drop them until the high watermark passes them. `is_awaited` means that the caller will wait
+    /// for that.
     ///
     /// # Errors
-    /// This broker does not lead, the producer's sequence is wrong, or the disk fails.
+    /// This broker is not the leader, the producer's sequence number is wrong, or the disk fails.
     pub fn append_as_leader(
         &self,
         batch: &ValidBatch,
@@ -210,7 +213,8 @@ impl Partition {
         appended.map(|(info, _)| info)
     }
 
-    /// Has `append` write `batches` to the log of a partition that this broker leads; it says how many bytes it wrote.
+    /// Calls `append` to write `batches` to the log of a partition that this broker leads. `append` returns
+    /// the number of bytes written.
     fn append_with(
         &self,
         batches: &[u8],
@@ -220,7 +224,7 @@ impl Partition {
     ) -> Result<(AppendInfo, u64), PartitionError> {
         let mut state = self.leading(LeaderEpoch::NONE, now)?;
         let leader_epoch = state.leader_epoch();
-        // Who reads by the high watermark has read all, and waits for these records too.
+        // A consumer that has caught up with the high watermark waits for these records too.
         let high_watermark = state.open.as_ref().map_or(Offset(0), OpenPartition::high_watermark);
         let is_commit_awaited = is_awaited || state.waiters.watchers.await_commit(high_watermark);
         let open = self.open_mut(&mut state)?;
@@ -250,7 +254,7 @@ impl Partition {
     /// Runs `query` on the log of a partition that this broker leads.
     ///
     /// # Errors
-    /// As [`Self::read`], and what `query` gives.
+    /// Same as [`Self::read`], or the error of `query`.
     pub fn with_log<T>(
         &self,
         current_leader_epoch: LeaderEpoch,
@@ -265,10 +269,11 @@ impl Partition {
         query(&mut log, offsets).map_err(|error| failed(&open.log, error))
     }
 
-    /// What `find` finds before the end that `isolation` shows.
+    /// Runs the offset lookup `find`, limited to the records that `isolation` makes visible.
     ///
     /// # Errors
-    /// As [`Self::read`], and `EndUnknown` when there is nothing, but may be behind the end that this leader knows of.
+    /// Same as [`Self::read`]. `EndUnknown` if nothing was found, but a match may lie past the high watermark
+    /// known to this new leader.
     pub fn find_offset(
         &self,
         find: impl FnOnce(&mut Log, Offset) -> Result<Option<TimestampOffset>, StorageError>,
@@ -287,7 +292,7 @@ impl Partition {
     }
 
     /// # Errors
-    /// As [`Self::read`].
+    /// Same as [`Self::read`].
     pub fn offsets(
         &self,
         current_leader_epoch: LeaderEpoch,
@@ -325,7 +330,7 @@ impl Partition {
         self.lock().throttles = Arc::clone(throttles);
     }
 
-    /// Flushes what was written and nobody waited for.
+    /// Requests a flush of written records that no client waited for.
     pub fn flush_leftovers(&self) {
         let mut state = self.lock();
         state.is_left_over = false;
@@ -335,7 +340,7 @@ impl Partition {
         }
     }
 
-    /// Bytes on disk, whether this broker leads or follows. Opens the log.
+    /// Returns the log's size on disk, on a leader or a follower. Opens the log.
     #[must_use]
     pub fn size_bytes(&self, now: Millis) -> u64 {
         let mut state = self.lock();
@@ -347,19 +352,20 @@ impl Partition {
         log.map_or(0, |log| log.size_bytes())
     }
 
-    /// The partition is no more. Its files are the caller's concern.
+    /// Closes a deleted partition. The caller must remove its files.
     pub fn close_deleted(&self) {
         self.close(Closed::Deleted);
     }
 
-    /// This broker has no replica of it any more. Returns whether it had one; its files are the caller's concern.
+    /// Releases the log after this broker lost its replica. Returns whether the log was open; the caller must
+    /// remove its files.
     pub(crate) fn give_up(&self) -> bool {
         let mut state = self.lock();
         state.waiters.wake_all();
         state.open.take().is_some()
     }
 
-    /// The log's directory has failed: nothing works here until the broker starts again.
+    /// Closes the partition after its log directory failed. It stays unusable until the broker restarts.
     pub fn close_offline(&self) {
         self.close(Closed::Offline);
     }
@@ -374,7 +380,8 @@ impl Partition {
         state.waiters.wake_all();
     }
 
-    /// The state, of a partition that this broker leads in the epoch that the client believes in.
+    /// Locks the state and opens the log, after checking that this broker leads in the client's leader epoch,
+    /// `asked`.
     fn leading(&self, asked: LeaderEpoch, now: Millis) -> Result<MutexGuard<'_, State>, PartitionError> {
         let mut state = self.lock();
         if state.open.as_ref().is_some_and(|open| open.log.dir().is_offline()) {
@@ -382,7 +389,7 @@ impl Partition {
         }
         self.check_leading(&state)?;
         let current = state.leader_epoch();
-        // Only −1 means that the client does not know.
+        // Only −1 means that the client does not know the epoch.
         if asked != LeaderEpoch::NONE && asked < current {
             return Err(PartitionError::FencedLeaderEpoch { asked, current });
         }
@@ -431,7 +438,7 @@ impl Partition {
             log.check_disk(error);
             let (topic, partition) = (&self.id.topic, self.id.partition);
             if log.dir().refuses_records() {
-                // That is logged once, for the directory.
+                // The condition is logged once, for the whole directory.
                 tracing::debug!(%topic, partition, %error, "append refused");
             } else {
                 tracing::error!(%topic, partition, %error, "append failed");
@@ -445,7 +452,8 @@ impl LogListener for Partition {
     fn flushed(&self, up_to: Offset) {
         let mut state = self.lock();
         let Some(open) = &mut state.open else { return };
-        // The log may have been cut since the flush began, and what it was told of be other records now.
+        // Reread the durable end: the log may have been truncated since the flush began, so `up_to` may cover
+        // different records now.
         let durable_end = open.log.lock().map_or(up_to, |log| log.durable_end());
         let effects = open.step(Event::Flushed { durable_end });
         self.carry_out(&mut state, effects);

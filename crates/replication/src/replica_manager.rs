@@ -1,4 +1,5 @@
-//! All partitions of this broker, by topic name and by topic id, kept in step with the metadata image.
+//! All partitions of this broker, indexed by topic name and topic ID, and kept in sync with the metadata
+//! image.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -22,7 +23,7 @@ const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 pub struct ReplicaManager {
     host: Arc<Host>,
     topics: RwLock<Topics>,
-    /// Traffic of topics that are no more: sums over all topics never fall. Locked within `topics`.
+    /// Traffic of deleted topics, kept so that totals never decrease. Locked after `topics`.
     deleted: Mutex<Traffic>,
     seen_deletions: Mutex<SeenDeletions>,
 }
@@ -57,13 +58,13 @@ impl Topic {
         self.partitions.read().get(usize::try_from(index).ok()?).cloned()
     }
 
-    /// In the order of their numbers.
+    /// Returns the partitions in index order.
     #[must_use]
     pub fn partitions(&self) -> Vec<Arc<Partition>> {
         self.partitions.read().clone()
     }
 
-    /// Of all its partitions.
+    /// Returns the total traffic of the topic's partitions.
     #[must_use]
     pub fn traffic(&self) -> Traffic {
         let mut sum = Traffic::default();
@@ -71,7 +72,7 @@ impl Topic {
         sum
     }
 
-    /// The effective configuration.
+    /// Returns the effective configuration.
     #[must_use]
     pub fn config(&self) -> Arc<LogConfig> {
         self.config.load_full()
@@ -111,7 +112,7 @@ impl ReplicaManager {
         self.topics.read().by_name.values().cloned().collect()
     }
 
-    /// Of each topic, in no order, and of those that were deleted since the start together.
+    /// Returns the traffic of each topic in arbitrary order, and the total for topics deleted since startup.
     #[must_use]
     pub fn traffic(&self) -> (Vec<(Arc<str>, Traffic)>, Traffic) {
         let topics = self.topics.read();
@@ -212,7 +213,7 @@ impl ReplicaManager {
         }
     }
 
-    /// The partitions whose log is in a directory that has failed, closed.
+    /// Closes and returns the partitions whose logs are in failed directories.
     pub fn close_offline(&self) -> Vec<Arc<Partition>> {
         let offline = self.host.log_manager.offline_partitions();
         let partition = |id: &TopicPartition| self.topic(&id.topic)?.partition(id.partition);
@@ -250,7 +251,7 @@ impl ReplicaManager {
         }
     }
 
-    /// As [`Self::update_config`] for every topic: a default of the broker changed.
+    /// Like [`Self::update_config`] for every topic, after a broker default has changed.
     pub fn update_all_configs(&self) {
         self.update_throttled_rates();
         for topic in self.topics() {
@@ -264,12 +265,12 @@ impl ReplicaManager {
         self.host.throttles.follower.set_limit(follower);
     }
 
-    /// Flushes what was written and nobody waited for.
+    /// Requests a flush of written records that no client waited for.
     pub fn flush_leftovers(&self) {
         self.host.leftovers.take().iter().for_each(|partition| partition.flush_leftovers());
     }
 
-    /// Looks for replicas that lag behind this broker. To be called a few times in `replica.lag.time.max.ms`.
+    /// Checks all partitions for lagging followers. Call this several times per `replica.lag.time.max.ms`.
     pub fn look_for_lagging(&self, now: Millis) {
         for topic in self.topics() {
             topic.partitions().iter().for_each(|partition| partition.look_for_lagging(now));
@@ -281,7 +282,7 @@ impl ReplicaManager {
         let topic = self.topic_by_id(image.id).unwrap_or_else(|| self.insert(image));
         let existing = topic.partitions();
         let mut gone = Vec::new();
-        // Not under the lock of the list: a partition may be opening its log, which takes a while, and others look it up.
+        // Do not hold the list's lock: a partition may be slow to open its log, and would block lookups.
         let me = self.host.node_id;
         for (partition, image) in existing.iter().zip(&image.partitions) {
             let is_lost = image.directory(me) == Some(Uuid::LOST_DIR);
@@ -305,7 +306,7 @@ impl ReplicaManager {
             let partition = Partition::new(id, topic.id, host, image, topic.config());
             topic.partitions.write().push(partition);
         }
-        // Only now: whoever looks for the files passes over partitions that nobody knows.
+        // Do this only after adding the partitions: the search for their files skips unknown ones.
         if !returning.is_empty() {
             self.host.log_manager.comes_back(&returning, topic.id);
         }
@@ -355,7 +356,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Deletes the logs of a topic, where `is_its_own`. Answers how many, and which partitions of this broker never had one.
+    /// Deletes those of a topic's logs for which `is_its_own` holds. Returns their number, and this broker's
+    /// partitions that never had a log.
     fn delete_logs(
         &self,
         topic: &TopicImage,
@@ -365,7 +367,8 @@ impl ReplicaManager {
         let (mut deleted, mut never_begun) = (0, Vec::new());
         for (index, image) in (0i32..).zip(&topic.partitions) {
             let id = TopicPartition { topic: Arc::clone(&topic.name), partition: index };
-            // Otherwise it had one: on a disk that was replaced, or one that was looked for when the topic came back before.
+            // With any other directory ID the partition did have a log: on a disk that was replaced, or one
+            // searched for in an earlier restore.
             let is_here = |dir| dir == Uuid::UNASSIGNED_DIR || log_manager.is_online(dir);
             if is_its_own(&id) && log_manager.delete_later(&id) {
                 deleted += 1;

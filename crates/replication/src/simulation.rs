@@ -1,8 +1,8 @@
-//! Leader and followers as pure state machines, with chance in between.
+//! A randomized simulation of the pure leader and follower state machines.
 //!
-//! Three brokers keep one partition. Messages come late, out of order, twice or never; brokers crash, lose what they had not
-//! fsynced, and come back; a played controller elects by the rules: from the ISR only. What was acknowledged must be on
-//! every leader that is ever elected, in the same place.
+//! Three brokers replicate one partition. Messages are delayed, reordered, duplicated or lost. Brokers crash,
+//! lose their unsynced records and restart. A simulated controller elects leaders from the ISR only. Every
+//! acknowledged record must be on every elected leader, at the same offset.
 
 mod parts;
 
@@ -20,9 +20,9 @@ struct World {
     chance: Chance,
     brokers: Vec<Broker>,
     metadata: Metadata,
-    /// To whom and from whom.
+    /// Messages in flight, as (sender, recipient, message).
     messages: Vec<(usize, usize, Message)>,
-    /// What was acknowledged, by offset.
+    /// The acknowledged records, by offset.
     acked: Vec<Record>,
     flush_messages: i64,
     min_isr: usize,
@@ -69,7 +69,7 @@ impl World {
         !matches!(self.brokers[id].role, Role::Down)
     }
 
-    /// The leader is gone: another member of the ISR leads, if one is up.
+    /// Elects a new leader from the ISR members that are up, if any.
     fn elect(&mut self) {
         let up: Vec<usize> =
             (0..3).filter(|id| self.is_up(*id) && self.metadata.isr.contains(&IDS[*id])).collect();
@@ -121,7 +121,7 @@ impl World {
             96..98 => self.send(CONTROLLER, id, self.image()),
             _ => self.repair(),
         }
-        // Of many messages some are lost.
+        // Drop messages when too many are in flight.
         while self.messages.len() > 40 {
             let lost = self.chance.below(self.messages.len());
             self.messages.swap_remove(lost);
@@ -258,7 +258,7 @@ impl World {
         let Message::Fetch { epoch, offset: end, last_epoch, durable, incarnation, asked } = *message else {
             return;
         };
-        // The connection of an earlier life is gone.
+        // Connections of an earlier incarnation are closed.
         let is_eligible = self.is_up(from) && self.brokers[from].incarnation == incarnation;
         let broker = &mut self.brokers[to];
         let Role::Leader(leader) = &mut broker.role else { return };
@@ -325,7 +325,7 @@ impl World {
         if let Role::Leader(leader) = &mut self.brokers[id].role {
             let effects = leader.step(Event::Tick { now });
             self.carry_out(id, effects);
-            // A proposal that got lost is sent again.
+            // Resend the proposal in case it was lost.
             self.propose(id);
         }
     }
@@ -337,7 +337,7 @@ impl World {
             return;
         }
         broker.role = Role::Down;
-        // What it is told in its next life is not older than that.
+        // Messages sent before the crash never reach the next incarnation.
         self.messages.retain(|(_, to, _)| *to != id);
         if loses_power {
             let durable = broker.log.durable;
@@ -345,10 +345,10 @@ impl World {
             broker.log.cut(kept);
             broker.log.durable = broker.log.records.len();
         }
-        // The last checkpoint of the high watermark.
+        // Fall back to the last checkpointed high watermark.
         broker.high_watermark = Offset(self.chance.below(broker.high_watermark.0 as usize + 1) as i64)
             .min(broker.log.log_end_offset());
-        // Its session ends some time later, or it leaves the ISR at once.
+        // The broker either leaves the ISR at once, or its session expires later.
         if self.metadata.isr.len() > 1 && self.chance.one_in(2) {
             self.metadata.isr.retain(|member| *member != IDS[id]);
             self.metadata.partition_epoch += 1;
@@ -419,7 +419,8 @@ impl World {
         self.acknowledge(id);
     }
 
-    /// What the leader's high watermark covers is acknowledged; it never contradicts what was before.
+    /// Acknowledges the records below the leader's high watermark, and checks that they match earlier
+    /// acknowledgements.
     fn acknowledge(&mut self, id: usize) {
         let broker = &mut self.brokers[id];
         let Role::Leader(leader) = &broker.role else { return };

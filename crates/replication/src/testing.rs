@@ -1,4 +1,5 @@
-//! What a partition finds around it, for tests: a disk that remembers what was synced, and topics of one configuration.
+//! A partition's environment for tests: a disk that tracks synced data, and topics that share one
+//! configuration.
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -17,7 +18,7 @@ use crate::throttle::{ReplicationThrottles, TopicThrottles};
 pub(crate) const NOW: Millis = Millis(1_000);
 pub(crate) const TOPIC_ID: Uuid = Uuid::from_u128(7 << 100);
 
-/// All topics have this configuration, and all brokers live.
+/// A cluster in which all topics have this configuration and all brokers are alive.
 #[derive(Debug)]
 pub(crate) struct Cluster(pub(crate) LogConfig);
 
@@ -61,7 +62,7 @@ pub(crate) fn log_manager(fs: &SimFs) -> Arc<LogManager> {
     Arc::new(LogManager::open(Arc::new(fs.clone()), options).unwrap())
 }
 
-/// Of broker 1.
+/// Creates the host for broker 1.
 pub(crate) fn host(log_manager: Arc<LogManager>, config: &LogConfig) -> Arc<Host> {
     Arc::new(Host {
         remote: OnceLock::new(),

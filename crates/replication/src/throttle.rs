@@ -1,8 +1,8 @@
-//! Limits on how fast replicas catch up that are moved or far behind (KIP-73): bytes a second of a broker, for those replicas
-//! that a topic's configuration names, and only as long as they are not in sync.
+//! Replication throttles for replicas that are being moved or are far behind (KIP-73). They limit a broker's
+//! bytes per second for the replicas listed in a topic's configuration, while those are not in sync.
 //!
-//! What is taken is paid for afterwards: a replica gets what it asks for, and nothing more until that is worth the time that
-//! has passed, but no longer than Kafka's window.
+//! Bytes are charged after the transfer: a replica gets what it requests, and then nothing until enough time
+//! has passed to cover it, but waits no longer than Kafka's quota window.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
@@ -11,23 +11,23 @@ use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// As long as Kafka remembers with `replication.quota.window.num` and `.size.seconds` at their defaults.
+/// Kafka's quota window with the default `replication.quota.window.num` and `.size.seconds`.
 const WINDOW: Duration = Duration::from_secs(10);
 
-/// Those of a broker.
+/// The two throttles of a broker.
 #[derive(Debug, Default)]
 pub struct ReplicationThrottles {
-    /// What it sends as a leader.
+    /// Limits the bytes sent as a leader.
     pub leader: Throttle,
-    /// What it takes as a follower.
+    /// Limits the bytes received as a follower.
     pub follower: Throttle,
 }
 
-/// One limit.
+/// A byte rate limit.
 #[derive(Debug)]
 pub struct Throttle {
     bytes_per_second: AtomicI64,
-    /// When all that was taken is paid for.
+    /// The time at which all transferred bytes are paid off.
     paid_at: Mutex<Option<Instant>>,
 }
 
@@ -38,7 +38,7 @@ impl Default for Throttle {
 }
 
 impl Throttle {
-    /// `i64::MAX`: no limit. What was taken under another limit is forgotten.
+    /// Sets the limit; `i64::MAX` disables it. Changing the limit clears any outstanding debt.
     pub fn set_limit(&self, bytes_per_second: i64) {
         if self.bytes_per_second.swap(bytes_per_second, Ordering::Relaxed) != bytes_per_second {
             *self.paid_at.lock() = None;
@@ -57,7 +57,7 @@ impl Throttle {
         *paid_at = Some((paid_at.map_or(now, |paid| paid.max(now)) + cost).min(now + WINDOW));
     }
 
-    /// How long nothing may be taken.
+    /// Returns how long transfers must pause.
     #[must_use]
     pub fn wait(&self) -> Option<Duration> {
         let paid = (*self.paid_at.lock())?;
@@ -65,18 +65,18 @@ impl Throttle {
     }
 }
 
-/// Which replicas of a topic are meant: the value of a `…replication.throttled.replicas`.
+/// The throttled replicas of a topic, from a `…replication.throttled.replicas` setting.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ThrottledReplicas {
     #[default]
     None,
     All,
-    /// Partitions and brokers.
+    /// Pairs of partition and broker.
     Of(Vec<(i32, BrokerId)>),
 }
 
 impl ThrottledReplicas {
-    /// Items of the form `partition:broker`, or `*` alone. What is neither means nobody.
+    /// Parses items of the form `partition:broker`, or a single `*`. Other items match no replica.
     #[must_use]
     pub fn parse(items: &[String]) -> Self {
         if items == ["*"] {
@@ -99,10 +99,10 @@ impl ThrottledReplicas {
     }
 }
 
-/// Whom the throttles of a topic are meant for.
+/// The replicas that a topic's throttles apply to.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TopicThrottles {
-    /// `leader.replication.throttled.replicas`: where the leader is.
+    /// `leader.replication.throttled.replicas`, matched against the leader's broker.
     pub leader: ThrottledReplicas,
     /// `follower.replication.throttled.replicas`
     pub follower: ThrottledReplicas,

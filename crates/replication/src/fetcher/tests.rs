@@ -8,7 +8,7 @@ use storage::sim_fs::SimFs;
 use super::*;
 use crate::testing::{NOW, TOPIC_ID, host, log_manager};
 
-/// Has nothing to say.
+/// A leader that returns no records.
 struct Silent;
 
 impl LeaderEndpoint for Silent {
@@ -22,7 +22,7 @@ impl LeaderEndpoint for Silent {
     }
 }
 
-/// Broker 1 after a crash, which follows broker 2 and has one batch in its log.
+/// Creates broker 1 after a crash, following broker 2 with one batch in its log.
 fn follower(fs: &SimFs, id: &TopicPartition, config: LogConfig) -> Arc<Partition> {
     fs.set_flushes_by_hand(true);
     let before = log_manager(fs).get_or_create(id, TOPIC_ID, LogConfig::default(), NOW).unwrap();
@@ -53,7 +53,7 @@ async fn a_replica_whose_log_finds_no_room_to_be_opened_is_followed_when_there_i
     assert_eq!(asked, [Offset(1)]);
 }
 
-/// Has batches of these sizes, and notes whether it might have waited for them.
+/// A leader that serves batches of these sizes and records whether each fetch was allowed to wait.
 struct Prepared {
     batches: std::collections::VecDeque<usize>,
     next: Offset,
@@ -98,7 +98,7 @@ async fn more_is_fetched_while_much_is_fsynced_and_all_of_it_is_acknowledged() {
     assert!(!fetcher.obey().await);
     let mut expected = Vec::new();
     for _ in 0..4 {
-        // How fast the disk is decides whether something is left.
+        // Whether records are still unflushed depends on the disk's speed.
         expected.push(fetcher.unflushed.ends.is_empty());
         let changed = fetcher.changed();
         fetcher.round(changed).await;

@@ -1,4 +1,4 @@
-//! Waiting until what a leader has appended is committed.
+//! Waits until records appended by the leader are committed.
 
 use std::sync::Arc;
 
@@ -11,8 +11,8 @@ use super::{Partition, PartitionError};
 use crate::leader::Event;
 
 impl Partition {
-    /// Where what is written ends, if it is not committed only because this broker, the only one in the ISR, has not
-    /// fsynced it yet: that is asked for.
+    /// If records are uncommitted only because this broker, the sole ISR member, has not fsynced them,
+    /// requests a flush and returns the log end offset.
     #[must_use]
     pub fn commit_written(&self) -> Option<Offset> {
         let mut state = self.lock();
@@ -24,10 +24,10 @@ impl Partition {
         Some(end)
     }
 
-    /// Returns when everything before `end` is committed, in the leadership that there is now.
+    /// Waits until all records before `end` are committed in the current leader epoch.
     ///
     /// # Errors
-    /// `TimedOut`, or the partition was deleted, failed or is led by another meanwhile.
+    /// `TimedOut`, or the partition was deleted, went offline or changed leader meanwhile.
     pub async fn wait_for_high_watermark(
         &self,
         end: Offset,
@@ -37,11 +37,12 @@ impl Partition {
         self.wait_until_committed((leader_epoch, end), deadline).await
     }
 
-    /// As [`Self::wait_for_high_watermark`], also while this broker's leadership is followed by its next one: nobody else has
-    /// written meanwhile. For a coordinator, whose shard goes on then as well.
+    /// Like [`Self::wait_for_high_watermark`], but keeps waiting if this broker also leads the next epoch,
+    /// since no other broker can have written in between. For coordinators, whose shard also stays loaded in
+    /// that case.
     ///
     /// # Errors
-    /// As [`Self::wait_for_high_watermark`].
+    /// Same as [`Self::wait_for_high_watermark`].
     pub async fn wait_while_leading(&self, end: Offset, deadline: Instant) -> Result<(), PartitionError> {
         let (_, mut epoch) = self.leader();
         loop {
@@ -57,11 +58,12 @@ impl Partition {
         }
     }
 
-    /// Returns when what was appended in `leader_epoch` before `end` is committed. Once another leadership began, other
-    /// records may stand there.
+    /// Waits until the records appended in `leader_epoch` before `end` are committed. Fails once a new epoch
+    /// begins, since other records may then have these offsets.
     ///
     /// # Errors
-    /// As [`Self::wait_for_high_watermark`]; `NotEnoughReplicasAfterAppend` if the ISR has become too small since.
+    /// Same as [`Self::wait_for_high_watermark`]; `NotEnoughReplicasAfterAppend` if the ISR has since become
+    /// too small.
     pub async fn wait_until_committed(
         &self,
         appended: (LeaderEpoch, Offset),
@@ -102,7 +104,7 @@ impl Partition {
         Ok(true)
     }
 
-    /// Whether everything before `end` is committed.
+    /// Returns whether all records before `end` are committed.
     #[must_use]
     pub fn is_committed(&self, end: Offset) -> bool {
         self.lock().open.as_ref().is_some_and(|open| open.high_watermark() >= end)

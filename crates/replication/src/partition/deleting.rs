@@ -1,10 +1,11 @@
-//! DeleteRecords: the log begins later, here and then on the other replicas, which learn it from what they fetch.
+//! DeleteRecords: advances the log start offset on the leader, from where followers learn it through their
+//! fetches.
 //!
 //! ```text
-//! log start raised here ─▶ told with the next answer to each replica ─▶ each says where its log begins ─▶ low watermark
+//! log start raised here ─▶ sent in each follower's next fetch response ─▶ each reports its log start ─▶ low watermark
 //! ```
 //!
-//! Until the low watermark is there, a replica that becomes leader would bring the records back.
+//! Until the low watermark has caught up, a follower that becomes leader would bring the records back.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,13 +17,14 @@ use tokio::time::{Instant, timeout_at};
 use super::{Partition, PartitionError, State, failed, offsets};
 use crate::leader::{Event, Leader};
 
-/// A replica whose broker dies is waited for no more. Nobody says so here: it is looked for this often.
+/// Polling interval while waiting for the low watermark. A dead broker's replica stops counting, but no event
+/// signals that here.
 const LOOK_AGAIN: Duration = Duration::from_millis(500);
 
 impl Partition {
-    /// The end to wait for until records before `before` can be deleted, or, with `None`, everything that is written: what
-    /// was acknowledged to an `acks=1` producer counts though it is not committed yet. Its flush is asked for. `None` if
-    /// there is nothing to wait for.
+    /// Returns the offset that must be committed before records below `before` can be deleted, and requests
+    /// its flush. Returns `None` if there is nothing to wait for. A `before` of `None` means all written
+    /// records, including uncommitted ones that were acknowledged to an `acks=1` producer.
     #[must_use]
     pub fn to_be_committed(&self, before: Option<Offset>, now: Millis) -> Option<Offset> {
         let mut state = self.leading(LeaderEpoch::NONE, now).ok()?;
@@ -37,11 +39,11 @@ impl Partition {
         Some(end)
     }
 
-    /// Deletes the records before `before`, or, with `None`, all that are committed. Returns where the log begins then. The
-    /// other replicas follow: see [`Self::wait_for_low_watermark`].
+    /// Deletes the records below `before`, or all committed records if it is `None`. Returns the new log
+    /// start offset. Followers catch up later; see [`Self::wait_for_low_watermark`].
     ///
     /// # Errors
-    /// `OffsetOutOfRange` for what is not committed; this broker does not lead, or the disk fails.
+    /// `OffsetOutOfRange` for uncommitted offsets; this broker is not the leader, or the disk fails.
     pub fn delete_records(&self, before: Option<Offset>, now: Millis) -> Result<Offset, PartitionError> {
         let mut state = self.leading(LeaderEpoch::NONE, now)?;
         let open = self.open_mut(&mut state)?;
@@ -61,10 +63,10 @@ impl Partition {
         Ok(start)
     }
 
-    /// Returns the low watermark once it is at `offset` or behind it: no replica that lives has records before `offset`.
+    /// Waits until no live replica has records below `offset`, and returns the low watermark.
     ///
     /// # Errors
-    /// `TimedOut`, or this broker does not lead any more.
+    /// `TimedOut`, or this broker is no longer the leader.
     pub async fn wait_for_low_watermark(
         &self,
         offset: Offset,
@@ -90,8 +92,8 @@ impl Partition {
         }
     }
 
-    /// The smallest log start offset of the replicas that live: below it nobody has records any more. −1 while one of them
-    /// has not said where its log begins.
+    /// Returns the low watermark: the smallest log start offset among the live replicas. It is −1 until all
+    /// of them have reported theirs.
     #[must_use]
     pub fn low_watermark(&self) -> Option<Offset> {
         self.low_watermark_of(&self.lock())

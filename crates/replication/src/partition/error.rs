@@ -1,10 +1,10 @@
-//! Why a partition refuses.
+//! The errors of partition operations.
 
 use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use storage::log::{AppendError, StorageError};
 use storage::log_manager::{LogGone, LogManagerError};
 
-/// Why a partition does not do what it is asked.
+/// The reason a partition rejects a request.
 #[derive(Debug, thiserror::Error)]
 pub enum PartitionError {
     #[error("this broker is not the leader")]
@@ -15,7 +15,7 @@ pub enum PartitionError {
     UnknownLeaderEpoch { asked: LeaderEpoch, current: LeaderEpoch },
     #[error("offset {offset} is outside of {log_start_offset}..={log_end_offset}")]
     OffsetOutOfRange { offset: Offset, log_start_offset: Offset, log_end_offset: Offset },
-    /// Of a replica that asks for it: it begins at the leader's local start.
+    /// Returned to a follower, which then restarts at the leader's local log start offset.
     #[error("offset {offset} is in remote storage alone")]
     MovedToTieredStorage { offset: Offset },
     #[error("the record is in remote storage, which this broker does not have")]
@@ -55,8 +55,8 @@ impl From<LogGone> for PartitionError {
 }
 
 impl PartitionError {
-    /// Whether the same may work later though the metadata says nothing new: a disk is full, the process is short of descriptors,
-    /// or a log waits for somebody to see to its files.
+    /// Returns whether a retry may succeed without a metadata change: the disk is full, the process is out of
+    /// descriptors, or a log awaits repair of its files.
     #[must_use]
     pub fn passes(&self) -> bool {
         match self {
@@ -67,11 +67,12 @@ impl PartitionError {
         }
     }
 
-    /// What a client is told.
+    /// Returns the error code for clients.
     #[must_use]
     pub fn error_code(&self) -> ErrorCode {
         match self {
-            // Whoever fetches for a replica that there is not, or no more, believes in another metadata.
+            // A fetch for a replica that does not exist, or no longer does, comes from a broker with
+            // different metadata.
             Self::NotLeader { .. } | Self::NotReplica(_) | Self::StaleBrokerEpoch { .. } => {
                 ErrorCode::NotLeaderOrFollower
             }
@@ -88,7 +89,7 @@ impl PartitionError {
             Self::Storage(error) | Self::LogManager(LogManagerError::Log { source: error, .. }) => {
                 error.error_code()
             }
-            // Consumers ask again and again for what is a storage error, and say nothing.
+            // Not reported as storage errors, which consumers retry silently and indefinitely.
             Self::DamagedInRemoteStorage => ErrorCode::CorruptMessage,
             Self::MissingInRemoteStorage => ErrorCode::UnknownServerError,
             Self::Offline | Self::NoRemoteStorage | Self::LogManager(_) => ErrorCode::KafkaStorageError,

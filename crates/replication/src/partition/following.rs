@@ -1,6 +1,6 @@
-//! The partition as a follower: what it asks its leader for, and what it does with the answers.
+//! The partition as a follower: builds fetch positions and applies the leader's responses.
 //!
-//! Everything here is refused once the epoch of the leader that it comes from is not the current one.
+//! Every operation here is rejected once the leader epoch that it was issued for is no longer current.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,7 +16,7 @@ use super::open::{OpenPartition, Role};
 use super::{Closed, Partition, PartitionError, State, failed};
 use crate::follower::{Epochs, FetchPosition, high_watermark, truncation_offset};
 
-/// What the leader says of its log with each answer.
+/// The leader's offsets, included in each fetch response.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaderOffsets {
     pub high_watermark: Offset,
@@ -38,7 +38,8 @@ impl Epochs for Log {
 }
 
 impl Partition {
-    /// Whom this broker follows, and in which epoch; `None` if it leads, has no replica, or nobody leads.
+    /// Returns the leader that this broker follows and its epoch, or `None` if this broker leads, has no
+    /// replica, or there is no leader.
     #[must_use]
     pub fn followed_leader(&self) -> Option<(BrokerId, LeaderEpoch)> {
         let state = self.lock();
@@ -49,10 +50,10 @@ impl Partition {
         follows.then_some((leader, state.leader_epoch()))
     }
 
-    /// What to ask the leader for. Opens the log.
+    /// Returns the position to fetch from. Opens the log.
     ///
     /// # Errors
-    /// The epoch is over, or the log cannot be opened.
+    /// The leader epoch is stale, or the log cannot be opened.
     pub fn fetch_position(
         &self,
         leader_epoch: LeaderEpoch,
@@ -70,11 +71,11 @@ impl Partition {
         })
     }
 
-    /// Appends what the leader sent, which may be nothing, and follows its offsets. Returns the end of the log if the
-    /// leader counts only what is fsynced and something is not: its flush was asked for.
+    /// Appends the leader's records, if any, and applies its offsets. If the leader counts only fsynced
+    /// records and some are not, requests a flush and returns the log end offset.
     ///
     /// # Errors
-    /// The epoch is over, the records are damaged or do not follow the log's end, or the disk fails.
+    /// The leader epoch is stale, the records are corrupt or do not follow the log's end, or the disk fails.
     pub fn append_as_follower(
         &self,
         leader_epoch: LeaderEpoch,
@@ -102,7 +103,7 @@ impl Partition {
         }
         let end = log.log_end_offset();
         self.counters.missing.store((leader.high_watermark.0 - end.0).max(0), Ordering::Relaxed);
-        // Records that the leader has deleted go here as well, as far as there are any.
+        // Follow the leader's log start offset, up to this log's end.
         if leader.log_start_offset > log.earliest_offset() {
             let start = leader.log_start_offset.min(end);
             log.delete_records_before(start).map_err(|error| failed(&open.log, error))?;
@@ -116,7 +117,7 @@ impl Partition {
         Ok(to_flush)
     }
 
-    /// How long this replica, not in sync, must not fetch.
+    /// Returns how long this replica must pause fetching, if it is throttled and not in sync.
     #[must_use]
     pub fn throttled_for(&self) -> Option<Duration> {
         let state = self.lock();
@@ -126,7 +127,7 @@ impl Partition {
         if is_held { self.host.throttles.follower.wait() } else { None }
     }
 
-    /// Takes note of what was fetched.
+    /// Counts fetched bytes for metrics and the follower throttle.
     pub fn took_as_follower(&self, bytes: usize) {
         self.counters.replication_bytes_in.add(bytes as u64);
         let is_counted = self.lock().throttles.follower.contains(self.id.partition, self.host.node_id);
@@ -135,7 +136,7 @@ impl Partition {
         }
     }
 
-    /// Moves the high watermark, and asks for a flush where one is due.
+    /// Advances the high watermark and requests a flush if one is due.
     fn advance(&self, state: &mut State, of_leader: Offset, end: Offset) -> Option<Offset> {
         let open = state.open.as_mut()?;
         let Role::Follower { high_watermark: known, flush_messages, flush_asked } = &mut open.role else {
@@ -157,10 +158,11 @@ impl Partition {
         (counts_durable && durable_end < end).then_some(end)
     }
 
-    /// Has what is written and not fsynced flushed, if the leader counts only what is. Returns the end to wait for.
+    /// Requests a flush of unsynced records if the leader counts only fsynced ones. Returns the end offset to
+    /// wait for.
     ///
     /// # Errors
-    /// As [`Self::fetch_position`].
+    /// Same as [`Self::fetch_position`].
     pub fn flush_as_follower(
         &self,
         leader_epoch: LeaderEpoch,
@@ -173,15 +175,16 @@ impl Partition {
         Ok(self.advance(&mut state, known, end))
     }
 
-    /// Whether everything before `end` is fsynced; if not, `signal` is woken when it is, or when the partition is gone.
+    /// Returns whether all records before `end` are fsynced. If not, registers `signal` to be notified when
+    /// they are, or when the partition is closed.
     ///
     /// # Errors
-    /// The partition is gone.
+    /// The partition is closed.
     pub fn is_durable_or_register(&self, end: Offset, signal: &Arc<Notify>) -> Result<bool, PartitionError> {
         let mut state = self.lock();
         let Some(open) = state.open.as_ref() else { return Err(PartitionError::Offline) };
         let log = open.log.lock()?;
-        // Cut meanwhile: there is nothing to wait for behind its end.
+        // The log may have been truncated meanwhile, so wait only up to its end.
         let end = end.min(log.log_end_offset());
         let is_durable = log.durable_end() >= end;
         drop(log);
@@ -191,10 +194,11 @@ impl Partition {
         Ok(is_durable)
     }
 
-    /// Cuts the log where it and the leader's still agree, as the leader's answer says. Waits for the disk.
+    /// Truncates the log to the last offset at which it agrees with the leader's, according to `diverging`.
+    /// Blocks on disk I/O.
     ///
     /// # Errors
-    /// The epoch is over, or the log cannot be cut.
+    /// The leader epoch is stale, or the truncation fails.
     pub fn truncate_as_follower(
         &self,
         leader_epoch: LeaderEpoch,
@@ -217,10 +221,10 @@ impl Partition {
         Ok(())
     }
 
-    /// Begins anew at the leader's log start, which lies behind the end of the log. Waits for the disk.
+    /// Restarts the log at the leader's log start offset, which is past this log's end. Blocks on disk I/O.
     ///
     /// # Errors
-    /// As [`Self::truncate_as_follower`].
+    /// Same as [`Self::truncate_as_follower`].
     pub fn restart_at(
         &self,
         leader_epoch: LeaderEpoch,
@@ -244,7 +248,7 @@ impl Partition {
         Ok(())
     }
 
-    /// The state, of a partition that follows the leader of this epoch, with its log open.
+    /// Locks the state and opens the log, after checking that this broker is a follower in `leader_epoch`.
     pub(super) fn following(
         &self,
         leader_epoch: LeaderEpoch,
@@ -275,7 +279,7 @@ impl Partition {
     }
 }
 
-/// The log ends at `end` now.
+/// Caps the follower's offsets at `end` after a truncation.
 fn limit(open: &mut OpenPartition, end: Offset) {
     if let Role::Follower { high_watermark, flush_asked, .. } = &mut open.role {
         *high_watermark = (*high_watermark).min(end);

@@ -1,4 +1,4 @@
-//! Partitions that want another ISR, until somebody asks the controller for them.
+//! Queues partitions with a proposed ISR change until it is sent to the controller.
 
 use std::sync::{Arc, Weak};
 
@@ -7,7 +7,7 @@ use tokio::sync::Notify;
 
 use super::Partition;
 
-/// A partition stands in it at most once for each of its proposals, of which it has one at a time.
+/// The queue. A partition has one proposal at a time and is queued at most once per proposal.
 #[derive(Debug, Default)]
 pub struct IsrChanges {
     waiting: Mutex<Vec<Weak<Partition>>>,
@@ -20,13 +20,13 @@ impl IsrChanges {
         self.signal.notify_one();
     }
 
-    /// Puts back what could not be asked for now.
+    /// Requeues partitions whose proposals could not be sent.
     pub fn submit_again(&self, partitions: &[Arc<Partition>]) {
         self.waiting.lock().extend(partitions.iter().map(Arc::downgrade));
         self.signal.notify_one();
     }
 
-    /// The partitions that came since the last call; waits for the first.
+    /// Returns the partitions queued since the last call, waiting until there is at least one.
     pub async fn next(&self) -> Vec<Arc<Partition>> {
         loop {
             let waiting = std::mem::take(&mut *self.waiting.lock());

@@ -1,4 +1,4 @@
-//! Partitions with records that nobody waits for and no flush was asked for, until somebody sees to them.
+//! Queues partitions with records that no client waits for and that no flush has been requested for yet.
 
 use std::sync::{Arc, Weak};
 
@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 
 use super::Partition;
 
-/// A partition stands in it once, until it is taken.
+/// The queue. A partition appears in it at most once until it is taken.
 #[derive(Debug, Default)]
 pub struct Leftovers(Mutex<Vec<Weak<Partition>>>);
 
@@ -15,7 +15,7 @@ impl Leftovers {
         self.0.lock().push(Weak::clone(partition));
     }
 
-    /// Those that came since the last call and are still there.
+    /// Returns the partitions queued since the last call that still exist.
     pub(crate) fn take(&self) -> Vec<Arc<Partition>> {
         let waiting = std::mem::take(&mut *self.0.lock());
         waiting.iter().filter_map(Weak::upgrade).collect()

@@ -1,5 +1,5 @@
-//! The partition's log moves to another log directory of this broker: a copy follows the log, as a follower does its leader,
-//! and takes its place when it has all of it. It makes no difference whether this broker leads or follows.
+//! Moves the partition's log to another log directory on this broker. A copy follows the log, as a follower
+//! does its leader, and replaces it once it has caught up. This works the same on leaders and followers.
 
 use std::ops::DerefMut;
 use std::sync::Arc;
@@ -13,51 +13,51 @@ use super::{Closed, Partition, PartitionError, State, failed};
 use crate::follower::truncation_offset;
 use crate::leader::Event;
 
-/// Rounds that may be copied while nobody can write to the log.
+/// Maximum number of copy rounds while writes to the log are blocked.
 const LAST_ROUNDS: u32 = 4;
 
-/// What one round of copying did.
+/// The result of one copy round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Copied {
     pub bytes: u64,
-    /// Nothing was left to do, at that moment.
+    /// The copy had caught up at that moment.
     pub is_complete: bool,
 }
 
-/// What the copy needs next.
+/// The next step for the copy.
 enum Next {
     Append(LogSlice, Offset),
-    /// Only the log's start may have changed.
+    /// Nothing to copy; only the log start offset may have changed.
     Nothing(Offset),
     Truncate(Offset),
     RestartAt(Offset),
 }
 
 impl Partition {
-    /// Opens the log, wherever it lies or shall lie, also where this broker does not lead.
+    /// Opens or creates the local log, whether or not this broker is the leader.
     ///
     /// # Errors
-    /// The partition is gone, has no replica here, or its log cannot be opened.
+    /// The partition is closed, has no replica here, or its log cannot be opened.
     pub fn open_local(&self, now: Millis) -> Result<Arc<ManagedLog>, PartitionError> {
         let mut state = self.lock();
         Ok(Arc::clone(self.opened(&mut state, now)?))
     }
 
-    /// Copies at most about `max_bytes`, and at least a batch, to the copy of this log in another directory.
+    /// Copies up to about `max_bytes`, and at least one batch, to the future log in the other directory.
     ///
     /// # Errors
-    /// The partition is gone, nothing moves, or a disk fails.
+    /// The partition is closed or not moving, or a disk fails.
     pub fn copy_some(&self, max_bytes: usize, now: Millis) -> Result<Copied, PartitionError> {
         let log = self.open_local(now)?;
         let future = self.future(&log, now)?;
         copy_round(&log, &future, max_bytes, now)
     }
 
-    /// Puts the copy in the place of the log if the rest of it is small enough to be copied while nobody can write; false
-    /// if it is not. Waits for the disk.
+    /// Replaces the log with its copy, if the remainder is small enough to copy while writes are blocked.
+    /// Returns false if it is not. Blocks on disk I/O.
     ///
     /// # Errors
-    /// As [`Self::copy_some`]. If the log cannot be used any more the partition is offline.
+    /// Same as [`Self::copy_some`]. If the log becomes unusable, the partition goes offline.
     pub fn finish_move(&self, max_bytes: usize, now: Millis) -> Result<bool, PartitionError> {
         let mut state = self.lock();
         let log = Arc::clone(self.opened(&mut state, now)?);
@@ -169,7 +169,7 @@ fn next(log: &ManagedLog, future: &FutureLog, max_bytes: usize) -> Result<Next, 
     let read = original.read(offset, end, max_bytes, true).map_err(|error| failed(log, error))?;
     Ok(match read.slice {
         Some(slice) => Next::Append(slice, start),
-        // Compaction may have taken the last records that there were.
+        // Compaction may have removed the last records.
         None if read.next_offset < end || offset < end => {
             return Err(PartitionError::OffsetOutOfRange {
                 offset,
@@ -181,7 +181,7 @@ fn next(log: &ManagedLog, future: &FutureLog, max_bytes: usize) -> Result<Next, 
     })
 }
 
-/// Records that were deleted from the log go from the copy too.
+/// Advances the copy's log start offset to that of the original.
 fn follow_start(copy: &mut Log, start: Offset) -> Result<(), StorageError> {
     let start = start.min(Log::log_end_offset(copy));
     copy.delete_records_before(start).map(drop)

@@ -26,7 +26,7 @@ pub(super) enum Role {
     Follower {
         high_watermark: Offset,
         flush_messages: i64,
-        /// Log end at the last fsync that was asked for.
+        /// Log end offset at the last flush request.
         flush_asked: Offset,
     },
 }
@@ -46,7 +46,7 @@ impl OpenPartition {
         }
     }
 
-    /// Nothing happens where this broker does not lead.
+    /// Passes the event to the leader state. Does nothing on a follower.
     #[inline]
     pub(super) fn step(&mut self, event: Event) -> Effects {
         match &mut self.role {
@@ -75,7 +75,7 @@ impl Partition {
         let host = &self.host;
         if let Some(mut open) = state.open.take() {
             let known = (open.high_watermark(), self.leader_config(&state.config));
-            // A log that was deleted meanwhile is noticed by the next who asks for it.
+            // If the log was deleted meanwhile, its next use reports that.
             if let Ok(role) = role(host.node_id, image, &open.log, known, now) {
                 open.role = role;
                 open.log.set_high_watermark(open.high_watermark());
@@ -83,7 +83,7 @@ impl Partition {
             }
         }
         state.waiters.wake_all();
-        // What was written before and is not fsynced yet counts once it is.
+        // Request a flush, so that earlier unsynced records can be committed.
         let effects = state.open.as_mut().map(|open| open.step(Event::CommitAwaited)).unwrap_or_default();
         self.carry_out(&mut state, effects);
     }
@@ -130,21 +130,24 @@ impl Partition {
         log.set_listener(self.this.clone() as _);
         let mut known = log.high_watermark();
         if leader_config.flush_messages == 1 {
-            // What a crash has left counts once it is fsynced, as for a leader: else it would count until this replica is elected.
+            // As on a leader, records recovered after a crash count only once they are fsynced. Otherwise
+            // they would count until this replica is elected.
             known = known.min(log.lock()?.durable_end());
         }
         let opened_at = (self.host.monotonic_clock)();
         let role = role(self.host.node_id, &state.image, &log, (known, leader_config), opened_at)?;
         let mut open = OpenPartition { log, role };
         open.log.set_high_watermark(open.high_watermark());
-        // What a crash has left in the page cache alone is committed once it is fsynced, whether or not anybody writes.
+        // Records that a crash left only in the page cache need an fsync to be committed, even if no producer
+        // writes.
         if open.step(Event::CommitAwaited).any(|effect| effect == Effect::Flush) {
             open.log.request_flush();
         }
         Ok(open)
     }
 
-    /// Before a new log begins its second segment. Lets go of the lock: this waits for the disk.
+    /// Checkpoints a new log before it rolls its second segment. Releases the lock first, since this blocks
+    /// on disk I/O.
     pub(super) fn note_in_checkpoints(&self, state: MutexGuard<'_, State>) -> Result<(), PartitionError> {
         let log = state.open.as_ref().map(|open| Arc::clone(&open.log)).ok_or(PartitionError::Deleted)?;
         drop(state);
@@ -152,7 +155,7 @@ impl Partition {
     }
 }
 
-/// What this broker is to the partition from now on. A leader's epoch begins at the end of its log.
+/// Returns this broker's new role for the partition. A leader's epoch starts at its log end offset.
 fn role(
     node_id: BrokerId,
     image: &PartitionImage,
@@ -258,8 +261,8 @@ mod tests {
         assert_eq!(replica.is_committed(Offset(1)), was_committed);
     }
 
-    /// The metadata has no such topic any more, and so says what holds without any settings. What is noted of the log now is all
-    /// there is to go by when the topic comes back.
+    /// The metadata no longer has the topic, so it yields the default configuration. The offsets recorded for
+    /// the log now are all that is available if the topic is restored.
     #[test]
     fn a_log_that_is_opened_while_its_topic_is_being_deleted_keeps_what_is_in_remote_storage() {
         let (fs, id) = (SimFs::new(), TopicPartition::new("years", 0));

@@ -1,4 +1,4 @@
-//! Reading a partition: how far a reader sees, and whether its log went another way than this one.
+//! Reads from a partition: isolation levels, and detection of a reader whose log has diverged.
 
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
 use storage::AbortedTxn;
@@ -7,7 +7,7 @@ use storage::log::{Log, LogSlice};
 use super::{Partition, PartitionError, State, failed};
 use crate::leader::Event;
 
-/// How far a reader sees.
+/// The offset up to which a reader sees records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FetchIsolation {
     LogEnd,
@@ -15,7 +15,7 @@ pub enum FetchIsolation {
     TxnCommitted,
 }
 
-/// What is to be read. Epochs are −1 where the client gives none.
+/// The parameters of a read. Epochs are −1 if the client sends none.
 #[derive(Clone, Copy, Debug)]
 pub struct ReadRequest {
     pub offset: Offset,
@@ -28,7 +28,8 @@ pub struct ReadRequest {
 }
 
 impl ReadRequest {
-    /// For the leader itself: up to the end of the log, one batch at least.
+    /// Creates a request for the leader's own use, which reads up to the log end offset and returns at least
+    /// one batch.
     #[must_use]
     pub fn by_leader(offset: Offset, max_bytes: usize) -> Self {
         Self {
@@ -42,7 +43,7 @@ impl ReadRequest {
     }
 }
 
-/// What was found. The slice was not touched yet: it says where its bytes lie.
+/// The result of a read. The slice only locates the bytes; they have not been read yet.
 #[derive(Debug)]
 pub struct PartitionRead {
     pub high_watermark: Offset,
@@ -50,33 +51,33 @@ pub struct PartitionRead {
     pub log_start_offset: Offset,
     pub log_end_offset: Offset,
     pub slice: Option<LogSlice>,
-    /// There are records for who asks, even if they did not fit.
+    /// There are records for this reader, even if they did not fit.
     pub has_more: bool,
-    /// They are in remote storage alone: without a slice they are on their way.
+    /// The records are only in remote storage. If there is no slice, they are still being fetched.
     pub is_remote: bool,
-    /// For a reader of committed records: whose records in the slice it must leave out.
+    /// For a read-committed consumer, the transactions whose records in the slice it must skip.
     pub aborted_transactions: Vec<AbortedTxn>,
-    /// Another replica that is nearer to who asks, and has what is asked for.
+    /// Another replica that is closer to the client and has the requested offset.
     pub preferred_read_replica: Option<BrokerId>,
-    /// The log of who asks has gone another way: the largest epoch that both may share, and where it ends here.
+    /// Set if the reader's log has diverged: the largest epoch that both may share, and its end offset here.
     pub diverging_epoch: Option<(LeaderEpoch, Offset)>,
 }
 
-/// Offsets of a partition at one moment.
+/// A snapshot of a partition's offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionOffsets {
     pub log_start_offset: Offset,
-    /// Of the first record on this disk; the others are in remote storage.
+    /// Offset of the first record on local disk. Earlier records are in remote storage.
     pub local_log_start_offset: Offset,
     pub last_stable_offset: Offset,
     pub high_watermark: Offset,
     pub log_end_offset: Offset,
-    /// Where the log ended when this broker began to lead; 0 at a follower.
+    /// The log end offset when this broker became leader, or 0 on a follower.
     pub epoch_start: Offset,
 }
 
 impl PartitionOffsets {
-    /// The first offset that a reader with this isolation does not see.
+    /// Returns the first offset that a reader with this isolation cannot see.
     #[must_use]
     pub fn upper_bound(&self, isolation: FetchIsolation) -> Offset {
         match isolation {
@@ -86,11 +87,11 @@ impl PartitionOffsets {
         }
     }
 
-    /// As [`Self::upper_bound`], when it can be told to a client.
+    /// Like [`Self::upper_bound`], but only if the result is safe to report to a client.
     ///
     /// # Errors
-    /// `EndUnknown` while the high watermark of a new leader is below the start of its epoch: what was committed under
-    /// the leader before may lie above it, and a client would see the end go back.
+    /// `EndUnknown` while a new leader's high watermark is below the start of its epoch. The previous leader
+    /// may have committed more, and a client would see the end offset go backwards.
     pub fn known_upper_bound(&self, isolation: FetchIsolation) -> Result<Offset, PartitionError> {
         if isolation != FetchIsolation::LogEnd && self.high_watermark < self.epoch_start {
             return Err(PartitionError::EndUnknown);
@@ -117,10 +118,11 @@ impl PartitionRead {
 }
 
 impl Partition {
-    /// Finds what `request` asks for. Touches no record bytes beyond batch headers.
+    /// Locates the requested records. Reads no record bytes beyond batch headers.
     ///
     /// # Errors
-    /// This broker does not lead, the epoch is another one, the offset is not in the log, or the disk fails.
+    /// This broker is not the leader, the leader epoch does not match, the offset is out of range, or the
+    /// disk fails.
     pub fn read(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
         let mut state = self.leading(request.current_leader_epoch, now)?;
         let read = self.read_open(&mut state, request)?;
@@ -128,10 +130,11 @@ impl Partition {
         self.with_remote_records(read, request)
     }
 
-    /// As [`Self::read`], also where this broker follows: what is committed, as far as the leader has told (KIP-392).
+    /// Like [`Self::read`], but also works on a follower, up to the high watermark that it learned from the
+    /// leader (KIP-392).
     ///
     /// # Errors
-    /// As [`Self::read`]; `NotLeader` where there is no replica.
+    /// Same as [`Self::read`]; `NotLeader` if this broker has no replica.
     pub fn read_local(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
         let leader = self.followed_leader();
         let Some((_, current)) = leader else { return self.read(request, now) };
@@ -148,7 +151,7 @@ impl Partition {
                 drop(state);
                 self.with_remote_records(read, request)
             }
-            // Not any more.
+            // This broker is no longer a follower in that epoch.
             Err(PartitionError::FencedLeaderEpoch { .. } | PartitionError::NotReplica(_)) => {
                 self.read(request, now)
             }
@@ -156,7 +159,8 @@ impl Partition {
         }
     }
 
-    /// Where this broker leads, and another replica that is `near` has `offset`: who that is, and no records.
+    /// If this broker leads and another replica that satisfies `is_near` has `offset`, returns that preferred
+    /// read replica without records.
     #[must_use]
     pub fn read_elsewhere(
         &self,
@@ -211,8 +215,8 @@ impl Partition {
     }
 }
 
-/// For another replica, before its fetch counts as an acknowledgement. One that has more than this log, and knows no epochs
-/// by which to find out where they part, is told this log's end.
+/// Validates a follower's fetch before it counts as an acknowledgement. A follower that is ahead of this log
+/// and has no epochs to locate the divergence gets this log's end offset.
 pub(super) fn check_replica(
     log: &mut Log,
     high_watermark: Offset,
@@ -232,7 +236,7 @@ pub(super) fn check_replica(
     Ok(diverging.map(|diverging| PartitionRead::empty(offsets, Some(diverging))))
 }
 
-/// KIP-595: where the reader's log went another way, judged by the epoch of the last record that it has.
+/// Detects where the reader's log diverges, from the epoch of its last record (KIP-595).
 fn diverging_epoch(log: &Log, request: ReadRequest) -> Result<Option<(LeaderEpoch, Offset)>, PartitionError> {
     if request.last_fetched_epoch.0 < 0 {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! The leader and the other replicas: their fetches are acknowledgements, and decide who is in sync.
+//! The leader's handling of followers, whose fetches acknowledge records and determine the ISR.
 
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, Uuid};
 use storage::log::LogSlice;
@@ -9,29 +9,29 @@ use super::{Partition, PartitionError, PartitionRead, ReadRequest};
 use crate::isr::FollowerFetch;
 use crate::leader::{Effects, Event};
 
-/// What another replica says of itself when it fetches.
+/// The state that a follower reports in a fetch.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplicaState {
     pub id: BrokerId,
-    /// −1: it does not say.
+    /// −1 if the follower sends none.
     pub broker_epoch: BrokerEpoch,
     pub log_start_offset: Offset,
-    /// What of its log is fsynced.
+    /// End offset of the follower's fsynced records.
     pub durable_end: Offset,
 }
 
-/// An ISR that the controller is to agree to.
+/// An ISR change to send to the controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IsrProposal {
     pub topic_id: Uuid,
     pub partition: i32,
     pub leader_epoch: LeaderEpoch,
     pub partition_epoch: i32,
-    /// With the epochs of the brokers; −1 for the leader, who knows its own.
+    /// The members with their broker epochs. The leader's is −1, since it knows its own.
     pub isr: Vec<(BrokerId, BrokerEpoch)>,
 }
 
-/// What the controller answered.
+/// The controller's response to a proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IsrAnswer {
     Agreed {
@@ -39,18 +39,19 @@ pub enum IsrAnswer {
         isr: Vec<BrokerId>,
         partition_epoch: i32,
     },
-    /// Certainly not done; it may be tried again when there is reason to.
+    /// The change was definitely not applied. It may be proposed again if it is still needed.
     Refused,
-    /// The partition is not what the leader believes: the metadata will tell.
+    /// The leader's view of the partition is stale. A metadata update will correct it.
     Outdated,
 }
 
 impl Partition {
-    /// As [`Self::read`], for another replica: what it has is noted first, so that it learns the high watermark that
-    /// follows from it.
+    /// Like [`Self::read`], for a follower. Its position is recorded first, so that the response includes the
+    /// resulting high watermark.
     ///
     /// # Errors
-    /// As [`Self::read`]; `NotReplica`; `StaleBrokerEpoch` for a fetch of an earlier life of the broker.
+    /// Same as [`Self::read`]; `NotReplica`; `StaleBrokerEpoch` for a fetch from an earlier incarnation of
+    /// the broker.
     pub fn read_for_replica(
         &self,
         replica: ReplicaState,
@@ -91,7 +92,7 @@ impl Partition {
         let throttle = &self.host.throttles.leader;
         if is_member || !state.throttles.leader.contains(self.id.partition, me) {
             let read = self.read_open(&mut state, request)?;
-            // Who is not in the ISR may join it with any fetch: it is looked at with each.
+            // A follower outside the ISR may join with any fetch, so `has_more` keeps it checked on each one.
             return Ok(PartitionRead { has_more: read.has_more || !is_member, ..read });
         }
         if throttle.wait().is_some() {
@@ -104,14 +105,14 @@ impl Partition {
         Ok(PartitionRead { has_more: true, ..read })
     }
 
-    /// Looks for replicas that lag. To be called a few times in `replica.lag.time.max.ms`.
+    /// Checks for lagging followers. Call this several times per `replica.lag.time.max.ms`.
     pub fn look_for_lagging(&self, now: Millis) {
         let mut state = self.lock();
         if state.image.replicas.len() < 2 || self.check_leading(&state).is_err() {
             return;
         }
         if state.open.is_none() {
-            // Followers that have never asked lag, too.
+            // Open the log: followers that have never fetched lag too.
             match self.open_log(&state, now) {
                 Ok(open) => state.open = Some(open),
                 Err(error) => {
@@ -125,7 +126,7 @@ impl Partition {
         self.carry_out(&mut state, effects);
     }
 
-    /// The ISR that the controller is to be asked for, if there is one.
+    /// Returns the ISR change to send to the controller, if there is one.
     #[must_use]
     pub fn isr_proposal(&self) -> Option<IsrProposal> {
         let state = self.lock();
@@ -140,7 +141,7 @@ impl Partition {
         })
     }
 
-    /// The controller has answered a proposal.
+    /// Applies the controller's response to a proposal.
     pub fn isr_answered(&self, proposal: &IsrProposal, answer: IsrAnswer) {
         let mut state = self.lock();
         if state.leader_epoch() != proposal.leader_epoch {

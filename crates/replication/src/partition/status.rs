@@ -1,33 +1,35 @@
-//! A partition as monitoring sees it.
+//! A partition's status for monitoring.
 
 use model::Offset;
 use storage::log_manager::ClosedLog;
 
 use super::{Partition, offsets};
 
-/// What monitoring asks of a partition.
+/// A partition's offsets and size.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionStatus {
     pub log_start_offset: Offset,
     pub high_watermark: Offset,
-    /// For a log that is not open the high watermark, which is the same after a clean stop.
+    /// For a log that is not open, the high watermark, which equals the log end offset after a clean
+    /// shutdown.
     pub log_end_offset: Offset,
     /// 0 for a log that is not open.
     pub segment_count: usize,
     pub size: LogSize,
 }
 
-/// How large a log is.
+/// The size of a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogSize {
     Known(u64),
-    /// Of a log that is not open, and so does not change: [`storage::log_manager::LogManager::closed_size_bytes`] tells.
+    /// The log is not open, so its size is fixed. Get it from
+    /// [`storage::log_manager::LogManager::closed_size_bytes`].
     OnDisk(ClosedLog),
 }
 
 impl Partition {
-    /// What there is to tell without opening a log that nobody has asked for. `None` if the partition was deleted or
-    /// its log directory is offline.
+    /// Returns the status without opening the log. Returns `None` if the partition was deleted or its log
+    /// directory is offline.
     #[must_use]
     pub fn status(&self) -> Option<PartitionStatus> {
         let state = self.lock();

@@ -1,11 +1,12 @@
-//! Records that are in remote storage alone (KIP-405), as readers, followers and who copies segments see them.
+//! Tiered storage (KIP-405) for a partition: the operations for consumers, followers and the segment
+//! uploader.
 //!
 //! ```text
-//! read ─▶ not on this disk ─▶ RemoteRecords::read ── here by now ──▶ a slice, as of any other record
-//!                                    └─ on its way ─▶ nothing yet ─▶ remote_records_came ─▶ the reader looks again
+//! read ─▶ not on this disk ─▶ RemoteRecords::read ── available ────▶ a slice, as for any other record
+//!                                    └─ in flight ──▶ nothing yet ─▶ remote_records_came ─▶ the reader retries
 //! ```
 //!
-//! So whoever reads a partition reads both tiers, and no thread that serves waits for remote storage.
+//! Every read thus covers both tiers, and no serving thread waits for remote storage.
 
 use std::fmt;
 use std::sync::Arc;
@@ -19,34 +20,35 @@ use super::open::Role;
 use super::read::offsets;
 use super::{FetchIsolation, Partition, PartitionError, PartitionRead, ReadRequest, failed};
 
-/// Reads records for partitions whose own disk does not have them.
+/// Reads records that are no longer on a partition's local disk.
 pub trait RemoteRecords: Send + Sync + fmt::Debug {
-    /// Whole batches from the one that holds the offset on; `None`: they are on their way, and
-    /// [`Partition::remote_records_came`] is called when they are here. Does not wait. Called without a lock of the partition.
+    /// Returns whole batches, starting with the one that holds the offset. Returns `None` while they are
+    /// being fetched, and calls [`Partition::remote_records_came`] when they arrive. Does not block. Called
+    /// without the partition's lock.
     ///
     /// # Errors
-    /// There is no such record in remote storage.
+    /// The record is not in remote storage.
     fn read(
         &self,
         partition: &Arc<Partition>,
         wish: RemoteWish,
     ) -> Result<Option<RemoteBatches>, PartitionError>;
 
-    /// The leader of this replica has what it would begin with in remote storage alone: finds out where its disk begins, and calls
-    /// [`Partition::begin_behind_remote_storage`]. Does not wait.
+    /// Starts a follower whose next records the leader has only in remote storage. Looks up the leader's
+    /// local log start offset and calls [`Partition::begin_behind_remote_storage`]. Does not block.
     fn begin_replica(&self, partition: &Arc<Partition>);
 }
 
-/// What is to be read from remote storage.
+/// A request to read from remote storage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RemoteWish {
     pub offset: Offset,
     pub max_bytes: usize,
-    /// The reader must know which transactions were aborted.
+    /// Whether the reader needs the aborted transactions.
     pub needs_aborted: bool,
 }
 
-/// What came from remote storage.
+/// The result of a read from remote storage.
 #[derive(Clone, Debug)]
 pub struct RemoteBatches {
     pub slice: LogSlice,
@@ -54,13 +56,13 @@ pub struct RemoteBatches {
 }
 
 impl Partition {
-    /// Fills in what is in remote storage alone, as far as it is here by now.
+    /// Adds the remote records to `read`, if they have arrived.
     pub(super) fn with_remote_records(
         &self,
         read: PartitionRead,
         request: ReadRequest,
     ) -> Result<PartitionRead, PartitionError> {
-        // Whoever reads up to the log's end is no consumer, and looks for something that was written a moment ago.
+        // A reader at the log end isolation level is not a consumer, and only wants recently written records.
         if !read.is_remote || request.isolation == FetchIsolation::LogEnd || request.max_bytes == 0 {
             return Ok(read);
         }
@@ -80,13 +82,14 @@ impl Partition {
         })
     }
 
-    /// What [`RemoteRecords::read`] did not have at `offset` is here now, or cannot be had: who waits for it looks again.
+    /// Wakes the readers that wait at `offset`, after a pending [`RemoteRecords::read`] has completed or
+    /// failed.
     pub fn remote_records_came(&self, offset: Offset) {
         self.lock().waiters.watchers.wake_at(offset);
     }
 
-    /// Everything from the log's start up to `offset` is in remote storage: it may go from this disk, also where this broker
-    /// follows. Nothing happens to a log that nobody has asked for.
+    /// Records that all records below `offset` are in remote storage and may be deleted locally, on a leader
+    /// or a follower. Does nothing if the log is not open.
     pub fn set_copied_up_to(&self, offset: Offset) {
         let state = self.lock();
         if let Some(mut log) = state.open.as_ref().and_then(|open| open.log.lock().ok()) {
@@ -94,7 +97,7 @@ impl Partition {
         }
     }
 
-    /// Returns when the log's start, as it is now, is in the checkpoint. Waits for the disk.
+    /// Durably checkpoints the current log start offset. Blocks on disk I/O.
     ///
     /// # Errors
     /// The log is not open, or the disk fails.
@@ -104,7 +107,8 @@ impl Partition {
         log.store_offsets().map_err(|error| failed(&log, error))
     }
 
-    /// Where the records on this disk begin, and the leader epochs of the whole log; `None` if nobody has asked for the log.
+    /// Returns the local log start offset and the leader epochs of the whole log, or `None` if the log is not
+    /// open.
     #[must_use]
     pub fn local_start(&self) -> Option<(Offset, LeaderEpochCache)> {
         let state = self.lock();
@@ -112,7 +116,8 @@ impl Partition {
         Some((log.log_start_offset(), log.epochs().clone()))
     }
 
-    /// Bytes and number of the closed segments that are on this disk alone; 0 as long as nobody has asked for the log.
+    /// Returns the size and number of the closed segments that have not been copied yet, or zeros if the log
+    /// is not open.
     #[must_use]
     pub fn copy_lag(&self) -> (u64, u64) {
         let state = self.lock();
@@ -120,7 +125,8 @@ impl Partition {
         log.map_or((0, 0), |log| log.copy_lag())
     }
 
-    /// Whether all that there is of the log is in the segment that is written to. Not known as long as nobody has asked for the log.
+    /// Returns whether the whole log is in the active segment. Returns false if the log is not open, since
+    /// that is then unknown.
     #[must_use]
     pub fn is_one_segment(&self) -> bool {
         let state = self.lock();
@@ -128,7 +134,7 @@ impl Partition {
         log.is_some_and(|log| log.segment_count() < 2 && log.earliest_offset() >= log.log_start_offset())
     }
 
-    /// Whether the record is in remote storage alone.
+    /// Returns whether the record is only in remote storage.
     #[must_use]
     pub fn is_remote(&self, offset: Offset) -> bool {
         let state = self.lock();
@@ -136,8 +142,9 @@ impl Partition {
         log.is_some_and(|log| log.is_in_remote_storage(offset))
     }
 
-    /// Those that began before `to`, were aborted at or behind `from`, and are known here: the marker of a transaction may be on this
-    /// disk while its records are not. And the last stable offset: of what lies behind it this replica cannot tell.
+    /// Returns the locally indexed transactions that began before `to` and were aborted at or after `from`; a
+    /// marker may be local while its records are remote. Also returns the last stable offset, past which this
+    /// replica cannot know the outcome.
     ///
     /// # Errors
     /// The log is not open, or the disk fails.
@@ -154,17 +161,18 @@ impl Partition {
         Ok((aborted, last_stable_offset))
     }
 
-    /// The leader has moved what this replica asks for to remote storage.
+    /// Restarts this follower after the leader reported that its fetch offset is only in remote storage.
     pub(crate) fn begin_elsewhere(&self) {
         if let (Some(remote), Some(this)) = (self.host.remote.get(), self.this.upgrade()) {
             remote.begin_replica(&this);
         }
     }
 
-    /// As a follower, begins where the leader's disk does: what comes before is in remote storage alone. Waits for the disk.
+    /// Restarts a follower's log at the leader's local log start offset, since earlier records are only in
+    /// remote storage. Blocks on disk I/O.
     ///
     /// # Errors
-    /// The epoch is over, or the disk fails.
+    /// The leader epoch is stale, or the disk fails.
     pub fn begin_behind_remote_storage(
         &self,
         leader_epoch: LeaderEpoch,
@@ -185,7 +193,8 @@ impl Partition {
         }
         let log = Arc::clone(&open.log);
         drop(state);
-        // Before anything counts as written here: a power cut must not make it look as if the beginning was lost.
+        // Checkpoint before any record counts as written here, or a power loss could make the log's beginning
+        // appear lost.
         log.store_offsets().map_err(|error| failed(&log, error))
     }
 }

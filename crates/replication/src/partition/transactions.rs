@@ -1,4 +1,4 @@
-//! Transactions in one partition: their first batches, their markers, and who waits for them.
+//! Transactions in one partition: verification of their first batches, and their markers.
 
 use model::{BatchHeader, EndTxnMarker, LeaderEpoch, Millis, Offset, ProducerEpoch, ProducerId};
 use storage::producer_state::VerificationGuard;
@@ -6,12 +6,13 @@ use storage::producer_state::VerificationGuard;
 use super::{Partition, PartitionError};
 
 impl Partition {
-    /// Writes the marker that ends a producer's transaction here; for one without records here too, whose epoch it fences.
-    /// `transaction_version` is that of the transaction. Gives the offset behind the marker: when the high watermark has
-    /// reached it (see [`Self::wait_for_high_watermark`]), the marker cannot be lost.
+    /// Appends the marker that ends a producer's transaction, with that transaction's `transaction_version`.
+    /// It is written even if the producer has no records here, to fence its epoch. Returns the offset after
+    /// the marker. Once the high watermark reaches it (see [`Self::wait_for_high_watermark`]), the marker
+    /// cannot be lost.
     ///
     /// # Errors
-    /// This broker does not lead, the producer's or the coordinator's epoch is an older one, or the disk fails.
+    /// This broker is not the leader, the producer epoch or coordinator epoch is stale, or the disk fails.
     pub fn append_marker(
         &self,
         producer: (ProducerId, ProducerEpoch),
@@ -27,11 +28,12 @@ impl Partition {
         appended.map(|(info, _)| Offset(info.last_offset.0 + 1))
     }
 
-    /// Before a transactional batch is appended: what the coordinator's answer is to be given back with, if it is to be
-    /// asked. `begins_at_zero`: the producer's epoch is of this transaction alone.
+    /// Starts verifying a transactional batch before it is appended. If the coordinator must be asked,
+    /// returns the guard to pass back with its response. `begins_at_zero` means that the producer's epoch is
+    /// specific to this transaction.
     ///
     /// # Errors
-    /// This broker does not lead.
+    /// This broker is not the leader.
     pub fn begin_verification(
         &self,
         batch: &BatchHeader,
@@ -41,7 +43,7 @@ impl Partition {
         self.with_log(LeaderEpoch::NONE, now, |log, _| Ok(log.begin_verification(batch, begins_at_zero, now)))
     }
 
-    /// The coordinator has answered.
+    /// Records the coordinator's response to a verification.
     pub fn end_verification(
         &self,
         producer_id: ProducerId,
@@ -53,7 +55,7 @@ impl Partition {
             log.end_verification(producer_id, guard, is_known);
             Ok(())
         });
-        // Where this broker does not lead any more, the batch will be refused for that.
+        // If this broker is no longer the leader, the append is rejected for that reason.
         drop(end);
     }
 }

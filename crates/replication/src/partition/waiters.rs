@@ -1,7 +1,8 @@
-//! Who waits for a partition's high watermark, for what is fsynced, for other replicas to delete records, or for something
-//! to read.
+//! Tasks that wait on a partition: for the high watermark, an fsync, record deletion on followers, or new
+//! records.
 //!
-//! A waiter registers, looks once more, and then awaits its signal; it is removed when it was woken or when it leaves.
+//! A waiter registers, checks its condition once more, and then awaits its signal. It is removed when it is
+//! woken or gives up.
 
 use std::sync::Arc;
 
@@ -15,19 +16,19 @@ use super::watch::Watchers;
 /// The waiters of one partition. Bounded by the requests in flight and the fetch sessions.
 #[derive(Debug, Default)]
 pub(crate) struct Waiters {
-    /// For a record to be committed.
+    /// Waiting for the high watermark.
     committed: Vec<Waiter>,
-    /// For what is fsynced.
+    /// Waiting for an fsync.
     durable: Vec<Waiter>,
-    /// For other replicas to delete records.
+    /// Waiting for followers to delete records.
     deleted: Vec<Waiter>,
-    /// Who reads.
+    /// Readers waiting for new records.
     pub(crate) watchers: Watchers,
 }
 
 #[derive(Debug)]
 struct Waiter {
-    /// Woken when the offset that it waits for is at least this.
+    /// The waiter is woken when the awaited offset reaches this value.
     offset: Offset,
     signal: Arc<Notify>,
 }
@@ -41,7 +42,7 @@ impl Waiters {
         self.durable.push(Waiter { offset: durable_end, signal: signal.clone() });
     }
 
-    /// For the next fetch of another replica.
+    /// Registers a waiter for the next follower fetch.
     pub(crate) fn register_deleted(&mut self, signal: &Arc<Notify>) {
         self.deleted.push(Waiter { offset: Offset(0), signal: signal.clone() });
     }
@@ -53,25 +54,25 @@ impl Waiters {
         }
     }
 
-    /// Everything before `high_watermark` is committed.
+    /// Wakes the waiters for records below `high_watermark`.
     pub(crate) fn wake_committed(&mut self, high_watermark: Offset) {
         wake(&mut self.committed, high_watermark);
         self.watchers.moved(FetchIsolation::HighWatermark, high_watermark);
         self.watchers.note();
     }
 
-    /// Everything before `durable_end` is fsynced.
+    /// Wakes the waiters for an fsync of records below `durable_end`.
     pub(crate) fn wake_durable(&mut self, durable_end: Offset) {
         wake(&mut self.durable, durable_end);
     }
 
-    /// Another replica has said where its log begins: who waits for it looks again.
+    /// Wakes the deletion waiters after a follower has reported its log start offset.
     #[inline]
     pub(crate) fn wake_deleted(&mut self) {
         wake(&mut self.deleted, Offset(i64::MAX));
     }
 
-    /// Wakes everybody: the partition is gone, failed or led by another.
+    /// Wakes all waiters, because the partition was deleted, went offline or changed leader.
     pub(crate) fn wake_all(&mut self) {
         wake(&mut self.committed, Offset(i64::MAX));
         wake(&mut self.durable, Offset(i64::MAX));
@@ -90,7 +91,7 @@ fn wake(list: &mut Vec<Waiter>, offset: Offset) {
     give_back(list);
 }
 
-/// An idle partition keeps no memory for waiters.
+/// Frees a large, empty list, so that an idle partition does not hold its memory.
 fn give_back(list: &mut Vec<Waiter>) {
     if list.is_empty() && list.capacity() > 64 {
         *list = Vec::new();

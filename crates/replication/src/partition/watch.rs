@@ -1,15 +1,16 @@
-//! Who reads many partitions is told which of them have news, instead of looking at all of them.
+//! Notifies a reader of many partitions which of them have changed, so that it need not poll them all.
 //!
 //! ```text
-//!             arm: has looked, and found all that there is
-//!   ┌──────────────▶ quiet ── news that can wait ──▶ noted
-//!   │                  │ what it waits for             │ what it waits for
+//!             arm: the reader has read everything available
+//!   ┌──────────────▶ quiet ── non-urgent change ───▶ noted
+//!   │                  │ awaited records               │ awaited records
 //!   │                  ▼                               ▼
 //!   └──────────────── told ◀───────────────────────────┘
 //! ```
 //!
-//! A partition has one watcher for each session that reads it, which stays from fetch to fetch. News are told once until
-//! the reader looks again, so that what waits to be taken is bounded by the partitions that it watches.
+//! A partition has one watcher for each session that reads it, which persists between fetches. A change is
+//! reported once until the reader rearms, so the pending notifications are bounded by the number of watched
+//! partitions.
 
 use std::fmt;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ use tokio::sync::Notify;
 
 use super::{FetchIsolation, Partition};
 
-/// Where the partitions of one reader leave their news.
+/// Collects the change notifications for one reader.
 #[derive(Debug, Default)]
 pub struct Watch {
     news: Mutex<Vec<u32>>,
@@ -29,25 +30,27 @@ pub struct Watch {
     on_news: Option<Arc<dyn OnNews>>,
 }
 
-/// Hears at once when a partition has what is waited for.
+/// A callback that runs as soon as a partition has the awaited records.
 pub trait OnNews: fmt::Debug + Send + Sync {
-    /// Called under the partition's lock: it must take no lock under which a partition is asked for anything.
+    /// Called under the partition's lock, so it must not take any lock that is held while calling into a
+    /// partition.
     fn has_news(&self);
 }
 
 impl Watch {
-    /// For who watches one partition, and does not wait: `on_news` is called instead.
+    /// Creates a watch for a single partition that calls `on_news` instead of waking a waiter.
     #[must_use]
     pub fn calling(on_news: Arc<dyn OnNews>) -> Self {
         Self { on_news: Some(on_news), ..Self::default() }
     }
 
-    /// Gives `take` the token of each partition that has news. Some may be named twice, or be watched no more.
+    /// Calls `take` with the token of each changed partition. A token may appear twice, or belong to a
+    /// partition that is no longer watched.
     pub fn take_news(&self, take: impl FnMut(u32)) {
         self.news.lock().drain(..).for_each(take);
     }
 
-    /// Returns when a partition has what is waited for, maybe at once.
+    /// Waits until a partition has the awaited records, which may already be the case.
     pub async fn notified(&self) {
         self.signal.notified().await;
     }
@@ -69,7 +72,7 @@ impl Watch {
     }
 }
 
-/// One partition that is watched, for as long as this lives.
+/// A guard that watches one partition until it is dropped.
 #[derive(Debug)]
 pub struct Watching {
     partition: Arc<Partition>,
@@ -78,7 +81,7 @@ pub struct Watching {
 }
 
 impl Watching {
-    /// News of `partition` come to `watch` under the name of `token`, once it is armed.
+    /// Registers `watch` on `partition`. Once armed, it reports changes with `token`.
     #[must_use]
     pub fn new(partition: &Arc<Partition>, watch: &Arc<Watch>, token: u32) -> Self {
         partition.add_watcher(Watcher {
@@ -96,14 +99,14 @@ impl Watching {
         Arc::ptr_eq(&self.partition, partition)
     }
 
-    /// It may be deleted.
+    /// Returns the partition, which may have been deleted.
     #[must_use]
     pub fn partition(&self) -> &Arc<Partition> {
         &self.partition
     }
 
-    /// To be called before the partition is read: what comes from now on is told. The reader waits for something at
-    /// `offset`, as far as `isolation` shows it.
+    /// Enables notifications from now on; call this before reading the partition. The reader waits for
+    /// records at `offset` that are visible at `isolation`.
     pub fn arm(&self, offset: Offset, isolation: FetchIsolation) {
         self.partition.with_watchers(|watchers| {
             if let Some(watcher) = watchers.find(&self.watch, self.token) {
@@ -135,7 +138,7 @@ pub(crate) struct Watcher {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Told {
     Nothing,
-    /// That there are news, but nobody was woken for them.
+    /// The change was reported, but the reader was not woken.
     Noted,
     All,
 }
@@ -155,24 +158,26 @@ impl Watchers {
             self.0.swap_remove(index);
         }
         if self.0.is_empty() {
-            // An idle partition keeps no memory for them.
+            // An idle partition keeps no memory for watchers.
             self.0 = Vec::new();
         }
     }
 
-    /// Whether a consumer has read everything before `high_watermark`, and waits for more or will ask for it.
+    /// Returns whether a consumer has read everything below `high_watermark` and is waiting for more, or will
+    /// be.
     pub(crate) fn await_commit(&self, high_watermark: Offset) -> bool {
         self.0.iter().any(|it| {
             it.isolation != FetchIsolation::LogEnd && it.told != Told::All && it.offset >= high_watermark
         })
     }
 
-    /// Whether one waits for the last stable offset.
+    /// Returns whether a watcher waits for the last stable offset.
     pub(crate) fn await_stable(&self) -> bool {
         self.0.iter().any(|it| it.isolation == FetchIsolation::TxnCommitted && it.told != Told::All)
     }
 
-    /// The end that `isolation` shows is at `end` now. Readers who see less far hear of it when they look.
+    /// Wakes the watchers at `isolation`, whose visible end has advanced to `end`. Readers at stricter levels
+    /// see the change on their next read.
     #[inline]
     pub(crate) fn moved(&mut self, isolation: FetchIsolation, end: Offset) {
         for watcher in &mut self.0 {
@@ -182,13 +187,14 @@ impl Watchers {
         }
     }
 
-    /// The high watermark has moved: all are told of it with the next answer.
+    /// Marks the partition as changed without waking readers, so that their next response carries the new
+    /// high watermark.
     pub(crate) fn note(&mut self) {
         self.0.iter_mut().for_each(|watcher| watcher.tell(Told::Noted));
     }
 
-    /// Something is there for who waits for the record at `offset`. Who is called, and does not wait, may look for it elsewhere than
-    /// where it hears of new records.
+    /// Wakes the watchers that wait for `offset`. Callback watchers are always notified, since they may read
+    /// at an offset other than the one they watch.
     pub(crate) fn wake_at(&mut self, offset: Offset) {
         for watcher in &mut self.0 {
             if watcher.offset == offset || watcher.watch.on_news.is_some() {
@@ -197,7 +203,7 @@ impl Watchers {
         }
     }
 
-    /// The partition is gone, failed, or led by another.
+    /// Wakes all watchers, because the partition was deleted, went offline or changed leader.
     pub(crate) fn wake_all(&mut self) {
         self.0.iter_mut().for_each(|watcher| watcher.tell(Told::All));
     }

@@ -1,4 +1,4 @@
-//! What the played world is made of.
+//! The components of the simulation.
 
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset};
 use storage::epoch_cache::LeaderEpochCache;
@@ -6,7 +6,7 @@ use storage::epoch_cache::LeaderEpochCache;
 use crate::follower::Epochs;
 use crate::leader::Leader;
 
-/// One random number after the other (xorshift).
+/// A xorshift random number generator.
 pub(super) struct Chance(pub(super) u64);
 
 impl Chance {
@@ -70,12 +70,12 @@ pub(super) enum Role {
 pub(super) struct Broker {
     pub(super) log: Log,
     pub(super) role: Role,
-    /// What it knows of the partition.
+    /// The leader epoch known to this broker.
     pub(super) epoch: LeaderEpoch,
     pub(super) leader: Option<usize>,
     pub(super) high_watermark: Offset,
     pub(super) incarnation: i64,
-    /// Of its last fetch: only the answer to that is taken.
+    /// Number of the broker's last fetch. Only the response to that fetch is accepted.
     pub(super) asked: u64,
 }
 
@@ -117,7 +117,7 @@ pub(super) enum Message {
     },
 }
 
-/// The metadata, as the controller has it.
+/// The controller's metadata for the partition.
 pub(super) struct Metadata {
     pub(super) leader: Option<usize>,
     pub(super) leader_epoch: LeaderEpoch,
