@@ -1,19 +1,21 @@
-//! Clusters of real parts in one thread: every node has the controller's commands over real metadata, the replicas with their
-//! leaders and followers, and the logs, on a disk that forgets. Between them is a network that delays, loses, repeats and
-//! reorders; time is a number.
+//! Simulates whole clusters of real components on one thread. Every node runs the real controller commands,
+//! metadata, replicas and logs, on a disk that loses unsynced data. The network delays, drops, duplicates and
+//! reorders messages, and time is virtual.
 //!
 //! ```text
 //! events, by time ─▶ one node handles one ─▶ messages, timers ─▶ events
 //!                          │
-//!                          └─▶ the oracle looks: who leads, what is committed, who has it
+//!                          └─▶ the oracle checks leaders, committed records and their replicas
 //! ```
 //!
-//! Played, because others test them: the metadata quorum (`controller::SimQuorum`: committed at once, known elsewhere later), the
-//! loops around fetches, heartbeats, flushes and markers, and the clients: idempotent and transactional producers, consumers, and
-//! groups that commit offsets, and the members of a share group.
+//! These parts are simulated, because other tests cover them: the metadata quorum (`controller::SimQuorum`,
+//! which commits at once and propagates later); the loops around fetches, heartbeats, flushes and markers;
+//! and the clients. The clients are idempotent and transactional producers, consumers, groups that commit
+//! offsets, and the members of a share group.
 //!
-//! A run follows from its seed: the same seed makes the same trace, whose hash is compared. `SEED=… cargo test -p simulation`
-//! repeats one, `SEEDS=…` takes so many fresh ones, `TRACE=word` shows what happens.
+//! A run is deterministic: the same seed produces the same trace, which is checked by its hash.
+//! `SEED=… cargo test -p simulation` repeats one run, `SEEDS=…` sets the number of fresh seeds, and
+//! `TRACE=word` prints matching trace lines.
 
 mod admin;
 mod chance;
@@ -65,7 +67,7 @@ const TRANSACTORS: i32 = 3;
 const COMMITTERS: i32 = 3;
 const SHARERS: usize = 3;
 
-/// A process: a node, and its which one that is.
+/// Identifies a process: its node and its incarnation number.
 type Place = (usize, u64);
 
 #[derive(Debug)]
@@ -88,12 +90,12 @@ struct Node {
     id: BrokerId,
     disk: SimFs,
     process: Option<Process>,
-    /// Counts processes.
+    /// Incarnation number, incremented for each new process.
     life: u64,
-    /// How wrong its clock is.
+    /// Clock skew in milliseconds.
     skew_ms: i64,
     frozen_until: i64,
-    /// Counts boots of the system.
+    /// Number of machine reboots.
     boot: u64,
 }
 
@@ -102,14 +104,14 @@ struct World {
     chance: Chance,
     now: i64,
     events: BTreeMap<(i64, u64), Event>,
-    /// Numbers events and requests.
+    /// Counter that numbers events and requests.
     number: u64,
     nodes: Vec<Node>,
-    /// From whom to whom nothing goes.
+    /// Broken links, indexed by sender and recipient.
     cut: Vec<Vec<bool>>,
     delay_max_ms: i64,
     quorum: SimQuorum,
-    /// Since when there is no leader of it.
+    /// The time since which the quorum has had no leader.
     leaderless_since: Option<i64>,
     streams: Vec<Stream>,
     transactors: Vec<Transactor>,
@@ -117,13 +119,14 @@ struct World {
     share_group: ShareGroup,
     sharers: Vec<Sharer>,
     deliveries: Deliveries,
-    /// The next one; in a real cluster the controller hands them out.
+    /// The next producer ID. In a real cluster the controller allocates them.
     producer_ids: Arc<AtomicI64>,
     oracle: Oracle,
     trace: Trace,
-    /// The node that has got an empty disk and is not back yet: until then it stands in ISRs with what it has lost.
+    /// The node whose disk was replaced and that has not returned yet. Until it does, it remains in ISRs
+    /// without its data.
     replaced: Option<usize>,
-    /// No faults any more.
+    /// Fault injection has ended.
     is_calm: bool,
     runtime: Runtime,
 }
@@ -218,7 +221,7 @@ impl World {
         (node, self.nodes[node].life)
     }
 
-    /// Over a connection, which ends with either process.
+    /// Sends a message over a connection, which ends with either process.
     fn send(&mut self, from: Place, to: Place, message: Message) {
         if from == to {
             return self.after(0, Event::Message { from, to, message });

@@ -1,4 +1,5 @@
-//! Whole clusters in one thread, with chance in between: a test and nothing else. See `cluster.rs`.
+//! Randomized single-threaded simulations of whole clusters. This crate contains only tests; see
+//! `cluster.rs`.
 
 #[cfg(test)]
 mod cluster;

@@ -1,4 +1,4 @@
-//! What administrators ask of the active controller.
+//! Administrative requests to the active controller.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use super::transactors::{PARTITIONS, TRANSACTED};
 use super::{Event, World};
 
 const TOPICS_MAX: usize = 4;
-/// Those that are not deleted.
+/// Number of topics that are never deleted.
 const FIXED: usize = 4;
 
 impl World {
@@ -62,7 +62,7 @@ impl World {
     }
 
     fn create_topic(&mut self, controller: &controller::Controller) {
-        // Names come again.
+        // Topic names are reused.
         let name = format!("t{}", self.chance.below(TOPICS_MAX));
         let partitions = 1 + self.chance.below(2) as i32;
         let topic = NewTopic { partitions, replication_factor: 3, ..NewTopic::with_defaults(name.into()) };

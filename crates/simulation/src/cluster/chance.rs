@@ -1,4 +1,5 @@
-//! Time and chance of the simulation, as the parts of a node ask for them: by a function without arguments.
+//! The simulation's clock and randomness, exposed as the argument-free functions that a node's components
+//! expect.
 
 use std::cell::Cell;
 
@@ -50,7 +51,7 @@ impl Random for RandomIds {
     }
 }
 
-/// splitmix64: any seed will do.
+/// A splitmix64 generator, which accepts any seed.
 #[derive(Clone, Debug)]
 pub(super) struct Chance(pub(super) u64);
 
@@ -62,12 +63,12 @@ impl Chance {
         z ^ (z >> 31)
     }
 
-    /// Less than `end`.
+    /// Returns a number below `end`.
     pub(super) fn below(&mut self, end: usize) -> usize {
         usize::try_from(self.next() % end.max(1) as u64).unwrap()
     }
 
-    /// From `from` to before `to`.
+    /// Returns a number in `from..to`.
     pub(super) fn between(&mut self, from: i64, to: i64) -> i64 {
         from + self.below(usize::try_from(to - from).unwrap()) as i64
     }

@@ -1,4 +1,4 @@
-//! Idempotent producers, one stream of batches for each partition, and consumers that read what is committed.
+//! Idempotent producers with one stream of batches per partition, and consumers that read committed records.
 
 use std::collections::VecDeque;
 
@@ -16,21 +16,21 @@ use super::process::{Batch, Waiting, log_config};
 use super::wire::{Message, PartitionKey, Produced, Reply};
 use super::{Event, World};
 
-/// `max.in.flight.requests.per.connection`. As answers come in the order of the requests, the first batch without one is among
-/// the last so many.
+/// `max.in.flight.requests.per.connection`. Responses arrive in request order, so the first unacknowledged
+/// batch is always within this many of the last.
 const IN_FLIGHT_MAX: usize = 5;
 const REQUEST_TIMEOUT_MS: i64 = 900;
 
-/// What one producer writes to one partition.
+/// The batches that one producer writes to one partition.
 #[derive(Debug)]
 pub(super) struct Stream {
     pub(super) key: PartitionKey,
     pub(super) producer_id: i64,
     next_sequence: i32,
-    /// Batches so far.
+    /// Number of batches so far.
     count: usize,
     pub(super) unacked: VecDeque<Sent>,
-    /// Where a consumer goes on.
+    /// The consumer's next offset.
     read_up_to: Offset,
 }
 
@@ -48,8 +48,9 @@ impl Stream {
         Self { key, producer_id, next_sequence: 0, count: 0, unacked: VecDeque::new(), read_up_to: Offset(0) }
     }
 
-    /// The first batch goes alone: as in Kafka a leader that does not know a producer takes whatever sequence it begins with, so
-    /// that one of several in flight may be taken before the first, if leadership comes between them.
+    /// Returns whether another batch may be sent. The first batch is sent alone: as in Kafka, a leader
+    /// accepts any sequence number from an unknown producer, so after a leader change a later in-flight batch
+    /// could overtake the first.
     fn may_go_on(&self) -> bool {
         if self.unacked.front().is_some_and(|first| first.number == 0) {
             return false;
@@ -57,7 +58,7 @@ impl Stream {
         self.unacked.front().is_none_or(|first| first.number + IN_FLIGHT_MAX > self.count)
     }
 
-    /// Records with numbers that nobody else writes.
+    /// Queues a batch of records with globally unique values.
     pub(super) fn produce(&mut self, count: i32, now: i64) {
         let values: Vec<String> = (self.next_sequence..self.next_sequence + count)
             .map(|number| format!("{}:{number}", self.producer_id))
@@ -117,7 +118,7 @@ impl World {
         messages.into_iter().for_each(|message| self.send_from_client(leader, message));
     }
 
-    /// As the server handles Produce with acks=all.
+    /// Handles a Produce request with acks=all, as the server does.
     pub(super) fn append(&mut self, node: usize, key: PartitionKey, batch: &Bytes, to: Reply) {
         let rules = ValidationRules::of(&log_config(self.settings), true);
         let process = self.process(node);
@@ -206,7 +207,7 @@ impl World {
         }
     }
 
-    /// Whoever leads, or believes so, shows only what will stay.
+    /// Reads from a random node. Even a stale leader must expose only records that will never be lost.
     fn consume(&mut self, index: usize) {
         let key = self.streams[index].key;
         let offset = self.streams[index].read_up_to;

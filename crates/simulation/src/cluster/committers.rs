@@ -1,4 +1,5 @@
-//! Consumers without a group protocol that commit where they are, and ask for it: what was acknowledged, or shown once, stays.
+//! Consumers without a group protocol that commit and fetch offsets. An offset that was acknowledged or
+//! fetched once must never be lost.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
@@ -15,7 +16,7 @@ use super::wire::Message;
 use super::{Event, Place, World};
 
 pub(super) const CONSUMER_OFFSETS: &str = "__consumer_offsets";
-/// Of the partition whose offset is committed. Nobody looks whether there is one.
+/// The topic whose offset is committed. Its existence is not checked.
 const TOPIC: &str = "read";
 const REQUEST_TIMEOUT_MS: i64 = 900;
 
@@ -23,24 +24,24 @@ const REQUEST_TIMEOUT_MS: i64 = 900;
 #[derive(Debug)]
 pub(super) struct Committer {
     group_id: String,
-    /// Which one of the coordinator's partitions it belongs to.
+    /// The coordinator partition that the group belongs to.
     partition: i32,
     sent: Offset,
-    /// What the group has at least.
+    /// A lower bound on the group's committed offset.
     known: Offset,
-    /// The request that is under way, and since when.
+    /// The number and start time of the request in flight.
     asked: Option<(u64, i64)>,
-    /// Nothing was sent since the coordinator has said what the group has.
+    /// No commit was sent since the coordinator last reported the group's offset.
     pub(super) is_sure: bool,
     pub(super) acknowledged: usize,
 }
 
-/// A request that the coordinator has got, and not answered yet.
+/// A request that the coordinator has received but not answered yet.
 pub(super) struct AskedGroup {
     client: usize,
     number: u64,
     answer: Pin<Box<dyn Future<Output = Result<GroupResponse, ErrorCode>>>>,
-    /// The cluster agrees that this node leads. Another one may know less.
+    /// This node is the current leader according to the cluster. A stale leader may know less.
     leads: bool,
 }
 
@@ -111,14 +112,14 @@ impl World {
             if !self.is_calm && self.chance.one_in(50) {
                 continue;
             }
-            // Over a connection: never twice.
+            // Sent over a connection, so never duplicated.
             let (to, delay) = (self.place(leader), self.chance.between(1, 5));
             let message = Message::AskGroup { partition, request, client, number };
             self.after(delay, Event::Message { from: to, to, message });
         }
     }
 
-    /// A client asks the coordinator of a group.
+    /// Delivers a client's request to the group coordinator.
     pub(super) fn ask_group(
         &mut self,
         node: usize,
@@ -126,7 +127,8 @@ impl World {
         (client, number): (usize, u64),
     ) {
         if self.committers[client].asked.is_none_or(|(asked, _)| asked != number) {
-            // It has given up and closed the connection. Read now, an old commit would take back a newer one.
+            // The client has timed out and closed the connection. Processed now, an old commit would
+            // overwrite a newer one.
             return;
         }
         self.trace.note(self.now, format_args!("{node} is asked by group {client}, {number}: {request:?}"));
@@ -141,7 +143,7 @@ impl World {
         self.process(node).asked_groups.push(asked);
     }
 
-    /// Gives the answers that have come.
+    /// Sends the responses that are ready.
     pub(super) fn settle_groups(&mut self, (node, _): Place) {
         let mut context = Context::from_waker(Waker::noop());
         let mut answers = Vec::new();

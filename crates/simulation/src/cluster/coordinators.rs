@@ -1,5 +1,6 @@
-//! The coordinators of the nodes: shards follow the leadership of `__transaction_state`, `__consumer_offsets` and
-//! `__share_group_state`, and what is decided of transactions is written to the partitions as markers. As the server does it.
+//! The nodes' coordinators, driven as in the server. Shards follow the leadership of `__transaction_state`,
+//! `__consumer_offsets` and `__share_group_state`, and transaction outcomes are written to the partitions as
+//! markers.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -39,11 +40,11 @@ const MARKER_TIMEOUT_MS: i64 = 600;
 
 pub(super) type Asked = Pin<Box<dyn Future<Output = Result<TxnResponse, ErrorCode>>>>;
 
-/// Who waits for what.
+/// The purpose of a pending coordinator request.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Purpose {
     Answer(Asker, Place),
-    /// Of this partition of `__transaction_state`.
+    /// Fetches the next markers to write for this partition of `__transaction_state`.
     NextMarkers(i32),
 }
 
@@ -64,7 +65,7 @@ pub(super) struct AppendedMarker {
     markers: MarkersId,
 }
 
-/// What the shards ask the broker for.
+/// Allocates producer IDs for the shards, as the broker does.
 #[derive(Clone, Debug)]
 struct ProducerIds(Arc<AtomicI64>);
 
@@ -88,7 +89,7 @@ impl ShareHost for Topics {
 }
 
 impl World {
-    /// Takes over the shards that this node leads, and drops the others.
+    /// Loads the shards that this node leads and unloads the others.
     pub(super) fn follow_coordination(&mut self, node: usize) {
         let ids = ProducerIds(Arc::clone(&self.producer_ids));
         let id = self.nodes[node].id;
@@ -128,13 +129,13 @@ impl World {
         let asked = process.transactions.submit(partition, clocks(), TxnRequest::NextMarkers);
         if let Submitted::Done(Err(ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress)) = asked
         {
-            // A new load asks anew.
+            // The next load of the shard repeats the request.
             return;
         }
         process.asked.push((Purpose::NextMarkers(partition), Box::pin(outcome(asked))));
     }
 
-    /// A client, or a leader for it, asks the coordinator.
+    /// Delivers a request to the transaction coordinator, from a client or from a leader on its behalf.
     pub(super) fn coordinate(
         &mut self,
         to: Place,
@@ -147,7 +148,7 @@ impl World {
         process.asked.push((Purpose::Answer(asker, from), Box::pin(outcome(asked))));
     }
 
-    /// Gives the answers that have come, and goes on with markers.
+    /// Sends the responses that are ready and continues writing markers.
     pub(super) fn settle_coordination(&mut self, node: usize) {
         self.follow_coordination(node);
         let place = self.place(node);
@@ -192,7 +193,7 @@ impl World {
                 (Purpose::Answer(Asker::Leader { number }, to), answer) => {
                     self.send(place, to, Message::Coordinated { number, answer });
                 }
-                // Somebody else asks from now on.
+                // A newer request has replaced this one.
                 (Purpose::NextMarkers(_), Ok(TxnResponse::NextMarkers(all))) if all.is_empty() => {}
                 (Purpose::NextMarkers(partition), Ok(TxnResponse::NextMarkers(all))) => {
                     let endings = all.into_iter().map(|markers| Ending {
@@ -240,7 +241,7 @@ impl World {
         }
     }
 
-    /// The leader of a partition writes a marker.
+    /// Writes a marker on the partition's leader.
     pub(super) fn mark(&mut self, to: Place, from: Place, id: TopicPartition, markers: &Markers) {
         let process = self.process(to.0);
         let partition = process.replicas.topic(&id.topic).and_then(|topic| topic.partition(id.partition));
@@ -261,7 +262,7 @@ impl World {
                     markers: markers_id,
                 });
             }
-            // It has heard of a later epoch of the producer, and so of the end of this transaction.
+            // The partition has seen a later producer epoch, so this transaction has already ended there.
             Err(PartitionError::Append(AppendError::Producer(error)))
                 if error.error_code() == ErrorCode::InvalidProducerEpoch =>
             {
@@ -280,7 +281,7 @@ impl World {
     }
 }
 
-/// Gives the shards that were loaded.
+/// Loads and unloads shards to match the topic's leadership. Returns the shards that were loaded.
 fn follow<S: Shard>(
     id: BrokerId,
     process: &Process,
@@ -308,7 +309,7 @@ pub(super) async fn outcome<R>(asked: Submitted<R>) -> Result<R, ErrorCode> {
     asked.outcome(FOR_EVER.as_millis() as u64).await
 }
 
-/// A partition of an internal topic, as the server's `InternalPartition`.
+/// A partition of an internal topic, like the server's `InternalPartition`.
 #[derive(Debug)]
 struct Writer(Arc<Partition>);
 

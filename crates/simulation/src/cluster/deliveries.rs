@@ -1,8 +1,9 @@
-//! What must be true of the records that a share group reads, whoever leads their partitions:
+//! Invariants for the records that a share group reads, regardless of leader changes:
 //!
-//! - one whose fate is written is not delivered again, neither by that leader nor by a later one
-//! - nobody gets a record from a leader that another member has from it
-//! - in the end each record of a committed transaction was accepted or is a dead letter, and nobody ever got one of an aborted one
+//! - a record whose final state is persisted is not delivered again, by that leader or a later one
+//! - a leader never delivers a record while another member holds it from that leader
+//! - in the end, every record of a committed transaction was accepted or dead-lettered, and no record of an
+//!   aborted one was ever delivered
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -14,7 +15,7 @@ use model::{LeaderEpoch, Offset, TopicPartition};
 use super::World;
 use super::transactors::{PARTITIONS, TRANSACTED, committed_in};
 
-/// By partition and offset.
+/// The delivery history of each record, by partition and offset.
 #[derive(Default)]
 pub(super) struct Deliveries {
     records: BTreeMap<(i32, i64), Delivery>,
@@ -23,11 +24,12 @@ pub(super) struct Deliveries {
 
 #[derive(Debug, Default)]
 struct Delivery {
-    /// Who has it, by the leader that it is from: one that was replaced and does not know it yet goes on delivering.
+    /// The members that hold the record, per leader. A deposed leader keeps delivering until it learns of the
+    /// change.
     held: Vec<Held>,
-    /// The last leadership that has delivered it.
+    /// The latest leader epoch in which the record was delivered.
     delivered_in: Option<LeaderEpoch>,
-    /// The first one that has written its fate.
+    /// The first leader epoch in which its final state was persisted.
     done_in: Option<LeaderEpoch>,
     is_accepted: bool,
     is_dead_letter: bool,
@@ -41,7 +43,7 @@ struct Held {
     until: i64,
 }
 
-/// A leader that reads for the group from some time on.
+/// One period during which a leader serves a partition to the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Opening {
     pub(super) partition: i32,
@@ -71,7 +73,8 @@ impl Deliveries {
         }
     }
 
-    /// The leader takes it that the member says this. It may be written from now on. What lies before `start` is done with already.
+    /// Records that the leader accepted a member's acknowledgement, which may be persisted from now on.
+    /// Offsets below `start` are already finished.
     pub(super) fn acknowledged(
         &mut self,
         by: Opening,
@@ -90,7 +93,7 @@ impl Deliveries {
         }
     }
 
-    /// The share coordinator has written it.
+    /// Records that the share coordinator has persisted these states.
     pub(super) fn written(&mut self, by: Opening, batches: &[StateBatch]) {
         for batch in batches {
             for offset in offsets(batch.first_offset, batch.last_offset) {
@@ -122,7 +125,7 @@ fn offsets(first: Offset, last: Offset) -> Range<i64> {
 }
 
 impl World {
-    /// In the end.
+    /// Checks the deliveries at the end of the run.
     pub(super) fn check_deliveries(&self) {
         let Some(topic) = self.oracle.image().topic(TRANSACTED) else { return };
         let none = Delivery::default();

@@ -1,4 +1,4 @@
-//! What breaks, and how it is mended.
+//! Injects and repairs faults.
 
 use std::io::IoSlice;
 use std::path::Path;
@@ -13,7 +13,7 @@ use super::{Event, World};
 
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
-/// What has to be mended.
+/// A fault that must be repaired later.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Fault {
     Links,
@@ -30,7 +30,7 @@ pub(super) fn new_disk() -> SimFs {
     disk
 }
 
-/// The system has come up.
+/// Simulates a boot by writing a new boot ID.
 fn boot(disk: &SimFs, number: u64) {
     let path = Path::new(BOOT_ID);
     drop(disk.remove_file(path));
@@ -105,7 +105,7 @@ impl World {
         }
     }
 
-    /// Both ways, one way, or one link.
+    /// Cuts the node's links in both directions or in one, or cuts a single link.
     fn cut_links(&mut self, node: usize) {
         let kind = self.chance.below(4);
         let only = self.chance.below(self.nodes.len());
@@ -120,20 +120,21 @@ impl World {
         self.mend_later(Fault::Links);
     }
 
-    /// The process ends; what it wrote is there.
+    /// Kills the process. Its writes survive.
     pub(super) fn kill(&mut self, node: usize) {
         if self.nodes[node].process.is_none() {
             return;
         }
-        // A process that ends writes no more.
+        // Switch to a copy of the disk, so that the dying process cannot write any more.
         self.nodes[node].disk = self.nodes[node].disk.crash_of_process();
         self.gone(node);
     }
 
-    /// The process ends; what was not synced may be there or not.
+    /// Cuts the power. Unsynced writes may or may not survive.
     fn cut_power(&mut self, node: usize) {
         if self.settings.flush_messages != 1 {
-            // What is in the page cache alone is not promised to outlive that.
+            // Without `flush.messages=1`, records in the page cache are not guaranteed to survive a power
+            // loss.
             return self.kill(node);
         }
         let seed = self.chance.next();
@@ -144,7 +145,7 @@ impl World {
         self.gone(node);
     }
 
-    /// The machine gets an empty disk, unless a partition has nobody else in its ISR.
+    /// Gives the node an empty disk, unless it is the only ISR member of a partition.
     fn replace_disk(&mut self, node: usize) {
         let id = self.nodes[node].id;
         let has_another = |key| {
@@ -172,7 +173,7 @@ impl World {
         self.timer_after(delay, place, Timer::Restart);
     }
 
-    /// The end of all faults.
+    /// Repairs all faults and stops injecting new ones.
     pub(super) fn calm(&mut self) {
         self.is_calm = true;
         self.mend(Fault::Links);

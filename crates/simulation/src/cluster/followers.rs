@@ -1,4 +1,5 @@
-//! Replication between nodes: the loop of `replication::Fetcher` in events, and a leader's answers as the server gives them.
+//! Replication between nodes: an event-driven version of the `replication::Fetcher` loop, and the leader's
+//! responses as the server builds them.
 
 use std::sync::Arc;
 
@@ -14,11 +15,11 @@ use super::wire::{Message, PartitionKey};
 use super::{Place, World};
 
 const FETCH_TIMEOUT_MS: i64 = 400;
-/// One or a few batches, so that followers are behind now and then.
+/// One or a few batches, so that followers sometimes lag.
 const FETCH_BYTES_MAX: usize = 700;
 
 impl World {
-    /// Asks the leaders for what this node does not have yet.
+    /// Fetches every partition that this node follows.
     pub(super) fn fetch_all(&mut self, place: Place) -> Option<i64> {
         let node = place.0;
         let partitions = self.process(node).partitions();
@@ -41,7 +42,7 @@ impl World {
         let followed = process.followed.entry(key).or_default();
         if followed.leader_epoch != leader_epoch {
             *followed = Followed { leader_epoch, ..Followed::default() };
-            // An error comes back with the position.
+            // `fetch_position` below reports any error.
             drop(partition.flush_as_follower(leader_epoch, clock()));
         }
         let is_waiting = followed.asked.is_some_and(|(_, since)| now - since < FETCH_TIMEOUT_MS);

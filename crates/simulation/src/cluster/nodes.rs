@@ -1,4 +1,4 @@
-//! What a node does: by itself, and when it is spoken to.
+//! A node's behaviour: its timers and its message handlers.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -15,7 +15,7 @@ use super::process::{LAG_TIME_MAX_MS, Process};
 use super::wire::{Message, Produced};
 use super::{Event, Place, World};
 
-/// What a process does now and then.
+/// A process's timer events.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Timer {
     Learn,
@@ -26,12 +26,12 @@ pub(super) enum Timer {
     LookForLagging,
     Sync,
     Flushed,
-    /// What could not start, or has ended, starts again.
+    /// Restarts a process that has ended or failed to start.
     Restart,
 }
 
 const REQUEST_TIMEOUT_MS: i64 = 500;
-/// A node that the controller does not let go stops all the same.
+/// A node stops after this time even if the controller has not approved its shutdown.
 const SHUTDOWN_MAX_MS: i64 = 4_000;
 
 impl World {
@@ -71,7 +71,8 @@ impl World {
         self.nodes[node].process.as_mut().unwrap()
     }
 
-    /// Whether the process is still there. One that is frozen does it later.
+    /// Returns whether the process is alive and can handle the event now. If it is frozen, the event is
+    /// rescheduled.
     fn can_act(&mut self, (node, life): Place, event: impl FnOnce() -> Event) -> bool {
         if self.nodes[node].life != life || self.nodes[node].process.is_none() {
             return false;
@@ -128,7 +129,7 @@ impl World {
         self.settle(node);
     }
 
-    /// Follows the metadata.
+    /// Applies new metadata records.
     fn learn(&mut self, node: usize) -> Option<i64> {
         let leader = self.quorum.leader();
         let is_told = leader
@@ -217,7 +218,8 @@ impl World {
         let image = process.live.image();
         let is_replaced = image.broker(id).is_some_and(|broker| Some(broker.epoch) > process.epoch);
         if is_replaced || process.is_disk_broken() {
-            // A late registration of an earlier process counts, or all log directories have failed: the process ends.
+            // Exit if an earlier process's late registration has replaced ours, or if all log directories
+            // have failed.
             self.kill(node);
             self.timer_after(700, place, Timer::Restart);
             return None;
@@ -241,7 +243,7 @@ impl World {
         Some(400)
     }
 
-    /// Until the metadata says so.
+    /// Reports replica placements to the controller until the metadata reflects them.
     fn tell_placed(&mut self, place: Place) {
         let id = self.nodes[place.0].id;
         let process = self.process(place.0);
@@ -264,7 +266,7 @@ impl World {
         }
     }
 
-    /// A clean stop.
+    /// Shuts the node down cleanly.
     pub(super) fn stop(&mut self, node: usize) {
         let Some(process) = self.nodes[node].process.take() else { return };
         self.trace.note(self.now, format_args!("{node} stops"));
@@ -303,7 +305,7 @@ impl World {
                 }
             }
             Message::Placed { broker, assignments } => {
-                // What is lost is told again.
+                // A lost assignment is sent again.
                 drop(self.runtime.block_on(controller.assign_replicas_to_dirs(broker, &assignments)));
             }
             Message::AlterPartition { number, broker, changes } => {
@@ -349,7 +351,7 @@ impl World {
         self.settle(node);
     }
 
-    /// What follows from whatever the node has just done.
+    /// Runs the follow-up work of whatever the node has just done.
     pub(super) fn settle(&mut self, node: usize) {
         let place = self.place(node);
         let Some(process) = &mut self.nodes[node].process else { return };
@@ -385,7 +387,7 @@ impl World {
         }
     }
 
-    /// Asks the controller for the ISRs that partitions want, one request at a time.
+    /// Sends proposed ISR changes to the controller, one request at a time.
     fn propose(&mut self, place: Place) {
         let node = place.0;
         let (now, number) = (self.now, self.next_number());
@@ -442,7 +444,7 @@ impl World {
             return;
         };
         let Ok(results) = results else {
-            // Sent again after a while, when there may be another controller.
+            // Retry after a while, when there may be a new controller.
             process.altering = Some((0, now - REQUEST_TIMEOUT_MS + 100, proposals));
             return;
         };
@@ -451,7 +453,7 @@ impl World {
         }
     }
 
-    /// Other brokers are asked what they know of a partition's leader.
+    /// Returns the partition's leader according to the metadata of node `asked`.
     pub(super) fn known_leader(&self, asked: usize, key: super::wire::PartitionKey) -> Option<usize> {
         let process = self.nodes[asked].process.as_ref()?;
         let image = process.live.image();
@@ -469,7 +471,7 @@ fn submit_again(process: &Process, proposals: &[(Arc<Partition>, IsrProposal)]) 
     process.replicas.host().isr_changes.submit_again(&partitions);
 }
 
-/// As the server takes the controller's answers.
+/// Interprets the controller's response as the server does.
 fn isr_answer(result: Result<IsrChanged, ApiError>) -> IsrAnswer {
     match result {
         Ok(changed) => IsrAnswer::Agreed {

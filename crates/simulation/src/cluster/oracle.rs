@@ -1,10 +1,11 @@
-//! What must be true, whatever happens:
+//! Invariants that must hold under any faults:
 //!
-//! - one leader in an epoch; it and all who are in the ISR have everything that was acknowledged or shown to a consumer, at its place
-//! - what is acknowledged is on as many disks as `min.insync.replicas` says
-//! - a high watermark never goes back as long as its process lives
-//! - below their high watermarks all replicas are the same
-//! - every batch of a producer is there once, and in order
+//! - each epoch has one leader, which like every ISR member has each record that was acknowledged or shown to
+//!   a consumer, at its offset
+//! - an acknowledged record is on at least `min.insync.replicas` disks
+//! - a high watermark never decreases while its process lives
+//! - all replicas are identical below their high watermarks
+//! - every producer batch appears exactly once, in order
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,18 +17,18 @@ use super::chance::clock;
 use super::process::{Batch, Process};
 use super::wire::PartitionKey;
 
-/// Within this time after a start all logs are flushed.
+/// All logs are flushed within this time after a start.
 const SETTLED_MS: i64 = 1_000;
 
 pub(super) struct Oracle {
     /// Everything that the controllers have committed.
     image: MetadataImage,
     leaders: BTreeMap<(PartitionKey, LeaderEpoch), BrokerId>,
-    /// By base offset.
+    /// The committed batches of each partition, by base offset.
     committed: BTreeMap<PartitionKey, BTreeMap<Offset, Batch>>,
-    /// By node, its life and the partition.
+    /// High watermarks by node, incarnation and partition.
     high_watermarks: BTreeMap<(usize, u64, PartitionKey), Offset>,
-    /// Nodes in whose lives the partition moved away; it may come back, and begins anew then.
+    /// Replicas that moved away during a node's incarnation. If one comes back, it starts empty.
     moved_away: BTreeSet<(usize, u64, PartitionKey)>,
     pub(super) acknowledged: usize,
     pub(super) elections: usize,
@@ -60,7 +61,7 @@ impl Oracle {
         self.partition(key).is_some()
     }
 
-    /// Whether this is the newest leadership.
+    /// Returns whether `id` is the current leader, in `epoch`.
     pub(super) fn leads(&self, id: BrokerId, key: PartitionKey, epoch: LeaderEpoch) -> bool {
         self.partition(key).is_some_and(|known| known.leader == Some(id) && known.leader_epoch == epoch)
     }
@@ -75,7 +76,7 @@ impl Oracle {
         Some(TopicPartition { topic: topic.name.clone(), partition: key.1 })
     }
 
-    /// Everything that was committed is in the log.
+    /// Checks that every committed batch is in the log.
     fn check_has_all(&self, process: &Process, key: PartitionKey, who: &str) {
         let (Some(name), Some(committed)) = (self.name(key), self.committed.get(&key)) else { return };
         let Some(log) = process.batches(&name, Offset(0)) else { return };
@@ -92,7 +93,7 @@ impl Oracle {
 }
 
 impl World {
-    /// After every event.
+    /// Runs the checks that follow every event.
     pub(super) fn observe(&mut self) {
         self.follow_metadata();
         self.oracle.looks += 1;
@@ -177,7 +178,7 @@ impl World {
         self.committed(key, batch);
     }
 
-    /// Somebody was told that the batch is there to stay.
+    /// Records that a client was told that the batch is committed, and checks its replicas.
     pub(super) fn committed(&mut self, key: PartitionKey, batch: Batch) {
         let (Some(partition), Some(name)) = (self.oracle.partition(key).cloned(), self.oracle.name(key))
         else {
@@ -194,15 +195,15 @@ impl World {
         for id in &partition.replicas {
             let node = id.0 as usize;
             self.set_clock_of(node);
-            // What a failed sync has taken from the page cache may be in the journal.
+            // Data that a failed sync dropped from the page cache may be in the journal.
             let can_tell = |process: &&Process| process.is_live && !process.is_disk_broken();
             let Some(process) = self.nodes[node].process.as_ref().filter(can_tell) else {
-                // Looked at when it comes back.
+                // This replica is checked when the node returns.
                 holders += 1;
                 continue;
             };
             let Some(log) = process.log_manager.get(&name) else { continue };
-            // A log that was opened anew knows less of what is durable, until its first flush.
+            // A reopened log underestimates its durable end until its first flush.
             let knows = self.settings.flush_messages == 1 && self.now - process.live_since > SETTLED_MS;
             let (start, end) = log.lock().map_or((Offset(0), Offset(0)), |log| {
                 let durable = log.durable_end();
@@ -221,7 +222,7 @@ impl World {
         assert!(holders >= needed, "{name}: {batch:?} is committed on {holders} disks");
     }
 
-    /// A node is back, perhaps with less than it had: not where it counts.
+    /// Checks a restarted node. It may have lost records, but not in partitions where it is in the ISR.
     pub(super) fn check_returned(&mut self, node: usize) {
         self.set_clock_of(node);
         self.replaced.take_if(|replaced| *replaced == node);
@@ -237,7 +238,8 @@ impl World {
         }
     }
 
-    /// Below their high watermarks all replicas are the same, and have everything.
+    /// Checks that all replicas are identical below their high watermarks, and at the end that they are
+    /// complete.
     pub(super) fn check_replicas(&mut self, is_calm: bool) {
         for key in self.oracle.keys() {
             let (partition, name) = (self.oracle.partition(key).unwrap(), self.oracle.name(key).unwrap());

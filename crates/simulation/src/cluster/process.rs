@@ -1,4 +1,4 @@
-//! A node's process: the real parts of a broker, put together as the server does it, without its sockets and threads.
+//! A node's process: the real broker components, assembled as in the server but without sockets and threads.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -42,7 +42,7 @@ pub(super) const SESSION_TIMEOUT_MS: i64 = 2_000;
 pub(super) const LAG_TIME_MAX_MS: i64 = 1_500;
 const CLUSTER_ID: &str = "simulated";
 
-/// What all topics have in common.
+/// Settings shared by all topics.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Settings {
     pub(super) flush_messages: i64,
@@ -56,33 +56,33 @@ pub(super) struct Process {
     pub(super) live: Arc<Live>,
     pub(super) log_manager: Arc<LogManager>,
     pub(super) replicas: Arc<ReplicaManager>,
-    /// `None` before it is registered.
+    /// `None` until the broker is registered.
     pub(super) epoch: Option<BrokerEpoch>,
     pub(super) incarnation_id: Uuid,
-    /// The metadata is followed.
+    /// The broker has caught up with the metadata and is applying it.
     pub(super) is_live: bool,
     pub(super) live_since: i64,
-    /// Since when it wants to stop.
+    /// The time at which a controlled shutdown began.
     pub(super) stopping_since: Option<i64>,
     pub(super) followed: BTreeMap<PartitionKey, Followed>,
     pub(super) waiting: Vec<Waiting>,
     pub(super) flushing: Option<FlushRound>,
-    /// Logs of which the controller may not know where they are.
+    /// Logs whose directory the controller may not know yet.
     pub(super) placed: Vec<Placed>,
     pub(super) transactions: Arc<Runtime<TxnShard>>,
     pub(super) groups: Arc<Runtime<GroupShard>>,
     pub(super) share_states: Arc<Runtime<ShareShard>>,
-    /// The offset of the metadata whose leaderships the coordinators have followed.
+    /// The metadata offset whose leader changes the coordinators have applied.
     pub(super) coordinated_at: Offset,
     pub(super) asked: Vec<(Purpose, Asked)>,
     pub(super) asked_groups: Vec<AskedGroup>,
     pub(super) asked_states: Vec<AskedState>,
-    /// By partition of the topic that the share group reads.
+    /// Share partitions, by partition of the topic that the share group reads.
     pub(super) shared: BTreeMap<i32, Shared>,
     pub(super) endings: Vec<Ending>,
     pub(super) appended_markers: Vec<AppendedMarker>,
     pub(super) unverified: Vec<Unverified>,
-    /// The number of the AlterPartition request that is under way, since when, and what it asks for.
+    /// The number, start time and proposals of the AlterPartition request in flight.
     pub(super) altering: Option<(u64, i64, Proposals)>,
 }
 
@@ -90,7 +90,7 @@ pub(super) struct Process {
 #[derive(Debug, Default)]
 pub(super) struct Followed {
     pub(super) leader_epoch: LeaderEpoch,
-    /// Number of the fetch that is under way, and since when.
+    /// The number and start time of the fetch in flight.
     pub(super) asked: Option<(u64, i64)>,
     pub(super) delayed_until: i64,
 }
@@ -169,7 +169,7 @@ impl Process {
         })
     }
 
-    /// In a fixed order.
+    /// Returns the partitions in a deterministic order.
     pub(super) fn partitions(&self) -> Vec<Arc<Partition>> {
         let mut topics = self.replicas.topics();
         topics.sort_by_key(|topic| topic.id.0);
@@ -184,12 +184,12 @@ impl Process {
         self.log_manager.dirs().iter().all(|dir| dir.is_offline())
     }
 
-    /// The batches of a log from `from` on.
+    /// Returns the batches of a log from `from` on.
     pub(super) fn batches(&self, id: &TopicPartition, from: Offset) -> Option<Vec<Batch>> {
         Some(self.headers(id, from)?.iter().map(|(header, _)| Batch::of(header)).collect())
     }
 
-    /// The same, and whether a marker is one of a commit.
+    /// Returns the batch headers from `from` on, and for each marker whether it is a commit.
     pub(super) fn headers(
         &self,
         id: &TopicPartition,
@@ -235,7 +235,7 @@ impl Batch {
         }
     }
 
-    /// Whoever appended it.
+    /// Compares two batches, ignoring the leader epoch.
     pub(super) fn is(&self, other: &Self) -> bool {
         (self.base_offset, self.last_offset, self.crc) == (other.base_offset, other.last_offset, other.crc)
     }
@@ -275,7 +275,7 @@ fn controller_options(id: BrokerId, disk: &SimFs, settings: Settings) -> Control
     }
 }
 
-/// The metadata that the node knows of.
+/// The node's current metadata.
 #[derive(Debug)]
 pub(super) struct Live {
     image: Mutex<Arc<MetadataImage>>,
@@ -288,7 +288,7 @@ impl Live {
     }
 }
 
-/// Small segments, so that all that is special about the first and the last comes often.
+/// Uses small segments, so that the special cases at segment boundaries occur often.
 pub(super) fn log_config(settings: Settings) -> LogConfig {
     LogConfig {
         segment_bytes: 1500,

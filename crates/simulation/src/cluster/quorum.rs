@@ -1,4 +1,5 @@
-//! Who leads the metadata quorum: a node that a majority can hear, some time after the one before could not be heard.
+//! Elects the metadata quorum's leader: a node connected to a majority, some time after the previous leader
+//! lost its majority.
 
 use super::{Event, World};
 
@@ -14,7 +15,8 @@ impl World {
         is_up(node) && others.count() > self.nodes.len() / 2
     }
 
-    /// To be called when something has broken: nothing is committed without a majority.
+    /// Deposes a leader that has lost its majority. Call this after a fault, since nothing may be committed
+    /// without one.
     pub(super) fn look_at_leader(&mut self) {
         if self.quorum.leader().is_some_and(|leader| !self.hears_majority(leader.0 as usize)) {
             self.quorum.elect(None);
@@ -40,7 +42,7 @@ impl World {
         self.after(LOOK_INTERVAL_MS, Event::Quorum);
     }
 
-    /// A duty of the active controller.
+    /// Has the active controller fence brokers whose sessions have expired.
     fn fence(&mut self) {
         let Some(leader) = self.quorum.leader().map(|leader| leader.0 as usize) else { return };
         let Some(process) = &self.nodes[leader].process else { return };

@@ -1,4 +1,4 @@
-//! What the share coordinators are asked, and what they answer.
+//! Requests to the share coordinators, and their responses.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
@@ -35,7 +35,7 @@ impl World {
         process.asked_states.push(AskedState { from, asker, number, answer });
     }
 
-    /// Gives the answers that have come.
+    /// Sends the responses that are ready.
     pub(super) fn settle_share_states(&mut self, place: Place) {
         let mut context = Context::from_waker(Waker::noop());
         let mut answers = Vec::new();

@@ -1,5 +1,5 @@
-//! Partitions as the share group reads them, at their leaders: what the server does around `coordinator::share_partition`. For each
-//! the share coordinator is asked one thing at a time, and again while nobody answers.
+//! Share partitions on their leaders, driving `coordinator::share_partition` as the server does. Each has at
+//! most one request to the share coordinator in flight, which is retried until it is answered.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -24,7 +24,7 @@ use super::{Place, World};
 
 const LOCK_MS: i64 = 1_000;
 const ANSWER_MAX_MS: i64 = 600;
-/// After so long it counts as not written, though it may be.
+/// After this time a write counts as failed, although it may have succeeded.
 const ASK_MAX_MS: i64 = 2_500;
 const RETRY_MS: i64 = 50;
 
@@ -33,7 +33,7 @@ const RETRY_MS: i64 = 50;
 pub(super) struct Shared {
     topic_id: Uuid,
     opening: Opening,
-    /// `None`: the share coordinator has not said yet where the group is.
+    /// `None` until the share coordinator has returned the group's state.
     open: Option<Open>,
     asked: Option<Asked>,
 }
@@ -49,17 +49,17 @@ struct Open {
 #[derive(Debug)]
 struct Queued {
     write: StateWrite,
-    /// The member's request that it answers.
+    /// The member's request that is answered once this is written.
     reply: Option<(usize, u64)>,
 }
 
-/// What the share coordinator is asked.
+/// A pending request to the share coordinator.
 #[derive(Debug)]
 struct Asked {
     request: ShareRequest,
     about: Vec<Queued>,
     since: i64,
-    /// Of the last attempt, and when that is over.
+    /// Number of the last attempt, which expires at `until`.
     number: u64,
     until: i64,
 }
@@ -80,20 +80,20 @@ fn config() -> SharePartitionConfig {
 }
 
 impl Shared {
-    /// The partition ends there, and all of it is done with.
+    /// Returns whether all records before `end`, the end of the partition, are finished and persisted.
     pub(super) fn is_done(&self, end: Offset) -> bool {
         let is_idle = |open: &Open| open.unwritten.is_empty() && open.core.start_offset() == end;
         self.asked.is_none() && self.open.as_ref().is_some_and(is_idle)
     }
 
     pub(super) fn is_led_by(&self, id: BrokerId, topic: &TopicImage) -> bool {
-        // One epoch further, nobody else has led it.
+        // If the epoch has advanced by only one, no other broker has led in between.
         let epoch_max = self.opening.leader_epoch.0 + 1;
         let known = topic.partition(self.opening.partition);
         known.is_some_and(|known| known.leader == Some(id) && known.leader_epoch.0 <= epoch_max)
     }
 
-    /// What the share coordinator is to be asked next.
+    /// Returns the next request for the share coordinator.
     fn next_request(&mut self) -> Option<(ShareRequest, Vec<Queued>)> {
         let leader_epoch = self.opening.leader_epoch;
         let key = || key_of(self.topic_id, self.opening.partition);
@@ -116,7 +116,8 @@ impl Shared {
 }
 
 impl Open {
-    /// `reply` is for who waits until it is written. True: there is nothing to write.
+    /// Queues the effects. `reply` identifies the request that waits for the write. Returns true if there is
+    /// nothing to write.
     fn carry_out(&mut self, effects: Vec<Effect>, reply: Option<(usize, u64)>) -> bool {
         self.core.check();
         let mut is_done = true;
@@ -149,7 +150,7 @@ impl Open {
     }
 }
 
-/// The group reads committed records.
+/// Reads committed records for the group.
 fn read(log: &Partition, offset: Offset) -> Option<Vec<FetchedBatch>> {
     let isolation = FetchIsolation::TxnCommitted;
     let read = log.read(ReadRequest { isolation, ..ReadRequest::by_leader(offset, 500) }, clock()).ok()?;
@@ -172,7 +173,8 @@ fn read(log: &Partition, offset: Offset) -> Option<Vec<FetchedBatch>> {
 }
 
 impl World {
-    /// A member asks the leader of a partition. Who gets no answer asks elsewhere.
+    /// Handles a member's request on the partition's leader. A member that gets no response tries another
+    /// node.
     pub(super) fn serve_sharer(
         &mut self,
         place: Place,
@@ -218,7 +220,7 @@ impl World {
         }
     }
 
-    /// Does what is due, and asks the share coordinator.
+    /// Runs the work that is due and sends requests to the share coordinator.
     pub(super) fn settle_shared(&mut self, place: Place) {
         let now = self.now;
         let process = self.nodes[place.0].process.as_mut().unwrap();
@@ -262,7 +264,7 @@ impl World {
         is_given_up.into_iter().for_each(|index| self.share_state_told(place, index, Err(error.into())));
     }
 
-    /// The share coordinator has answered a leader.
+    /// Handles the share coordinator's response to a leader.
     pub(super) fn share_state_answered(
         &mut self,
         place: Place,
@@ -314,7 +316,7 @@ impl World {
             }
             replies.extend(reply);
         }
-        // Another leads.
+        // Another broker is the leader now.
         if written.is_err_and(|error| error.code == ErrorCode::FencedLeaderEpoch) {
             process.shared.remove(&index);
         }

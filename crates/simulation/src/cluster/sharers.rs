@@ -1,5 +1,6 @@
-//! The members of a share group that reads the topic of the transactions: they accept records, release and reject some, fall silent
-//! or leave. Each has its own connection to whoever gave it something: what it says there comes once or not at all.
+//! The members of a share group that reads the transactions' topic. They accept records, release and reject
+//! some, go silent or leave. Each has its own connection to the leader that delivered its records, so a
+//! request arrives at most once.
 
 use coordinator::share::{SharePartitionKey, ShareRequest, ShareResponse};
 use coordinator::share_partition::{AcknowledgeBatch, AcknowledgeType, AcquiredRecords};
@@ -15,12 +16,12 @@ const REQUEST_TIMEOUT_MS: i64 = 900;
 /// One member.
 #[derive(Debug, Default)]
 pub(super) struct Sharer {
-    /// The request that is under way, and since when.
+    /// The number and start time of the request in flight.
     asked: Option<(u64, i64)>,
     has: Option<Has>,
 }
 
-/// Records, and who has given them.
+/// Acquired records, and the leader that delivered them.
 #[derive(Debug)]
 struct Has {
     from: Place,
@@ -28,7 +29,7 @@ struct Has {
     records: Vec<AcquiredRecords>,
 }
 
-/// What a member says to the leader of a partition.
+/// A member's request to a partition's leader.
 #[derive(Clone, Debug)]
 pub(super) enum SharerAsks {
     Records { records_max: i32 },
@@ -36,14 +37,14 @@ pub(super) enum SharerAsks {
     Leaves,
 }
 
-/// What it is told.
+/// The leader's response to a member.
 #[derive(Debug)]
 pub(super) enum SharerTold {
     Records { from: Place, partition: i32, records: Vec<AcquiredRecords> },
     Done,
 }
 
-/// The group coordinator's part: before members may read, each partition gets a state.
+/// Stands in for the group coordinator, which initializes each partition's state before members may read.
 #[derive(Debug, Default)]
 pub(super) struct ShareGroup {
     initialized: i32,
@@ -51,7 +52,8 @@ pub(super) struct ShareGroup {
 }
 
 impl ShareGroup {
-    /// Who has given up has closed the connection. Read now, an old request would take the group back to where it began.
+    /// Returns whether the request is still awaited. A sender that timed out has closed the connection, and
+    /// processing its old request now would reset the group to its initial state.
     pub(super) fn waits_for(&self, number: u64) -> bool {
         self.asked.is_some_and(|(asked, _)| asked == number)
     }
@@ -89,7 +91,7 @@ impl World {
     fn deal_with(&mut self, client: usize, has: &Has) {
         let asks = match self.chance.below(12) {
             _ if self.is_calm => SharerAsks::Acknowledges(self.decide(&has.records)),
-            // It falls silent, and begins anew one day.
+            // The member goes silent and starts over later.
             0 => return,
             1 => SharerAsks::Leaves,
             _ => SharerAsks::Acknowledges(self.decide(&has.records)),

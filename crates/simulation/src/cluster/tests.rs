@@ -8,15 +8,16 @@ use super::transactors::{TRANSACTED, Transactor};
 use super::wire::PartitionKey;
 use super::{START, World};
 
-/// Faults come for so long, in the time of the cluster.
+/// Duration of fault injection, in simulated time.
 const DISTURBED_MS: i64 = 25_000;
-/// Everything is whole again within this time.
+/// The cluster must fully recover within this time.
 const CALM_MAX_MS: i64 = 60_000;
-/// Seeds that every run plays, and how many fresh ones without `SEEDS`: a commit is not judged by its name.
+/// Number of fixed seeds in every test run. `FRESH`, the default number of fresh seeds, is 0 so that the
+/// result does not depend on the commit hash.
 const SEEDS: u64 = 60;
 const FRESH: u64 = 0;
 
-/// What a run gave.
+/// The result of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Outcome {
     hash: u64,
@@ -79,7 +80,7 @@ impl World {
         }
     }
 
-    /// What keeps the cluster from being whole.
+    /// Returns the reason the cluster has not fully recovered yet, if any.
     fn what_lacks(&self) -> Option<String> {
         if let Some(node) = self.nodes.iter().find(|node| !node.process.as_ref().is_some_and(|it| it.is_live))
         {
@@ -117,7 +118,7 @@ impl World {
 }
 
 impl World {
-    /// A partition of whose records some may still be delivered to the share group.
+    /// Describes a partition with records that may still be delivered to the share group.
     fn what_is_not_shared(&self) -> Option<String> {
         let topic = self.oracle.image().topic(TRANSACTED)?;
         (0..).zip(&topic.partitions).find_map(|(index, partition)| {
@@ -144,7 +145,7 @@ impl World {
         headers.iter().rev().take(12).rev().map(line).collect()
     }
 
-    /// Where the records end that a reader of committed ones sees, and the log.
+    /// Returns the last stable offset and the end of the log.
     fn end_of(&self, node: &super::Node, key: PartitionKey) -> Option<(Offset, Offset)> {
         let process = node.process.as_ref()?;
         let replica = process.partition(key)?;
@@ -188,7 +189,8 @@ fn clusters_keep_what_they_acknowledged() {
     );
 }
 
-/// Other ones for each commit, and the same wherever that is tested.
+/// Returns the first fresh seed, derived from the commit hash, so it differs between commits but not between
+/// machines.
 fn first_fresh() -> u64 {
     let commit =
         Command::new("git").args(["rev-parse", "HEAD"]).current_dir(env!("CARGO_MANIFEST_DIR")).output();

@@ -1,4 +1,4 @@
-//! What happened: a hash of all of it, and the last of it in words.
+//! The trace of a run: a hash of all events, and the text of the latest ones.
 
 use std::collections::VecDeque;
 use std::fmt;

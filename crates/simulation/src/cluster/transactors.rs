@@ -1,5 +1,5 @@
-//! Transactional producers: each transaction writes to both partitions of one topic, and is committed or aborted. In the end
-//! what was committed is there whole, and nothing of what was aborted.
+//! Transactional producers. Each transaction writes to both partitions of one topic and is committed or
+//! aborted. In the end, committed transactions must be fully visible and aborted ones invisible.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,15 +14,15 @@ use super::process::Process;
 use super::wire::{Asker, Message, PartitionKey, Produced, Reply};
 use super::{Event, World};
 
-/// The topic of the transactions. Like `__transaction_state` it has as many partitions.
+/// The transactions' topic. Like `__transaction_state`, it has `PARTITIONS` partitions.
 pub(super) const TRANSACTED: &str = "transacted";
 pub(super) const PARTITIONS: i32 = 2;
 const REQUEST_TIMEOUT_MS: i64 = 900;
 const TRANSACTION_TIMEOUT_MS: i32 = 5_000;
-/// Bit of a batch's attributes.
+/// The transactional bit in a batch's attributes.
 const TRANSACTIONAL: i16 = 1 << 4;
 
-/// What became of a transaction, as far as its producer knows.
+/// A transaction's outcome, as far as its producer knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Committed,
@@ -50,15 +50,15 @@ struct Write {
 #[derive(Debug)]
 pub(super) struct Transactor {
     id: String,
-    /// Which one of the coordinator's partitions its id belongs to.
+    /// The coordinator partition that its ID belongs to.
     partition: i32,
     producer: Option<Producer>,
     step: Step,
     writes: Vec<Write>,
     count: u32,
-    /// The request to the coordinator that is under way.
+    /// The number and start time of the coordinator request in flight.
     asked: Option<(u64, i64)>,
-    /// Checksums of the batches.
+    /// The batch checksums and outcome of each ended transaction.
     ended: Vec<(Vec<u32>, Fate)>,
 }
 
@@ -99,7 +99,7 @@ impl Transactor {
         }
     }
 
-    /// It is somebody else from now on.
+    /// Restarts as a new producer instance.
     fn begin_anew(&mut self) {
         self.end(Fate::Unknown);
         (self.producer, self.step, self.asked) = (None, Step::Init, None);
@@ -114,7 +114,7 @@ impl Transactor {
     }
 }
 
-/// A transactional batch that waits until the coordinator knows of its partition.
+/// A transactional batch that waits for the coordinator to add its partition.
 #[derive(Debug)]
 pub(super) struct Unverified {
     number: u64,
@@ -179,7 +179,7 @@ impl World {
         self.send_from_client(leader, Message::Coordinate { partition, request: Box::new(request), asker });
     }
 
-    /// The coordinator has answered a client.
+    /// Handles the coordinator's response to a client.
     pub(super) fn coordinated(&mut self, client: usize, number: u64, answer: Result<TxnResponse, ErrorCode>) {
         let now = self.now;
         let transactor = &mut self.transactors[client];
@@ -201,7 +201,7 @@ impl World {
                 self.trace.note(now, what);
                 transactor.begin_anew();
             }
-            // It is asked again a little later.
+            // Retry shortly.
             _ => transactor.asked = Some((0, now - REQUEST_TIMEOUT_MS + 50)),
         }
     }
@@ -250,8 +250,8 @@ impl World {
         }
     }
 
-    /// Before the first batch of a transaction in a partition its leader asks the coordinator to add it. `None`: it is to be
-    /// waited for.
+    /// Has the leader ask the coordinator to add the partition before a transaction's first batch there.
+    /// Returns the batch if it can be appended now, or `None` if it must wait.
     pub(super) fn verified(
         &mut self,
         node: usize,
@@ -267,7 +267,7 @@ impl World {
         let partition = process.partition(key)?;
         let guard = match partition.begin_verification(&header, true, super::chance::clock()) {
             Ok(Some(guard)) => guard,
-            // There is nothing to ask, or nothing to append.
+            // Either no verification is needed, or the append will fail anyway.
             Ok(None) | Err(_) => return Some(batch),
         };
         let transactor = &self.transactors[client];
@@ -290,7 +290,7 @@ impl World {
         None
     }
 
-    /// The coordinator has answered a leader.
+    /// Handles the coordinator's response to a leader.
     pub(super) fn add_answered(&mut self, node: usize, number: u64, answer: &Result<TxnResponse, ErrorCode>) {
         let process = self.process(node);
         let Some(index) = process.unverified.iter().position(|waiting| waiting.number == number) else {
@@ -335,7 +335,7 @@ impl World {
         self.after(delay, Event::Message { from: to, to, message });
     }
 
-    /// What a reader of committed records sees in the end is what was committed, whole.
+    /// Checks that a read-committed consumer ends up seeing exactly the committed transactions, in full.
     pub(super) fn check_transactions(&self) {
         let Some(topic) = self.oracle.image().topic(TRANSACTED) else { return };
         let mut visible = BTreeSet::new();
@@ -366,7 +366,7 @@ impl World {
     }
 }
 
-/// Checksums of the batches of committed transactions.
+/// Returns the checksums of the batches of committed transactions.
 pub(super) fn committed_in(process: &Process, id: &TopicPartition) -> Vec<u32> {
     let (mut committed, mut open) = (Vec::new(), BTreeMap::<ProducerId, Vec<u32>>::new());
     for (header, marker) in process.headers(id, Offset(0)).unwrap() {

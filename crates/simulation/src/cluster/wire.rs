@@ -1,4 +1,4 @@
-//! What nodes and clients say to each other.
+//! The messages between nodes and clients.
 
 use bytes::Bytes;
 use controller::{
@@ -15,32 +15,32 @@ use super::sharers::SharerAsks;
 
 pub(super) type PartitionKey = (Uuid, i32);
 
-/// Who gets the answer to a produce request, and to which attempt.
+/// The recipient of a produce response, and the attempt that it answers.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Reply {
     Stream { stream: usize, sequence: i32, attempt: u32 },
     Transactor { client: usize, transaction: u32, partition: i32, attempt: u32 },
 }
 
-/// Who asks a transaction coordinator.
+/// The sender of a request to a transaction coordinator.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Asker {
     Client {
         client: usize,
         number: u64,
     },
-    /// Of a partition, for a producer.
+    /// A partition's leader, on behalf of a producer.
     Leader {
         number: u64,
     },
 }
 
-/// Who asks a share coordinator.
+/// The sender of a request to a share coordinator.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum StateAsker {
     /// The group's coordinator.
     Group,
-    /// Of a partition that the group reads.
+    /// The leader of a partition that the group reads.
     Leader,
 }
 
@@ -50,7 +50,7 @@ pub(super) enum Message {
     Registered(Result<BrokerEpoch, ApiError>),
     Heartbeat(BrokerHeartbeat),
     HeartbeatAnswer(Result<HeartbeatAnswer, ApiError>),
-    /// Where the broker has put its replicas. Not answered.
+    /// The directories in which the broker has placed its replicas. There is no response.
     Placed {
         broker: BrokerId,
         assignments: Vec<DirectoryAssignment>,
@@ -81,7 +81,7 @@ pub(super) enum Message {
         batch: Bytes,
         to: Reply,
     },
-    /// For a partition of `__transaction_state`.
+    /// A request for a partition of `__transaction_state`.
     Coordinate {
         partition: i32,
         request: Box<TxnRequest>,
@@ -91,7 +91,7 @@ pub(super) enum Message {
         number: u64,
         answer: Result<TxnResponse, ErrorCode>,
     },
-    /// For a partition of `__consumer_offsets`.
+    /// A request for a partition of `__consumer_offsets`.
     AskGroup {
         partition: i32,
         request: Box<GroupRequest>,
@@ -107,7 +107,7 @@ pub(super) enum Message {
         number: u64,
         answer: Result<ShareResponse, ErrorCode>,
     },
-    /// A member of the share group, for a partition of the topic that it reads.
+    /// A share group member's request for a partition of the topic that it reads.
     Share {
         partition: i32,
         asks: SharerAsks,
@@ -125,13 +125,13 @@ pub(super) enum Message {
     },
 }
 
-/// What a producer is told.
+/// The response to a producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Produced {
     At(Offset),
     OutOfOrder,
-    /// The producer is not the one any more that has the transactional id.
+    /// Another producer instance now owns the transactional ID.
     Fenced,
-    /// It may come again.
+    /// The request may be retried.
     Failed,
 }
