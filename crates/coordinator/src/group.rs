@@ -1,7 +1,8 @@
 //! The shard of `__consumer_offsets`: groups and their committed offsets.
 //!
-//! [`GroupShard`] holds the groups and routes requests; each kind of group and each request has a file of its own: `classic`,
-//! `consumer` (KIP-848), `share` (KIP-932) and `streams` (KIP-1071). What the newer kinds have in common is in `modern`.
+//! [`GroupShard`] holds the groups and routes requests. Each group type and each request has its own file:
+//! `classic`, `consumer` (KIP-848), `share` (KIP-932) and `streams` (KIP-1071). `modern` holds the code that
+//! the last three share.
 
 pub mod assignor;
 mod classic;
@@ -44,7 +45,7 @@ pub use request::{
 };
 pub use visible_topics::VisibleTopics;
 
-/// What is wrong with a pattern of topics that a member would subscribe to, if anything is.
+/// Returns the reason why a topic subscription pattern is invalid, or `None` if it is valid.
 #[must_use]
 pub fn pattern_fault(pattern: &str) -> Option<String> {
     consumer::pattern::fault(pattern)

@@ -1,13 +1,15 @@
-//! Coordinators: state machines whose memory is a partition of an internal topic.
+//! Coordinators: state machines that persist their state in a partition of an internal topic.
 //!
-//! - [`shard`]: what a coordinator is to the runtime: a pure state machine that decides in [`Shard::handle`] and
-//!   changes its hard state only in [`Shard::replay`].
-//! - [`partition_writer`]: what a coordinator needs of a partition. `coordinator` does not know `replication`.
-//! - [`runtime`]: carries the effects of shards out; one shard per partition of the internal topic, loaded by replay
-//!   when leadership comes and dropped when it goes. Nothing in it is about groups.
+//! - [`shard`]: the interface of a coordinator, a pure state machine that decides in [`Shard::handle`] and
+//!   changes its hard (persisted) state only in [`Shard::replay`].
+//! - [`partition_writer`]: the partition operations that a coordinator needs. `coordinator` does not depend
+//!   on `replication`.
+//! - [`runtime`]: executes the effects of shards. There is one shard per partition of the internal topic,
+//!   loaded by replay on becoming leader and dropped on losing the leadership. It has no group-specific
+//!   logic.
 //! - [`group`]: the shard of `__consumer_offsets`.
 //! - [`share`]: the shard of `__share_group_state`.
-//! - [`share_partition`]: what the leader of a partition knows of one share group's records in flight.
+//! - [`share_partition`]: a partition leader's state for the in-flight records of one share group.
 //! - [`txn`]: the shard of `__transaction_state`.
 
 mod events;

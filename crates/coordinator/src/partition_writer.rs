@@ -1,4 +1,4 @@
-//! What a coordinator needs of the partition of an internal topic that it lives in.
+//! The operations that a coordinator needs on its partition of an internal topic.
 
 use std::fmt;
 use std::future::Future;
@@ -9,47 +9,48 @@ use model::{ErrorCode, Millis, Offset};
 
 /// One partition of an internal topic, led by this broker. Implemented by the server over `replication`.
 pub trait PartitionWriter: Send + Sync + fmt::Debug {
-    /// How large an encoded record batch may be.
+    /// Returns the maximum size of an encoded record batch.
     fn batch_bytes_max(&self) -> usize;
 
-    /// Appends one encoded record batch to the local log, and says where the log ends then. Does not wait until it is
-    /// committed, but sees to it that it will be.
+    /// Appends one encoded record batch to the local log and returns the new log end offset. Initiates the
+    /// commit but does not wait for it.
     ///
     /// # Errors
     /// This broker no longer leads, too few replicas are in sync, the batch is too large, or the disk failed.
     fn append(&self, batch: Bytes, now: Millis) -> Result<Offset, WriteError>;
 
-    /// Whether everything before `end` is committed.
+    /// Returns whether everything before `end` is committed.
     fn is_committed(&self, end: Offset) -> bool;
 
-    /// Returns when everything before `end` is committed, or `timeout_ms` are over, or the leadership is.
+    /// Waits until everything before `end` is committed, `timeout_ms` elapses, or the leadership is lost.
     fn wait_until_committed(
         &self,
         end: Offset,
         timeout_ms: u64,
     ) -> Pin<Box<dyn Future<Output = Result<(), WriteError>> + Send + '_>>;
 
-    /// Whole batches from `from` on, about `max_bytes` of them (at least one batch); empty at the log's end. Blocks
-    /// on the disk.
+    /// Reads whole batches starting at `from`: about `max_bytes`, but at least one batch, and nothing at the
+    /// log end. Blocks on disk I/O.
     ///
     /// # Errors
     /// This broker no longer leads, or the disk failed.
     fn read(&self, from: Offset, max_bytes: usize, now: Millis) -> Result<Bytes, WriteError>;
 
-    /// Where the log starts and ends now.
+    /// Returns the current log start and end offsets.
     ///
     /// # Errors
-    /// As [`Self::read`].
+    /// See [`Self::read`].
     fn bounds(&self, now: Millis) -> Result<(Offset, Offset), WriteError>;
 }
 
-/// Why the partition did not take or give records, as the code that the log answers with.
+/// A failed partition read or write, as the log's error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct WriteError(pub ErrorCode);
 
 impl WriteError {
-    /// What a client of the coordinator is told: a code after which it looks for the coordinator again, or waits.
+    /// Returns the error for the coordinator's client: a code that makes it look up the coordinator again or
+    /// wait.
     #[must_use]
     pub fn coordinator_error(self) -> ErrorCode {
         match self.0 {

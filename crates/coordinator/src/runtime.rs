@@ -1,4 +1,4 @@
-//! Carries out what shards decide. Nothing here is about groups or transactions.
+//! Executes the effects that shards return. Nothing here is specific to groups or transactions.
 //!
 //! ```text
 //!            start_load              run ends            handle, replay, expire
@@ -7,9 +7,10 @@
 //!     │  └──────────────────┘                         │◀────┘
 //!     └──────────── unload: waiting tickets get NOT_COORDINATOR
 //! ```
-//! A request runs on the thread that brings it: the slot is locked, the shard decides, what it wants written is
-//! appended under the lock (that gives the order), and the lock is released. Who must wait gets a future. The lock is
-//! short, synchronous and never held across an `await`; see `docs/decisions/0003-coordinator-shards.md`.
+//! A request runs on the caller's thread: the slot is locked, the shard decides, its records are appended
+//! under the lock (which orders them), and the lock is released. A caller that has to wait gets a future. The
+//! lock is short, synchronous and never held across an `await`; see
+//! `docs/decisions/0003-coordinator-shards.md`.
 
 mod answer;
 mod load;
@@ -35,9 +36,9 @@ use crate::{PartitionWriter, Shard};
 /// The shards of one internal topic on this broker, one for each partition that it leads.
 pub struct Runtime<S: Shard> {
     topic: &'static str,
-    /// Of the records that are written here.
+    /// Compression of the batches that the shards write.
     compression: Compression,
-    /// By partition. Grows when a partition is first led here.
+    /// Indexed by partition. Grows when this broker first leads a partition.
     slots: RwLock<Vec<Arc<Slot<S>>>>,
     alarm: Alarm,
     pub load_times: LoadTimes,
@@ -63,12 +64,12 @@ impl<S: Shard> Runtime<S> {
         }
     }
 
-    /// Ends a transaction in `partition`: `append` writes its marker and gives the offset behind it, and the shard replays
-    /// it, so that the two stand in one order with everything else that the shard writes. Gives that offset; the marker
-    /// may be lost until it is committed.
+    /// Ends a transaction in `partition`. `append` writes the marker and returns the offset after it, and the
+    /// shard then replays the marker, so both steps are ordered with the shard's other writes. Returns that
+    /// offset. The marker can still be lost until it is committed.
     ///
     /// # Errors
-    /// The shard is not here, or still loading; or that of `append`.
+    /// The shard is absent or still loading, or `append` fails.
     pub fn end_transaction(
         &self,
         (partition, now): (i32, Now),
@@ -80,9 +81,10 @@ impl<S: Shard> Runtime<S> {
         slot.end_transaction(self.acting(now), producer, is_commit, append)
     }
 
-    /// This broker leads `partition` in `leader_epoch`. Gives what is to be run on a thread that may block, with which
-    /// `shard` becomes the one that answers. `None` if there is nothing to do: the leadership is an old one, or the
-    /// next one of a broker whose shard goes on. After a failure the same leadership may be tried again.
+    /// Starts loading `shard` because this broker leads `partition` in `leader_epoch`. Returns the load,
+    /// which must run on a thread that may block and which activates the shard. Returns `None` if there is
+    /// nothing to do: the epoch is stale, or it directly follows the one in which the shard is already
+    /// active. After a failed load, the same epoch may be retried.
     #[must_use]
     pub fn start_load(
         self: &Arc<Self>,
@@ -96,25 +98,26 @@ impl<S: Shard> Runtime<S> {
         Some(Load { runtime: Arc::clone(self), slot, number, writer, shard })
     }
 
-    /// Whether a shard could not be loaded, though this broker leads its partition.
+    /// Returns whether a shard failed to load for a partition that this broker leads.
     #[must_use]
     pub fn has_failed_loads(&self) -> bool {
         self.slots().iter().any(|slot| slot.has_failed())
     }
 
-    /// Another broker leads `partition` in `leader_epoch`, or nobody: the shard goes, and who waits is sent away.
+    /// Drops the shard because `partition` has another leader, or none, in `leader_epoch`. Waiting requests
+    /// fail.
     pub fn unload(&self, partition: i32, leader_epoch: LeaderEpoch) {
         if let Some(slot) = self.slot(partition) {
             slot.unload(leader_epoch);
         }
     }
 
-    /// Drops every shard: the topic is gone, or the broker stops.
+    /// Drops every shard, when the topic is deleted or the broker stops.
     pub fn unload_all(&self) {
         self.slots().iter().for_each(|slot| slot.unload_for_good());
     }
 
-    /// The partitions that are led here, loaded or not, in order.
+    /// Returns the partitions that this broker leads, whether loaded or still loading, in order.
     #[must_use]
     pub fn partitions(&self) -> Vec<i32> {
         let led = self.slots().into_iter().filter(|slot| slot.is_led());
@@ -143,7 +146,7 @@ impl<S: Shard> Runtime<S> {
     }
 }
 
-/// What a slot needs to carry out effects.
+/// The context that a slot needs to execute effects.
 #[derive(Clone, Copy, Debug)]
 struct Acting<'a> {
     topic: &'static str,

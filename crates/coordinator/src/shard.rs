@@ -1,11 +1,11 @@
-//! What a coordinator is to the runtime.
+//! The interface between a coordinator and the runtime.
 //!
 //! ```text
 //! request ─▶ handle ─▶ effects ─▶ Write ─▶ appended to the local log ─▶ replay (each record) ─▶ committed ─▶ replies
 //!                              └▶ Reply                        └▶ failed: write_failed
 //! ```
-//! The effects of a call are carried out, in their order, before the next call: what a call wrote, the next one finds
-//! replayed, or failed.
+//! The effects of a call are executed in order before the next call, so the next call finds each earlier
+//! write either replayed or failed.
 //!
 //! Replaying after the local append means that there is never anything to undo: what was appended either commits, or
 //! the shard is dropped with the leadership. After a restart the same `replay` sees the same records.
@@ -14,7 +14,7 @@ use bytes::Bytes;
 use model::{Offset, ProducerEpoch, ProducerId};
 use timebase::{Monotonic, Now};
 
-/// Who waits for an answer. Unique among those of one shard that are not answered yet.
+/// Identifies a request that is waiting for its response. Unique among a shard's unanswered requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Ticket(pub u64);
 
@@ -23,7 +23,7 @@ pub struct Ticket(pub u64);
 pub trait Shard: Send + 'static {
     type Request: Send;
     type Response: Send + 'static;
-    /// What the shard wants to hear again if a write of its fails.
+    /// Context attached to a write and returned to the shard if the write fails.
     type Tag: Send;
 
     /// Decides what a request leads to. May change soft state only (who waits, timers); hard state waits for
@@ -47,10 +47,10 @@ pub trait Shard: Send + 'static {
     fn write_failed(&mut self, now: Now, tag: Self::Tag) -> Effects<Self>;
 }
 
-/// What a shard wants done, in order.
+/// The effects that a shard requests, in order.
 pub type Effects<S> = Vec<Effect<<S as Shard>::Response, <S as Shard>::Tag>>;
 
-/// One act that a shard asks for.
+/// An action that a shard asks the runtime to perform.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect<Response, Tag> {
     /// Append records.
@@ -61,15 +61,15 @@ pub enum Effect<Response, Tag> {
     ReplyWhenCommitted(Ticket, Response),
 }
 
-/// Records that are appended together, as one batch: all of them or none. Only what is too much for a batch becomes several, one after the
-/// other: then the first records may be there without the last ones.
+/// Records that are appended atomically, as one batch. Records that exceed the batch size limit are split
+/// into consecutive batches, and then a prefix of them may be written without the rest.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Write<Response, Tag> {
     /// Not empty.
     pub records: Vec<CoordinatorRecord>,
     /// The transaction that the records belong to.
     pub producer: Option<(ProducerId, ProducerEpoch)>,
-    /// Given when the records are committed.
+    /// Responses that are sent once the records are committed.
     pub replies: Vec<(Ticket, Response)>,
     pub tag: Tag,
 }
@@ -78,7 +78,7 @@ pub struct Write<Response, Tag> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CoordinatorRecord {
     pub key: Bytes,
-    /// None removes what the key stands for.
+    /// `None` is a tombstone, which deletes the key.
     pub value: Option<Bytes>,
 }
 
@@ -86,14 +86,14 @@ pub struct CoordinatorRecord {
 #[derive(Clone, Copy, Debug)]
 pub struct Replay<'a> {
     pub offset: Offset,
-    /// The transaction that it belongs to; its outcome comes as a control record.
+    /// The producer of the record's transaction, if any. The outcome follows as a control record.
     pub producer: Option<(ProducerId, ProducerEpoch)>,
     pub content: ReplayContent<'a>,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub enum ReplayContent<'a> {
-    /// `value` None: a tombstone.
+    /// A `value` of `None` is a tombstone.
     Record { key: &'a [u8], value: Option<&'a [u8]> },
     /// The transaction of `Replay::producer` ended.
     EndTransaction { is_commit: bool },

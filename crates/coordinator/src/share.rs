@@ -1,17 +1,18 @@
-//! The shard of `__share_group_state`: how far share groups (KIP-932) have come in the partitions that they read.
+//! The shard of `__share_group_state`: the progress of share groups (KIP-932) in the partitions that they
+//! read.
 //!
 //! ```text
 //!  group coordinator ── Initialize ──▶ ┌───────┐ ◀── Read, Write ── leader of the partition
 //!                    ── Delete ──────▶ │ shard │ ◀── ReadSummary ── group coordinator (lag, offsets)
 //!                                      └───────┘
 //! ```
-//! Each share partition (group, topic, partition) has a snapshot in the log, and updates after it. A write adds an update; after
-//! a number of updates it is a snapshot instead. What lies before the oldest snapshot that counts can be deleted:
-//! [`ShareShard`] says up to where. Partitions that are no longer written get a new snapshot from time to time, so that they do
-//! not keep the log.
+//! Each share partition (group, topic, partition) has a snapshot in the log, followed by updates. A write
+//! appends an update or, after a number of updates, a new snapshot. The log before the oldest current
+//! snapshot can be deleted; [`ShareShard`] reports that offset. Idle partitions get a new snapshot
+//! periodically, so that they do not hold back deletion.
 //!
-//! Two epochs guard the state: the state epoch grows when the group coordinator initialises it anew, the leader epoch with the
-//! leader of the partition that reads it. Who comes with a lower one is fenced.
+//! Two epochs guard the state. The state epoch increases when the group coordinator reinitialises it, and the
+//! leader epoch when a new partition leader reads it. A request with a lower epoch is fenced.
 
 mod batches;
 mod config;

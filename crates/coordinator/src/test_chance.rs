@@ -1,11 +1,11 @@
-//! Chance for random histories, from a seed: xorshift64*.
+//! A seeded random number generator (xorshift64*) for random histories.
 
-/// The seed is not 0.
+/// The seed must not be 0.
 #[derive(Debug)]
 pub(crate) struct Chance(pub(crate) u64);
 
 impl Chance {
-    /// From 0 up to `limit`, exclusive.
+    /// Returns a number in `0..limit`.
     pub(crate) fn below<N: TryFrom<u64> + TryInto<u64>>(&mut self, limit: N) -> N {
         self.0 ^= self.0 >> 12;
         self.0 ^= self.0 << 25;

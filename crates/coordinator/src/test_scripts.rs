@@ -1,11 +1,11 @@
-//! Conversations as text. A line that starts at the margin is a command; indented lines are what came of it. `UPDATE=1` rewrites
-//! what came of it.
+//! Scripted tests. An unindented line is a command, and the indented lines after it are its output.
+//! `UPDATE=1` rewrites the output.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-/// A test for each script of a directory below `testdata`, and one that none was left out. `$play` gives who obeys the commands:
-/// a function from a line to what comes of it.
+/// Generates a test for each script in a directory under `testdata`, and a test that no script was omitted.
+/// `$play` evaluates to the interpreter: a function from a command line to its output.
 macro_rules! scripts {
     ($directory:literal, $play:expr; $($name:ident,)*) => {
         $(
@@ -30,7 +30,7 @@ fn path(directory: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata").join(directory)
 }
 
-/// The scripts that there are, sorted.
+/// Returns the sorted names of the scripts in a directory.
 pub(crate) fn names(directory: &str) -> Vec<String> {
     let files = std::fs::read_dir(path(directory)).unwrap().map(|entry| entry.unwrap().path());
     let mut names: Vec<String> = files
@@ -41,7 +41,7 @@ pub(crate) fn names(directory: &str) -> Vec<String> {
     names
 }
 
-/// Plays a script and compares what came of it with what is written there.
+/// Runs a script and compares its output with the output recorded in the file.
 pub(crate) fn run(directory: &str, name: &str, mut obey: impl FnMut(&str) -> Vec<String>) {
     let path = path(directory).join(name).with_extension("txt");
     let expected = std::fs::read_to_string(&path).unwrap();

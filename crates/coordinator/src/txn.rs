@@ -1,4 +1,4 @@
-//! The shard of `__transaction_state`: what became of each transactional id.
+//! The shard of `__transaction_state`: the state of each transactional id.
 //!
 //! ```text
 //!   InitProducerId            AddPartitions, AddOffsets       EndTxn                  every marker is written
@@ -7,8 +7,9 @@
 //!                    │                               └────────────▶ PrepareAbort ───────────▶ CompleteAbort ───┤
 //!                    └──── InitProducerId ───────────────────────────────────────────────── or Ongoing again ◀─┘
 //! ```
-//! [`TxnShard`] decides; whoever runs it asks for [`Markers`] with `NextMarkers`, writes them to the partitions, and says
-//! so with `MarkersWritten`. They are given out when the decision is committed, and by one shard only once.
+//! [`TxnShard`] only decides. Its host fetches [`Markers`] with `NextMarkers`, writes them to the partitions,
+//! and confirms with `MarkersWritten`. Markers are handed out once the decision is committed, and each shard
+//! hands them out only once.
 
 mod config;
 mod describe;

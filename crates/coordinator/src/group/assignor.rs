@@ -1,7 +1,7 @@
-//! The server-side assignors of consumer groups (KIP-848) and, in `simple`, of share groups: who reads which partition.
+//! The server-side partition assignors of consumer groups (KIP-848) and, in `simple`, of share groups.
 //!
-//! Pure, with Apache Kafka's results for equal input. Where Kafka goes through members and topics in the order of a hash map,
-//! the order here is that of their ids.
+//! The assignors are pure and give the same results as Apache Kafka's for the same input. Where Kafka
+//! iterates over members and topics in hash map order, they iterate in id order.
 
 mod range;
 pub(super) mod simple;
@@ -16,32 +16,33 @@ use std::sync::Arc;
 
 use model::Uuid;
 
-/// What a member is assigned or owns: partitions by topic id. No topic is without partitions in what assignors give.
+/// Partitions that a member is assigned or owns, by topic id. Assignors never return a topic with an empty
+/// set.
 pub type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
 
-/// What an assignor knows of a member.
+/// An assignor's input for one member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MemberSpec {
     pub instance_id: Option<Arc<str>>,
-    /// Kafka's assignors do not look at it, and neither do these.
+    /// Ignored by these assignors, as it is by Kafka's.
     pub rack_id: Option<Arc<str>>,
-    /// The topics that it subscribes to.
+    /// The topics that the member subscribes to.
     pub topic_ids: Arc<BTreeSet<Uuid>>,
-    /// What it was assigned last.
+    /// The member's previous assignment.
     pub assigned: Partitions,
 }
 
 /// A server-side assignor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Assignor {
-    /// As many partitions for each member as for any other, and as few that move as can be.
+    /// Gives every member the same number of partitions and moves as few as possible.
     Uniform,
-    /// Neighbouring partitions of each topic, the same numbers of all topics that have equally many.
+    /// Assigns a contiguous range of each topic. Topics with equal partition counts get the same ranges.
     Range,
 }
 
 impl Assignor {
-    /// By the name that members and `group.consumer.assignors` use.
+    /// Looks up an assignor by the name that members and `group.consumer.assignors` use.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         [Self::Uniform, Self::Range].into_iter().find(|assignor| assignor.name() == name)
@@ -55,9 +56,10 @@ impl Assignor {
         }
     }
 
-    /// What each member is to have; every member is in the answer.
+    /// Computes the target assignment. The result has an entry for every member.
     ///
-    /// `partitions` gives a topic's number of partitions, None if it is not there: such a topic is left out.
+    /// `partitions` returns a topic's partition count, or `None` if the topic does not exist, in which case
+    /// it is skipped.
     pub fn assign(
         self,
         members: &BTreeMap<Arc<str>, MemberSpec>,
@@ -72,7 +74,7 @@ impl Assignor {
     }
 }
 
-/// The topics that members subscribe to, and that are there.
+/// The subscribed topics that exist.
 struct Topics(BTreeMap<Uuid, Topic>);
 
 #[derive(Clone, Copy)]
@@ -98,11 +100,11 @@ impl Topics {
 fn have_equal_topics(members: &BTreeMap<Arc<str>, MemberSpec>) -> bool {
     let mut subscriptions = members.values().map(|member| &member.topic_ids);
     let first = subscriptions.next();
-    // Members of one group mostly share the set itself.
+    // Members of a group usually share the same `Arc`, so compare pointers first.
     first.is_none_or(|first| subscriptions.all(|other| Arc::ptr_eq(first, other) || first == other))
 }
 
-/// A partition's index as it is on the wire. Topics have fewer partitions than an `i32` counts.
+/// Converts a partition index to its wire type. A topic's partition count always fits in an `i32`.
 fn number(partition: usize) -> i32 {
     i32::try_from(partition).unwrap_or(i32::MAX)
 }

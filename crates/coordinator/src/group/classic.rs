@@ -1,20 +1,20 @@
-//! Classic groups: their members choose a leader that assigns, and the broker passes the assignment on.
+//! Classic groups: one member, the leader, computes the assignment and the broker distributes it.
 //!
 //! ```text
 //!                        a member joins: initial delay starts
 //!           ┌───────┐ ──────────────────────────────────────▶ ┌────────────────────┐ ◀──┐ a member joins,
 //!   (new) ─▶│ Empty │                                         │ PreparingRebalance │ ───┘ leaves, or expires;
 //!           └───────┘ ◀────────────────────────────────────── └────────────────────┘      time is left
-//!             │   ▲      time to join is over, nobody is left:      │     ▲    ▲
+//!             │   ▲      join timeout expires, no members left:     │     ▲    ▲
 //!             │   │      generation + 1, recorded                   │     │    │
 //!             │   │                                                 │     │    │ a member joins, leaves, expires,
-//!             │   │      all members joined, or time to join is     │     │    │ or says something new of itself;
-//!             │   │      over: generation + 1, joins are answered   │     │    │ the leader joins again
+//!             │   │      all members joined, or join timeout        │     │    │ or changes its metadata;
+//!             │   │      expires: generation + 1, joins complete    │     │    │ the leader joins again
 //!             │   │                                                 │     │    │
 //!             │   │                   ┌─────────────────────┐ ◀─────┘     │    │
 //!             │   │                   │ CompletingRebalance │ ────────────┘    │
-//!             │   │                   └─────────────────────┘  a member joins, leaves, expires, or says something new
-//!             │   │                             │              of itself; time to sync is over; the record failed
+//!             │   │                   └─────────────────────┘  a member joins, leaves, expires, or changes its
+//!             │   │                             │              metadata; sync timeout expires; the write failed
 //!             │   │   the leader's SyncGroup is │                              │
 //!             │   │   recorded and replayed;    │                              │
 //!             │   │   syncs are answered when   ▼                              │
@@ -29,20 +29,24 @@
 //!                   A group that was never recorded also goes when its last pending member does.
 //! ```
 //!
-//! Hard: what the last GroupMetadata record says: generation, protocol, leader, members with the metadata of that
-//! protocol and their assignments. A record is written when the leader brings an assignment, when the last member is
-//! gone, and when a static member gets a new id. Soft, and lost when the leadership moves: a generation that nobody
-//! assigned yet, pending members, who waits, deadlines, what else members can speak. Members then find the generation
-//! of the last record, or none, and join again.
+//! The hard (persisted) state is the last GroupMetadata record: generation, protocol, leader, and the members
+//! with their assignments and their metadata for that protocol. A record is written when the leader sends an
+//! assignment, when the last member leaves, and when a static member gets a new id. The soft (in-memory)
+//! state is lost when leadership moves: a generation that has no assignment yet, pending members, waiting
+//! requests, deadlines, and the other protocols that members support. Members then find the generation of the
+//! last record, or none, and rejoin.
 //!
-//! Where Kafka does otherwise, on purpose:
-//! - Kafka keeps and records an empty group for a JoinGroup that it refuses or answers with an id. Here a group is
-//!   recorded with its first assignment, and one that nobody is in or on the way to is not there.
-//! - A request that a later one of the same member replaces is answered with REBALANCE_IN_PROGRESS; Kafka never answers.
-//! - Metadata of a consumer that is no subscription can keep a group of Kafka's from ever completing a rebalance.
-//! - When the member that the others wait for is refused since the group is full, they wait no longer.
+//! Intentional differences from Kafka:
+//! - Kafka keeps and persists an empty group for a JoinGroup that it rejects or answers with a member id.
+//!   Here a group is persisted with its first assignment, and a group with no members and no pending members
+//!   does not exist.
+//! - A request that is superseded by a later one from the same member gets REBALANCE_IN_PROGRESS. Kafka never
+//!   responds to it.
+//! - In Kafka, consumer metadata that is not a valid subscription can prevent a group from ever completing a
+//!   rebalance.
+//! - If the member that the others are waiting for is rejected because the group is full, they stop waiting.
 //!
-//! One file per request; what they share is in [`group`] and [`rebalance`].
+//! Each request has its own file. Shared code is in [`group`] and [`rebalance`].
 
 pub(super) mod check;
 pub(super) mod deadlines;

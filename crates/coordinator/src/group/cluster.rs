@@ -1,5 +1,5 @@
-//! What a shard knows of the cluster around it: its topics, and what is set for its groups. Whoever follows the metadata hands
-//! it in, at first and whenever it changes.
+//! A shard's view of the cluster: topics and group configuration. The code that follows the metadata supplies
+//! it at the start and after every change.
 
 mod share;
 mod streams;
@@ -12,7 +12,7 @@ use metadata::MetadataImage;
 pub use share::ShareGroupConfig;
 pub use streams::StreamsGroupConfig;
 
-/// The cluster as of one image.
+/// The cluster as of one metadata image.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Cluster {
     pub image: Arc<MetadataImage>,
@@ -21,15 +21,15 @@ pub struct Cluster {
     pub streams: Arc<GroupConfigs<StreamsGroupConfig>>,
 }
 
-/// What is in force for groups of one kind.
+/// The effective configuration for groups of one type.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupConfigs<Config> {
     pub default: Config,
-    /// For groups that have settings of their own.
+    /// Configuration of the groups that have overrides.
     pub by_group: HashMap<Arc<str>, Config>,
 }
 
-/// What is in force for consumer groups.
+/// The effective configuration for consumer groups.
 pub type ConsumerGroupConfigs = GroupConfigs<ConsumerGroupConfig>;
 
 /// All times in milliseconds.

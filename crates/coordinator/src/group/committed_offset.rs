@@ -1,4 +1,4 @@
-//! What a group has committed for a partition.
+//! A group's committed offset for a partition.
 
 use model::{LeaderEpoch, Millis, Offset, Uuid};
 
@@ -9,9 +9,9 @@ pub(super) struct CommittedOffset {
     pub(super) leader_epoch: LeaderEpoch,
     pub(super) metadata: Box<str>,
     pub(super) commit_timestamp: Millis,
-    /// When the client said how long it is to be kept.
+    /// Set if the client specified a retention time.
     pub(super) expire_timestamp: Option<Millis>,
     pub(super) topic_id: Uuid,
-    /// Where the record lies: of several for one partition the last one counts.
+    /// Log offset of the record. Of several records for one partition, the last one wins.
     pub(super) record_offset: Offset,
 }

@@ -1,4 +1,4 @@
-//! The settings that groups obey (Kafka's `group.*` and `offsets.*` keys).
+//! Group coordinator configuration (Kafka's `group.*` and `offsets.*` keys).
 
 use super::assignor::Assignor;
 
@@ -23,7 +23,7 @@ pub struct GroupConfig {
     pub consumer_max_size: usize,
     /// `group.streams.max.size`
     pub streams_max_size: usize,
-    /// `group.consumer.assignors`, the default one first; not empty.
+    /// `group.consumer.assignors`. Never empty; the first is the default.
     pub consumer_assignors: Vec<Assignor>,
     /// `group.share.max.size`
     pub share_max_size: usize,
@@ -33,12 +33,12 @@ pub struct GroupConfig {
     pub consumer_migration: MigrationPolicy,
 }
 
-/// Whether groups change their protocol while they have members.
+/// Whether a group that has members may change its protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MigrationPolicy {
-    /// From classic to consumer, when the first member comes that speaks the newer protocol.
+    /// Allows classic to consumer, when the first member that uses the consumer protocol joins.
     pub upgrades: bool,
-    /// From consumer to classic, when the last one leaves.
+    /// Allows consumer to classic, when the last member that uses the consumer protocol leaves.
     pub downgrades: bool,
 }
 

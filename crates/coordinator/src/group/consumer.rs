@@ -1,34 +1,38 @@
-//! Consumer groups of the newer protocol (KIP-848): members say in heartbeats what they want and have, and the broker assigns.
+//! Consumer groups (KIP-848): members report their subscriptions and owned partitions in heartbeats, and the
+//! broker computes the assignment.
 //!
-//! A group has three epochs. The group epoch goes up when the assignment has to change; the target assignment is computed for the
-//! newest one; each member is led there by its own heartbeats, and no other member waits for it:
+//! A group has three kinds of epoch. The group epoch increases when the assignment has to change. The target
+//! assignment is computed for the latest group epoch. Each member converges on the target through its own
+//! heartbeats, without blocking other members:
 //!
 //! ```text
-//!                 the target assignment takes something away: it is told to give it up
+//!                 the target assignment removes partitions: the member must revoke them
 //!           ┌────────┐ ─────────────────────────────────────────────────▶ ┌─────────────────────┐
 //!   joins ─▶│ Stable │                                                    │ UnrevokedPartitions │
 //!           └────────┘ ◀───────────────────────────────────────────────── └─────────────────────┘
-//!             │    ▲    it says that it did: member epoch = epoch of the target assignment  │
+//!             │    ▲    revocation confirmed: member epoch = target assignment epoch        │
 //!             │    │                                                                        │ likewise, but others still
-//!             │    │ they have                                                              │ have what it is to get
+//!             │    │ they are released                                                      │ own its new partitions
 //!             │    │                     ┌──────────────────────┐                           │
 //!             │    └──────────────────── │ UnreleasedPartitions │ ◀─────────────────────────┘
 //!             └────────────────────────▶ └──────────────────────┘
-//!      it is to get what others have not given up
+//!      others have not yet released its new partitions
 //! ```
 //!
-//! Hard: [`group::Hard`], which replay alone changes. A request tries its changes on a copy ([`draft`]), and writes them as records.
-//! Soft: deadlines ([`served`]).
+//! The hard (persisted) state is [`group::Hard`], which only replay changes. A request applies its changes to
+//! a copy ([`draft`]) and writes them as records. The soft (in-memory) state is the deadlines ([`served`]).
 //!
-//! Where Kafka does otherwise, on purpose:
-//! - A member that joins again under its id is taken back whatever its epoch was. Kafka fences it until its session is over.
-//! - Patterns are matched within the request that brings them, so that the first answer has an assignment; and again when topics or
-//!   ACLs have changed, by the rights of the first member that has the pattern and is heard of.
-//! - When its last member of the newer protocol has left, a group becomes classic once the others have caught up. Kafka's does at once,
-//!   and refuses what those commit that are behind.
-//! - A classic group whose leader is librdkafka's cooperative-sticky assignor is upgraded. Kafka takes what it adds to assignments
-//!   for that of a custom assignor, and refuses.
-//! - Members of the classic protocol do not wait for the assignment interval: they would join again and again.
+//! Intentional differences from Kafka:
+//! - A member that rejoins under its id is accepted whatever its epoch was. Kafka fences it until its session
+//!   expires.
+//! - A pattern is resolved within the request that introduces it, so that the first response has an
+//!   assignment. It is resolved again after topics or ACLs change, with the permissions of the first member
+//!   with that pattern to send a heartbeat.
+//! - After the last consumer-protocol member leaves, the group is downgraded to classic once the other
+//!   members have caught up. Kafka downgrades immediately and rejects commits from members that are behind.
+//! - A classic group whose leader uses librdkafka's cooperative-sticky assignor can be upgraded. Kafka
+//!   mistakes the user data in those assignments for that of a custom assignor and refuses.
+//! - Classic-protocol members do not wait for the assignment interval, because they would keep rejoining.
 
 pub(super) mod classic_members;
 pub(super) mod commit;

@@ -1,4 +1,4 @@
-//! Holds the groups of one partition of `__consumer_offsets`, and routes what they are asked.
+//! Holds the groups of one partition of `__consumer_offsets` and routes requests to them.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
@@ -27,17 +27,18 @@ use super::timers::{Entry, Timer, Timers};
 use super::{GroupConfig, GroupEffect};
 use crate::shard::{Replay, ReplayContent, Shard, Ticket};
 
-/// Random bits, for member ids.
+/// A source of random bits for member ids.
 pub(super) type Chance = Box<dyn FnMut() -> u128 + Send>;
 
 /// The groups and offsets of one partition of `__consumer_offsets`.
 pub struct GroupShard {
     pub(super) config: GroupConfig,
     pub(super) cluster: Cluster,
-    /// Goes up when topics are made, deleted or changed. Groups look at them when they have seen another number.
+    /// Increases when topics are created, deleted or changed. A group rechecks its topics if it last saw a
+    /// different version.
     pub(super) topics_version: u64,
-    /// The last consumer group whose end was replayed, and where that lies. If a classic group of that name follows directly, it is
-    /// the same one.
+    /// The id and log offset of the last consumer group tombstone that was replayed. If a classic group
+    /// record with that id follows directly, the group was downgraded.
     ended_consumer_group: Option<(Arc<str>, Offset)>,
     pub(super) chance: Chance,
     pub(super) groups: HashMap<Arc<str>, Group>,
@@ -50,11 +51,11 @@ pub struct GroupShard {
     pub(super) clock_steps: Arc<ClockSteps>,
 }
 
-/// Members that have to go, by group.
+/// The members to remove, by group.
 type Expired = BTreeMap<Arc<str>, BTreeSet<Arc<str>>>;
 
 impl GroupShard {
-    /// `chance` gives random bits.
+    /// `chance` supplies random bits.
     pub fn new(config: GroupConfig, chance: impl FnMut() -> u128 + Send + 'static) -> Self {
         Self {
             config,
@@ -72,13 +73,13 @@ impl GroupShard {
         }
     }
 
-    /// The same, in this cluster.
+    /// Sets the shard's view of the cluster.
     #[must_use]
     pub fn within(self, cluster: Cluster) -> Self {
         Self { cluster, ..self }
     }
 
-    /// The same, which counts here.
+    /// Sets the counters in which the shard records rebalances.
     #[must_use]
     pub fn counting(self, rebalances: Arc<Rebalances>) -> Self {
         Self { rebalances, ..self }
@@ -134,17 +135,17 @@ impl GroupShard {
         Context { now, config: &self.config, cluster: &self.cluster, has_new_topics }
     }
 
-    /// A group of which nothing was ever recorded goes when nobody is left in it.
+    /// Drops a classic group that was never persisted once it has no members or offsets.
     pub(super) fn maybe_forget(&mut self, group_id: &str) {
         if self.classic(group_id).is_some_and(ClassicGroup::is_vacant) && !self.offsets.has_any(group_id) {
             self.groups.remove(group_id);
         }
     }
 
-    /// Asserts what always holds between two calls.
+    /// Asserts the invariants that hold between calls.
     ///
     /// # Panics
-    /// When something does not.
+    /// If an invariant is violated.
     pub fn check(&self) {
         self.offsets.check();
         for group in self.classic_groups() {
@@ -222,7 +223,7 @@ impl GroupShard {
                 }
                 self.group_key(now, &group_id);
                 if let Some(Group::Classic(group)) = self.groups.get_mut(&*group_id) {
-                    // A static member that gets another id is recorded too, in the same generation.
+                    // A record is also written, in the same generation, when a static member gets a new id.
                     let is_rebalanced = group.recorded_generation_id != Some(value.generation);
                     group.replay(&value);
                     if is_rebalanced && !group.members.is_empty() && self.offsets_expire_at.is_some() {
@@ -295,7 +296,7 @@ impl GroupShard {
         }
     }
 
-    /// Members are gone without a word, or did not do what they had to in time.
+    /// Removes members whose session or rebalance timeout has expired.
     fn remove_members(
         &mut self,
         now: Now,

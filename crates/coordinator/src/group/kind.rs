@@ -1,4 +1,4 @@
-//! A group of whatever kind, as the shard keeps it.
+//! A group of any type, as stored in the shard.
 
 use super::classic::ClassicGroup;
 use super::consumer::ConsumerGroup;
@@ -15,7 +15,7 @@ pub(super) enum Group {
 }
 
 impl Group {
-    /// As ListGroups and metrics name it.
+    /// Returns the type name used by ListGroups and metrics.
     pub(super) fn type_name(&self) -> &'static str {
         match self {
             Self::Classic(_) => "classic",
@@ -25,7 +25,7 @@ impl Group {
         }
     }
 
-    /// One whose members are assigned by the broker.
+    /// Returns the group as a `ModernGroup`, unless it is a classic group.
     pub(super) fn modern(&self) -> Option<&dyn ModernGroup> {
         match self {
             Self::Classic(_) => None,
@@ -45,11 +45,11 @@ impl Group {
     }
 }
 
-/// A kind whose groups come of their records.
+/// A group type whose groups are built by replaying their records.
 pub(super) trait Kind: Replayed {
     fn into_group(self) -> Group;
 
-    /// None: the group is of another kind.
+    /// Downcasts a group. Returns `None` if it is of another type.
     fn within(group: &mut Group) -> Option<&mut Self>;
 }
 

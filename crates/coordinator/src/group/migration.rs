@@ -1,5 +1,5 @@
-//! Groups change between the classic and the consumer protocol while they have members (`group.consumer.migration.policy`):
-//! with the first member that speaks the newer one, and when the last such member has left.
+//! Online migration between the classic and consumer protocols (`group.consumer.migration.policy`). A group
+//! is upgraded when the first consumer-protocol member joins, and downgraded after the last one has left.
 
 use std::sync::Arc;
 
@@ -19,20 +19,21 @@ use super::records;
 use super::timers::Deadline;
 use crate::shard::CoordinatorRecord;
 
-/// A write is one batch, and a batch has a limit: so many members go with one.
+/// Maximum number of members removed per write. A write is one batch, and batch size is limited.
 const REMOVED_MAX: usize = 1_000;
-/// A classic group is one record, which has to fit into a batch (`max.message.bytes`, 1 MiB unless it is set). A larger group stays as
-/// it is.
+/// Size limit for a downgrade. A classic group is one record, which must fit into a batch
+/// (`max.message.bytes`, 1 MiB by default). A larger group is not downgraded.
 const CLASSIC_BYTES_MAX: usize = 1_000_000;
 
-/// Assignors of Kafka's clients. What stands in an assignment of theirs beside the partitions is for nobody: librdkafka hands each
-/// member its own words back.
+/// The built-in assignors of Kafka clients. User data in their assignments can be dropped: librdkafka only
+/// echoes each member's own data back to it.
 const KNOWN_ASSIGNORS: [&str; 4] = ["range", "roundrobin", "sticky", "cooperative-sticky"];
 
-/// The classic group as a consumer group, with the records that make it one. Its members keep what they have.
+/// Converts a classic group to a consumer group draft with the necessary records. Members keep their
+/// partitions.
 ///
 /// # Errors
-/// GROUP_ID_NOT_FOUND: it may not be one, or its members do not tell the broker what they read.
+/// GROUP_ID_NOT_FOUND if the upgrade is not allowed, or the members' subscriptions cannot be parsed.
 pub(super) fn upgrade(
     group: &ClassicGroup,
     config: &GroupConfig,
@@ -77,20 +78,22 @@ pub(super) fn upgrade(
     Ok(draft)
 }
 
-/// Members may still have what the last rebalance took from them: nobody else gets it before they say otherwise.
+/// Adds the upgraded members to the draft. A member may still own partitions that the last rebalance took
+/// from it; no other member gets those until it reports them revoked.
 fn put_members(draft: &mut Draft, members: Vec<(&Arc<str>, Upgraded)>, epoch: i32) {
     let mut taken = Owned::default();
     for (_, member) in &members {
         taken.extend(&Owned::since(epoch, &member.assigned));
     }
-    // First, since members are never ahead of their group: so many records may become several batches.
+    // Write the epochs first: the records may span several batches, and a member must never be ahead of its
+    // group.
     draft.put(&Change::Epoch(Some(GroupEpoch { epoch, metadata_hash: 0 })));
     draft.put(&Change::TargetEpoch(Some((epoch, model::Millis(0)))));
     for (member_id, Upgraded { about, assigned, owned, .. }) in members {
         let (_, mut all) =
             Owned::since(epoch, &owned).split(|topic_id, partition| taken.contains(topic_id, partition));
         all.extend(&Owned::since(epoch, &assigned));
-        // An assignor of the members' own may have given a partition to two of them.
+        // A custom client-side assignor may have given one partition to two members.
         let (_, assigned) =
             all.split(|topic_id, partition| draft.group.is_taken((topic_id, partition), member_id));
         let target = Arc::new(assigned.partitions());
@@ -104,11 +107,12 @@ fn put_members(draft: &mut Draft, members: Vec<(&Arc<str>, Upgraded)>, epoch: i3
 
 struct Upgraded {
     about: About,
-    /// By the last leader.
+    /// The partitions assigned by the last leader.
     assigned: Partitions,
-    /// What it said to have when it joined last. It may not have heard yet what it was assigned.
+    /// The partitions that the member reported in its last JoinGroup. It may not have received its assignment
+    /// yet.
     owned: Partitions,
-    /// An assignor of its own told it more than its partitions, which would be lost.
+    /// Whether a custom assignor sent the member user data, which an upgrade would lose.
     needs_its_assignor: bool,
 }
 
@@ -138,7 +142,8 @@ fn upgraded(group: &ClassicGroup, member: &InClassic, image: &MetadataImage) -> 
     Some(Upgraded { about, assigned: assigned.partitions, owned: said.owned, needs_its_assignor })
 }
 
-/// The writes by which members of a consumer group go. Each leaves a whole group; the last one may leave a classic one.
+/// Returns the writes that remove members from a consumer group. Each write leaves the group consistent; the
+/// last may downgrade it to a classic group.
 pub(super) fn removals(
     group: &Hard,
     context: &Context<'_>,
@@ -157,9 +162,10 @@ pub(super) fn removals(
     writes
 }
 
-/// If only classic members are left, and all are in the same epoch, the records that make the group a classic one follow those of the
-/// draft. A classic group has one generation for all: who is behind could not commit what it has read, and it would be read again.
-/// Until everybody has caught up, the group stays as it is.
+/// Appends the records that downgrade the group to the draft, if only classic members remain and all are at
+/// the same epoch. A classic group has a single generation, so a member that is behind could not commit its
+/// offsets and its records would be consumed again. The downgrade therefore waits until all members have
+/// caught up.
 pub(super) fn maybe_downgrade(draft: &mut Draft, context: &Context<'_>) {
     let members = draft.group.member_count();
     if members == 0
@@ -171,7 +177,7 @@ pub(super) fn maybe_downgrade(draft: &mut Draft, context: &Context<'_>) {
         return;
     }
     let mut classic = ClassicGroup::new(Arc::clone(&draft.group.group_id), context.now);
-    // Members are at this epoch, or behind it.
+    // No member is ahead of this epoch.
     classic.generation_id = draft.group.target_epoch();
     classic.protocol_type = Some(Arc::from("consumer"));
     for (member_id, member) in draft.group.members() {
@@ -228,7 +234,7 @@ mod tests {
         out.into_bytes()
     }
 
-    /// Of one member, whose assignment has more in it than partitions.
+    /// Builds a group with one member, whose assignment includes user data.
     fn group_with(assignor: &str) -> ClassicGroup {
         let name: Arc<str> = Arc::from(assignor);
         let subscription = ConsumerProtocolSubscription { topics: vec!["t".into()], ..Default::default() };

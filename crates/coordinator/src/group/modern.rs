@@ -1,5 +1,5 @@
-//! What the kinds of groups have in common whose members are assigned by the broker (KIP-848 and what came after it): members
-//! have epochs, the group has a target assignment, and each member is led there by its own heartbeats.
+//! Code shared by the group types that use server-side assignment (KIP-848 and its successors). Members have
+//! epochs, the group has a target assignment, and each member converges on it through its own heartbeats.
 
 mod context;
 pub(super) mod deadlines;

@@ -1,6 +1,6 @@
-//! Committed offsets of all groups, whatever their kind. Hard state: it changes by replay alone.
+//! Committed offsets of groups of all types. This is hard state, which only replay changes.
 //!
-//! Offsets that were sent within a transaction are pending until it ends: [`transactional`].
+//! Offsets committed within a transaction are pending until it ends; see [`transactional`].
 
 pub(super) mod commit;
 pub(super) mod delete;
@@ -17,11 +17,11 @@ pub(super) use super::committed_offset::CommittedOffset;
 
 #[derive(Debug, Default)]
 pub(super) struct Offsets {
-    /// No empty ones.
+    /// Committed offsets by group. Has no empty entries.
     by_group: HashMap<Arc<str>, GroupOffsets>,
-    /// By the producer whose transaction is open; no empty ones.
+    /// Pending offsets by the producer of the open transaction. Has no empty entries.
     pending: HashMap<ProducerId, HashMap<Arc<str>, GroupOffsets>>,
-    /// The producers with pending offsets of a group; no empty ones.
+    /// The producers that have pending offsets, by group. Has no empty entries.
     open_transactions: HashMap<Arc<str>, HashSet<ProducerId>>,
 }
 
@@ -44,13 +44,13 @@ impl Offsets {
         self.by_group.entry(Arc::clone(group_id)).or_default().put(topic, partition, offset);
     }
 
-    /// A tombstone is in the log. It goes for what is pending too.
+    /// Applies a tombstone, which also removes pending offsets.
     pub(super) fn remove(&mut self, group_id: &str, topic: &str, partition: i32) {
         remove_from(&mut self.by_group, group_id, topic, partition);
         self.remove_pending(group_id, topic, partition);
     }
 
-    /// Whether there is anything of a group, committed or pending.
+    /// Returns whether a group has any committed or pending offsets.
     pub(super) fn has_any(&self, group_id: &str) -> bool {
         self.by_group.contains_key(group_id) || self.open_transactions.contains_key(group_id)
     }
@@ -106,7 +106,7 @@ impl GroupOffsets {
         }
     }
 
-    /// By topic and partition.
+    /// Iterates over the offsets, sorted by topic and partition.
     pub(super) fn sorted(&self) -> impl Iterator<Item = (&Arc<str>, i32, &CommittedOffset)> {
         let mut topics: Vec<_> = self.topics.iter().collect();
         topics.sort_unstable_by_key(|&(topic, _)| topic);

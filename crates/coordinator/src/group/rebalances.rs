@@ -1,8 +1,8 @@
-//! How often groups were assigned anew, on all shards of a broker since it started.
+//! Rebalance counters for all shards of a broker since it started.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Shards come and go with the leadership; these stay, and only go up.
+/// Monotonic counters that outlive the shards, which are loaded and dropped as leadership moves.
 #[derive(Debug, Default)]
 pub struct Rebalances {
     classic: AtomicU64,
@@ -10,12 +10,12 @@ pub struct Rebalances {
 }
 
 impl Rebalances {
-    /// Leaders have brought so many assignments.
+    /// Returns the number of assignments submitted by classic group leaders.
     pub fn classic(&self) -> u64 {
         self.classic.load(Ordering::Relaxed)
     }
 
-    /// Group epochs have gone up so many times.
+    /// Returns the number of consumer group epoch bumps.
     pub fn consumer(&self) -> u64 {
         self.consumer.load(Ordering::Relaxed)
     }

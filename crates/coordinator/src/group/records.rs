@@ -1,4 +1,5 @@
-//! The records of `__consumer_offsets`, in the versions that Kafka 4.3 writes; older ones are read.
+//! The records of `__consumer_offsets`. They are written in the same versions as by Kafka 4.3; older versions
+//! can be read.
 //!
 //! Key: type (int16) and the schema of that type. Value: version (int16) and the schema in that version.
 
@@ -16,14 +17,14 @@ use crate::shard::CoordinatorRecord;
 
 const GROUP_METADATA_VERSION: i16 = 3;
 const OFFSET_COMMIT_VERSION: i16 = 4;
-/// The only version that says when an offset expires.
+/// The only version that has an expiry timestamp.
 const OFFSET_COMMIT_VERSION_WITH_EXPIRY: i16 = 1;
 
 const LEGACY_OFFSET_COMMIT: i16 = 0;
 const OFFSET_COMMIT: i16 = 1;
 const GROUP_METADATA: i16 = 2;
 
-/// A record that the shard knows.
+/// A decoded record of a type that the shard handles.
 #[derive(Debug, PartialEq)]
 pub(super) enum GroupRecord {
     Offset {
@@ -34,7 +35,7 @@ pub(super) enum GroupRecord {
         group_id: Str,
         value: Option<GroupMetadataValue>,
     },
-    /// Of a consumer group; likewise those that follow.
+    /// A consumer group record. The following variants are the same for share and streams groups.
     Consumer {
         group_id: Str,
         change: consumer::Change,
@@ -49,7 +50,7 @@ pub(super) enum GroupRecord {
     },
 }
 
-/// None: a record of a kind that is not kept here, or one that cannot be read.
+/// Decodes a record. Returns `None` if it is malformed or of a type that the shard does not handle.
 pub(super) fn decode(key: &[u8], value: Option<&[u8]>) -> Option<GroupRecord> {
     let (kind, key) = split_number(key)?;
     match kind {
@@ -120,7 +121,7 @@ pub(super) fn offset_tombstone(group_id: &str, topic: &str, partition: i32) -> C
     CoordinatorRecord { key: offset_key(group_id, topic, partition), value: None }
 }
 
-/// What a record says, at the offset where it lies.
+/// Converts the value of the record at `record_offset`.
 pub(super) fn committed_offset(value: &OffsetCommitValue, record_offset: Offset) -> CommittedOffset {
     CommittedOffset {
         offset: Offset(value.offset),

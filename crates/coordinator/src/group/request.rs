@@ -1,7 +1,7 @@
-//! What the group shard is asked and answers. Requests are version-neutral: what depends on the version of an API was
-//! turned into a named flag by the handler.
+//! Requests and responses of the group shard. Requests are version-neutral: the handler turns anything that
+//! depends on the API version into a named flag.
 //!
-//! Strings and bytes of a request are slices of the client's frame. What a group keeps, it copies.
+//! The strings and bytes of a request are slices of the client's frame, so a group copies whatever it keeps.
 
 mod share;
 
@@ -33,11 +33,11 @@ pub use share::{
     StateToInitialize,
 };
 
-/// Who asks.
+/// The client that sent a request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClientContext {
     pub client_id: Str,
-    /// As Kafka shows it: `/127.0.0.1`.
+    /// In Kafka's format: `/127.0.0.1`.
     pub client_host: Arc<str>,
 }
 
@@ -48,7 +48,7 @@ pub enum GroupRequest {
         request: JoinGroupRequest,
         /// JoinGroup 4 and later (KIP-394): a new dynamic member is given an id and asked to join again with it.
         requires_known_member_id: bool,
-        /// JoinGroup 9 and later (KIP-814): a restarted static leader may be told to skip the assignment.
+        /// JoinGroup 9 and later (KIP-814): a restarted static leader can be asked to skip the assignment.
         supports_skipping_assignment: bool,
     },
     SyncGroup {
@@ -56,13 +56,14 @@ pub enum GroupRequest {
         request: SyncGroupRequest,
     },
     Heartbeat(Membership),
-    /// `request.members` names everybody who leaves, in the versions before 3 too. They are answered one by one.
+    /// `request.members` lists all leaving members, even for versions before 3. Each gets its own result.
     LeaveGroup {
         client: ClientContext,
         request: LeaveGroupRequest,
     },
     CommitOffsets(CommitOffsets),
-    /// TxnOffsetCommit: the offsets count when the producer's transaction commits. Answered like CommitOffsets.
+    /// TxnOffsetCommit: the offsets take effect when the producer's transaction commits. The response is the
+    /// same as for CommitOffsets.
     CommitTransactionalOffsets {
         producer: (ProducerId, ProducerEpoch),
         commit: CommitOffsets,
@@ -78,7 +79,7 @@ pub enum GroupRequest {
         /// DescribeGroups 6 (KIP-1043): an unknown group is GROUP_ID_NOT_FOUND instead of a dead one.
         reports_unknown_group: bool,
     },
-    /// A member of the newer protocol joins, stays or leaves.
+    /// A consumer group member joins, stays or leaves.
     ConsumerGroupHeartbeat {
         client: ClientContext,
         request: ConsumerGroupHeartbeatRequest,
@@ -97,7 +98,7 @@ pub enum GroupRequest {
     ShareGroupDescribe {
         group_id: Str,
     },
-    /// About the states of a share group's partitions, which the share coordinators keep.
+    /// An operation on a share group's partition states, which the share coordinators store.
     ShareStates {
         group_id: Str,
         request: ShareStatesRequest,
@@ -106,35 +107,37 @@ pub enum GroupRequest {
     StreamsGroupHeartbeat {
         client: ClientContext,
         request: StreamsGroupHeartbeatRequest,
-        /// StreamsGroupHeartbeat 1 and later: the member understands that client tags are missing.
+        /// StreamsGroupHeartbeat 1 and later: the member understands the status for missing client tags.
         knows_missing_tags: bool,
     },
     StreamsGroupDescribe {
         group_id: Str,
     },
-    /// The topics, or what is set for groups, have changed.
+    /// The topics or the group configuration have changed.
     ClusterChanged(Cluster),
     ListGroups {
-        /// Lower case, without underscores; empty: all. Likewise `types`.
+        /// State filter, in lower case and without underscores. Empty matches all. The same applies to
+        /// `types`.
         states: Arc<BTreeSet<String>>,
         types: Arc<BTreeSet<String>>,
     },
     DeleteGroup {
         group_id: Str,
     },
-    /// Topics were deleted: their committed offsets go.
+    /// Removes the committed offsets of deleted topics.
     TopicsDeleted {
         topics: Vec<(Arc<str>, Uuid)>,
     },
-    /// The names of the groups of this shard.
+    /// Lists the ids of the groups in this shard.
     GroupIds,
-    /// What metrics show of these groups, see [`GroupShard::snapshot`](super::GroupShard).
+    /// Collects the metrics data of these groups; see [`GroupShard::snapshot`](super::GroupShard).
     Snapshot {
         group_ids: Vec<Arc<str>>,
     },
 }
 
-/// Who a member says it is. A "simple" consumer that only commits has generation −1 and no member id.
+/// The identity that a member claims. A "simple" consumer that only commits has generation −1 and no member
+/// id.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Membership {
     pub group_id: Str,
@@ -147,7 +150,7 @@ pub struct Membership {
 #[derive(Clone, Debug, PartialEq)]
 pub struct CommitOffsets {
     pub member: Membership,
-    /// OffsetCommit 2 to 4 name how long the offsets are to be kept; None otherwise.
+    /// The retention time from OffsetCommit 2 to 4; `None` for other versions.
     pub retention_ms: Option<i64>,
     /// OffsetCommit 9 and later (KIP-848) know GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
     pub reports_unknown_group: bool,
@@ -168,7 +171,7 @@ pub struct OffsetToCommit {
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchOffsets {
     pub group_id: Str,
-    /// KIP-848 members say who they are, to learn of a stale epoch.
+    /// Member id and epoch, which KIP-848 members send so that a stale epoch is detected.
     pub member: Option<(Str, i32)>,
     /// None: all partitions that have an offset.
     pub partitions: Option<Vec<(Str, i32)>>,
@@ -197,37 +200,38 @@ pub enum GroupResponse {
     ClusterChanged,
     ListGroups(Vec<ListedGroup>),
     DeleteGroup(ErrorCode),
-    /// To DeleteGroup, of a share group: when these are gone, it is to be asked again.
+    /// Response to DeleteGroup for a share group: delete these states, then repeat the request.
     DeleteShareStatesFirst(DeleteStates),
     TopicsDeleted,
     GroupIds(Vec<Arc<str>>),
     Snapshot(Snapshot),
 }
 
-/// What comes of a heartbeat to a streams group.
+/// The result of a streams group heartbeat.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct StreamsHeartbeat {
     pub response: StreamsGroupHeartbeatResponse,
-    /// Topics that the broker is to make, as the group needs them.
+    /// Internal topics that the group needs and the broker should create.
     pub missing_topics: Vec<InternalTopic>,
 }
 
-/// A topic that the broker makes for a topology.
+/// A topic that the broker creates for a topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InternalTopic {
     pub name: Arc<str>,
     pub partitions: i32,
-    /// 0: that of new topics.
+    /// 0 means the default for new topics.
     pub replication_factor: i16,
     pub configs: Vec<(Arc<str>, Arc<str>)>,
 }
 
-/// In the order of the request, or by topic and partition if all were asked for. A partition without an offset has
-/// offset −1, epoch −1, empty metadata and no error.
+/// One result of FetchOffsets. Results are in request order, or sorted by topic and partition if all were
+/// requested. A partition without an offset has offset −1, epoch −1, empty metadata and no error.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FetchedOffset {
     pub topic: Str,
-    /// That of the topic for which the offset was committed; zero where the record does not say, or there is none.
+    /// Id of the topic for which the offset was committed. Zero if the record has no id or there is no
+    /// record.
     pub topic_id: Uuid,
     pub partition: i32,
     pub offset: Offset,
@@ -238,18 +242,18 @@ pub struct FetchedOffset {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Snapshot {
-    /// Without those that are gone.
+    /// The requested groups that still exist.
     pub groups: Vec<GroupSnapshot>,
-    /// How many of the names that were asked for are answered; not 0 if there were any.
+    /// Number of requested group ids that this snapshot covers. At least 1 if any were requested.
     pub answered: usize,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupSnapshot {
     pub group_id: Arc<str>,
-    /// As ListGroups names it: `classic`, `consumer`, …
+    /// The name used by ListGroups: `classic`, `consumer`, …
     pub group_type: &'static str,
-    /// As ListGroups names it: `Stable`, `Empty`, …
+    /// The name used by ListGroups: `Stable`, `Empty`, …
     pub state: &'static str,
     pub members: usize,
     pub offsets: Vec<(Arc<str>, i32, Offset)>,

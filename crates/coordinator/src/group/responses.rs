@@ -1,4 +1,4 @@
-//! Answers that several requests have in common.
+//! Error responses shared by several requests.
 
 use model::ErrorCode;
 use protocol::Str;

@@ -1,4 +1,4 @@
-//! From a request to the group that it is about.
+//! Routes each request to its group.
 
 mod classic_members;
 mod consumer;
@@ -32,9 +32,10 @@ use crate::shard::{CoordinatorRecord, Effect, Ticket};
 use consumer::Heartbeat;
 use model::{ProducerEpoch, ProducerId};
 
-/// Tombstones of one write. A write is one batch, and a batch has a limit.
+/// Maximum number of tombstones per write. A write is one batch, and batch size is limited.
 const TOMBSTONES_MAX: usize = 1_000;
-/// A client id may be as long as a string can be. With what is added to it, it still has to be a string.
+/// Maximum length of a member id's prefix. A client id can be as long as any protocol string, and the member
+/// id must still fit in one after the suffix is added.
 const MEMBER_ID_FRONT_BYTES_MAX: usize = 32_000;
 
 impl GroupShard {
@@ -148,7 +149,7 @@ impl GroupShard {
             let response = GroupResponse::JoinGroup(join_error(member_id, error));
             return effects.push(Effect::Reply(join.ticket, response));
         }
-        // Without an id of its own, the member may be given one.
+        // A member without an id may need a generated one.
         let random = if member_id.is_empty() { (self.chance)() } else { 0 };
         if self.consumer(group_id).is_some_and(|group| group.hard.member_count() > 0) {
             let front = request.group_instance_id.as_ref().unwrap_or(&join.client.client_id);
@@ -326,7 +327,7 @@ impl GroupShard {
         topics: &[(Arc<str>, Uuid)],
         effects: &mut Vec<GroupEffect>,
     ) {
-        // Each lists all partitions that a group reads: a write of its own.
+        // Each record lists all partitions that a group reads, so it gets its own write.
         for record in self.forget_share_states(topics) {
             let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
             step.write(vec![record], Vec::new(), GroupTag::default());
@@ -348,7 +349,7 @@ impl GroupShard {
         self.write_tombstones(now, tombstones, None, effects);
     }
 
-    /// Writes tombstones in batches of a bounded size. The reply goes with the last one.
+    /// Writes tombstones in batches of bounded size. The reply is attached to the last batch.
     fn write_tombstones(
         &mut self,
         now: Now,

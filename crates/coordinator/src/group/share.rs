@@ -1,26 +1,28 @@
-//! Share groups (KIP-932): several members read a partition, and each record is acknowledged by itself.
+//! Share groups (KIP-932): several members can read one partition, and records are acknowledged individually.
 //!
-//! The group says who reads which partition. How far it has come in them is not its to know: the share coordinators keep that, one
-//! state for each share partition. Members are told to read a partition when its state is there:
+//! The group assigns partitions to members but does not track progress. The share coordinators do that, with
+//! one state per share partition. A partition is assigned only after its state has been initialised:
 //!
 //! ```text
-//!   a member subscribes, or a topic grows            the server has asked             the next assignment
+//!   a member subscribes, or a topic grows            coordinator confirms             the next assignment
 //!   ────────────────────────▶ initializing ─────────────────────────▶ initialized ─────────────────────▶ members read it
-//!                                  │ refused: tried anew                   │ the group or its offsets are deleted
+//!                                  │ failed: retried later                 │ the group or its offsets are deleted
 //!                                  ▼                                       ▼
 //!                               unknown  ◀──────────────────────────── deleting
-//!                                              the server has asked
+//!                                              coordinator confirms
 //! ```
 //!
-//! Epochs are those of a consumer group ([`super::consumer`]), but nobody waits for anybody: a partition may have many readers.
+//! Epochs work as in a consumer group ([`super::consumer`]), but no member waits for another, because a
+//! partition can have many readers.
 //!
-//! Hard: [`group::Hard`], which replay alone changes. A request tries its changes on a copy ([`draft`]), and writes them as records.
-//! Soft: deadlines, and since when states are waited for ([`served`]).
+//! The hard (persisted) state is [`group::Hard`], which only replay changes. A request applies its changes to
+//! a copy ([`draft`]) and writes them as records. The soft (in-memory) state is the deadlines and the time
+//! since which initialisation has been pending ([`served`]).
 //!
-//! Where Kafka does otherwise, on purpose:
-//! - When some partitions cannot be initialised, the others are read nevertheless.
-//! - A partition begins where `share.auto.offset.reset` says also when the first try to initialise it was lost. Kafka then begins at
-//!   offset 0.
+//! Intentional differences from Kafka:
+//! - If some partitions cannot be initialised, the others are still assigned.
+//! - A partition starts according to `share.auto.offset.reset` even if the first attempt to initialise it was
+//!   lost. Kafka starts at offset 0 in that case.
 
 mod describe;
 mod draft;

@@ -1,4 +1,4 @@
-//! What metrics show of groups, copied in pieces: a shard's members wait while it is locked.
+//! Copies group data for metrics. It works in chunks because members wait while the shard is locked.
 
 use std::sync::Arc;
 
@@ -8,13 +8,13 @@ use super::group_shard::GroupShard;
 use super::kind::Group;
 use super::request::{GroupSnapshot, Snapshot};
 
-/// Offsets that are copied at a time. A group that has more is copied whole.
+/// Number of offsets copied per call. A group with more is still copied whole.
 const OFFSETS_MAX: usize = 1_000;
-/// Groups that are looked at in a time.
+/// Maximum number of groups examined per call.
 const GROUPS_MAX: usize = 1_000;
 
 impl GroupShard {
-    /// Of so many of the groups, from the first, that they do not have too many offsets.
+    /// Copies a prefix of `group_ids`, stopping once the offset limit is reached.
     pub(super) fn snapshot(&self, group_ids: &[Arc<str>]) -> Snapshot {
         let mut snapshot = Snapshot { groups: Vec::new(), answered: 0 };
         let mut offsets = 0;

@@ -1,19 +1,23 @@
-//! Streams groups (KIP-1071): the members are the threads of Kafka Streams applications, and the broker says who runs which task.
+//! Streams groups (KIP-1071): the members are the threads of Kafka Streams applications, and the broker
+//! assigns tasks to them.
 //!
-//! The first member brings the topology. The broker makes the topics that it needs, finds how many tasks there are, and leads each
-//! member to its tasks as it does in a consumer group, see [`crate::group::consumer`]: by the epochs of the group, of the target
-//! assignment and of the member. A task is active at one member; others may have copies of its state (standby tasks).
+//! The first member supplies the topology. The broker creates its internal topics, determines the number of
+//! tasks, and reconciles each member using group, target assignment and member epochs, as in a consumer group
+//! (see [`crate::group::consumer`]). A task is active on one member; others may hold replicas of its state
+//! (standby tasks).
 //!
-//! Hard: [`group::Hard`], which replay alone changes. A request tries its changes on a copy ([`draft`]), and writes them as records.
-//! Soft: deadlines ([`served`]), and what members tell again ([`soft`]).
+//! The hard (persisted) state is [`group::Hard`], which only replay changes. A request applies its changes to
+//! a copy ([`draft`]) and writes them as records. The soft (in-memory) state is the deadlines ([`served`])
+//! and the data that members send again ([`soft`]).
 //!
-//! Where Kafka does otherwise, on purpose:
-//! - When the initial rebalance delay is over, the next heartbeat brings the assignment, and not a timer: until then nobody would hear
-//!   of it, and who joins meanwhile is part of it.
-//! - A member that joins again under its id is taken back whatever its epoch was.
-//! - What a member says to have given up is free for it at once, should it get it again.
+//! Intentional differences from Kafka:
+//! - After the initial rebalance delay, the assignment is computed by the next heartbeat instead of a timer.
+//!   No member would learn of it earlier, and members that join in the meantime are included.
+//! - A member that rejoins under its id is accepted whatever its epoch was.
+//! - A task that a member reports as revoked can be given back to that member immediately.
 //!
-//! As in Kafka 4.4, nobody is assigned warm-up tasks yet, and tags of clients are asked for but do not change the assignment.
+//! As in Kafka 4.4, warm-up tasks are not assigned yet, and client tags are requested but do not affect the
+//! assignment.
 
 pub(super) mod assignor;
 pub(super) mod commit;

@@ -1,8 +1,9 @@
 //! The deadlines of all groups of a shard in one lazy heap.
 //!
-//! A heartbeat only moves [`Deadline::due`]; the heap learns of it when the old entry comes up. So a member costs one
-//! entry however often it is heard of. An entry is valid while its time is the one that its deadline is armed for;
-//! others are stale and are dropped when they come up, or when they outnumber the valid ones.
+//! A heartbeat only moves [`Deadline::due`]; the heap is updated when the old entry is popped. A member
+//! therefore costs one entry however often it sends heartbeats. An entry is valid while its time is the one
+//! that its deadline is armed for. Stale entries are dropped when they are popped, or when they outnumber the
+//! valid ones.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -10,7 +11,7 @@ use std::sync::Arc;
 
 use timebase::Monotonic;
 
-/// When something is due, and when the heap will ask for it.
+/// A due time, and the time of the heap entry that will check it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Deadline {
     due: Option<Monotonic>,
@@ -18,16 +19,16 @@ pub(super) struct Deadline {
     armed: Option<Monotonic>,
 }
 
-/// What is due.
+/// The kind of a deadline.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
-    /// Members have had their time to join.
+    /// The join phase's timeout.
     Join,
-    /// Members have had their time to sync.
+    /// The sync phase's timeout.
     Sync,
-    /// Nothing was heard of this member, or of the one that this id was given to.
+    /// The session timeout of this member or pending member.
     Session(Arc<str>),
-    /// This member has had its time to do what a rebalance asks of it.
+    /// The rebalance timeout of this member.
     Rebalance(Arc<str>),
 }
 
@@ -41,11 +42,11 @@ pub(super) struct Entry {
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     heap: BinaryHeap<Reverse<Entry>>,
-    /// As many entries were valid when the heap was last swept.
+    /// Number of valid entries at the last sweep.
     swept_len: usize,
 }
 
-/// Few enough stale entries that a sweep would not be worth it.
+/// Number of stale entries that is tolerated because a sweep would not be worth its cost.
 const STALE_MAX: usize = 1_024;
 
 impl Deadline {
@@ -107,7 +108,7 @@ impl Timers {
         self.heap.pop().map(|entry| entry.0)
     }
 
-    /// Drops stale entries if they may be more than the valid ones.
+    /// Drops stale entries if they may outnumber the valid ones.
     pub(super) fn maybe_sweep(&mut self, is_valid: impl Fn(&Entry) -> bool) {
         if self.heap.len() > 2 * self.swept_len + STALE_MAX {
             self.heap.retain(|entry| is_valid(&entry.0));
@@ -133,7 +134,7 @@ mod tests {
         deadline.check();
     }
 
-    /// Lets all entries up to a time come up. When the deadline fired.
+    /// Pops all entries up to `until` and returns the times at which the deadline fired.
     fn fired(timers: &mut Timers, deadline: &mut Deadline, until: i64) -> Vec<i64> {
         let mut fired = Vec::new();
         while let Some(at) = timers.next().filter(|&at| at <= Monotonic(until)) {

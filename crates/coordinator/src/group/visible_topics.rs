@@ -1,17 +1,17 @@
-//! Which topics a member may describe: its patterns find no others. The server knows the rights; the shard asks for one topic after
-//! the other, and only when it looks for topics.
+//! The topics that a member is authorised to describe; its patterns match no others. The server evaluates the
+//! ACLs. The shard queries it topic by topic, and only while it resolves a pattern.
 
 use std::fmt;
 use std::sync::Arc;
 
 type MayDescribe = dyn Fn(&str) -> bool + Send + Sync;
 
-/// The default: all, as there is no authorizer.
+/// The default allows all topics, as when there is no authorizer.
 #[derive(Clone, Default)]
 pub struct VisibleTopics(Option<Arc<MayDescribe>>);
 
 impl VisibleTopics {
-    /// Those whose names `may_describe` says yes to.
+    /// Allows only the topics for which `may_describe` returns true.
     pub fn only(may_describe: impl Fn(&str) -> bool + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(may_describe)))
     }

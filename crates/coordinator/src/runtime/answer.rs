@@ -1,4 +1,4 @@
-//! What a request comes to: an answer at once, or one that is waited for.
+//! The outcome of a request: an immediate response or a pending one.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,26 +11,26 @@ use crate::PartitionWriter;
 /// The outcome of [`Runtime::submit`](super::Runtime::submit).
 #[derive(Debug)]
 pub enum Submitted<Response> {
-    /// Final: what it rests on is committed.
+    /// A final result. The records that it depends on are committed.
     Done(Result<Response, ErrorCode>),
     Later(Pending<Response>),
 }
 
-/// An answer, and the end of the log that must be committed before it is given.
+/// A response, and the log end offset that must be committed before it is sent.
 pub(super) type Answer<Response> = (Response, Option<Offset>);
 pub(super) type AnswerSender<Response> = oneshot::Sender<Result<Answer<Response>, ErrorCode>>;
 type AnswerReceiver<Response> = oneshot::Receiver<Result<Answer<Response>, ErrorCode>>;
 
-/// An answer that waits for the shard, for the replicas, or for both.
+/// A response that waits for the shard, for replication, or for both.
 pub struct Pending<Response> {
     writer: Arc<dyn PartitionWriter>,
     state: State<Response>,
 }
 
 enum State<Response> {
-    /// The shard has not answered.
+    /// The shard has not responded yet.
     Asked(AnswerReceiver<Response>),
-    /// It has; its records are not committed yet.
+    /// The shard has responded, but its records are not committed yet.
     Answered(Response, Offset),
 }
 
@@ -43,12 +43,12 @@ impl<Response> Pending<Response> {
         Self { writer, state: State::Answered(response, end) }
     }
 
-    /// The answer, once everything that it rests on is committed. The shard may take as long as it likes; its replicas
-    /// have `commit_timeout_ms`.
+    /// Waits for the response and for the records that it depends on to be committed. The wait for the shard
+    /// is unbounded; the wait for replication is limited to `commit_timeout_ms`.
     ///
     /// # Errors
-    /// What the client is to be told instead: the shard was dropped, the records did not get into the log, or they are
-    /// not committed in time.
+    /// The error code for the client if the shard was dropped, or the records were not appended or not
+    /// committed in time.
     pub async fn outcome(self, commit_timeout_ms: u64) -> Result<Response, ErrorCode> {
         let (response, end) = match self.state {
             State::Answered(response, end) => (response, Some(end)),
@@ -64,10 +64,10 @@ impl<Response> Pending<Response> {
 }
 
 impl<Response> Submitted<Response> {
-    /// As [`Pending::outcome`].
+    /// See [`Pending::outcome`].
     ///
     /// # Errors
-    /// As [`Pending::outcome`].
+    /// See [`Pending::outcome`].
     pub async fn outcome(self, commit_timeout_ms: u64) -> Result<Response, ErrorCode> {
         match self {
             Self::Done(done) => done,

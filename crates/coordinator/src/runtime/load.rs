@@ -1,7 +1,7 @@
-//! Loading: a shard's memory is read from its partition, record by record.
+//! Loads a shard's state by replaying its partition, record by record.
 //!
-//! Runs on a thread that may block. Memory is bounded by one read and one decompressed batch. What is loaded is thrown
-//! away if the leadership was lost meanwhile.
+//! Runs on a thread that may block. Memory use is bounded by one read and one decompressed batch. The result
+//! is discarded if the leadership was lost in the meantime.
 
 use std::fmt;
 use std::sync::Arc;
@@ -20,10 +20,10 @@ use super::slot::{Active, Slot};
 use crate::shard::ReplayContent;
 use crate::{PartitionWriter, Replay, Shard, WriteError};
 
-/// How much is read at a time.
+/// Size of each read.
 const READ_BYTES: usize = 1 << 20;
 
-/// A shard that is to be loaded.
+/// A pending load of a shard.
 pub struct Load<S: Shard> {
     pub(super) runtime: Arc<Runtime<S>>,
     pub(super) slot: Arc<Slot<S>>,
@@ -42,7 +42,7 @@ enum LoadError {
     Corrupt { offset: Offset, reason: String },
 }
 
-/// What was read.
+/// The progress of a load.
 #[derive(Clone, Copy, Debug, Default)]
 struct Loaded {
     end: Offset,
@@ -90,7 +90,7 @@ impl<S: Shard> Load<S> {
             self.replay_batches(&bytes, now, &mut loaded, &mut block)?;
             loaded.bytes += bytes.len() as u64;
             if loaded.end <= from {
-                // Compaction may have left nothing before the end.
+                // Compaction may have removed all remaining records.
                 if bytes.is_empty() {
                     break;
                 }
@@ -169,7 +169,7 @@ impl<S: Shard> Load<S> {
     }
 }
 
-/// The records of a batch, uncompressed.
+/// Returns the uncompressed records of a batch.
 fn plain<'a>(header: &BatchHeader, batch: &'a [u8], block: &'a mut Vec<u8>) -> Result<&'a [u8], LoadError> {
     let stored = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
     let codec =

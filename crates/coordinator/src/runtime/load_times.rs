@@ -1,8 +1,8 @@
-//! How long it took to load shards, for metrics.
+//! Shard load times, for metrics.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Of all shards that were loaded since the start.
+/// Statistics over all shards loaded since start-up.
 #[derive(Debug, Default)]
 pub struct LoadTimes {
     count: AtomicU64,
@@ -18,7 +18,7 @@ impl LoadTimes {
         self.longest_ms.fetch_max(took_ms, Ordering::Relaxed);
     }
 
-    /// In milliseconds, as is the next.
+    /// Returns the average load time. This and `longest` are in milliseconds.
     #[must_use]
     pub fn average(&self) -> u64 {
         self.sum_ms.load(Ordering::Relaxed) / self.count.load(Ordering::Relaxed).max(1)

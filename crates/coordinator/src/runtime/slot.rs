@@ -1,4 +1,4 @@
-//! One partition's shard: its lock, and how its effects are carried out.
+//! One partition's shard: its lock and the execution of its effects.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -14,10 +14,11 @@ use super::answer::{Answer, AnswerSender, Pending, Submitted};
 use crate::shard::{Effects, ReplayContent};
 use crate::{CoordinatorRecord, Effect, PartitionWriter, Replay, Shard, Ticket, Write, WriteError};
 
-/// How often in a row a shard may answer a failed write with another one.
+/// Maximum number of times in a row that a shard may react to a failed write with another write.
 const FAILED_WRITES_MAX: u32 = 8;
 
-/// What a batch of one record has beside the record's key and value: 61 bytes, and some numbers of variable length.
+/// Upper bound on the size of a single-record batch beyond its key and value: 61 header bytes plus some
+/// varints.
 const BATCH_OVERHEAD_BYTES_MAX: usize = 100;
 
 pub(super) struct Slot<S: Shard> {
@@ -26,34 +27,35 @@ pub(super) struct Slot<S: Shard> {
 }
 
 struct State<S: Shard> {
-    /// Of the newest leadership that was heard of, here or elsewhere.
+    /// The latest known leader epoch, whichever broker leads in it.
     leader_epoch: LeaderEpoch,
-    /// Loads that were started. A topic may be created anew, and its epochs begin anew then: they tell no loads apart.
+    /// Number of loads started. Leader epochs cannot identify a load, because they restart when a topic is
+    /// recreated.
     loads: u64,
     stage: Stage<S>,
 }
 
 enum Stage<S: Shard> {
     Absent,
-    /// The last load came to nothing, though this broker leads.
+    /// This broker leads, but the last load failed.
     Failed,
-    /// By the last load that was started.
+    /// The most recently started load is running.
     Loading,
     Active(Active<S>),
 }
 
-/// A shard that answers.
+/// A loaded shard that serves requests.
 pub(super) struct Active<S: Shard> {
     shard: S,
     writer: Arc<dyn PartitionWriter>,
-    /// Behind the last record that was replayed.
+    /// The offset after the last replayed record.
     end: Offset,
-    /// Who asked and was not answered yet. Bounded by the requests in flight of the connections.
+    /// Requests that have no response yet. Bounded by the connections' in-flight requests.
     waiting: HashMap<Ticket, AnswerSender<S::Response>>,
     next_ticket: u64,
 }
 
-/// The request that is being handled, and its answer if it has come already: no channel is made then.
+/// The request being handled, and its response if that is immediate, in which case no channel is allocated.
 struct Own<Response> {
     ticket: Option<Ticket>,
     answer: Option<Result<Answer<Response>, ErrorCode>>,
@@ -100,14 +102,14 @@ impl<S: Shard> Slot<S> {
         Ok(active.end)
     }
 
-    /// The number of the load, if the shard is to be loaded.
+    /// Returns the number of the new load, or `None` if no load is needed.
     pub(super) fn start_load(&self, leader_epoch: LeaderEpoch) -> Option<u64> {
         let mut state = self.state.lock();
         let is_tried_again = matches!(state.stage, Stage::Failed) && leader_epoch == state.leader_epoch;
         if leader_epoch <= state.leader_epoch && !is_tried_again {
             return None;
         }
-        // The next leadership of the same broker: nobody else has written meanwhile.
+        // If this broker also led in the directly preceding epoch, no other broker has written in between.
         let goes_on = leader_epoch.0 == state.leader_epoch.0 + 1 && matches!(state.stage, Stage::Active(_));
         state.leader_epoch = leader_epoch;
         if goes_on {
@@ -122,7 +124,7 @@ impl<S: Shard> Slot<S> {
         self.state.lock().is_loading(load)
     }
 
-    /// Everything was replayed: from now on `shard` answers. It is dropped if the leadership is over already.
+    /// Activates a fully replayed shard. Drops it and returns false if the leadership has already been lost.
     pub(super) fn activate(&self, acting: Acting<'_>, load: u64, mut active: Active<S>) -> bool {
         let mut state = self.state.lock();
         if !state.is_loading(load) {
@@ -154,7 +156,8 @@ impl<S: Shard> Slot<S> {
         }
     }
 
-    /// As [`Self::unload`]; a topic that is created anew begins with the first epoch again.
+    /// Like [`Self::unload`], but also resets the epoch, because a recreated topic starts again at the first
+    /// epoch.
     pub(super) fn unload_for_good(&self) {
         let mut state = self.state.lock();
         (state.leader_epoch, state.stage) = (LeaderEpoch::NONE, Stage::Absent);
@@ -183,7 +186,7 @@ impl<S: Shard> State<S> {
 }
 
 impl<S: Shard> Active<S> {
-    /// `end`: behind the last record that was replayed.
+    /// `end` is the offset after the last replayed record.
     pub(super) fn new(shard: S, writer: Arc<dyn PartitionWriter>, end: Offset) -> Self {
         Self { shard, writer, end, waiting: HashMap::new(), next_ticket: 0 }
     }
@@ -209,7 +212,7 @@ impl<S: Shard> Active<S> {
     }
 
     fn carry_out(&mut self, acting: Acting<'_>, own: &mut Own<S::Response>, effects: Effects<S>) {
-        // What a failed write leads to comes before what was to follow it.
+        // A stack, so that the effects of a failed write run before the effects that followed the write.
         let mut rest = vec![effects.into_iter()];
         let mut failed_writes = 0;
         while let Some(effects) = rest.last_mut() {
@@ -237,7 +240,7 @@ impl<S: Shard> Active<S> {
         }
     }
 
-    /// What an answer rests on that depends on everything written so far.
+    /// Returns the offset that must be committed for a response that depends on all writes so far.
     fn rests_on(&self) -> Option<Offset> {
         (self.end > Offset::ZERO).then_some(self.end)
     }
@@ -264,7 +267,8 @@ impl<S: Shard> Active<S> {
         }
     }
 
-    /// An assignment for ten thousand members is more than a batch may have.
+    /// Appends and replays records, splitting them if they exceed the batch size limit, as an assignment for
+    /// ten thousand members does.
     fn append(
         &mut self,
         acting: Acting<'_>,
@@ -300,20 +304,20 @@ impl<S: Shard> Active<S> {
         } else {
             let sender = self.waiting.remove(&ticket);
             assert!(sender.is_some(), "{ticket:?} waits for its answer");
-            // Whoever asked may be gone: then nobody wants it.
+            // The caller may have gone, in which case the response is dropped.
             drop(sender.map(|sender| sender.send(answer)));
         }
     }
 }
 
 impl<Response> Own<Response> {
-    /// Nobody asked: a timer, or the load.
+    /// For effects that come from a timer or a load instead of a request.
     fn nobody() -> Self {
         Self { ticket: None, answer: None }
     }
 }
 
-/// Whether a record could be a batch of its own.
+/// Returns whether a record fits into a batch on its own.
 fn fits(record: &CoordinatorRecord, bytes_max: usize) -> bool {
     record.key.len() + record.value.as_ref().map_or(0, Bytes::len) + BATCH_OVERHEAD_BYTES_MAX <= bytes_max
 }

@@ -162,7 +162,7 @@ fn the_next_leadership_of_the_same_broker_changes_nothing() {
     let next = |epoch| runtime.start_load(0, LeaderEpoch(epoch), Arc::clone(&log) as _, Store::default());
     assert!(next(1).is_none());
     assert_eq!(done(ask(&runtime, Ask::Ping)), Ok(None));
-    // Another broker may have led in the third.
+    // Another broker may have led in the skipped epoch.
     assert!(next(3).is_some());
 }
 

@@ -1,4 +1,4 @@
-//! Calls the shards when something of theirs is due. One task for all of them.
+//! A single task that calls the shards when their deadlines expire.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
@@ -9,10 +9,10 @@ use tokio::sync::Notify;
 use super::Runtime;
 use crate::Shard;
 
-/// When the task of the timers wakes.
+/// The wake-up time of the timer task.
 #[derive(Debug)]
 pub(super) struct Alarm {
-    /// No shard has a deadline before this one that the task does not know of.
+    /// The task knows of every shard deadline that is earlier than this.
     earliest: AtomicI64,
     changed: Notify,
 }

@@ -1,21 +1,21 @@
-//! What is known of the records after the start offset, in batches.
+//! The delivery state of the records from the start offset on, in batches.
 
 use std::collections::BTreeMap;
 
 use model::Offset;
 
-/// What became of records, as the wire and the log number it. Records that a member has acquired are not written.
+/// A record's delivery state, numbered as on the wire and in the log. The acquired state is never persisted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DeliveryState {
     Available = 0,
     Acknowledged = 2,
-    /// On their way to the dead-letter queue.
+    /// Being written to the dead-letter queue.
     Archiving = 3,
     Archived = 4,
 }
 
 impl DeliveryState {
-    /// None: a number that stands for nothing that is written.
+    /// Returns `None` if `id` is not a persisted state.
     #[must_use]
     pub fn from_id(id: i8) -> Option<Self> {
         [Self::Available, Self::Acknowledged, Self::Archiving, Self::Archived]
@@ -29,7 +29,7 @@ impl DeliveryState {
     }
 }
 
-/// Records with the same fate.
+/// A range of records with the same state and delivery count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateBatch {
     pub first_offset: Offset,
@@ -39,14 +39,14 @@ pub struct StateBatch {
     pub delivery_count: i16,
 }
 
-/// Of two batches that know of a record, the one with more deliveries knows more; then the one with the later state.
+/// The precedence of overlapping batches: the higher delivery count wins, then the later state.
 type Knowledge = (i16, DeliveryState);
 
-/// Lays newer batches over older ones. What comes out is in order, does not overlap, has nothing before `start_offset`,
-/// and neighbours differ.
+/// Merges newer batches over older ones. The result is sorted, has no overlaps and nothing before
+/// `start_offset`, and equal adjacent batches are joined.
 #[must_use]
 pub fn combine(batches: impl IntoIterator<Item = StateBatch>, start_offset: Offset) -> Vec<StateBatch> {
-    // At each offset where a batch begins (+1) or has ended (-1): what changes.
+    // Sweep-line events: +1 at the offset where a batch begins, -1 at the offset after its end.
     let mut changes: BTreeMap<Offset, Vec<(Knowledge, i32)>> = BTreeMap::new();
     for batch in batches {
         let first_offset = batch.first_offset.max(start_offset);

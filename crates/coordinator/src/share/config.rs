@@ -1,4 +1,4 @@
-//! The settings that the shard obeys, and what it asks its host for.
+//! The shard's configuration and the interface to its host.
 
 use model::Uuid;
 
@@ -16,8 +16,8 @@ impl Default for ShareConfig {
     }
 }
 
-/// What is not the shard's own.
+/// The information that the shard needs from the broker.
 pub trait ShareHost: Send {
-    /// How many partitions a topic has; None: it is not there.
+    /// Returns a topic's partition count, or `None` if the topic does not exist.
     fn partitions(&self, topic_id: &Uuid) -> Option<i32>;
 }

@@ -1,4 +1,5 @@
-//! InitializeShareGroupState and DeleteShareGroupState: the group coordinator says where a group begins, and when it is over.
+//! InitializeShareGroupState and DeleteShareGroupState, with which the group coordinator sets a share
+//! partition's start offset or deletes its state.
 
 use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
 use timebase::Now;

@@ -8,7 +8,7 @@ use super::{ShareEffect, SharePartitionKey, ShareResponse, StateSummary, WriteSt
 use crate::shard::{Effect, Ticket};
 
 impl ShareShard {
-    /// Whoever reads with a new leader epoch fences the leaders before it.
+    /// Reads the state. A read with a new leader epoch fences the earlier leaders.
     pub(super) fn read(
         &mut self,
         (now, ticket): (Now, Ticket),

@@ -1,7 +1,7 @@
 //! The records of `__share_group_state`, as Kafka 4.4 writes them.
 //!
-//! A snapshot (key of kind 0) has everything, an update (kind 1) what changed since. A snapshot without a value removes the
-//! share partition.
+//! A snapshot (key type 0) holds the full state, and an update (key type 1) the changes since. A snapshot
+//! without a value removes the share partition.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub(super) enum ShareRecord {
     Update(SharePartitionKey, Update),
 }
 
-/// None: a record of another kind, or one that cannot be read.
+/// Decodes a record. Returns `None` for other record types and malformed records.
 pub(super) fn decode(key: &[u8], value: Option<&[u8]>) -> Option<ShareRecord> {
     let (kind, key) = split_number(key)?;
     match kind {

@@ -1,4 +1,5 @@
-//! What the shard is asked and answers: one share partition at a time, as Kafka's own requests are taken apart.
+//! Requests and responses of the shard. Kafka's batched requests are split so that each covers one share
+//! partition.
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,10 +17,11 @@ pub struct SharePartitionKey {
 }
 
 impl SharePartitionKey {
-    /// Reads `group:topic id:partition`, as FindCoordinator has it. A group's name may have colons. None: it is no such key.
+    /// Parses `group:topic id:partition`, the key format of FindCoordinator. The group id may contain colons.
+    /// Returns `None` if the key is malformed.
     #[must_use]
     pub fn parse(key: &str) -> Option<Self> {
-        // Java drops what is empty at the end.
+        // Java's `split` drops trailing empty parts.
         let mut parts = key.trim_end_matches(':').rsplitn(3, ':');
         let (partition, topic_id, group_id) = (parts.next()?, parts.next()?, parts.next()?);
         if group_id.trim().is_empty() {
@@ -33,7 +35,7 @@ impl SharePartitionKey {
     }
 }
 
-/// As [`SharePartitionKey::parse`] reads it. By this name its coordinator is found.
+/// The format that [`SharePartitionKey::parse`] reads. This string determines the key's coordinator.
 impl fmt::Display for SharePartitionKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}:{}", self.group_id, self.topic_id, self.partition)
@@ -42,14 +44,14 @@ impl fmt::Display for SharePartitionKey {
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ShareRequest {
-    /// InitializeShareGroupState: the group begins at an offset, or anew.
+    /// InitializeShareGroupState: sets or resets the group's start offset.
     Initialize {
         key: SharePartitionKey,
         state_epoch: i32,
-        /// None: whoever leads the partition finds out.
+        /// `None` leaves the start offset to the partition's leader.
         start_offset: Option<Offset>,
     },
-    /// ReadShareGroupState, by who leads the partition from now on.
+    /// ReadShareGroupState, sent by the partition's new leader.
     Read { key: SharePartitionKey, leader_epoch: LeaderEpoch },
     /// WriteShareGroupState
     Write { key: SharePartitionKey, write: WriteState },
@@ -57,9 +59,9 @@ pub enum ShareRequest {
     Delete { key: SharePartitionKey },
     /// ReadShareGroupStateSummary
     ReadSummary { key: SharePartitionKey },
-    /// These topics are no more: their state goes.
+    /// Removes the state of these deleted topics.
     TopicsDeleted(Vec<Uuid>),
-    /// Up to which offset the log can be deleted.
+    /// Asks for the offset up to which the log can be deleted.
     RedundantOffset,
 }
 
@@ -67,24 +69,24 @@ pub enum ShareRequest {
 pub struct WriteState {
     pub state_epoch: i32,
     pub leader_epoch: LeaderEpoch,
-    /// None: it did not move.
+    /// `None` if the start offset did not move.
     pub start_offset: Option<Offset>,
-    /// Of the records from the start offset on, those that are done with; -1: not known.
+    /// Number of records from the start offset on whose delivery is complete, or -1 if unknown.
     pub delivery_complete_count: i32,
     pub batches: Vec<StateBatch>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ShareResponse {
-    /// To everything that only changes something.
+    /// Response to every request that returns no data.
     Done(Result<(), ApiError>),
     Read(Result<ShareState, ApiError>),
     ReadSummary(Result<StateSummary, ApiError>),
-    /// None: nothing can be deleted.
+    /// `None` if nothing can be deleted.
     RedundantOffset(Option<Offset>),
 }
 
-/// Of a share partition that is not initialised: no start offset, no count, and epochs 0.
+/// An uninitialised share partition has no start offset, no count, and epochs of 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateSummary {
     pub state_epoch: i32,

@@ -1,4 +1,4 @@
-//! Holds the share partitions of one partition of `__share_group_state`, and routes what it is asked.
+//! Holds the share partitions of one partition of `__share_group_state` and routes requests to them.
 
 mod cold;
 
@@ -24,7 +24,7 @@ pub struct ShareShard {
     pub(super) config: ShareConfig,
     host: Box<dyn ShareHost>,
     pub(super) partitions: BTreeMap<SharePartitionKey, Known>,
-    /// Where the newest snapshot lies, or the removal of a share partition.
+    /// Log offset of the latest snapshot or tombstone.
     newest_snapshot_at: Offset,
     next_cold_check: Monotonic,
 }
@@ -33,10 +33,10 @@ pub struct ShareShard {
 #[derive(Debug)]
 pub(super) struct Known {
     pub(super) state: ShareState,
-    /// The largest epochs that were seen. Who comes with a lower one is fenced.
+    /// The highest epochs seen. A request with a lower one is fenced.
     pub(super) leader_epoch_max: LeaderEpoch,
     pub(super) state_epoch_max: i32,
-    /// Since the newest snapshot.
+    /// Number of updates since the latest snapshot.
     pub(super) updates: u32,
     snapshot_at: Offset,
 }
@@ -75,7 +75,8 @@ impl ShareShard {
         Effect::Write(Write { records: vec![record], producer: None, replies, tag: () })
     }
 
-    /// Nothing before this offset is needed any more: it lies before the newest snapshot of every share partition.
+    /// Returns the offset before which the log is no longer needed: the oldest of the share partitions'
+    /// latest snapshots.
     fn redundant_offset(&self) -> Option<Offset> {
         let snapshots = self.partitions.values().map(|known| known.snapshot_at);
         Some(snapshots.min().unwrap_or(self.newest_snapshot_at)).filter(|offset| *offset > Offset::ZERO)
@@ -99,10 +100,10 @@ impl ShareShard {
         self.partitions.insert(key, known);
     }
 
-    /// Asserts what always holds between two calls.
+    /// Asserts the invariants that hold between calls.
     ///
     /// # Panics
-    /// When something does not.
+    /// If an invariant is violated.
     pub fn check(&self) {
         for (key, known) in &self.partitions {
             let batches = &known.state.batches;
@@ -146,7 +147,8 @@ impl Shard for ShareShard {
         let ReplayContent::Record { key, value } = record.content else { return };
         match records::decode(key, value) {
             Some(ShareRecord::Snapshot(key, state)) => self.replay_snapshot(record.offset, key, state),
-            // An update whose snapshot is gone: the share partition was removed, and the log begins behind that.
+            // Skip an update without a snapshot: the share partition was removed, and the log starts after
+            // its snapshot.
             Some(ShareRecord::Update(key, update)) => {
                 let Some(known) = self.partitions.get_mut(&key) else { return };
                 known.state = known.state.updated(&update);

@@ -9,19 +9,19 @@ pub struct ShareState {
     pub snapshot_epoch: i32,
     pub state_epoch: i32,
     pub leader_epoch: LeaderEpoch,
-    /// None: whoever leads the partition finds out where the group begins.
+    /// `None` leaves the start offset to the partition's leader.
     pub start_offset: Option<Offset>,
-    /// Of the records from the start offset on, those that are done with; -1: not known.
+    /// Number of records from the start offset on whose delivery is complete, or -1 if unknown.
     pub delivery_complete_count: i32,
-    /// In order, not overlapping, nothing before the start offset.
+    /// Sorted, without overlaps, and with nothing before the start offset.
     pub batches: Vec<StateBatch>,
-    /// When the newest snapshot was written that was due to a request.
+    /// Time of the latest snapshot that was caused by a request.
     pub created_at: Millis,
-    /// When the newest snapshot was written.
+    /// Time of the latest snapshot of any kind.
     pub written_at: Millis,
 }
 
-/// What a ShareUpdate says.
+/// The contents of a ShareUpdate record.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Update {
     pub(super) snapshot_epoch: i32,

@@ -42,7 +42,7 @@ fn write(partition: i32, start_offset: i64, batches: Vec<StateBatch>) -> ShareRe
     ShareRequest::Write { key: key(partition), write }
 }
 
-/// The code of an answer, None if it is good.
+/// Returns a response's error code, or `None` on success.
 fn error(response: ShareResponse) -> Option<ErrorCode> {
     let error = match response {
         ShareResponse::Done(done) => done.err(),

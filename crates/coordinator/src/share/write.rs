@@ -1,4 +1,4 @@
-//! WriteShareGroupState: the leader of the partition says what became of records.
+//! WriteShareGroupState: the partition's leader persists the delivery state of records.
 
 use std::cmp::Ordering;
 
@@ -20,7 +20,7 @@ impl ShareShard {
         if let Err(error) = self.check_write(key, write) {
             return Effect::Reply(ticket, ShareResponse::Done(Err(error)));
         }
-        // Only a read changes who leads.
+        // Only a read changes the leader epoch.
         let leader_epoch = self.partitions[key].state.leader_epoch;
         let record = self.next_record(now.wall, key, write, leader_epoch);
         Self::write_one(record, ticket, ShareResponse::Done(Ok(())))
@@ -43,7 +43,8 @@ impl ShareShard {
         self.check_exists(key)
     }
 
-    /// What to append for a write to a share partition that is there: an update, or a snapshot after many of them.
+    /// Returns the record for a write to an existing share partition: an update, or a snapshot after many
+    /// updates.
     pub(super) fn next_record(
         &self,
         now: Millis,

@@ -1,4 +1,5 @@
-//! The settings that transactions obey (Kafka's `transaction.*` keys), and what the shard asks its host for.
+//! Transaction coordinator configuration (Kafka's `transaction.*` keys) and the interface to the shard's
+//! host.
 
 use model::ProducerId;
 
@@ -28,11 +29,12 @@ impl Default for TxnConfig {
     }
 }
 
-/// What is not the shard's own: ids that are unique in the cluster, and what the cluster has agreed on.
+/// The services that the shard needs from the broker: cluster-wide unique producer ids and the finalised
+/// feature level.
 pub trait TxnHost: Send {
-    /// An id that nobody else has. None: there is none at hand, ask again later.
+    /// Returns an unused producer id, or `None` if none is available yet and the caller should retry later.
     fn next_producer_id(&mut self) -> Option<ProducerId>;
 
-    /// `transaction.version`, as it is finalised now.
+    /// Returns the currently finalised `transaction.version`.
     fn transaction_version(&self) -> TransactionVersion;
 }

@@ -1,4 +1,4 @@
-//! DescribeTransactions and ListTransactions, and what metrics show.
+//! DescribeTransactions, ListTransactions and the data for metrics.
 
 use std::sync::Arc;
 

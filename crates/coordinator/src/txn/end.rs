@@ -1,7 +1,8 @@
 //! EndTxn: a producer commits or aborts its transaction.
 //!
-//! Without KIP-890 the state alone tells a repeated request from a wrong one. With it the epoch does: the answer to the
-//! first one told the producer its next epoch, so who comes with the last one has not heard it.
+//! Without KIP-890, only the state distinguishes a retry from an invalid request. With KIP-890 the epoch
+//! does: the response to the first request carried the producer's next epoch, so a request with the last
+//! (previous) epoch is a retry after a lost response.
 //!
 //! | with KIP-890     | abort, last epoch | abort, current | commit, last epoch | commit, current |
 //! |------------------|-------------------|----------------|--------------------|-----------------|
@@ -9,11 +10,11 @@
 //! | `CompleteAbort`  | repeated          | aborted        | fenced             | invalid         |
 //! | `CompleteCommit` | invalid           | aborted        | repeated           | invalid         |
 //!
-//! A commit that finds its transaction aborted comes from a producer that the coordinator has aborted meanwhile, because
-//! it took too long. INVALID_TXN_STATE would kill its client, where a fence makes it begin anew (KAFKA-20785).
+//! If a commit finds its transaction aborted, the coordinator has aborted it in the meantime because it timed
+//! out. INVALID_TXN_STATE would be fatal to the client, whereas fencing makes it start again (KAFKA-20785).
 //!
-//! Kafka fences a producer that ends its next transaction while the markers of the last one are being written; here it is
-//! told to come again, as it is when it adds a partition.
+//! Kafka fences a producer that ends its next transaction while the previous one's markers are being written.
+//! Here the producer is asked to retry, as it is when it adds a partition.
 
 use model::{ErrorCode, Millis, ProducerEpoch, ProducerId};
 use protocol::Str;
@@ -23,11 +24,11 @@ use super::txn_shard::TxnShard;
 use super::{Producer, TransactionState, TransactionVersion, TxnEffect, TxnResponse};
 use crate::shard::{Effect, Ticket};
 
-/// What a request to end a transaction comes to.
+/// The outcome of a request to end a transaction.
 #[derive(Debug, PartialEq, Eq)]
 enum Decision {
     End,
-    /// It was done already: the producer has not heard the answer.
+    /// The request is a retry of one that already succeeded.
     Repeated,
     Refused(ErrorCode),
 }
@@ -87,7 +88,7 @@ fn decide_by_state(current: &Transaction, (id, epoch): Producer, is_commit: bool
         TransactionState::Ongoing => Decision::End,
         TransactionState::CompleteCommit if is_commit => Decision::Repeated,
         TransactionState::CompleteAbort if !is_commit => Decision::Repeated,
-        // The same decision once more: it comes again until the markers are written.
+        // A retry of the same decision. The producer keeps retrying until the markers are written.
         TransactionState::PrepareCommit if is_commit => Decision::Refused(ErrorCode::ConcurrentTransactions),
         TransactionState::PrepareAbort if !is_commit => Decision::Refused(ErrorCode::ConcurrentTransactions),
         _ => Decision::Refused(ErrorCode::InvalidTxnState),
@@ -101,14 +102,14 @@ fn decide_with_epochs(current: &Transaction, (id, epoch): Producer, is_commit: b
     let has_last_epoch = epoch.0.checked_add(1) == Some(current.producer_epoch.0);
     let has_current_epoch = epoch == current.producer_epoch;
     if current.state.is_prepared() && current.next_producer_id == id && epoch == ProducerEpoch(0) {
-        // It has its new id already, and ends the next transaction.
+        // The producer already uses its new id and is ending its next transaction.
         return Decision::Refused(ErrorCode::ConcurrentTransactions);
     }
     if current.producer_id != id && !has_rotated {
         return Decision::Refused(ErrorCode::InvalidProducerIdMapping);
     }
     let is_valid = match current.state {
-        // With the current epoch it is the end of the next transaction: that one waits for this one.
+        // With the current epoch, the request ends the next transaction, which has to wait for this one.
         TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
             has_last_epoch || has_current_epoch
         }

@@ -1,5 +1,5 @@
-//! InitProducerId: a producer takes over a transactional id. Whoever had it before is fenced, and its transaction
-//! aborted.
+//! InitProducerId: a producer takes over a transactional id. The previous producer is fenced and its
+//! transaction aborted.
 
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ impl TxnShard {
             return refused(ErrorCode::ProducerFenced);
         }
         if current.state == TransactionState::Ongoing {
-            // The epoch of the fence is never told: the producer asks again, and gets the next one.
+            // The fencing epoch is never returned: the producer retries and gets the next one.
             let answer = TxnResponse::InitProducerId(Err(ErrorCode::ConcurrentTransactions));
             return match self.fence(now, &transactional_id, vec![(ticket, answer)]) {
                 Ok(effect) => effect,
@@ -91,7 +91,7 @@ impl TxnShard {
         self.put(transactional_id, next, replies, TxnTag::default())
     }
 
-    /// Aborts an ongoing transaction on the coordinator's own account, so that its producer cannot go on.
+    /// Aborts an ongoing transaction on the coordinator's initiative and fences its producer.
     pub(super) fn fence(
         &mut self,
         now: Millis,
@@ -110,17 +110,17 @@ impl TxnShard {
     }
 }
 
-/// There is no producer id at hand.
+/// No producer id is available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct OutOfProducerIds;
 
-/// Whether a producer that says who it was may be the one that has the id: the same one, or the one before it, whose
-/// epochs were used up and that has not heard of its new id.
+/// Returns whether the claimed producer may own the transactional id: it has the current producer id, or it
+/// has the previous one with an exhausted epoch and has not received its new id.
 fn may_be(current: &Transaction, (producer_id, epoch): Producer) -> bool {
     producer_id == current.producer_id || (producer_id == current.previous_producer_id && is_exhausted(epoch))
 }
 
-/// None: the producer was fenced.
+/// Returns the state with the producer's next epoch, or `None` if the producer was fenced.
 fn next_epoch(
     current: &Transaction,
     expected: Option<ProducerEpoch>,
@@ -132,7 +132,7 @@ fn next_epoch(
         Some(expected) if expected == current.producer_epoch => {
             Some(current.with_next_epoch(expected, timeout_ms, now))
         }
-        // It asks again, not having heard the answer. A new producer would have set the last epoch to none.
+        // A retry after a lost response. A new producer would have reset the last epoch to none.
         Some(expected) if expected == current.last_producer_epoch => {
             Some(current.with_epoch((current.producer_epoch, expected), timeout_ms, now))
         }

@@ -1,4 +1,5 @@
-//! AddPartitionsToTxn and AddOffsetsToTxn: partitions join a transaction, or are looked for in it.
+//! AddPartitionsToTxn and AddOffsetsToTxn: adds partitions to a transaction, or verifies that they are part
+//! of it.
 
 use model::{ErrorCode, Millis, TopicPartition};
 use protocol::Str;
@@ -17,8 +18,8 @@ impl TxnShard {
         partitions: Vec<TopicPartition>,
         client_version: TransactionVersion,
     ) -> TxnEffect {
-        // Before anything else: a producer whose epochs were used up has its new id already, which counts when the last
-        // transaction is complete (KAFKA-18660).
+        // Check this first: a producer that exhausted its epochs already has its new id, which takes effect
+        // only when the previous transaction completes (KAFKA-18660).
         if self.transactions.get(&**transactional_id).is_some_and(|current| current.state.is_prepared()) {
             return Effect::Reply(ticket, TxnResponse::AddPartitions(ErrorCode::ConcurrentTransactions));
         }
@@ -53,7 +54,8 @@ impl TxnShard {
         Effect::ReplyWhenCommitted(ticket, TxnResponse::VerifyPartitions(codes))
     }
 
-    /// The transactional id, if it is `producer`'s and its last transaction is not being ended.
+    /// Returns the state of the transactional id if `producer` owns it and its previous transaction is not
+    /// still completing.
     fn open_for(&self, transactional_id: &Str, (id, epoch): Producer) -> Result<&Transaction, ErrorCode> {
         if transactional_id.is_empty() {
             return Err(ErrorCode::InvalidRequest);

@@ -20,7 +20,8 @@ use crate::shard::CoordinatorRecord;
 const KEY_TYPE: i16 = 0;
 const VALUE_VERSION_WITH_TAGS: i16 = 1;
 
-/// None: a record of another kind, or one that cannot be read. The inner one: a tombstone.
+/// Decodes a record. Returns `None` for other record types and malformed records. The inner `None` is a
+/// tombstone.
 pub(super) fn decode(key: &[u8], value: Option<&[u8]>) -> Option<(Str, Option<Transaction>)> {
     let (KEY_TYPE, key) = split_number(key)? else { return None };
     let key = TransactionLogKey::from_bytes(key, 0).ok()?;

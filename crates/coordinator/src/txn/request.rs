@@ -1,5 +1,5 @@
-//! What the transaction shard is asked and answers. Requests are version-neutral: what depends on the version of an API
-//! was turned into a named flag by the handler.
+//! Requests and responses of the transaction shard. Requests are version-neutral: the handler turns anything
+//! that depends on the API version into a named flag.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use protocol::Str;
 
 use super::{TransactionState, TransactionVersion};
 
-/// Who writes.
+/// A producer's id and epoch.
 pub type Producer = (ProducerId, ProducerEpoch);
 
 #[derive(Clone, Debug, PartialEq)]
@@ -21,7 +21,7 @@ pub enum TxnRequest {
         partitions: Vec<TopicPartition>,
         client_version: TransactionVersion,
     },
-    /// Whether the partitions are part of the transaction; nothing changes.
+    /// Checks whether the partitions are part of the transaction, without changing it.
     VerifyPartitions {
         transactional_id: Str,
         producer: Producer,
@@ -37,12 +37,12 @@ pub enum TxnRequest {
         transactional_id: Str,
     },
     List(ListFilter),
-    /// What metrics show.
+    /// Collects the data for metrics.
     Summary,
-    /// Answered as soon as there are transactions whose markers are to be written. One asks at a time: another one who
-    /// waits is answered with nothing.
+    /// Completes as soon as there are markers to write. Only one such request can wait: a new one completes
+    /// the previous one with an empty list.
     NextMarkers,
-    /// The markers of `Markers` are committed in every partition that there still is.
+    /// Confirms that the markers of a `Markers` are committed in every partition that still exists.
     MarkersWritten(MarkersId),
 }
 
@@ -50,11 +50,11 @@ pub enum TxnRequest {
 pub struct InitProducerId {
     pub transactional_id: Str,
     pub timeout_ms: i32,
-    /// KIP-360: who the producer has been so far.
+    /// KIP-360: the producer's current id and epoch.
     pub expected: Option<Producer>,
 }
 
-/// Everything that is given must fit.
+/// A transaction must match every filter that is set.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ListFilter {
     pub states: Option<Vec<TransactionState>>,
@@ -69,14 +69,14 @@ pub enum TxnResponse {
     AddPartitions(ErrorCode),
     /// One code for each partition of the request, in its order.
     VerifyPartitions(Vec<ErrorCode>),
-    /// Who the producer is from now on.
+    /// The producer's id and epoch from now on.
     EndTransaction(Result<Producer, ErrorCode>),
     Describe(Result<DescribedTransaction, ErrorCode>),
     List(Vec<ListedTransaction>),
     Summary(TxnSummary),
     NextMarkers(Vec<Markers>),
     MarkersWritten,
-    /// A new producer id is needed, and there is none at hand: ask again when there is.
+    /// A new producer id is needed but none is available. Retry once one is.
     OutOfProducerIds,
 }
 
@@ -86,7 +86,7 @@ pub struct TxnSummary {
     pub transactional_ids: usize,
     /// When the oldest open transaction began.
     pub oldest: Option<Millis>,
-    /// Transactions that took too long, since the shard was loaded.
+    /// Number of transactions that timed out since the shard was loaded.
     pub timeouts: u64,
 }
 
@@ -106,7 +106,7 @@ pub struct ListedTransaction {
     pub state: TransactionState,
 }
 
-/// A decided transaction, and the partitions that must learn of it.
+/// A decided transaction and the partitions that need its marker.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Markers {
     pub id: MarkersId,
@@ -117,8 +117,8 @@ pub struct Markers {
     pub partitions: Vec<TopicPartition>,
 }
 
-/// What markers are acknowledged with. Another shard of the same partition does not know it, nor does another
-/// transaction of the same producer.
+/// The token with which markers are acknowledged. It is not valid for another shard of the same partition or
+/// for another transaction of the same producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MarkersId {
     pub transactional_id: Arc<str>,

@@ -1,15 +1,16 @@
-//! In which state a transactional id is, and after which rules its client works.
+//! The states of a transactional id, and the transaction protocol versions.
 
-/// Kafka's states. `Dead` and `PrepareEpochFence` never get into the log; they are here for those who ask for them.
+/// Kafka's transaction states. `Dead` and `PrepareEpochFence` are never written to the log; they exist
+/// because clients can name them in requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TransactionState {
     /// No transaction since the producer got its id.
     Empty,
     Ongoing,
-    /// It was decided; not all partitions know.
+    /// The outcome is decided, but not all markers are written.
     PrepareCommit,
     PrepareAbort,
-    /// All partitions know.
+    /// All markers are written.
     CompleteCommit,
     CompleteAbort,
     Dead,
@@ -17,7 +18,7 @@ pub enum TransactionState {
 }
 
 impl TransactionState {
-    /// In the order of their numbers.
+    /// All states, in the order of their ids.
     pub const ALL: [Self; 8] = [
         Self::Empty,
         Self::Ongoing,
@@ -29,7 +30,7 @@ impl TransactionState {
         Self::PrepareEpochFence,
     ];
 
-    /// The number in records.
+    /// Returns the id used in records.
     #[must_use]
     pub fn id(self) -> i8 {
         self as i8
@@ -53,7 +54,7 @@ impl TransactionState {
         }
     }
 
-    /// By the name that tools give, exactly.
+    /// Looks up a state by its exact name, as tools send it.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.name() == name)
@@ -63,7 +64,7 @@ impl TransactionState {
         matches!(self, Self::PrepareCommit | Self::PrepareAbort)
     }
 
-    /// No transaction is open or being ended.
+    /// Returns whether no transaction is open or completing.
     pub(super) fn is_at_rest(self) -> bool {
         matches!(self, Self::Empty | Self::CompleteCommit | Self::CompleteAbort)
     }
@@ -76,7 +77,7 @@ pub enum TransactionVersion {
     V0,
     /// Records with tagged fields.
     V1,
-    /// KIP-890: every transaction has an epoch of its own, and partitions add themselves.
+    /// KIP-890: every transaction has its own epoch, and partitions are added implicitly.
     V2,
 }
 

@@ -1,5 +1,5 @@
-//! One transactional id, and how it becomes what it is next. Nothing here is written yet: each function gives the next
-//! value, which counts when its record is in the log.
+//! The state of one transactional id and its transitions. Nothing is written here: each function returns the
+//! next value, which takes effect once its record is in the log.
 
 use std::collections::BTreeSet;
 
@@ -7,25 +7,25 @@ use model::{Millis, ProducerEpoch, ProducerId, TopicPartition};
 
 use super::{Producer, TransactionState, TransactionVersion};
 
-/// The last epoch that a client may have. The one above it is kept for fencing.
+/// The highest epoch that a client may have. The next one is reserved for fencing.
 const CLIENT_EPOCH_MAX: ProducerEpoch = ProducerEpoch(i16::MAX - 1);
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Transaction {
     pub(super) producer_id: ProducerId,
-    /// What `producer_id` was before the last change.
+    /// The `producer_id` before the last change.
     pub(super) previous_producer_id: ProducerId,
-    /// The producer goes on with this one when the transaction is complete, as its epochs are used up.
+    /// The id that the producer switches to when the transaction completes, because its epochs are exhausted.
     pub(super) next_producer_id: ProducerId,
     pub(super) producer_epoch: ProducerEpoch,
-    /// Of the request that led to `producer_epoch`, to know it again when it is repeated. Not in records.
+    /// The epoch in the request that led to `producer_epoch`, used to recognise a retry. Not persisted.
     pub(super) last_producer_epoch: ProducerEpoch,
     pub(super) timeout_ms: i32,
     pub(super) state: TransactionState,
     pub(super) partitions: BTreeSet<TopicPartition>,
     pub(super) started_at: Option<Millis>,
     pub(super) updated_at: Millis,
-    /// Of the client that made the last change.
+    /// The transaction version of the client that made the last change.
     pub(super) client_version: TransactionVersion,
 }
 
@@ -33,13 +33,13 @@ pub(super) fn is_exhausted(epoch: ProducerEpoch) -> bool {
     epoch >= CLIENT_EPOCH_MAX
 }
 
-/// One more, if there is one.
+/// Returns the next epoch, saturating at the maximum.
 fn bumped(epoch: ProducerEpoch) -> ProducerEpoch {
     ProducerEpoch(epoch.0.saturating_add(1))
 }
 
 impl Transaction {
-    /// Of an id that is used for the first time.
+    /// Creates the state of a transactional id that is used for the first time.
     pub(super) fn new(producer_id: ProducerId, timeout_ms: i32, now: Millis) -> Self {
         Self {
             producer_id,
@@ -64,13 +64,14 @@ impl Transaction {
         is_exhausted(self.producer_epoch)
     }
 
-    /// When it has taken too long.
+    /// Returns when the ongoing transaction times out, if there is one.
     pub(super) fn times_out_at(&self) -> Option<Millis> {
         let started_at = self.started_at.filter(|_| self.state == TransactionState::Ongoing)?;
         Some(Millis(started_at.0.saturating_add(self.timeout_ms.into()).saturating_add(1)))
     }
 
-    /// A producer begins anew with `epoch`; `last` is the epoch that it said it had.
+    /// Returns the state after a producer initialises with `epoch`. `last` is the epoch that it claimed to
+    /// have.
     pub(super) fn with_epoch(
         &self,
         (epoch, last): (ProducerEpoch, ProducerEpoch),
@@ -94,7 +95,7 @@ impl Transaction {
         self.with_epoch((bumped(self.producer_epoch), last), timeout_ms, now)
     }
 
-    /// As [`Self::with_epoch`], with an id whose epochs are not used up.
+    /// Like [`Self::with_epoch`], but with a fresh producer id.
     pub(super) fn with_producer_id(
         &self,
         producer_id: ProducerId,
@@ -123,7 +124,8 @@ impl Transaction {
         next
     }
 
-    /// The transaction is decided. With KIP-890 its client goes on with the next epoch, or with `next_producer_id`.
+    /// Returns the state once the outcome is decided. With KIP-890 the client continues with the next epoch,
+    /// or with `next_producer_id`.
     pub(super) fn prepared(
         &self,
         is_commit: bool,
@@ -142,7 +144,7 @@ impl Transaction {
             producer_epoch,
             last_producer_epoch,
             state: if is_commit { TransactionState::PrepareCommit } else { TransactionState::PrepareAbort },
-            // One without partitions has not started before.
+            // A transaction without partitions has no start time yet.
             started_at: if self.state == TransactionState::Ongoing { self.started_at } else { Some(now) },
             updated_at: now,
             client_version,
@@ -150,7 +152,7 @@ impl Transaction {
         }
     }
 
-    /// The transaction is aborted and its producer fenced, by the coordinator itself.
+    /// Returns the state after the coordinator aborts the transaction and fences its producer.
     pub(super) fn fenced(
         &self,
         version: TransactionVersion,
@@ -168,7 +170,7 @@ impl Transaction {
         }
     }
 
-    /// Every partition knows.
+    /// Returns the state once all markers are written.
     pub(super) fn completed(&self, now: Millis) -> Self {
         let rotates = self.client_version.bumps_epoch() && self.next_producer_id != ProducerId::NONE;
         let (producer_id, producer_epoch) =

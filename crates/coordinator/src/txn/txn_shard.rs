@@ -1,4 +1,4 @@
-//! Holds the transactional ids of one partition of `__transaction_state`, and routes what it is asked.
+//! Holds the transactional ids of one partition of `__transaction_state` and routes requests to them.
 
 mod expire;
 mod markers;
@@ -20,16 +20,16 @@ use markers::MarkerQueue;
 pub struct TxnShard {
     pub(super) config: TxnConfig,
     pub(super) host: Box<dyn TxnHost>,
-    /// The leader epoch of the partition, with which markers are written: those of an older coordinator are refused.
+    /// The partition's leader epoch. Markers carry it, so that those of an older coordinator are rejected.
     pub(super) coordinator_epoch: i32,
     pub(super) transactions: HashMap<Arc<str>, Transaction>,
-    /// `last_producer_epoch` of what is being written: records do not carry it.
+    /// The `last_producer_epoch` of writes in progress, which records do not carry.
     last_epochs: HashMap<Arc<str>, ProducerEpoch>,
     pub(super) markers: MarkerQueue,
     pub(super) expiry: Expiry,
 }
 
-/// What the shard wants to know again of a write that failed: whose record it was.
+/// The context for a failed write: the transactional id of its record.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TxnTag(Option<Arc<str>>);
 
@@ -62,7 +62,7 @@ impl TxnShard {
         }
     }
 
-    /// Writes a transactional id as it is to be.
+    /// Writes the next state of a transactional id.
     pub(super) fn put(
         &mut self,
         transactional_id: &Arc<str>,
@@ -78,7 +78,8 @@ impl TxnShard {
         Effect::Write(Write { records, producer: None, replies, tag })
     }
 
-    /// As [`Self::put`], for a transaction that is decided: its markers are given to who waits for some.
+    /// Like [`Self::put`], for a decided transaction. Its markers go to the waiting `NextMarkers` request, if
+    /// any.
     pub(super) fn put_prepared(
         &mut self,
         transactional_id: &Arc<str>,
@@ -89,10 +90,10 @@ impl TxnShard {
         self.put(transactional_id, next, replies, TxnTag(Some(Arc::clone(transactional_id))))
     }
 
-    /// Asserts what always holds between two calls.
+    /// Asserts the invariants that hold between calls.
     ///
     /// # Panics
-    /// When something does not.
+    /// If an invariant is violated.
     pub fn check(&self) {
         assert!(
             self.last_epochs.is_empty(),
@@ -181,7 +182,7 @@ impl Shard for TxnShard {
     fn write_failed(&mut self, _now: Now, tag: TxnTag) -> Vec<TxnEffect> {
         if let Some(transactional_id) = tag.0 {
             self.last_epochs.remove(&transactional_id);
-            // Whoever was to write its markers has got the error instead.
+            // The request that was to receive its markers got the error instead.
             self.forget_given_out(&transactional_id);
         }
         Vec::new()

@@ -1,8 +1,9 @@
-//! `range`: each subscriber gets neighbouring partitions of each of its topics, the first ones one more if they do not come out even.
+//! The `range` assignor: each subscriber gets a contiguous range of each of its topics. If the partitions do
+//! not divide evenly, the first subscribers get one more.
 //!
-//! Topics with equally many partitions and the same subscribers are cut at the same places, so that a member can join them.
-//! What members had before does not count; static members stand first, in the order of their instance ids, and so get
-//! after a restart what they had.
+//! Topics with the same partition count and the same subscribers are split at the same boundaries, so that a
+//! member can join their records. The previous assignment is ignored. Static members are ordered first, by
+//! instance id, so they get the same partitions after a restart.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -17,14 +18,14 @@ pub(super) fn assign(
     topics: &Topics,
 ) -> BTreeMap<Arc<str>, Partitions> {
     let mut order: Vec<(&Arc<str>, &MemberSpec)> = members.iter().collect();
-    // Stable: members without an instance id stay in the order of their member ids.
+    // The sort is stable, so members without an instance id stay in member id order.
     order.sort_by(|(_, a), (_, b)| match (&a.instance_id, &b.instance_id) {
         (Some(a), Some(b)) => a.encode_utf16().cmp(b.encode_utf16()), // as Java compares
         (Some(_), None) => Ordering::Less,
         (None, Some(_)) => Ordering::Greater,
         (None, None) => Ordering::Equal,
     });
-    // How many subscribers of each topic were served.
+    // For each topic, the number of subscribers that already have their range.
     let mut served: BTreeMap<&Uuid, usize> = BTreeMap::new();
     let mut assigned = BTreeMap::new();
     for (member_id, member) in order {

@@ -1,7 +1,7 @@
-//! The assignor `simple` of share groups (KIP-932). Several members may read a partition: each partition gets about as many
-//! members as any other, each member about as many partitions, and few move.
+//! The `simple` assignor of share groups (KIP-932). Several members may read one partition. It balances both
+//! the members per partition and the partitions per member, and moves few partitions.
 //!
-//! Where members subscribe to different topics, each topic is shared out by itself.
+//! If members subscribe to different topics, each topic is assigned separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,7 +13,8 @@ use super::{MemberSpec, Partitions, have_equal_topics};
 /// The name that tools show.
 pub(in crate::group) const NAME: &str = "simple";
 
-/// What each member is to have; every member is in the answer. `partitions` gives those of a topic that may be read.
+/// Computes the target assignment. The result has an entry for every member. `partitions` returns the
+/// assignable partitions of a topic.
 pub(in crate::group) fn assign(
     members: &BTreeMap<Arc<str>, MemberSpec>,
     partitions: &dyn Fn(&Uuid) -> BTreeSet<i32>,
@@ -52,13 +53,13 @@ pub(in crate::group) fn assign(
     assigned
 }
 
-/// Members and partitions, by their places in the order of their ids.
+/// An assignment in progress. Members and partitions are identified by their index in id order.
 struct Shares {
-    /// What each member has.
+    /// The partitions of each member.
     members: Vec<BTreeSet<usize>>,
-    /// Who has each partition.
+    /// The members of each partition.
     partitions: Vec<BTreeSet<usize>>,
-    /// How many members a partition is to have.
+    /// The desired number of members per partition.
     readers: usize,
 }
 
@@ -74,7 +75,7 @@ impl Shares {
         Self { members, partitions: readers_of, readers }
     }
 
-    /// How many partitions a member is to have.
+    /// Returns the desired number of partitions for a member.
     fn quota(&self, member: usize) -> usize {
         let all = self.readers * self.partitions.len();
         let up_to = |members: usize| (members * all).div_ceil(self.members.len());
@@ -98,8 +99,8 @@ impl Shares {
         self.members
     }
 
-    /// Members that have too few take turns. When nobody could take anything in a whole round, the rest stays as it is: each
-    /// partition has a reader by then.
+    /// Assigns partitions round-robin to members that are below their quota. Stops if a full round assigns
+    /// nothing; every partition has at least one reader by then.
     fn give_out_the_rest(&mut self) {
         let has_room = |member: &usize| self.members[*member].len() < self.quota(*member);
         let mut with_room: Vec<usize> = (0..self.members.len()).filter(has_room).collect();

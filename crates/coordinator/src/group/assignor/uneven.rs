@@ -1,9 +1,11 @@
-//! `uniform` where members subscribe to different topics.
+//! The `uniform` assignor for groups whose members subscribe to different topics.
 //!
-//! Members keep what they have of their topics. What nobody has goes to the subscriber with the fewest partitions, topic by
-//! topic: first those with the most partitions a subscriber. Then partitions move, again topic by topic, from the
-//! subscribers with the most to those with the fewest, until two subscribers of one topic differ by one at most; a bound on the
-//! rounds leaves groups with long chains of overlapping subscriptions almost balanced, as Kafka's does.
+//! Members keep their current partitions of the topics they subscribe to. Unowned partitions go to the
+//! subscriber with the fewest partitions, topic by topic, starting with the topics that have the most
+//! partitions per subscriber. Then, again topic by topic, partitions move from the most loaded subscribers to
+//! the least loaded, until any two subscribers of a topic differ by at most one. As in Kafka, the number of
+//! rounds is limited, so a group with long chains of overlapping subscriptions may end up only nearly
+//! balanced.
 
 mod line;
 
@@ -15,7 +17,7 @@ use model::Uuid;
 use super::{MemberSpec, Partitions, Topics, number};
 use line::Line;
 
-/// How often the topics are gone through, at most.
+/// Maximum number of balancing passes over the topics.
 const ROUNDS_MAX: usize = 16;
 
 pub(super) fn assign(
@@ -31,20 +33,20 @@ pub(super) fn assign(
     group.assigned(members)
 }
 
-/// Members are numbered in the order of their ids.
+/// An assignment in progress. Members are identified by their index in id order.
 struct Group {
-    /// How many partitions each member has.
+    /// The partition count of each member.
     sizes: Vec<usize>,
-    /// Those with the most partitions a subscriber first.
+    /// Sorted by partitions per subscriber, descending.
     topics: Vec<Shared>,
 }
 
-/// A topic and who reads it.
+/// A topic with its subscribers and partition owners.
 struct Shared {
     topic_id: Uuid,
-    /// Ascending.
+    /// Member indexes, ascending.
     subscribers: Vec<usize>,
-    /// The member that has each partition.
+    /// The owner of each partition.
     owners: Vec<Option<usize>>,
 }
 
@@ -66,14 +68,14 @@ impl Group {
             .collect();
         shared.sort_by(|a, b| {
             let (of_a, of_b) = (a.subscribers.len(), b.subscribers.len());
-            // a / of_a against b / of_b
+            // Compares the partitions per subscriber by cross-multiplying.
             let load = (b.owners.len() * of_a).cmp(&(a.owners.len() * of_b));
             load.then(of_a.cmp(&of_b)).then(java_order(a.topic_id).cmp(&java_order(b.topic_id)))
         });
         Self { sizes: vec![0; members.len()], topics: shared }
     }
 
-    /// Members keep what they have of the topics that they still subscribe to.
+    /// Lets members keep their current partitions of the topics that they still subscribe to.
     fn keep(&mut self, members: &BTreeMap<Arc<str>, MemberSpec>) {
         for topic in &mut self.topics {
             for (member, spec) in members.values().enumerate() {
@@ -93,7 +95,7 @@ impl Group {
         }
     }
 
-    /// Gives the partitions that nobody has to the subscribers with the fewest.
+    /// Assigns unowned partitions to the subscribers with the fewest partitions.
     fn hand_out(&mut self, topic: usize) {
         let topic = &mut self.topics[topic];
         let mut line = Line::new(&topic.subscribers, &self.sizes);
@@ -104,11 +106,11 @@ impl Group {
         }
     }
 
-    /// Moves partitions until no topic gains by it.
+    /// Moves partitions until no topic's balance improves.
     fn balance(&mut self) {
         let movable: Vec<usize> =
             (0..self.topics.len()).filter(|topic| self.topics[*topic].subscribers.len() > 1).collect();
-        // The topics since the last one that was changed, or since the first.
+        // Number of topics visited since the last one that changed, or since the first.
         let mut settled = 0;
         for (step, topic) in movable.iter().cycle().take(ROUNDS_MAX * movable.len()).enumerate() {
             let has_changed = self.balance_topic(*topic);
@@ -119,7 +121,7 @@ impl Group {
         }
     }
 
-    /// Moves partitions from the subscribers with the most to those with the fewest; says whether any moved.
+    /// Moves partitions from the most loaded subscribers to the least loaded. Returns whether any moved.
     fn balance_topic(&mut self, topic: usize) -> bool {
         let topic = &mut self.topics[topic];
         let sizes = topic.subscribers.iter().map(|member| self.sizes[*member]);
@@ -165,7 +167,7 @@ impl Group {
     }
 }
 
-/// As Java's `Uuid` compares: two signed halves.
+/// Returns a sort key that orders like Java's `Uuid`, which compares two signed halves.
 fn java_order(topic_id: Uuid) -> u128 {
     topic_id.as_u128() ^ (1 << 127 | 1 << 63)
 }

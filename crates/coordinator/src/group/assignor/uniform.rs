@@ -1,8 +1,10 @@
-//! `uniform` where all members subscribe to the same topics: sizes differ by one at most, and no partition moves without need.
+//! The `uniform` assignor for groups whose members all subscribe to the same topics. Assignment sizes differ
+//! by at most one, and no partition moves unnecessarily.
 //!
-//! Each member has a quota: the partitions divided by the members, and one more for some if that does not come out even.
-//! Members keep what they have within their quota; the rest goes to those that have less, in their order. One more is for
-//! those that have it already; what is left of that goes to the last members.
+//! Each member's quota is the partition count divided by the member count; some members get one extra if
+//! there is a remainder. Members keep their current partitions up to their quota, and the rest go to the
+//! members below quota, in order. The extras go first to members that already have that many, then to the
+//! last members.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -63,7 +65,7 @@ fn pairs(partitions: &Partitions) -> impl Iterator<Item = (Uuid, i32)> {
         .flat_map(|(topic_id, partitions)| partitions.iter().map(|partition| (*topic_id, *partition)))
 }
 
-/// Which partitions some member has.
+/// For each partition, whether any member owns it.
 struct Owned(BTreeMap<Uuid, Vec<bool>>);
 
 impl Owned {
@@ -78,12 +80,13 @@ impl Owned {
         owned
     }
 
-    /// None: there is no such partition, or nobody subscribes to it.
+    /// Returns `None` if the partition does not exist or no member subscribes to its topic.
     fn get_mut(&mut self, topic_id: Uuid, partition: i32) -> Option<&mut bool> {
         self.0.get_mut(&topic_id)?.get_mut(usize::try_from(partition).ok()?)
     }
 
-    /// Whether the partition is there to be kept. Says yes once, should two members claim it.
+    /// Claims a partition and returns whether the member may keep it. If two members claim the same
+    /// partition, only the first succeeds.
     fn take(&mut self, topic_id: Uuid, partition: i32) -> bool {
         self.get_mut(topic_id, partition).is_some_and(std::mem::take)
     }

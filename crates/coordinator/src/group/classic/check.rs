@@ -1,4 +1,4 @@
-//! What always holds of a classic group between two calls.
+//! Invariants of a classic group that hold between calls.
 
 use std::collections::HashMap;
 use std::sync::Arc;

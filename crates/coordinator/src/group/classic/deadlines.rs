@@ -1,4 +1,4 @@
-//! Which entries of the timers belong to a group.
+//! Maps timer entries to a classic group's deadlines.
 
 use super::group::ClassicGroup;
 use crate::group::step::Step;
@@ -27,7 +27,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Of a member, or of an id that was given out.
+    /// Returns the session deadline of a member or pending member.
     fn session_deadline(&mut self, member_id: &str) -> Option<&mut Deadline> {
         match self.members.get_mut(member_id) {
             Some(member) => Some(&mut member.session),

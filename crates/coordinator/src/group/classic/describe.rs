@@ -1,4 +1,4 @@
-//! DescribeGroups, ListGroups and what metrics show.
+//! DescribeGroups, ListGroups and the data for metrics.
 
 use protocol::Str;
 use protocol::messages::describe_groups::{DescribedGroup, DescribedGroupMember};
@@ -8,7 +8,7 @@ use super::group::ClassicGroup;
 use super::state::State;
 
 impl ClassicGroup {
-    /// Metadata and assignments are shown when they are valid: in Stable.
+    /// Describes the group. Member metadata and assignments are included only in Stable, when they are valid.
     pub(in crate::group) fn describe(&self) -> DescribedGroup {
         let is_stable = self.state == State::Stable;
         let protocol_name = if is_stable { self.protocol_name.as_deref() } else { None };

@@ -1,4 +1,4 @@
-//! One classic group: who is in it, what its members have in common, who leads.
+//! A classic group: its members, their common protocols and its leader.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -15,41 +15,43 @@ use crate::group::step::Step;
 use crate::group::timers::{Deadline, Timer};
 use crate::group::{GroupResponse, responses};
 
-/// Its hard state is its last GroupMetadata record: generation, protocol, leader, members and their assignments. While
-/// a rebalance runs, the same fields hold what the next record may say; that, and everything else, is soft.
+/// The hard state is the last GroupMetadata record: generation, protocol, leader, members and their
+/// assignments. During a rebalance the same fields hold the tentative contents of the next record. Those
+/// values, and all other fields, are soft state.
 #[derive(Debug)]
 pub(in crate::group) struct ClassicGroup {
     pub(in crate::group) group_id: Arc<str>,
     pub(in crate::group) state: State,
-    /// When the state began; None if an old record does not say.
+    /// When the group entered its state. `None` if it was loaded from an old record without this field.
     pub(in crate::group) state_timestamp: Option<Millis>,
-    /// None: a simple group, which only has offsets.
+    /// `None` for a simple group, which only stores offsets.
     pub(in crate::group) protocol_type: Option<Arc<str>>,
     pub(in crate::group) protocol_name: Option<Arc<str>>,
     pub(in crate::group) generation_id: i32,
-    /// A member. None only without members.
+    /// The leader's member id. `None` only if the group has no members.
     pub(in crate::group) leader: Option<Arc<str>>,
     pub(in crate::group) members: BTreeMap<Arc<str>, Box<Member>>,
     /// Member ids by instance id.
     pub(super) static_members: HashMap<Arc<str>, Arc<str>>,
-    /// Ids that were given out and not yet joined with.
+    /// Member ids that were issued but not yet used to join.
     pub(in crate::group) pending_members: BTreeMap<Arc<str>, Deadline>,
-    /// How many members wait for the answer to a JoinGroup.
+    /// Number of members waiting for a JoinGroup response.
     pub(super) awaiting_joins: usize,
-    /// How many members owe a SyncGroup.
+    /// Number of members that have yet to send a SyncGroup.
     pub(super) owed_syncs: usize,
-    /// How many members speak each protocol; no zeros.
+    /// Number of members that support each protocol. Has no zero entries.
     pub(super) speakers: HashMap<Arc<str>, usize>,
     pub(super) join_deadline: Deadline,
     pub(super) sync_deadline: Deadline,
     pub(super) initial_delay: InitialDelay,
-    /// The generation of the last record; None if there is none.
+    /// The generation in the last record, or `None` if no record exists.
     pub(in crate::group) recorded_generation_id: Option<i32>,
-    /// The last record made the group from one of the newer protocol: what the members of that protocol had is nobody's yet.
+    /// Whether the last record downgraded the group from the consumer protocol. The partitions of the members
+    /// that used that protocol are still unassigned.
     pub(in crate::group) is_downgraded: bool,
 }
 
-/// How an initial rebalance is put off while members arrive.
+/// Tracks how the initial rebalance is delayed while members keep joining.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct InitialDelay {
     pub(super) delay_ms: i32,
@@ -81,7 +83,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Nothing would be lost without it: no member, no record, nobody on the way.
+    /// Returns whether the group can be dropped: it has no members, no pending members and no record.
     pub(in crate::group) fn is_vacant(&self) -> bool {
         self.state == State::Empty && self.pending_members.is_empty() && self.recorded_generation_id.is_none()
     }
@@ -95,12 +97,12 @@ impl ClassicGroup {
         self.leader.as_deref() == Some(member_id)
     }
 
-    /// Everybody is here who is known to come.
+    /// Returns whether every member has rejoined and none is pending.
     pub(super) fn have_all_members_joined(&self) -> bool {
         self.awaiting_joins == self.members.len() && self.pending_members.is_empty()
     }
 
-    /// The longest that any member asks to be waited for.
+    /// Returns the largest rebalance timeout of any member.
     pub(super) fn rebalance_timeout_ms(&self) -> i32 {
         self.members.values().map(|member| member.rebalance_timeout_ms).max().unwrap_or(0)
     }
@@ -117,12 +119,12 @@ impl ClassicGroup {
             && protocols.iter().any(|protocol| self.is_candidate(&protocol.name))
     }
 
-    /// Whether all members speak a protocol.
+    /// Returns whether all members support a protocol.
     pub(super) fn is_candidate(&self, protocol_name: &str) -> bool {
         self.speakers.get(protocol_name).copied().unwrap_or(0) == self.members.len()
     }
 
-    /// The protocol that most members like best among those that all speak.
+    /// Returns the protocol that most members prefer among those that all members support.
     pub(in crate::group) fn select_protocol(&self) -> Option<&str> {
         let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
         for member in self.members.values() {
@@ -134,7 +136,7 @@ impl ClassicGroup {
         votes.into_iter().find(|&(_, count)| count == most).map(|(name, _)| name)
     }
 
-    /// Whether a request comes from a member as the group knows it.
+    /// Checks that the member exists and, if an instance id is given, currently owns it.
     pub(in crate::group) fn validate_member(
         &self,
         member_id: &str,
@@ -166,7 +168,7 @@ impl ClassicGroup {
         assert!(before.is_none(), "member {member_id} was added to group {} twice", self.group_id);
     }
 
-    /// Takes a member out. If it led, another one does.
+    /// Removes a member. If it was the leader, another member becomes the leader.
     pub(super) fn remove(&mut self, member_id: &str) -> Option<Box<Member>> {
         self.pending_members.remove(member_id);
         let member = self.members.remove(member_id)?;
@@ -193,7 +195,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Changes what is counted of a member only through this: takes it out and puts it back.
+    /// Modifies a member by removing and reinserting it. Any change that affects the group's counters must go
+    /// through this method.
     pub(super) fn change(&mut self, member_id: &Arc<str>, change: impl FnOnce(&mut Member)) {
         let leader = self.leader.clone();
         if let Some(mut member) = self.remove(member_id) {
@@ -203,7 +206,7 @@ impl ClassicGroup {
         self.leader = leader;
     }
 
-    /// Answers the JoinGroup that a member waits with, if it does.
+    /// Responds to the member's waiting JoinGroup, if any.
     pub(super) fn complete_join(
         &mut self,
         step: &mut Step<'_>,
@@ -218,7 +221,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Answers the SyncGroup that a member waits with, if it does.
+    /// Responds to the member's waiting SyncGroup, if any.
     pub(super) fn complete_sync(&mut self, step: &mut Step<'_>, member_id: &str, error: ErrorCode) {
         let Some(member) = self.members.get_mut(member_id) else { return };
         if let Waiting::Sync(ticket) = member.waits_for {
@@ -227,7 +230,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Gives a member its full session timeout from now.
+    /// Restarts a member's session timeout.
     pub(super) fn reset_session(&mut self, step: &mut Step<'_>, member_id: &Arc<str>) {
         if let Some(member) = self.members.get_mut(member_id) {
             let due = step.now.deadline_in(member.session_timeout_ms);
@@ -236,12 +239,12 @@ impl ClassicGroup {
         }
     }
 
-    /// The id as the group keeps it, to share.
+    /// Returns the group's own `Arc` of a member id, so that it can be shared.
     pub(super) fn member_key(&self, member_id: &str) -> Option<Arc<str>> {
         self.members.get_key_value(member_id).map(|(key, _)| Arc::clone(key))
     }
 
-    /// What a member is told of the current generation; a leader learns who the others are.
+    /// Builds a member's JoinGroup response for the current generation. The leader also gets the member list.
     pub(super) fn generation_response(&self, member_id: &str) -> JoinGroupResponse {
         JoinGroupResponse {
             members: if self.is_leader(member_id) { self.join_members() } else { Vec::new() },

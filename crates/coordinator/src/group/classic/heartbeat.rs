@@ -1,4 +1,4 @@
-//! Heartbeat: a member says that it lives, and learns whether a rebalance waits for it.
+//! Heartbeat: keeps a member's session alive and reports whether the member must rejoin.
 
 use model::ErrorCode;
 
@@ -18,13 +18,14 @@ impl ClassicGroup {
         self.heard_of(step, &member.member_id);
         match self.state {
             State::PreparingRebalance { .. } => ErrorCode::RebalanceInProgress,
-            // In CompletingRebalance too: members send heartbeats while they wait for their assignment.
+            // Also in CompletingRebalance, because members send heartbeats while they wait for their
+            // assignment.
             State::CompletingRebalance | State::Stable => ErrorCode::None,
             State::Empty => ErrorCode::UnknownMemberId,
         }
     }
 
-    /// A member showed that it lives: its session starts anew.
+    /// Restarts the session of a member that has shown it is alive.
     pub(in crate::group) fn heard_of(&mut self, step: &mut Step<'_>, member_id: &str) {
         if let Some(member_id) = self.member_key(member_id) {
             self.reset_session(step, &member_id);

@@ -1,4 +1,4 @@
-//! JoinGroup: a member arrives, or comes back for the next generation.
+//! JoinGroup: a new member joins, or an existing one rejoins for the next generation.
 
 use std::sync::Arc;
 
@@ -17,8 +17,8 @@ use crate::group::step::Step;
 use crate::group::tag::GroupTag;
 use crate::group::timers::{Deadline, Timer};
 
-/// A new member cannot send heartbeats while it waits, and its connection is not read, so that nobody notices if it is
-/// gone. If it is still there, it asks again.
+/// Time limit for a new member's JoinGroup. While it waits, the member cannot send heartbeats and its
+/// connection is not read, so its failure would go unnoticed. A member that is still alive retries.
 const NEW_MEMBER_JOIN_TIMEOUT_MS: i64 = 5 * 60 * 1_000;
 
 impl Join {
@@ -36,7 +36,7 @@ impl Join {
 }
 
 impl ClassicGroup {
-    /// `new_member_id` makes the id of a new member out of the front that it is given.
+    /// Handles a JoinGroup. `new_member_id` generates a new member's id from the given prefix.
     pub(in crate::group) fn join(
         &mut self,
         step: &mut Step<'_>,
@@ -48,7 +48,7 @@ impl ClassicGroup {
             self.log_eviction(member_id, Eviction::GroupFull);
             self.remove_waiting(step, member_id);
             step.reply(join.ticket, GroupResponse::JoinGroup(join_error("", ErrorCode::GroupMaxSizeReached)));
-            // Perhaps it was the only one that the others still waited for.
+            // The rejected member may have been the last one that the others were waiting for.
             self.maybe_complete_join_phase(step);
         } else if !self.supports_protocols(&join.request.protocol_type, &join.request.protocols) {
             let response = join_error(member_id, ErrorCode::InconsistentGroupProtocol);
@@ -62,8 +62,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Kafka writes down a group whose first member was sent away to come back with its new id, and readers of
-    /// `__consumer_offsets` know new groups by it.
+    /// Persists an empty group whose first member was asked to rejoin with its new id. Kafka writes this
+    /// record, and readers of `__consumer_offsets` use it to detect new groups.
     pub(in crate::group) fn maybe_record_beginning(&self, step: &mut Step<'_>) {
         if self.state == State::Empty && !self.pending_members.is_empty() {
             step.write(vec![record::group_metadata(self, None)], Vec::new(), GroupTag::default());
@@ -74,8 +74,8 @@ impl ClassicGroup {
         let member = self.members.get(member_id);
         match self.state {
             State::Empty => true,
-            // Those who wait count, not the members: the limit may have been lowered, and the last ones to come
-            // back are the ones to go.
+            // Count waiting joins, not members: the limit may have been lowered, and the last members to
+            // rejoin are the ones evicted.
             State::PreparingRebalance { .. } => {
                 member.is_some_and(|member| member.is_awaiting_join()) || self.awaiting_joins < max_size
             }
@@ -114,12 +114,12 @@ impl ClassicGroup {
         }
         let is_unchanged = self.members[member_id].matches(&join.request.protocols);
         match self.state {
-            // It did not get the answer to its last JoinGroup.
+            // The member missed the response to its last JoinGroup.
             State::CompletingRebalance if is_unchanged => {
                 let response = self.generation_response(member_id);
                 step.reply(join.ticket, GroupResponse::JoinGroup(response));
             }
-            // A leader that joins again wants to assign anew; a follower only wants to know.
+            // A leader rejoins to trigger a new assignment; a follower only needs the current generation.
             State::Stable if is_unchanged && !self.is_leader(member_id) => {
                 let response = self.follower_response(member_id);
                 step.reply_when_committed(join.ticket, GroupResponse::JoinGroup(response));
@@ -142,7 +142,7 @@ impl ClassicGroup {
         if self.members.is_empty() {
             self.protocol_type = Some(Arc::from(&*join.request.protocol_type));
         }
-        // The entry of a pending member goes stale: this is a longer deadline.
+        // This deadline is longer, so a pending member's timer entry becomes stale.
         let mut session = self.pending_members.remove(member_id).unwrap_or_default();
         let due = step.now.deadline_in(NEW_MEMBER_JOIN_TIMEOUT_MS);
         step.timers.set(&mut session, due, &self.group_id, Timer::Session(Arc::clone(member_id)));
@@ -165,7 +165,7 @@ impl ClassicGroup {
 
     fn update_member(&mut self, step: &mut Step<'_>, join: &Join, reason: Reason) {
         let Some(member_id) = self.member_key(&join.request.member_id) else { return };
-        // It asks again: nobody listens for the answer to the first request.
+        // This is a retry, so the client no longer waits for a response to the earlier request.
         self.complete_join(step, &member_id, join_error(&member_id, ErrorCode::RebalanceInProgress));
         self.complete_sync(step, &member_id, ErrorCode::RebalanceInProgress);
         self.change(&member_id, |member| {

@@ -1,4 +1,4 @@
-//! LeaveGroup: members go, or an administrator removes static ones by their instance id.
+//! LeaveGroup: members leave, or an administrator removes static members by instance id.
 
 use std::sync::Arc;
 
@@ -60,7 +60,7 @@ impl ClassicGroup {
     }
 }
 
-/// What everybody is told who leaves a group that is not there.
+/// Builds the LeaveGroup response for a group that does not exist.
 pub(in crate::group) fn nobody_is_there(request: &LeaveGroupRequest) -> LeaveGroupResponse {
     let members = request.members.iter().map(|identity| response(identity, ErrorCode::UnknownMemberId));
     LeaveGroupResponse { members: members.collect(), ..LeaveGroupResponse::default() }

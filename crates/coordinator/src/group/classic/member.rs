@@ -11,7 +11,7 @@ use protocol::messages::join_group::JoinGroupRequestProtocol;
 use crate::group::timers::Deadline;
 use crate::shard::Ticket;
 
-/// Its id is the key under which the group keeps it. Everything is copied out of the frames that it came in.
+/// A member, stored in the group under its id. All data is copied out of the request frames.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Member {
     pub(in crate::group) group_instance_id: Option<Arc<str>>,
@@ -19,13 +19,15 @@ pub(in crate::group) struct Member {
     pub(in crate::group) client_host: Arc<str>,
     pub(in crate::group) rebalance_timeout_ms: i32,
     pub(in crate::group) session_timeout_ms: i32,
-    /// What it can speak, by preference, each name once. Soft: a record holds the group's protocol alone.
+    /// Supported protocols in order of preference, without duplicates. This is soft state: a record holds
+    /// only the group's selected protocol.
     pub(in crate::group) protocols: Box<[Protocol]>,
     pub(in crate::group) assignment: Bytes,
     pub(in crate::group) waits_for: Waiting,
-    /// It never got the answer to a JoinGroup, so it cannot know its id and does not send heartbeats.
+    /// Whether the member has yet to receive a JoinGroup response. Until then it cannot know its id and sends
+    /// no heartbeats.
     pub(in crate::group) is_new: bool,
-    /// It got the current generation and did not ask for its assignment yet.
+    /// Whether the member has received the current generation but not yet sent its SyncGroup.
     pub(in crate::group) owes_sync: bool,
     pub(in crate::group) session: Deadline,
 }
@@ -36,7 +38,7 @@ pub(in crate::group) struct Protocol {
     pub(in crate::group) metadata: Bytes,
 }
 
-/// The request of a member that is not answered yet.
+/// The member's request that is waiting for a response, if any.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) enum Waiting {
     Nothing,
@@ -53,12 +55,13 @@ impl Member {
         self.group_instance_id.is_some()
     }
 
-    /// A member that waits for an answer cannot send heartbeats. A new one may have gone without a trace, though.
+    /// Returns whether the member is exempt from session expiry. A member that waits for a response cannot
+    /// send heartbeats. New members are not exempt, because they may have failed unnoticed.
     pub(super) fn has_satisfied_heartbeat(&self) -> bool {
         !self.is_new && self.waits_for != Waiting::Nothing
     }
 
-    /// Whether it says about itself what it said before.
+    /// Returns whether `protocols` equal the protocols and metadata that the member sent before.
     pub(super) fn matches(&self, protocols: &[JoinGroupRequestProtocol]) -> bool {
         self.protocols.len() == protocols.len()
             && self
@@ -68,7 +71,7 @@ impl Member {
                 .all(|(ours, theirs)| *ours.name == *theirs.name && ours.metadata == theirs.metadata)
     }
 
-    /// What it said about itself for one protocol; empty if it does not speak it.
+    /// Returns the member's metadata for a protocol, or empty bytes if it does not support it.
     pub(in crate::group) fn metadata(&self, protocol_name: Option<&str>) -> Bytes {
         self.protocols
             .iter()
@@ -77,7 +80,7 @@ impl Member {
             .unwrap_or_default()
     }
 
-    /// The protocol that it likes best among those that `is_candidate` allows.
+    /// Returns the member's preferred protocol among those that `is_candidate` accepts.
     pub(super) fn vote(&self, is_candidate: impl Fn(&str) -> bool) -> Option<&str> {
         self.protocols.iter().map(|protocol| &*protocol.name).find(|name| is_candidate(name))
     }
@@ -93,7 +96,7 @@ impl Member {
     }
 }
 
-/// Copies protocols; of several with one name the first counts.
+/// Copies protocols, keeping only the first of each name.
 pub(super) fn copy_protocols(protocols: &[JoinGroupRequestProtocol]) -> Box<[Protocol]> {
     let mut seen = HashSet::with_capacity(protocols.len());
     protocols

@@ -1,4 +1,4 @@
-//! A rebalance: members are gathered, then the next generation begins.
+//! Rebalances: the group waits for its members to rejoin, then starts the next generation.
 
 use std::sync::Arc;
 
@@ -45,21 +45,22 @@ impl ClassicGroup {
         }
     }
 
-    /// Somebody joined or left: perhaps nobody is missing any more. An initial rebalance takes its time.
+    /// Completes the join phase if no member is missing after a join or leave. An initial rebalance always
+    /// waits for its delay.
     pub(super) fn maybe_complete_join_phase(&mut self, step: &mut Step<'_>) {
         if self.state == (State::PreparingRebalance { is_initial: false }) && self.have_all_members_joined() {
             self.complete_join_phase(step);
         }
     }
 
-    /// The time to join is over, or a part of it.
+    /// Handles the expiry of the join timeout, or of one step of the initial delay.
     pub(super) fn join_deadline_passed(&mut self, step: &mut Step<'_>) {
         let State::PreparingRebalance { is_initial } = self.state else { return };
         let InitialDelay { delay_ms, remaining_ms, was_member_added } = self.initial_delay;
         if !is_initial || !was_member_added || remaining_ms == 0 {
             return self.complete_join_phase(step);
         }
-        // Members still arrive: wait on, but no longer than a member would.
+        // Members are still joining, so keep waiting, up to the rebalance timeout.
         self.initial_delay = InitialDelay {
             delay_ms: step.config.initial_rebalance_delay_ms.min(remaining_ms),
             remaining_ms: (remaining_ms - delay_ms).max(0),
@@ -68,7 +69,8 @@ impl ClassicGroup {
         self.set_join_deadline(step, self.initial_delay.delay_ms);
     }
 
-    /// Who did not join again is out, except static members, who may be restarting. Then the next generation begins.
+    /// Removes the members that did not rejoin, then starts the next generation. Static members are kept
+    /// because they may be restarting.
     pub(super) fn complete_join_phase(&mut self, step: &mut Step<'_>) {
         self.join_deadline.clear();
         let late = |member: &Member| !member.is_awaiting_join() && !member.is_static();
@@ -83,12 +85,13 @@ impl ClassicGroup {
         } else if self.members.is_empty() {
             self.become_empty(step);
         } else {
-            // Only static members are left, and none came: their sessions decide.
+            // Only static members remain and none has rejoined. Wait until they rejoin or their sessions
+            // expire.
             self.set_join_deadline(step, self.rebalance_timeout_ms());
         }
     }
 
-    /// The leader stays if it joined, otherwise another member that joined leads. False if none did.
+    /// Keeps the leader if it has rejoined, or else elects a member that has. Returns false if none has.
     fn elect_joined_leader(&mut self) -> bool {
         let has_joined = |id: &Arc<str>| self.members.get(id).is_some_and(|member| member.is_awaiting_join());
         if !self.leader.as_ref().is_some_and(has_joined) {
@@ -117,7 +120,8 @@ impl ClassicGroup {
         step.timers.set(&mut self.sync_deadline, due, &self.group_id, Timer::Sync);
     }
 
-    /// The last member is gone. That is recorded, so that the time of retention starts.
+    /// Moves the group to Empty after its last member has gone. This is persisted so that the retention
+    /// period starts.
     fn become_empty(&mut self, step: &mut Step<'_>) {
         self.generation_id += 1;
         self.protocol_name = None;
@@ -125,7 +129,7 @@ impl ClassicGroup {
         step.write(vec![record::group_metadata(self, None)], Vec::new(), GroupTag::default());
     }
 
-    /// The time to sync is over: members that did not ask for their assignment are out.
+    /// Handles the expiry of the sync timeout by removing the members that did not send a SyncGroup.
     pub(super) fn sync_deadline_passed(&mut self, step: &mut Step<'_>) {
         let late: Vec<_> = self
             .members
@@ -143,7 +147,7 @@ impl ClassicGroup {
         self.prepare_rebalance(step, Reason::Evicted(Eviction::SyncTimeout).by(&late[0]));
     }
 
-    /// Nothing was heard of a member, or of one that was given an id, for the time of its session.
+    /// Handles the session expiry of a member or pending member.
     pub(super) fn session_expired(&mut self, step: &mut Step<'_>, member_id: &str) {
         if self.pending_members.remove(member_id).is_some() {
             if self.state.is_preparing() && self.have_all_members_joined() {
@@ -164,14 +168,15 @@ impl ClassicGroup {
         }
     }
 
-    /// Removes a member. If it waits, it is told so: it may be alive and join anew.
+    /// Removes a member and fails its waiting request, if any, because it may be alive and can join again.
     pub(super) fn remove_waiting(&mut self, step: &mut Step<'_>, member_id: &str) {
         self.complete_join(step, member_id, join_error("", ErrorCode::UnknownMemberId));
         self.complete_sync(step, member_id, ErrorCode::UnknownMemberId);
         self.remove(member_id);
     }
 
-    /// The group is to speak another protocol: whoever waits joins again, and finds it so.
+    /// Fails all waiting requests before the group changes protocol, so that the members rejoin and find the
+    /// new protocol.
     pub(in crate::group) fn send_everybody_away(&mut self, step: &mut Step<'_>) {
         let member_ids: Vec<Arc<str>> = self.members.keys().cloned().collect();
         for member_id in &member_ids {
@@ -181,7 +186,8 @@ impl ClassicGroup {
         }
     }
 
-    /// The group was of the newer protocol until now, and its last such member has left: the others share what it had.
+    /// Starts a rebalance after a downgrade, so that the remaining members take over the partitions of the
+    /// last consumer-protocol member.
     pub(in crate::group) fn begin_after_downgrade(&mut self, step: &mut Step<'_>) {
         let member_ids: Vec<Arc<str>> = self.members.keys().cloned().collect();
         member_ids.iter().for_each(|member_id| self.reset_session(step, member_id));
@@ -190,7 +196,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Nobody gets an assignment of this generation.
+    /// Fails all waiting SyncGroup requests and discards this generation's assignments.
     pub(super) fn refuse_syncs(&mut self, step: &mut Step<'_>, error: ErrorCode) {
         let awaiting = |member: &Member| matches!(member.waits_for, Waiting::Sync(_));
         let member_ids: Vec<_> = self

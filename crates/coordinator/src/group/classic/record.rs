@@ -1,4 +1,4 @@
-//! A classic group as a record.
+//! Encodes a classic group as a record.
 
 use std::collections::HashMap;
 
@@ -11,7 +11,8 @@ use super::ClassicGroup;
 use crate::group::records;
 use crate::shard::CoordinatorRecord;
 
-/// A group as it is, or with the assignments that its leader gave it at a time.
+/// Builds the GroupMetadata record of a group. `assignments`, if given, holds the leader's new assignments
+/// and their timestamp.
 pub(in crate::group) fn group_metadata(
     group: &ClassicGroup,
     assignments: Option<(&HashMap<&str, &Bytes>, Millis)>,

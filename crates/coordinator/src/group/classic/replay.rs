@@ -1,4 +1,4 @@
-//! A GroupMetadata record is in the log: the group is what it says.
+//! Replays a GroupMetadata record into a classic group.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,7 +15,8 @@ use crate::group::step::Step;
 use crate::group::timers::Deadline;
 
 impl ClassicGroup {
-    /// Of members that were there before, what is soft is kept: sessions, who waits, the other protocols.
+    /// Sets the group to the record's contents. Existing members keep their soft state: sessions, waiting
+    /// requests and other supported protocols.
     pub(in crate::group) fn replay(&mut self, value: &GroupMetadataValue) {
         let mut before = std::mem::take(&mut self.members);
         self.static_members = HashMap::new();
@@ -41,7 +42,7 @@ impl ClassicGroup {
         self.state_timestamp = Some(value.current_state_timestamp).filter(|&at| at >= 0).map(Millis);
     }
 
-    /// The shard was loaded: everybody gets a full session.
+    /// Gives every member a full session timeout after the shard has loaded.
     pub(in crate::group) fn loaded(&mut self, step: &mut Step<'_>) {
         let member_ids: Vec<Arc<str>> = self.members.keys().cloned().collect();
         for member_id in &member_ids {
@@ -64,7 +65,7 @@ fn member(metadata: &MemberMetadata, value: &GroupMetadataValue, old: Option<Mem
         group_instance_id: metadata.group_instance_id.as_deref().map(Arc::from),
         client_id: Box::from(&*metadata.client_id),
         client_host: Arc::from(&*metadata.client_host),
-        // Old records know one timeout.
+        // Old records have only a session timeout.
         rebalance_timeout_ms: rebalance_timeout_ms.unwrap_or(session_timeout_ms).max(0),
         session_timeout_ms,
         protocols: soft.protocols,
@@ -76,7 +77,7 @@ fn member(metadata: &MemberMetadata, value: &GroupMetadataValue, old: Option<Mem
     }
 }
 
-/// What a record does not say.
+/// The member state that a record does not hold.
 struct Soft {
     protocols: Box<[Protocol]>,
     waits_for: Waiting,

@@ -1,11 +1,12 @@
-//! The states of a classic group. A dead group is one that is not there.
+//! The states of a classic group. There is no Dead state: a dead group is removed.
 
-/// See the picture in [`super`].
+/// See the diagram in [`super`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) enum State {
     Empty,
     PreparingRebalance {
-        /// The group was empty: members are given time to arrive together.
+        /// Whether the group was empty, in which case the rebalance is delayed so that members can join
+        /// together.
         is_initial: bool,
     },
     CompletingRebalance,
@@ -13,7 +14,7 @@ pub(in crate::group) enum State {
 }
 
 impl State {
-    /// As ListGroups and DescribeGroups name it.
+    /// Returns the name used by ListGroups and DescribeGroups.
     pub(in crate::group) fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",

@@ -1,4 +1,4 @@
-//! JoinGroup of a static member that was restarted: it takes the place of the one that it was.
+//! JoinGroup from a restarted static member, which replaces its previous incarnation.
 
 use std::sync::Arc;
 
@@ -17,7 +17,8 @@ use crate::group::tag::{GroupTag, OnFailure};
 use crate::group::timers::Deadline;
 
 impl ClassicGroup {
-    /// The old id is fenced. In Stable the others need not notice, unless the group would speak another protocol now.
+    /// Replaces a static member and fences its old id. In Stable this needs no rebalance, unless the group's
+    /// selected protocol would change.
     pub(super) fn replace_static_member(
         &mut self,
         step: &mut Step<'_>,
@@ -39,7 +40,8 @@ impl ClassicGroup {
             if join.supports_skipping_assignment {
                 response.skip_assignment = self.is_leader(new_member_id);
             } else {
-                // It must not find itself the leader: it would assign, and nobody would take the assignment.
+                // The member must not see itself as the leader: it would compute an assignment that is never
+                // applied.
                 response.leader = leader_before.as_deref().unwrap_or_default().into();
             }
             let tag = GroupTag::new(OnFailure::RestoreStaticMember {
@@ -56,7 +58,7 @@ impl ClassicGroup {
         self.maybe_prepare_rebalance(step, join.cause(Reason::StaticMemberReplaced, new_member_id));
     }
 
-    /// Whoever waits under the old id learns that it was replaced.
+    /// Fails any request that is waiting under the old id with FENCED_INSTANCE_ID.
     fn fence(&mut self, step: &mut Step<'_>, member_id: &str) {
         let mut response = join_error(member_id, ErrorCode::FencedInstanceId);
         response.protocol_name = None;
@@ -64,11 +66,11 @@ impl ClassicGroup {
         self.complete_sync(step, member_id, ErrorCode::FencedInstanceId);
     }
 
-    /// The same member under another id. Returns what it was.
+    /// Moves a member to a new id. Returns its previous state.
     fn rename_member(&mut self, old_member_id: &str, new_member_id: &Arc<str>) -> Option<Member> {
         let was_leader = self.is_leader(old_member_id);
         let old = *self.remove(old_member_id)?;
-        // The old id's entry in the timers goes stale with the id.
+        // The old id's timer entry becomes stale once that id is gone.
         self.insert(new_member_id, Member { is_new: false, session: Deadline::default(), ..old.clone() });
         if was_leader {
             self.leader = Some(Arc::clone(new_member_id));
@@ -76,7 +78,7 @@ impl ClassicGroup {
         Some(old)
     }
 
-    /// The new id was not recorded.
+    /// Restores the old member id after the record with the new id failed to be written.
     pub(in crate::group) fn restore_static_member(
         &mut self,
         step: &mut Step<'_>,

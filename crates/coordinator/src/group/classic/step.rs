@@ -1,4 +1,5 @@
-//! What a group needs of its shard while it does something: the time, the settings, the timers, and where effects go.
+//! The context that a shard lends to a group for one operation: time, configuration, timers and the effect
+//! list.
 
 use timebase::Now;
 

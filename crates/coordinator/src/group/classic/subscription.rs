@@ -1,7 +1,7 @@
-//! Which topics the members of a consumer group are subscribed to.
+//! The topics that the members of a classic consumer group subscribe to.
 //!
-//! To the broker the metadata of a member is opaque. That of the protocol type `consumer` is known, and read, so that
-//! offsets of a subscribed topic neither expire nor are deleted.
+//! Member metadata is normally opaque to the broker. For protocol type `consumer` the format is known, and
+//! the broker parses it so that offsets of subscribed topics neither expire nor are deleted.
 
 use std::collections::HashSet;
 
@@ -18,7 +18,8 @@ impl ClassicGroup {
         self.protocol_type.as_deref() == Some(CONSUMER_PROTOCOL_TYPE)
     }
 
-    /// None if it is not known: no consumers, or one whose metadata is something else.
+    /// Returns the subscribed topics, or `None` if they are unknown: the members are not consumers, or one
+    /// member's metadata is not a subscription.
     pub(in crate::group) fn subscribed_topics(&self) -> Option<HashSet<Box<str>>> {
         if !self.uses_consumer_protocol() {
             return None;
@@ -35,7 +36,7 @@ impl ClassicGroup {
     }
 }
 
-/// Reads the front that all versions have in common.
+/// Parses the prefix that all subscription versions share.
 fn subscribed_topics(metadata: Bytes) -> Option<Vec<Str>> {
     let mut input = Decoder::new(metadata);
     input.take(size_of::<i16>()).ok()?;

@@ -1,4 +1,4 @@
-//! SyncGroup: the leader brings the assignment, each member takes its own.
+//! SyncGroup: the leader submits the assignment, and each member fetches its part.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ impl ClassicGroup {
             return step.reply(ticket, sync_error(error));
         }
         let Some(member_id) = self.member_key(&request.member_id) else { return };
-        // It asks again: nobody listens for the answer to the first request.
+        // This is a retry, so the client no longer waits for a response to the earlier request.
         self.complete_sync(step, &member_id, ErrorCode::RebalanceInProgress);
         self.settle_sync(&member_id);
         if self.state == State::Stable {
@@ -69,7 +69,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Everybody who waits is answered when the record is committed; its replay makes the group stable.
+    /// Writes the assignment. Replaying the record makes the group stable, and waiting members get their
+    /// responses once it is committed.
     fn write_assignment(&mut self, step: &mut Step<'_>, request: &SyncGroupRequest) {
         let assignments: HashMap<&str, &Bytes> =
             request.assignments.iter().map(|given| (&*given.member_id, &given.assignment)).collect();
@@ -83,7 +84,7 @@ impl ClassicGroup {
             member.assignment = assignments.get(&**member_id).map_or_else(Bytes::new, |bytes| copy(bytes));
             let response = self.assignment_response(&self.members[member_id]);
             replies.push((ticket, GroupResponse::SyncGroup(response)));
-            // Its session was not looked at while it waited.
+            // The member's session was not enforced while it waited.
             self.reset_session(step, member_id);
         }
         let tag = GroupTag::new(OnFailure::Rejoin {
@@ -93,7 +94,8 @@ impl ClassicGroup {
         step.write(vec![record], replies, tag);
     }
 
-    /// The assignment did not get into the log. Those who waited for it were told; the members join again.
+    /// Makes the members rejoin after the assignment failed to be written. The waiting members have already
+    /// received an error.
     pub(in crate::group) fn assignment_was_not_written(&mut self, step: &mut Step<'_>, generation_id: i32) {
         if self.state == State::CompletingRebalance && self.generation_id == generation_id {
             self.prepare_rebalance(step, Reason::AssignmentNotWritten.into());

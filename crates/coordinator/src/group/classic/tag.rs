@@ -1,19 +1,19 @@
-//! What the shard wants to know again of a write that failed.
+//! The context that the shard needs to recover from a failed write.
 
 use std::sync::Arc;
 
 use super::member::Member;
 
-/// Opaque to the runtime.
+/// A tag attached to a write. It is opaque to the runtime.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct GroupTag(Option<Box<OnFailure>>);
 
-/// What is to be done if a write did not get into the log.
+/// The action to take if a write does not reach the log.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) enum OnFailure {
-    /// Members of this generation are without an assignment: they join again.
+    /// The members of this generation have no assignment and must rejoin.
     Rejoin { group_id: Arc<str>, generation_id: i32 },
-    /// The static member stays who it was.
+    /// The static member keeps its old id and state.
     RestoreStaticMember { group_id: Arc<str>, old_member_id: Arc<str>, new_member_id: Arc<str>, old: Member },
 }
 

@@ -1,4 +1,4 @@
-//! What is in force for share groups.
+//! The effective configuration for share groups.
 
 /// All times in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

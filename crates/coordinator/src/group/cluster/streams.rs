@@ -1,4 +1,4 @@
-//! What is set for streams groups.
+//! The effective configuration for streams groups.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,7 +40,8 @@ impl Default for StreamsGroupConfig {
 }
 
 impl StreamsGroupConfig {
-    /// What an assignment depends on, by Kafka's names: when it changes, the group is assigned anew.
+    /// Returns the settings that affect the assignment, under Kafka's names. A change in them triggers a new
+    /// assignment.
     pub(in crate::group) fn of_assignment(&self) -> BTreeMap<Arc<str>, Arc<str>> {
         let replicas = ("num.standby.replicas".into(), self.standby_replicas.to_string().into());
         let tags = self.rack_aware_assignment_tags.join(",");

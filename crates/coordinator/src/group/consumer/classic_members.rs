@@ -1,6 +1,6 @@
-//! Members of a consumer group that speak the classic protocol still, while the others are upgraded: JoinGroup, SyncGroup,
-//! Heartbeat and LeaveGroup say in their way what heartbeats of the newer protocol do. Nobody leads, and no member waits for another;
-//! the generation of a member is its epoch.
+//! Members of a consumer group that still use the classic protocol while the others are upgraded. Their
+//! JoinGroup, SyncGroup, Heartbeat and LeaveGroup requests are mapped onto the consumer protocol. There is no
+//! leader, no member waits for another, and a member's generation is its epoch.
 
 pub(in crate::group) mod embedded;
 mod heartbeat;
@@ -15,7 +15,7 @@ use model::ErrorCode;
 use super::group::Hard;
 use super::member::{ClassicMember, Member};
 
-/// A member as it says it is, and what it speaks.
+/// A validated classic member: its id, its state and its classic protocol metadata.
 type Found = (Arc<str>, Arc<Member>, Arc<ClassicMember>);
 
 impl Hard {

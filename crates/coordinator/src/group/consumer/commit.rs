@@ -1,4 +1,4 @@
-//! Whether a consumer group takes offsets from a member, and gives it some.
+//! Validates offset commits and offset fetches from members of a consumer group.
 
 use model::ErrorCode;
 
@@ -8,7 +8,7 @@ use crate::group::request::CommitOffsets;
 
 impl Hard {
     /// # Errors
-    /// The member is none, or its epoch is not one in which it owned the partitions.
+    /// The member is unknown, or did not own the partitions in the given epoch.
     pub(in crate::group) fn validate_commit(
         &self,
         commit: &CommitOffsets,
@@ -20,7 +20,7 @@ impl Hard {
             return Ok(());
         }
         if is_transactional && epoch < 0 && who.member_id.is_empty() && who.group_instance_id.is_none() {
-            // Old versions of TxnOffsetCommit do not say who the member is.
+            // Old versions of TxnOffsetCommit do not identify the member.
             return Ok(());
         }
         let member = self.member(&who.member_id).ok_or(ErrorCode::UnknownMemberId)?;
@@ -30,7 +30,7 @@ impl Hard {
         if epoch == member.current.epoch {
             return Ok(());
         }
-        // The member learns of its new epoch by a heartbeat, while a commit may be on its way (KIP-1251).
+        // A commit may be in flight while the member learns its new epoch from a heartbeat (KIP-1251).
         let owned = |topic_id, partition| {
             let current = &member.current;
             let since = current.assigned.epoch_of(topic_id, partition);
@@ -42,7 +42,8 @@ impl Hard {
             && commit.partitions.iter().all(|partition| owned(partition.topic_id, partition.partition));
         match stale(member) {
             _ if is_owner => Ok(()),
-            // A producer that speaks older versions of TxnOffsetCommit does not know the other error, and gives up.
+            // A producer that uses an older TxnOffsetCommit version does not know STALE_MEMBER_EPOCH and
+            // treats it as fatal.
             ErrorCode::StaleMemberEpoch if is_transactional && !commit.reports_unknown_group => {
                 Err(ErrorCode::IllegalGeneration)
             }
@@ -51,7 +52,7 @@ impl Hard {
     }
 
     /// # Errors
-    /// The member is none, or has another epoch.
+    /// The member is unknown or has a different epoch.
     pub(in crate::group) fn validate_fetch(&self, member_id: &str, epoch: i32) -> Result<(), ErrorCode> {
         let member = self.member(member_id).ok_or(ErrorCode::UnknownMemberId)?;
         if member.current.epoch == epoch { Ok(()) } else { Err(stale(member)) }

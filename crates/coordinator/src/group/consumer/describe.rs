@@ -44,7 +44,7 @@ impl Hard {
         }
     }
 
-    /// The one that most members ask for.
+    /// Returns the assignor that most members request.
     pub(super) fn preferred_assignor(&self) -> Option<Assignor> {
         let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, member) in self.members() {
@@ -89,7 +89,7 @@ fn described(member: &Member, image: &MetadataImage) -> DescribedMember {
     }
 }
 
-/// Topics that are gone are left out.
+/// Adds topic names to an assignment. Deleted topics are omitted.
 fn named(partitions: &Partitions, image: &MetadataImage) -> Assignment {
     let topic = |(topic_id, partitions): (&Uuid, &std::collections::BTreeSet<i32>)| {
         Some(TopicPartitions {

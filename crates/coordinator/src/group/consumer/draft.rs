@@ -1,4 +1,5 @@
-//! What a request would change in a group, tried on a copy. The records go to the log; replay then does the same to the group.
+//! Applies a request's changes to a copy of the group and collects the records. Replaying those records from
+//! the log then makes the same changes to the real group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +23,7 @@ pub(in crate::group) struct Draft {
     pub(in crate::group) records: Vec<CoordinatorRecord>,
 }
 
-/// What a member says of itself, in whatever protocol.
+/// The state that a member reports, independent of its protocol.
 #[derive(Debug)]
 pub(super) struct Update<'a> {
     pub(super) member_id: Arc<str>,
@@ -41,10 +42,11 @@ impl Draft {
         self.group.apply(change);
     }
 
-    /// Takes in what a member says, moves the group on if that asks for it, and leads the member one step on.
+    /// Applies a member's update, bumps the group epoch and reassigns if needed, and reconciles the member by
+    /// one step.
     ///
     /// # Errors
-    /// The member's pattern is none.
+    /// The member's pattern is invalid.
     pub(super) fn update(&mut self, context: &Context<'_>, update: Update<'_>) -> Result<(), ApiError> {
         let Update { member_id, about, owned, visible_topics } = update;
         let before = self.group.member(&member_id).cloned().unwrap_or_default();
@@ -63,7 +65,7 @@ impl Draft {
             self.put(&Change::Member(Arc::clone(&member_id), Some(about)));
         }
         if assignor_before.is_some_and(|before| before != self.assignor(context.config)) {
-            // The same topics are to be assigned in another way.
+            // The topics are unchanged, but a different assignor has to reassign them.
             topics_before.get_or_insert_with(|| self.group.topics());
         }
         let finds_others = self.match_pattern(context, &subscription, visible_topics);
@@ -71,7 +73,7 @@ impl Draft {
             self.forget_patterns();
         }
         self.maybe_next_epoch(context, topics_before.as_ref(), finds_others);
-        // A classic member would be sent to join again until there is an assignment.
+        // A classic member would keep being asked to rejoin until there is an assignment.
         let cannot_wait = is_classic && self.group.epoch.epoch > self.group.target.epoch;
         if cannot_wait || self.is_assignment_due(context) {
             self.assign(context);
@@ -80,8 +82,9 @@ impl Draft {
         Ok(())
     }
 
-    /// Looks for the topics of a member's pattern, as far as the member may know of them. Others that have the pattern get what it
-    /// found; nobody looks again until topics or rights have changed. Whether it finds others than before.
+    /// Resolves a member's pattern against the topics visible to that member. Other members with the same
+    /// pattern share the result, which is reused until topics or ACLs change. Returns whether the set of
+    /// matching topics changed.
     fn match_pattern(
         &mut self,
         context: &Context<'_>,
@@ -100,7 +103,7 @@ impl Draft {
         finds_others
     }
 
-    /// Forgets patterns that nobody has any more.
+    /// Removes the patterns that no member subscribes to any more.
     fn forget_patterns(&mut self) {
         let wanted = self.group.subscriptions.keys().filter_map(|subscription| subscription.pattern.as_ref());
         let wanted: BTreeSet<&Arc<str>> = wanted.collect();
@@ -109,8 +112,9 @@ impl Draft {
         unwanted.into_iter().for_each(|pattern| self.put(&Change::Pattern(pattern, None)));
     }
 
-    /// The group is assigned anew when a member wants something else, or the topics that members want have changed.
-    /// `topics_before` are those of the group before the member wanted something else. `finds_others`: its pattern does.
+    /// Bumps the group epoch if a subscription or the subscribed topics have changed. `topics_before` holds
+    /// the group's topics before the member's subscription changed. `finds_others` is true if its pattern now
+    /// matches different topics.
     fn maybe_next_epoch(
         &mut self,
         context: &Context<'_>,
@@ -127,7 +131,8 @@ impl Draft {
         }
     }
 
-    /// Members left. `topics_before` are those of the group while they were there.
+    /// Bumps the group epoch after members have left. `topics_before` holds the group's topics before they
+    /// left.
     pub(super) fn next_epoch(&mut self, context: &Context<'_>, topics_before: &BTreeSet<Arc<str>>) {
         self.forget_patterns();
         let metadata_hash = self.metadata_hash(context, Some(topics_before));
@@ -135,12 +140,12 @@ impl Draft {
         self.put(&Change::Epoch(Some(GroupEpoch { epoch, metadata_hash })));
     }
 
-    /// That of the last epoch where nothing has changed: every partition of every topic has a part in it, and thousands of members
-    /// may come and go.
+    /// Returns the metadata hash, reusing the last epoch's if nothing has changed. The hash covers every
+    /// partition of every topic, and thousands of members may join and leave.
     fn metadata_hash(&self, context: &Context<'_>, topics_before: Option<&BTreeSet<Arc<str>>>) -> i64 {
         let topics = self.group.topics();
         match self.group.epoch.metadata_hash {
-            // A group that was upgraded has none.
+            // An upgraded group has no hash yet.
             0 => {}
             before if !context.has_new_topics && topics_before == Some(&topics) => return before,
             _ => {}
@@ -188,12 +193,12 @@ impl Draft {
         self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now.wall))));
     }
 
-    /// What most members ask for, otherwise the first that is configured.
+    /// Returns the assignor that most members request, or else the first configured one.
     fn assignor(&self, config: &GroupConfig) -> Assignor {
         self.group.preferred_assignor().unwrap_or_else(|| config.default_assignor())
     }
 
-    /// Leads a member one step towards the target assignment.
+    /// Moves a member one step towards the target assignment.
     fn reconcile(&mut self, context: &Context<'_>, member_id: &Arc<str>, owned: Option<&Partitions>) {
         let Some(member) = self.group.member(member_id).cloned() else { return };
         let none = Arc::default();

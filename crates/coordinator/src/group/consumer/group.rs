@@ -1,4 +1,4 @@
-//! One consumer group, as its records tell of it.
+//! The persisted state of a consumer group.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,26 +12,26 @@ use super::record::Change;
 use crate::group::modern::epoch::{FIRST_EPOCH, LEAVE_EPOCH};
 use crate::group::modern::{GroupEpoch, Target};
 
-/// The hard state of a group. [`Self::apply`] alone changes it, on the way to the log and behind it alike. Persistent maps: a
-/// copy costs nothing, so that a request tries its changes on one.
+/// The hard state of a group. Only [`Self::apply`] changes it, both in drafts and during replay. The maps are
+/// persistent data structures, so a request can cheaply copy the state and try its changes on the copy.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Hard {
     pub(in crate::group) group_id: Arc<str>,
     pub(in crate::group) epoch: GroupEpoch,
     pub(super) members: RedBlackTreeMapSync<Arc<str>, Arc<Member>>,
     pub(super) target: Target,
-    /// Of each pattern that a member is subscribed to.
+    /// The matching topics of each pattern that a member subscribes to.
     pub(super) patterns: RedBlackTreeMapSync<Arc<str>, Arc<Matched>>,
     /// Member ids by instance id.
     pub(super) static_members: RedBlackTreeMapSync<Arc<str>, Arc<str>>,
-    /// Who has a partition: it is assigned to that member, or the member did not give it up yet.
+    /// The owner of each partition: the member that is assigned it or has not yet revoked it.
     owners: HashTrieMapSync<(Uuid, i32), Arc<str>>,
-    /// How many members have each subscription; no zeros.
+    /// Number of members with each subscription. Has no zero entries.
     pub(super) subscriptions: RedBlackTreeMapSync<Arc<Subscription>, usize>,
     classic_members: usize,
 }
 
-/// As ListGroups and ConsumerGroupDescribe name it.
+/// The group state that ListGroups and ConsumerGroupDescribe report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) enum State {
     Empty,
@@ -82,7 +82,7 @@ impl Hard {
         }
     }
 
-    /// The target assignment is that of an older epoch.
+    /// Returns whether the target assignment was computed for an older group epoch.
     pub(in crate::group) fn has_to_be_assigned(&self) -> bool {
         self.epoch.epoch > self.target.epoch
     }
@@ -103,18 +103,18 @@ impl Hard {
         self.target.epoch
     }
 
-    /// All members have the epoch of the target assignment, and nothing that they have to give up.
+    /// Returns whether all members are at the target assignment's epoch and have nothing to revoke.
     pub(in crate::group) fn is_in_one_epoch(&self) -> bool {
         let is_there = |current: &Current| current.epoch == self.target.epoch && current.revoking.is_empty();
         self.members.values().all(|member| is_there(&member.current))
     }
 
-    /// How many members speak the classic protocol.
+    /// Returns the number of members that use the classic protocol.
     pub(in crate::group) fn classic_members(&self) -> usize {
         self.classic_members
     }
 
-    /// The id as the group keeps it, to share.
+    /// Returns the group's own `Arc` of a member id, so that it can be shared.
     pub(super) fn member_key(&self, member_id: &str) -> Option<Arc<str>> {
         self.members.get_key_value(member_id).map(|(key, _)| Arc::clone(key))
     }
@@ -123,19 +123,19 @@ impl Hard {
         self.owners.get(&(topic_id, partition)).is_some_and(|owner| **owner != *by_other_than)
     }
 
-    /// Whether a member reads a topic.
+    /// Returns whether a subscription covers a topic, by name or by pattern.
     pub(super) fn is_subscribed(&self, subscription: &Subscription, topic: &str) -> bool {
         let matched = subscription.pattern.as_ref().and_then(|pattern| self.patterns.get(pattern));
         subscription.topics.contains(topic) || matched.is_some_and(|matched| matched.topics.contains(topic))
     }
 
-    /// All topics that any member reads.
+    /// Returns all topics that any member subscribes to.
     pub(in crate::group) fn topics(&self) -> BTreeSet<Arc<str>> {
         let named = self.subscriptions.keys().flat_map(|subscription| &subscription.topics);
         named.chain(self.patterns.values().flat_map(|matched| &matched.topics)).cloned().collect()
     }
 
-    /// Takes in what a record says.
+    /// Applies one record's change.
     pub(in crate::group) fn apply(&mut self, change: &Change) {
         match change {
             Change::Epoch(epoch) => self.epoch = epoch.unwrap_or_default(),
@@ -163,7 +163,7 @@ impl Hard {
         let current = self.forget(member_id).unwrap_or_default();
         let mut about = about.clone();
         if let Some((known, count)) = self.subscriptions.get_key_value(&about.subscription) {
-            // Most members of a group want the same.
+            // Most members of a group have the same subscription, so share it.
             about.subscription = Arc::clone(known);
             let count = count + 1;
             self.subscriptions.insert_mut(Arc::clone(&about.subscription), count);
@@ -184,7 +184,7 @@ impl Hard {
         }
     }
 
-    /// Takes back what is counted of a member by what it said; gives the rest.
+    /// Removes a member's metadata from the counters and indexes. Returns its current assignment.
     fn forget(&mut self, member_id: &Arc<str>) -> Option<Current> {
         let member = Arc::clone(self.members.get(member_id)?);
         let subscription = &member.about.subscription;
@@ -216,7 +216,7 @@ impl Hard {
         self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about, current }));
     }
 
-    /// In a log that was compacted in part, another member may have a partition already.
+    /// Releases a member's partitions. In a partly compacted log, another member may already own one of them.
     fn release(&mut self, member_id: &str, current: &Current) {
         for (topic_id, partition, _) in current.assigned.iter().chain(current.revoking.iter()) {
             if self.owners.get(&(topic_id, partition)).is_some_and(|owner| **owner == *member_id) {
@@ -225,7 +225,7 @@ impl Hard {
         }
     }
 
-    /// Asserts what always holds between two requests.
+    /// Asserts the invariants that hold between requests.
     pub(in crate::group) fn check(&self) {
         let id = &self.group_id;
         let mut owned = 0;

@@ -1,4 +1,5 @@
-//! ConsumerGroupHeartbeat of a member that joins or stays: it says what is new, and learns what it may read.
+//! ConsumerGroupHeartbeat from a joining or existing member, which reports its changes and receives its
+//! assignment.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,10 +19,10 @@ use crate::group::modern::{Context, Owned};
 use crate::group::{ClientContext, VisibleTopics};
 
 impl Draft {
-    /// `request` was validated. Its member id is that of the member, given or made.
+    /// `request` must already be validated and carry the member's id, whether client-supplied or generated.
     ///
     /// # Errors
-    /// The member is not as it says, the group is full, or the pattern is none.
+    /// The member's id or epoch is invalid, the group is full, or the pattern is invalid.
     pub(in crate::group) fn heartbeat(
         &mut self,
         context: &Context<'_>,
@@ -51,7 +52,7 @@ impl Draft {
         })
     }
 
-    /// Who it is that speaks. A static member that was restarted takes the place of the one that it was.
+    /// Resolves the sender's member id. A restarted static member replaces its previous incarnation.
     fn member_of(
         &mut self,
         context: &Context<'_>,
@@ -79,7 +80,7 @@ impl Draft {
             )),
             _ => match known {
                 Some(known) => {
-                    // Who joins again owns nothing any more, whatever its epoch was.
+                    // A rejoining member owns no partitions, so its previous epoch does not matter.
                     if !is_joining && let Some(member) = self.group.member(&known) {
                         let epochs = (member.current.epoch, member.current.previous_epoch);
                         let is_subset =
@@ -130,7 +131,7 @@ pub(super) fn fenced_instance(member_id: &str, instance_id: &str, by: &str) -> A
     ApiError::new(ErrorCode::FencedInstanceId, message)
 }
 
-/// What is not said is as it was.
+/// Builds the member's new metadata. Fields that the request omits keep their values.
 fn about(before: &About, client: &ClientContext, request: &ConsumerGroupHeartbeatRequest) -> About {
     let said = |new: &Option<Str>, old: &Option<Arc<str>>| match new {
         Some(new) if old.as_deref() != Some(&**new) => Some(Arc::from(&**new)),
@@ -188,14 +189,14 @@ fn assignment(owned: &Owned) -> Assignment {
 }
 
 impl Draft {
-    /// The same member under another id: it has what it had, and joins anew.
+    /// Moves a member to a new id. It keeps its assignment and starts again at the join epoch.
     pub(super) fn replace(&mut self, old_id: &Arc<str>, old: &Member, new_id: &Arc<str>) {
         use super::record::Change;
         let target = self.group.target.of(old_id).cloned();
         self.remove(old_id);
         let mut current = old.current.clone();
         (current.epoch, current.previous_epoch) = (JOIN_EPOCH, JOIN_EPOCH);
-        // Whoever it was gave up everything when it left.
+        // The previous incarnation revoked everything when it left.
         (current.state, current.revoking) = Default::default();
         self.put(&Change::Member(Arc::clone(new_id), Some(old.about.clone())));
         if target.is_some() {

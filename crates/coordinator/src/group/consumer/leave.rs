@@ -1,4 +1,4 @@
-//! Members leave, or have to go.
+//! Members leaving or being removed from a consumer group.
 
 use std::sync::Arc;
 
@@ -15,10 +15,10 @@ use crate::group::modern::epoch::LEAVE_STATIC_EPOCH;
 use crate::group::modern::{Context, Owned};
 
 impl Draft {
-    /// ConsumerGroupHeartbeat with an epoch of −1 or −2.
+    /// Handles a ConsumerGroupHeartbeat with epoch −1 or −2.
     ///
     /// # Errors
-    /// It is no member, or not any more.
+    /// The member is unknown or has been fenced.
     pub(in crate::group) fn leave(
         &mut self,
         context: &Context<'_>,
@@ -51,7 +51,8 @@ impl Draft {
         }
     }
 
-    /// A static member that comes back within its session gets what it had.
+    /// Marks a static member as temporarily away. It keeps its assignment if it returns within its session
+    /// timeout.
     fn leave_for_a_while(&mut self, member_id: &Arc<str>) {
         let Some(member) = self.group.member(member_id) else { return };
         let current = Current {
@@ -63,7 +64,7 @@ impl Draft {
         self.put(&Change::Current(Arc::clone(member_id), Some(current)));
     }
 
-    /// Members are gone: the group is assigned anew.
+    /// Removes members and bumps the group epoch, which triggers a new assignment.
     pub(in crate::group) fn remove_all(&mut self, context: &Context<'_>, member_ids: &[Arc<str>]) {
         let topics_before = self.group.topics();
         member_ids.iter().for_each(|member_id| self.remove(member_id));
@@ -80,7 +81,7 @@ impl Draft {
         self.put(&Change::Member(Arc::clone(member_id), None));
     }
 
-    /// Nothing is left of the group.
+    /// Writes tombstones for all of the group's records.
     pub(in crate::group) fn remove_group(&mut self) {
         let member_ids: Vec<Arc<str>> =
             self.group.members().map(|(member_id, _)| Arc::clone(member_id)).collect();

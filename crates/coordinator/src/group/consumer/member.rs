@@ -1,4 +1,4 @@
-//! A member of a consumer group, as its records tell of it.
+//! The persisted state of a consumer group member.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,14 +7,14 @@ use bytes::Bytes;
 
 use crate::group::modern::Owned;
 
-/// Its id is the key under which the group keeps it.
+/// A member, stored in the group under its id.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Member {
     pub(in crate::group) about: About,
     pub(in crate::group) current: Current,
 }
 
-/// What a member said about itself: a ConsumerGroupMemberMetadata record.
+/// The metadata that a member reported: a ConsumerGroupMemberMetadata record.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct About {
     pub(in crate::group) instance_id: Option<Arc<str>>,
@@ -24,11 +24,11 @@ pub(in crate::group) struct About {
     pub(in crate::group) subscription: Arc<Subscription>,
     pub(in crate::group) rebalance_timeout_ms: i32,
     pub(in crate::group) server_assignor: Option<Arc<str>>,
-    /// Of a member that speaks the classic protocol.
+    /// Set if the member uses the classic protocol.
     pub(in crate::group) classic: Option<Arc<ClassicMember>>,
 }
 
-/// What a member wants to read.
+/// A member's subscribed topic names and pattern.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::group) struct Subscription {
     pub(in crate::group) topics: BTreeSet<Arc<str>>,
@@ -36,34 +36,34 @@ pub(in crate::group) struct Subscription {
     pub(in crate::group) pattern: Option<Arc<str>>,
 }
 
-/// What JoinGroup said beside the subscription.
+/// The JoinGroup fields other than the subscription.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct ClassicMember {
     pub(in crate::group) session_timeout_ms: i32,
-    /// By preference; not empty.
+    /// Supported protocols in order of preference. Never empty.
     pub(in crate::group) protocols: Vec<(Arc<str>, Bytes)>,
 }
 
-/// How far a member is on its way to the target assignment: a ConsumerGroupCurrentMemberAssignment record.
+/// A member's progress towards the target assignment: a ConsumerGroupCurrentMemberAssignment record.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Current {
-    /// 0: not in the group yet. −2: a static member that will come back.
+    /// The member epoch. 0 means not yet joined; −2 means a static member that has left temporarily.
     pub(in crate::group) epoch: i32,
     pub(in crate::group) previous_epoch: i32,
     pub(in crate::group) state: MemberState,
     pub(in crate::group) assigned: Owned,
-    /// It has to give these up, and has not said yet that it did.
+    /// Partitions that the member must revoke and has not yet confirmed as revoked.
     pub(in crate::group) revoking: Owned,
 }
 
-/// See the picture in [`super`].
+/// See the diagram in [`super`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::group) enum MemberState {
     #[default]
     Stable,
     UnrevokedPartitions,
     UnreleasedPartitions,
-    /// Of a newer program.
+    /// A state written by a newer version.
     Unknown,
 }
 
@@ -92,7 +92,7 @@ impl Member {
         self.about.classic.is_some()
     }
 
-    /// Nothing is left to do for it until there is another target assignment.
+    /// Returns whether the member has fully converged on the target assignment of this epoch.
     pub(super) fn is_reconciled_to(&self, target_epoch: i32) -> bool {
         self.current.state == MemberState::Stable && self.current.epoch == target_epoch
     }

@@ -1,4 +1,4 @@
-//! Subscriptions by pattern: the broker finds the topics.
+//! Pattern subscriptions, which the broker resolves to topics.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,17 +14,18 @@ use crate::group::VisibleTopics;
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Matched {
     pub(in crate::group) topics: BTreeSet<Arc<str>>,
-    /// Offset of the metadata in which they were looked for. While groups know no newer one, they are not looked for again.
+    /// The metadata offset at which the pattern was resolved. It is not resolved again until groups see newer
+    /// metadata.
     pub(in crate::group) version: i64,
     pub(in crate::group) matched_at: Millis,
 }
 
-/// Patterns are matched against every topic of the cluster: a bound for what one may cost.
+/// Limits the cost of a pattern, which is matched against every topic in the cluster.
 const PATTERN_BYTES_MAX: usize = 4_096;
 const COMPILED_BYTES_MAX: usize = 1 << 20;
 
 /// # Errors
-/// INVALID_REGULAR_EXPRESSION, with what is wrong.
+/// INVALID_REGULAR_EXPRESSION, with the reason.
 pub(super) fn compile(pattern: &str) -> Result<Regex, ApiError> {
     if pattern.len() > PATTERN_BYTES_MAX {
         let message = format!("SubscribedTopicRegex has more than {PATTERN_BYTES_MAX} bytes.");
@@ -36,7 +37,7 @@ pub(super) fn compile(pattern: &str) -> Result<Regex, ApiError> {
     })
 }
 
-/// What is wrong with a pattern, if anything is.
+/// Returns the reason why a pattern is invalid, or `None` if it is valid.
 pub(in crate::group) fn fault(pattern: &str) -> Option<String> {
     build(pattern).err()
 }
@@ -49,8 +50,8 @@ fn build(pattern: &str) -> Result<Regex, String> {
     })
 }
 
-/// The topics that match now, of those that are visible. A pattern that does not compile matches nothing: it comes from a record, and
-/// was checked before.
+/// Returns the visible topics that currently match. A pattern that does not compile matches nothing; such a
+/// pattern comes from a record and was validated earlier.
 pub(super) fn find(
     pattern: &str,
     image: &MetadataImage,

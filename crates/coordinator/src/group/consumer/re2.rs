@@ -1,23 +1,23 @@
-//! From RE2's syntax of patterns to that of the `regex` crate. Both take time in proportion to the text, and mean the same by
-//! most of what they accept; this is about the rest.
+//! Translates RE2 pattern syntax to that of the `regex` crate. Both match in linear time and agree on most of
+//! the syntax they accept. This module handles the differences.
 //!
 //! | RE2 | here |
 //! |---|---|
-//! | `\Q…\E`, `\07`, `\123`, `{` that begins no repetition | written otherwise |
-//! | `\w`, `\d`, `\s` | are of ASCII |
-//! | `[a&&b]`, `[a--b]`, `[a~~b]`, `[[a]` | mean the characters themselves |
-//! | `a++`, `a{2}{3}`, `a{1001}`, `\C`, `(?x)`, a parenthesis too many | refused |
+//! | `\Q…\E`, `\07`, `\123`, `{` that begins no repetition | rewritten |
+//! | `\w`, `\d`, `\s` | match ASCII only |
+//! | `[a&&b]`, `[a--b]`, `[a~~b]`, `[[a]` | match the literal characters |
+//! | `a++`, `a{2}{3}`, `a{1001}`, `\C`, `(?x)`, an unbalanced parenthesis | rejected |
 
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// As in RE2.
+/// The same limit as in RE2.
 const REPETITIONS_MAX: u32 = 1_000;
 
-/// The pattern as `regex` takes it.
+/// Returns the pattern in `regex` syntax.
 ///
 /// # Errors
-/// What is wrong with it.
+/// The reason why the pattern is invalid.
 pub(super) fn translate(pattern: &str) -> Result<String, String> {
     let mut translation =
         Translation { rest: pattern.chars().peekable(), out: String::with_capacity(pattern.len() + 8) };
@@ -47,7 +47,7 @@ impl Translation<'_> {
                 if was_repetition {
                     return Err("invalid nested repetition operator".to_owned());
                 }
-                // As few as possible.
+                // A non-greedy repetition.
                 if self.rest.next_if_eq(&'?').is_some() {
                     self.out.push('?');
                 }
@@ -72,7 +72,8 @@ impl Translation<'_> {
         if depth > 0 { Err("missing closing )".to_owned()) } else { Ok(()) }
     }
 
-    /// After a `{`: whether it is a repetition. If not, it stands for itself.
+    /// Translates the text after a `{` and returns whether it is a repetition. Otherwise the brace is a
+    /// literal.
     fn braces(&mut self) -> Result<bool, String> {
         let inside: String = self.rest.clone().take_while(|next| *next != '}').collect();
         let is_closed = self.rest.clone().any(|next| next == '}');
@@ -93,7 +94,7 @@ impl Translation<'_> {
         Ok(true)
     }
 
-    /// After a `(`: flags and names. RE2 does not know all that `regex` does.
+    /// Checks the flags or group name after a `(`. RE2 supports fewer of them than `regex`.
     fn flags(&mut self) -> Result<(), String> {
         if self.rest.next_if_eq(&'?').is_none() {
             return Ok(());
@@ -107,7 +108,7 @@ impl Translation<'_> {
         }
     }
 
-    /// After a `\`, outside of a class or in one.
+    /// Translates the text after a `\`, inside or outside a character class.
     fn escape(&mut self) -> Result<(), String> {
         match self.rest.next() {
             None => return Err("trailing \\ at end of expression".to_owned()),
@@ -131,7 +132,7 @@ impl Translation<'_> {
             Some('D') => self.out.push_str("[^0-9]"),
             Some('s') => self.out.push_str("[\\t\\n\\f\\r ]"),
             Some('S') => self.out.push_str("[^\\t\\n\\f\\r ]"),
-            // A class of its own: before a `-` it cannot be taken for the begin of a range.
+            // Wrap it in its own class, so that it is not parsed as the start of a range before a `-`.
             Some(kind @ ('p' | 'P')) => {
                 self.out.push_str("[\\");
                 self.out.push(kind);
@@ -149,7 +150,7 @@ impl Translation<'_> {
         Ok(())
     }
 
-    /// After `\p` or `\x`: a character, or what stands in braces.
+    /// Copies the argument of `\p` or `\x`: one character, or text in braces.
     fn name(&mut self) {
         let is_braced = self.rest.peek() == Some(&'{');
         for next in self.rest.by_ref() {
@@ -169,7 +170,7 @@ impl Translation<'_> {
         }
     }
 
-    /// After a `[`, up to its `]`.
+    /// Translates a character class, from after its `[` to its `]`.
     fn class(&mut self) -> Result<(), String> {
         self.out.push('[');
         if self.rest.next_if_eq(&'^').is_some() {

@@ -1,4 +1,5 @@
-//! How one member is led to the target assignment: it gives up first, and gets what others have given up.
+//! Reconciles a member with the target assignment. The member revokes partitions first, then receives those
+//! that other members have released.
 
 use model::Uuid;
 
@@ -6,20 +7,20 @@ use super::member::{Current, MemberState};
 use crate::group::assignor::Partitions;
 use crate::group::modern::Owned;
 
-/// Where a member is to go, and what it says.
+/// The input for reconciling one member: its target and the state it reported.
 pub(super) struct Reconciliation<'a> {
     pub(super) target_epoch: i32,
     pub(super) target: &'a Partitions,
-    /// What the member owns, if it says so.
+    /// The partitions that the member owns, if it reported them.
     pub(super) owned: Option<&'a Partitions>,
-    /// A member may no longer want what the target assignment has for it.
+    /// Whether the member still subscribes to a topic. The target assignment may be out of date.
     pub(super) is_subscribed: &'a dyn Fn(Uuid) -> bool,
-    /// Whether another member has a partition.
+    /// Whether another member owns a partition.
     pub(super) is_taken: &'a dyn Fn(Uuid, i32) -> bool,
 }
 
 impl Current {
-    /// The next step of a member. The same if it has to wait, or has arrived.
+    /// Returns the member's next state, which is unchanged if it has to wait or has reached the target.
     pub(super) fn reconcile(&self, to: &Reconciliation<'_>) -> Self {
         match self.state {
             MemberState::Stable if self.epoch == to.target_epoch => self.without_unsubscribed(to),
@@ -30,7 +31,7 @@ impl Current {
         }
     }
 
-    /// What the member does not want any more it need not have until there is another target assignment.
+    /// Removes the partitions of unsubscribed topics without waiting for the next target assignment.
     fn without_unsubscribed(&self, to: &Reconciliation<'_>) -> Self {
         let (assigned, given_up) = self.assigned.split(|topic_id, _| (to.is_subscribed)(topic_id));
         if given_up.is_empty() {
@@ -70,7 +71,7 @@ impl Current {
                 }
             }
         }
-        // Until the epoch changes again, the member may come with the one before: it missed an answer.
+        // Until the epoch changes again, a member that missed a response may send the previous epoch.
         let previous_epoch = if self.epoch == to.target_epoch { self.previous_epoch } else { self.epoch };
         let epoch = to.target_epoch;
         Self { epoch, previous_epoch, state, assigned, revoking: Owned::default() }
@@ -78,7 +79,8 @@ impl Current {
 }
 
 impl Reconciliation<'_> {
-    /// Who does not say what it owns may own everything.
+    /// Returns whether the member may still own any of `partitions`. A member that did not report its
+    /// partitions is assumed to.
     fn still_owns(&self, partitions: &Owned) -> bool {
         self.owned.is_none_or(|owned| partitions.has_any_of(owned))
     }

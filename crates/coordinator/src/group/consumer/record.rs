@@ -1,4 +1,5 @@
-//! The records of a consumer group, as Kafka 4.4 writes them. Each is one change of the group; None is a tombstone.
+//! The records of a consumer group, in Kafka 4.4's format. Each record is one change to the group; `None` is
+//! a tombstone.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,7 +35,7 @@ const TARGET_MEMBER: i16 = 7;
 const CURRENT_ASSIGNMENT: i16 = 8;
 const REGULAR_EXPRESSION: i16 = 16;
 
-/// What one record changes.
+/// The change that one record makes.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) enum Change {
     Epoch(Option<GroupEpoch>),
@@ -63,7 +64,8 @@ impl GroupChange for Change {
 }
 
 impl Change {
-    /// The group, and what changes in it. None: no such record, or one that cannot be read.
+    /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
+    /// records.
     pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
         Some(match kind {
             METADATA => {
@@ -241,7 +243,7 @@ fn assignment(value: &current::ConsumerGroupCurrentMemberAssignmentValue) -> Cur
         for topic in topics {
             let epochs = topic.assignment_epochs.as_deref().unwrap_or_default();
             for (place, partition) in topic.partitions.iter().enumerate() {
-                // Before 4.3 records do not say since when: the member's epoch is the safe answer.
+                // Records from before 4.3 have no assignment epochs. The member's epoch is the safe default.
                 let epoch = epochs.get(place).copied().unwrap_or(value.member_epoch);
                 owned.insert(topic.topic_id, *partition, epoch);
             }

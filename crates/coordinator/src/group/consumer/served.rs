@@ -1,4 +1,5 @@
-//! A consumer group on the broker that coordinates it: what its records say, and what is lost with the leadership.
+//! A consumer group on its coordinator: the persisted state plus the soft state that is lost with the
+//! leadership.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,7 +21,7 @@ use crate::shard::CoordinatorRecord;
 pub(in crate::group) struct ConsumerGroup {
     pub(in crate::group) hard: Hard,
     deadlines: MemberDeadlines,
-    /// The topics that the group looked at last, see `GroupShard::topics_version`.
+    /// The `GroupShard::topics_version` at which the group last checked its topics.
     pub(in crate::group) topics_version: u64,
 }
 

@@ -1,4 +1,4 @@
-//! What is wrong with a ConsumerGroupHeartbeat by itself, with Kafka's messages.
+//! Stateless validation of a ConsumerGroupHeartbeat, with Kafka's error messages.
 
 use model::{ApiError, ErrorCode};
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;

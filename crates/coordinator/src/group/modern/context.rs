@@ -1,4 +1,4 @@
-//! What a group is asked within.
+//! The context in which a group handles a request.
 
 use timebase::Now;
 
@@ -10,6 +10,6 @@ pub(in crate::group) struct Context<'a> {
     pub(in crate::group) now: Now,
     pub(in crate::group) config: &'a GroupConfig,
     pub(in crate::group) cluster: &'a Cluster,
-    /// The topics have changed since the group last looked.
+    /// Whether the topics have changed since the group last checked them.
     pub(in crate::group) has_new_topics: bool,
 }

@@ -1,4 +1,4 @@
-//! How long members may be silent, and how long they may take for what a rebalance asks of them.
+//! Session and rebalance deadlines of group members.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -7,7 +7,8 @@ use timebase::Monotonic;
 
 use crate::group::timers::{Deadline, Entry, Timer, Timers};
 
-/// The deadlines of one group's members. Soft: whoever takes over the shard gives everybody a full session.
+/// The deadlines of one group's members. This is soft state: a new leader of the shard gives every member a
+/// full session timeout.
 #[derive(Debug)]
 pub(in crate::group) struct MemberDeadlines {
     group_id: Arc<str>,
@@ -16,9 +17,10 @@ pub(in crate::group) struct MemberDeadlines {
 
 #[derive(Debug, Default)]
 struct Deadlines {
-    /// Nothing was heard of the member.
+    /// Expires if the member sends no heartbeat.
     session: Deadline,
-    /// It has not done what the rebalance asks of it: give up partitions; in the classic protocol, join or sync.
+    /// Expires if the member does not revoke its partitions in time or, in the classic protocol, does not
+    /// join or sync.
     rebalance: Deadline,
 }
 
@@ -27,7 +29,7 @@ impl MemberDeadlines {
         Self { group_id, members: HashMap::new() }
     }
 
-    /// The member has to be heard of again by `due`.
+    /// Sets the member's session deadline to `due`.
     pub(in crate::group) fn expect_heartbeat(
         &mut self,
         member_id: &Arc<str>,
@@ -38,7 +40,7 @@ impl MemberDeadlines {
         timers.set(&mut deadlines.session, due, &self.group_id, Timer::Session(Arc::clone(member_id)));
     }
 
-    /// The member has to have done by `due` what the rebalance asks of it.
+    /// Sets the member's rebalance deadline to `due`.
     pub(in crate::group) fn expect_rebalance(
         &mut self,
         member_id: &Arc<str>,
@@ -49,7 +51,7 @@ impl MemberDeadlines {
         timers.set(&mut deadlines.rebalance, due, &self.group_id, Timer::Rebalance(Arc::clone(member_id)));
     }
 
-    /// It has done so.
+    /// Clears the member's rebalance deadline.
     pub(in crate::group) fn rebalance_is_done(&mut self, member_id: &str) {
         if let Some(deadlines) = self.members.get_mut(member_id) {
             deadlines.rebalance.clear();
@@ -89,7 +91,8 @@ impl MemberDeadlines {
         deadline.is_some_and(|deadline| deadline.is_armed_for(entry.at))
     }
 
-    /// Asserts that the deadlines are in order, that every one of `members` expires, and nobody else does.
+    /// Asserts that the deadlines are consistent, that each of `members` has a session deadline, and that no
+    /// other id has a deadline.
     pub(in crate::group) fn check<'a>(&self, members: impl Iterator<Item = &'a Arc<str>>) {
         let (id, members) = (&self.group_id, members.collect::<BTreeSet<_>>());
         for member_id in &members {

@@ -1,18 +1,18 @@
-//! The epoch of a group, and whether that of a member is one in which it may speak.
+//! Group epochs and the validation of member epochs.
 
 use model::{ApiError, ErrorCode};
 
-/// An epoch with which a member joins.
+/// The epoch that a member sends to join.
 pub(in crate::group) const JOIN_EPOCH: i32 = 0;
-/// An epoch with which a member leaves.
+/// The epoch that a member sends to leave.
 pub(in crate::group) const LEAVE_EPOCH: i32 = -1;
-/// An epoch with which a static member leaves that will come back.
+/// The epoch that a static member sends to leave temporarily.
 pub(in crate::group) const LEAVE_STATIC_EPOCH: i32 = -2;
 
-/// That of a group in which nobody has been, and of its target assignment, which is empty.
+/// The epoch of a group that has never had a member, and of its empty target assignment.
 pub(in crate::group) const FIRST_EPOCH: i32 = 1;
 
-/// A group changes its epoch whenever its assignment has to.
+/// The group epoch, which increases whenever the assignment has to change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) struct GroupEpoch {
     pub(in crate::group) epoch: i32,
@@ -25,7 +25,8 @@ impl Default for GroupEpoch {
     }
 }
 
-/// `is_subset`: the member owns nothing that it was not given. It may then have missed the answer that named its newest epoch.
+/// Validates a member's epoch. The previous epoch is accepted if `is_subset`, meaning that the member owns
+/// only partitions assigned to it: it may have missed the response with its new epoch.
 ///
 /// # Errors
 /// FENCED_MEMBER_EPOCH, with Kafka's message.

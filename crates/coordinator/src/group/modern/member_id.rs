@@ -1,8 +1,8 @@
-//! Ids for members that bring none.
+//! Generates ids for members that do not supply one.
 
 use model::Uuid;
 
-/// As Kafka prints a UUID. `chance` gives random bits.
+/// Returns a random UUID in Kafka's text format. `chance` supplies random bits.
 pub(in crate::group) fn new_member_id(chance: &mut dyn FnMut() -> u128) -> String {
     loop {
         if let Some(id) = Uuid::from_random(chance()) {

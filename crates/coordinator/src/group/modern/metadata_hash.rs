@@ -1,5 +1,5 @@
-//! One number for all topics of a group: when it changes, the group is assigned anew. The same as Kafka's, so that a group that
-//! comes from there is not.
+//! A hash over all topics of a group; a change in it triggers a new assignment. It equals Kafka's hash, so
+//! that a group migrated from Kafka is not reassigned.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,10 +7,10 @@ use std::sync::Arc;
 use metadata::{MetadataImage, TopicImage};
 use twox_hash::XxHash3_64;
 
-/// Names the way in which topics are hashed.
+/// Version of the topic hash scheme.
 const VERSION: u8 = 0;
 
-/// 0 without topics. A topic that is not there counts as one whose hash is 0.
+/// Returns the hash of `topics`, or 0 if there are none. A topic that does not exist contributes a hash of 0.
 pub(in crate::group) fn metadata_hash(topics: &BTreeSet<Arc<str>>, image: &MetadataImage) -> i64 {
     if topics.is_empty() {
         return 0;
@@ -25,7 +25,7 @@ pub(in crate::group) fn metadata_hash(topics: &BTreeSet<Arc<str>>, image: &Metad
 fn topic_hash(topic: &TopicImage, image: &MetadataImage) -> i64 {
     let mut fields = Fields::default();
     fields.0.push(VERSION);
-    // Java's two numbers, each in the little-endian order of the hash.
+    // The two halves of Java's `Uuid`, each in the hash's little-endian order.
     let id = topic.id.as_u128();
     fields.0.extend((id >> 64).to_le_bytes().into_iter().take(8));
     fields.0.extend(id.to_le_bytes().into_iter().take(8));
@@ -56,7 +56,7 @@ impl Fields {
         self.0.extend(u32::try_from(value).unwrap_or(u32::MAX).to_le_bytes());
     }
 
-    /// UTF-16, then its length.
+    /// Appends the UTF-16 code units, followed by their count.
     fn text(&mut self, text: &str) {
         let mut length = 0;
         for unit in text.encode_utf16() {

@@ -1,4 +1,4 @@
-//! Partitions that a member has.
+//! The partitions that a member owns.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,13 @@ use model::Uuid;
 
 use crate::group::assignor::Partitions;
 
-/// Partitions by topic id, each with the member epoch in which it was given to the member: a commit of an older epoch is not
-/// from its owner (KIP-1251). No empty topics.
+/// Partitions by topic id, each with the member epoch in which it was assigned. A commit with an older epoch
+/// is not from the partition's owner (KIP-1251). Has no empty topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::group) struct Owned(BTreeMap<Uuid, BTreeMap<i32, i32>>);
 
 impl Owned {
-    /// All given in one epoch.
+    /// Creates a set in which all partitions were assigned in `epoch`.
     pub(in crate::group) fn since(epoch: i32, partitions: &Partitions) -> Self {
         let mut owned = Self::default();
         for (topic_id, partition) in each(partitions) {
@@ -45,14 +45,14 @@ impl Owned {
         self.0.iter().map(|(topic_id, partitions)| (*topic_id, partitions))
     }
 
-    /// Topic, partition, epoch.
+    /// Iterates over `(topic id, partition, epoch)`.
     pub(in crate::group) fn iter(&self) -> impl Iterator<Item = (Uuid, i32, i32)> {
         self.topics().flat_map(|(topic_id, partitions)| {
             partitions.iter().map(move |(partition, epoch)| (topic_id, *partition, *epoch))
         })
     }
 
-    /// Those for which `is_first` holds, and the others.
+    /// Splits the set into the partitions that satisfy `is_first` and the rest.
     pub(in crate::group) fn split(&self, is_first: impl Fn(Uuid, i32) -> bool) -> (Self, Self) {
         let (mut first, mut others) = (Self::default(), Self::default());
         for (topic_id, partition, epoch) in self.iter() {
@@ -68,7 +68,7 @@ impl Owned {
         }
     }
 
-    /// Whether any of `partitions` is among these.
+    /// Returns whether the set contains any of `partitions`.
     pub(in crate::group) fn has_any_of(&self, partitions: &Partitions) -> bool {
         each(partitions).any(|(topic_id, partition)| self.contains(topic_id, partition))
     }

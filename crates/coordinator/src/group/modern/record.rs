@@ -1,4 +1,4 @@
-//! What the records of all newer kinds of groups have in common.
+//! Record helpers shared by consumer, share and streams groups.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::shard::CoordinatorRecord;
 const KEY_VERSION: i16 = 0;
 const VALUE_VERSION: i16 = 0;
 
-/// `value` None: a tombstone.
+/// Encodes a record. A `value` of `None` makes a tombstone.
 pub(in crate::group) fn record<K: Message, V: Message>(
     kind: i16,
     key: &K,
@@ -20,12 +20,12 @@ pub(in crate::group) fn record<K: Message, V: Message>(
     CoordinatorRecord { key: encode(kind, key, KEY_VERSION), value }
 }
 
-/// A text of a record as groups keep it.
+/// Converts a record's string to the form that groups store.
 pub(in crate::group) fn shared(text: &Str) -> Arc<str> {
     Arc::from(&**text)
 }
 
-/// The way back.
+/// Converts a stored string to the form that records use.
 pub(in crate::group) fn text(text: &Arc<str>) -> Str {
     Str::from(&**text)
 }

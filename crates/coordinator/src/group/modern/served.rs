@@ -1,4 +1,4 @@
-//! What a shard does with groups of all newer kinds alike.
+//! The interface through which a shard handles consumer, share and streams groups.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -13,19 +13,19 @@ use crate::group::event_log::Transition;
 use crate::group::timers::{Entry, Timer, Timers};
 use crate::shard::CoordinatorRecord;
 
-/// A group on the broker that coordinates it: what its records say, and deadlines, which are lost with the leadership.
+/// A group on its coordinator: the persisted state plus the deadlines, which are lost with the leadership.
 pub(in crate::group) trait ModernGroup: fmt::Debug + Send {
-    /// As ListGroups and metrics name it.
+    /// Returns the state name used by ListGroups and metrics.
     fn state(&self) -> &'static str;
 
     fn member_count(&self) -> usize;
 
     fn listed(&self) -> ListedGroup;
 
-    /// All topics that any member reads.
+    /// Returns all topics that any member subscribes to.
     fn topics(&self) -> BTreeSet<Arc<str>>;
 
-    /// The topics that the group looked at last, see `GroupShard::topics_version`.
+    /// Returns the `GroupShard::topics_version` at which the group last checked its topics.
     fn topics_version(&self) -> u64;
 
     /// The shard was loaded: everybody gets a full session.
@@ -55,19 +55,19 @@ pub(in crate::group) trait ModernGroup: fmt::Debug + Send {
         true
     }
 
-    /// Whether the group goes by itself when nobody is in it and its last offset has expired.
+    /// Returns whether the group is deleted automatically once it is empty and its last offset has expired.
     fn expires(&self) -> bool {
         true
     }
 
-    /// The records by which the group goes, with its members.
+    /// Returns the tombstones that delete the group and its members.
     fn tombstones(&self) -> Vec<CoordinatorRecord>;
 
-    /// Asserts what always holds between two calls.
+    /// Asserts the invariants that hold between calls.
     fn check(&self);
 }
 
-/// A group that comes of its records.
+/// A group that is built by replaying its records.
 pub(in crate::group) trait Replayed: ModernGroup + Sized {
     type Change: GroupChange;
 
@@ -83,10 +83,10 @@ pub(in crate::group) trait Replayed: ModernGroup + Sized {
     fn arm(&mut self, change: &Self::Change, within: (Now, &Cluster), timers: &mut Timers);
 }
 
-/// What one record changes in a group.
+/// The change that one record makes to a group.
 pub(in crate::group) trait GroupChange {
     fn is_tombstone(&self) -> bool;
 
-    /// The group is no more.
+    /// Returns whether the change deletes the group.
     fn is_end(&self) -> bool;
 }

@@ -8,12 +8,12 @@ use rpds::RedBlackTreeMapSync;
 use super::epoch::FIRST_EPOCH;
 use crate::group::assignor::Partitions;
 
-/// What members are to own in the end. A copy costs nothing.
+/// The partitions that members should eventually own. Cheap to clone.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Target {
-    /// The group epoch for which it was computed.
+    /// The group epoch for which the assignment was computed.
     pub(in crate::group) epoch: i32,
-    /// 0: nobody waits for the next one.
+    /// When the assignment was computed. 0 means that the next one need not wait for the assignment interval.
     pub(in crate::group) computed_at: Millis,
     members: RedBlackTreeMapSync<Arc<str>, Arc<Partitions>>,
 }
@@ -29,9 +29,10 @@ impl Target {
         self.members.get(member_id)
     }
 
-    /// Whether a group of this epoch is to be assigned now. Members that come one after the other are not worth an assignment each.
+    /// Returns whether a group at this epoch should be reassigned now. The interval avoids one assignment per
+    /// member when members join in quick succession.
     pub(in crate::group) fn is_due(&self, group_epoch: i32, interval_ms: i32, now: Millis) -> bool {
-        // The time is that of whoever led the shard then: a clock that was ahead is not waited for.
+        // The timestamp may come from a previous leader of the shard. Do not wait if its clock was ahead.
         let is_early = (0..i64::from(interval_ms)).contains(&now.0.saturating_sub(self.computed_at.0));
         group_epoch > self.epoch && (self.computed_at == Millis(0) || !is_early)
     }

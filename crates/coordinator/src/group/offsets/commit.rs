@@ -1,4 +1,4 @@
-//! OffsetCommit and TxnOffsetCommit: who may commit, and what.
+//! OffsetCommit and TxnOffsetCommit: validates the member and writes the offsets.
 
 use std::collections::HashSet;
 
@@ -12,7 +12,8 @@ use crate::group::tag::GroupTag;
 use crate::group::{GroupResponse, records};
 use crate::shard::{Effect, Ticket, Write};
 
-/// What a group that is not there answers: whoever is no member creates a group that only has offsets.
+/// Validates a commit to a group that does not exist. A commit from a non-member creates a simple
+/// (offsets-only) group.
 pub(in crate::group) fn validate_without_group(commit: &CommitOffsets) -> Result<(), ErrorCode> {
     if commit.member.generation_or_member_epoch < 0 {
         Ok(())
@@ -23,7 +24,7 @@ pub(in crate::group) fn validate_without_group(commit: &CommitOffsets) -> Result
     }
 }
 
-/// Whether a classic group takes offsets from this member.
+/// Checks that a classic group accepts offsets from this member.
 pub(in crate::group) fn validate(
     group: &ClassicGroup,
     commit: &CommitOffsets,
@@ -40,7 +41,8 @@ pub(in crate::group) fn validate(
             return Err(ErrorCode::IllegalGeneration);
         }
     } else if !is_transactional && group.state != State::Empty {
-        // Old versions of TxnOffsetCommit do not say who the member is.
+        // Transactional commits are exempt because old versions of TxnOffsetCommit do not identify the
+        // member.
         return Err(ErrorCode::UnknownMemberId);
     }
     if !is_transactional && group.state == State::CompletingRebalance {
@@ -50,7 +52,7 @@ pub(in crate::group) fn validate(
     Ok(())
 }
 
-/// Writes what is fit to be written, and answers with one code for each partition.
+/// Writes the valid offsets and responds with one error code per partition.
 pub(in crate::group) fn commit(
     step: &mut Step<'_>,
     ticket: Ticket,
@@ -84,7 +86,7 @@ pub(in crate::group) fn commit(
     step.effects.push(Effect::Write(Write { records, producer, replies, tag: GroupTag::default() }));
 }
 
-/// One code for all partitions.
+/// Responds with the same error for all partitions.
 pub(in crate::group) fn refuse(
     step: &mut Step<'_>,
     ticket: Ticket,
@@ -108,7 +110,7 @@ fn committed_offset(partition: &OffsetToCommit, now: Millis, retention_ms: Optio
     }
 }
 
-/// Kafka counts UTF-16 units, which are never more than the bytes of UTF-8.
+/// Kafka counts UTF-16 code units. Their number never exceeds the UTF-8 length, which is checked first.
 fn is_too_long(metadata: Option<&str>, length_max: usize) -> bool {
     metadata.is_some_and(|text| text.len() > length_max && text.encode_utf16().count() > length_max)
 }

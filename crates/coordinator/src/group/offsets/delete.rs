@@ -1,4 +1,4 @@
-//! OffsetDelete, and what goes with a group or a topic.
+//! OffsetDelete, and the deletion of offsets along with a group or topic.
 
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
@@ -12,10 +12,10 @@ use crate::group::classic::{ClassicGroup, State};
 use crate::group::records;
 use crate::shard::CoordinatorRecord;
 
-/// Tombstones, and one code for each partition.
+/// The tombstones to write, and one error code per partition.
 pub(in crate::group) type Deleted = (Vec<CoordinatorRecord>, Vec<ErrorCode>);
 
-/// A group with members gives up only what no consumer reads.
+/// Deletes offsets of a classic group. If it has members, only offsets of unsubscribed topics can be deleted.
 pub(in crate::group) fn delete_offsets_of_classic(
     offsets: &Offsets,
     group: &ClassicGroup,
@@ -59,7 +59,7 @@ pub(in crate::group) fn delete_offsets(
 }
 
 impl Offsets {
-    /// Tombstones of everything that a group has, pending offsets too.
+    /// Returns tombstones for all offsets of a group, including pending ones.
     pub(in crate::group) fn tombstones_of_group(&self, group_id: &str) -> Vec<CoordinatorRecord> {
         let committed = self.of_group(group_id).into_iter().flat_map(|offsets| offsets.sorted());
         let partitions: BTreeSet<(&Arc<str>, i32)> = committed
@@ -72,7 +72,7 @@ impl Offsets {
             .collect()
     }
 
-    /// Tombstones of everything that was committed for topics that are no more.
+    /// Returns tombstones for all offsets of the deleted topics.
     pub(in crate::group) fn tombstones_of_topics(
         &self,
         topics: &[(Arc<str>, Uuid)],
@@ -87,7 +87,8 @@ impl Offsets {
             for (topic, committed) in &offsets.topics {
                 let Some(topic_ids) = deleted.get(&**topic) else { continue };
                 for (partition, offset) in committed {
-                    // Old records do not name the topic by id. Another id: a topic of this name was made anew.
+                    // Old records have no topic id. A different id means that the topic was recreated under
+                    // the same name.
                     if offset.topic_id.is_zero() || topic_ids.contains(&offset.topic_id) {
                         partitions.insert((group_id, topic, *partition));
                     }

@@ -1,14 +1,14 @@
-//! Offsets that nobody needs any more (`offsets.retention.minutes`).
+//! Expiry of committed offsets (`offsets.retention.minutes`).
 //!
 //! | group | expires | counted from |
 //! |---|---|---|
 //! | simple | everything | the commit |
-//! | Empty | everything | when it became empty; an old record does not say: the commit |
-//! | Stable, of consumers | topics that no member is subscribed to | the commit |
-//! | of the newer protocol | topics that no member is subscribed to | the commit |
+//! | Empty | everything | when it became empty, or the commit if an old record lacks that time |
+//! | Stable, protocol type `consumer` | topics that no member is subscribed to | the commit |
+//! | server-side assignment | topics that no member is subscribed to | the commit |
 //! | otherwise | nothing | |
 //!
-//! A commit that said how long it is to be kept is kept so long, but goes only when offsets of the group may.
+//! A commit that specified a retention time is kept for that long, but expires only when the table allows it.
 
 use std::collections::HashSet;
 
@@ -20,7 +20,7 @@ use crate::group::modern::ModernGroup;
 use crate::group::records;
 use crate::shard::CoordinatorRecord;
 
-/// Adds the tombstones that are due, with the group's own if nothing is left of it.
+/// Adds tombstones for the expired offsets, and for the group itself if nothing else remains.
 pub(in crate::group) fn expire_group(
     offsets: &Offsets,
     group: &ClassicGroup,
@@ -37,7 +37,7 @@ pub(in crate::group) fn expire_group(
     }
 }
 
-/// As [`expire_group`], of a group of a newer kind.
+/// Like [`expire_group`], for a group with server-side assignment.
 pub(in crate::group) fn expire_modern_group(
     offsets: &Offsets,
     (group_id, group): (&str, &dyn ModernGroup),
@@ -52,7 +52,7 @@ pub(in crate::group) fn expire_modern_group(
     }
 }
 
-/// Adds the tombstones that are due. Whether anything is left.
+/// Adds tombstones for the expired offsets. Returns whether any offsets remain.
 fn expire_offsets(
     offsets: &Offsets,
     group_id: &str,
@@ -84,7 +84,7 @@ struct Rule {
 }
 
 impl Rule {
-    /// None: nothing of the group expires.
+    /// Returns the expiry rule of a group, or `None` if none of its offsets can expire.
     fn of(group: &ClassicGroup) -> Option<Self> {
         match group.state {
             _ if group.protocol_type.is_none() => Some(Self { empty_since: None, subscribed: None }),

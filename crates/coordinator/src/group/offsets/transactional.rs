@@ -1,5 +1,5 @@
-//! Offsets that were sent within a transaction: nobody sees them before it commits, but it is known that they are on
-//! their way (KIP-447).
+//! Offsets committed within a transaction. They are invisible until it commits, but are tracked as pending
+//! (KIP-447).
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ impl Offsets {
         self.open_transactions.entry(Arc::clone(group_id)).or_default().insert(producer_id);
     }
 
-    /// Whether the offset of a partition may change when a transaction ends.
+    /// Returns whether an open transaction has a pending offset for the partition.
     pub(in crate::group) fn is_pending(&self, group_id: &str, topic: &str, partition: i32) -> bool {
         self.open_transactions.get(group_id).is_some_and(|producer_ids| {
             producer_ids.iter().any(|producer_id| {
@@ -30,7 +30,7 @@ impl Offsets {
         })
     }
 
-    /// Every pending partition of a group, perhaps more than once.
+    /// Iterates over a group's pending offsets. A partition may appear more than once.
     pub(in crate::group) fn pending_of_group<'a>(
         &'a self,
         group_id: &'a str,
@@ -41,7 +41,8 @@ impl Offsets {
             .flat_map(|offsets| offsets.sorted())
     }
 
-    /// What was pending counts, unless something was committed after it; or is forgotten.
+    /// On commit, applies the producer's pending offsets unless a later commit has superseded them. On abort,
+    /// discards them.
     pub(in crate::group) fn end_transaction(&mut self, producer_id: ProducerId, is_commit: bool) {
         for (group_id, offsets) in self.pending.remove(&producer_id).unwrap_or_default() {
             self.close(&group_id, producer_id);
@@ -74,7 +75,7 @@ impl Offsets {
         }
     }
 
-    /// A transaction holds nothing of a group any more.
+    /// Records that the producer's transaction has no more pending offsets for the group.
     fn close(&mut self, group_id: &str, producer_id: ProducerId) {
         if let Some(producer_ids) = self.open_transactions.get_mut(group_id) {
             producer_ids.remove(&producer_id);

@@ -1,4 +1,5 @@
-//! What the shard and the server tell each other of the states of share partitions: the server asks the share coordinators.
+//! Messages about share partition states between the shard and the server, which calls the share
+//! coordinators.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,15 +9,15 @@ use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatResponse;
 
 use crate::group::assignor::Partitions;
 
-/// The answer to a heartbeat.
+/// The result of a share group heartbeat.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareHeartbeat {
     pub response: ShareGroupHeartbeatResponse,
-    /// What is to be done after the member was answered.
+    /// States to initialise after the response has been sent.
     pub initialize: Option<Box<InitializeStates>>,
 }
 
-/// States that the group needs. What has come of it is told with [`ShareStatesRequest::Initialized`].
+/// States that the group needs initialised. The outcome is reported with [`ShareStatesRequest::Initialized`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct InitializeStates {
     pub group_id: Arc<str>,
@@ -28,39 +29,39 @@ pub struct InitializeStates {
 pub struct StateToInitialize {
     pub topic_id: Uuid,
     pub partition: i32,
-    /// None: the leader of the partition finds out.
+    /// `None` leaves the start offset to the partition's leader.
     pub start_offset: Option<Offset>,
 }
 
-/// States that are to go. When they are gone, that is told with [`ShareStatesRequest::Deleted`].
+/// States to delete. Completion is reported with [`ShareStatesRequest::Deleted`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeleteStates {
     pub group_id: Arc<str>,
     pub partitions: Partitions,
-    /// Topics that were named, and of which the group has no state.
+    /// Requested topics for which the group has no state.
     pub unknown: Vec<Uuid>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ShareStatesRequest {
-    /// What has come of [`InitializeStates`].
+    /// The outcome of [`InitializeStates`].
     Initialized { initialized: Partitions, failed: Partitions },
-    /// AlterShareGroupOffsets: a group in which nobody is begins at these offsets. The partitions exist.
+    /// AlterShareGroupOffsets: sets the start offsets of an empty group. The partitions must exist.
     Alter(BTreeMap<Uuid, BTreeMap<i32, Offset>>),
-    /// DeleteShareGroupOffsets: a group in which nobody is forgets these topics.
+    /// DeleteShareGroupOffsets: deletes an empty group's state for these topics.
     Delete(Vec<Uuid>),
-    /// What has come of [`DeleteStates`]: of these topics no state is left.
+    /// The outcome of [`DeleteStates`]: the topics that have no state left.
     Deleted(Vec<Uuid>),
-    /// Of which partitions there is a state.
+    /// Lists the partitions that have a state.
     List,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ShareStatesResponse {
-    /// To Initialized and Deleted.
+    /// Response to Initialized and Deleted.
     Done,
     Initialize(Result<InitializeStates, ApiError>),
     Delete(Result<DeleteStates, ApiError>),
-    /// To List. Empty if there is no such group.
+    /// Response to List. Empty if the group does not exist.
     Partitions(Partitions),
 }

@@ -1,4 +1,4 @@
-//! Requests of the classic protocol to consumer groups.
+//! Classic-protocol requests to consumer groups.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use crate::group::{GroupEffect, GroupResponse};
 use crate::shard::Ticket;
 
 impl GroupShard {
-    /// `new_id` is for a member that has none yet.
+    /// `new_id` is used if the member has no id yet.
     pub(super) fn join_consumer_group(
         &mut self,
         now: Now,

@@ -1,4 +1,4 @@
-//! Requests to consumer groups of the newer protocol.
+//! Requests to consumer groups (KIP-848).
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use crate::group::tag::GroupTag;
 use crate::group::{ClientContext, GroupEffect, GroupResponse, VisibleTopics};
 use crate::shard::{CoordinatorRecord, Ticket};
 
-/// A ConsumerGroupHeartbeat with what its version says.
+/// A ConsumerGroupHeartbeat request with the capabilities that its version implies.
 #[derive(Debug)]
 pub(super) struct Heartbeat {
     pub(super) ticket: Ticket,
@@ -83,7 +83,8 @@ impl GroupShard {
         if let Some(Group::Consumer(group)) = self.groups.get_mut(&*group_id) {
             let is_written = draft.group.epoch.metadata_hash == group.hard.epoch.metadata_hash;
             if is_written && draft.group.patterns_are_those_of(&group.hard) {
-                // What the topics changed is written, and need not be looked for again; what is to be written now may be lost.
+                // The effects of the topic changes are already in the log, so no recheck is needed. Records
+                // that are only about to be written could still be lost.
                 group.topics_version = self.topics_version;
             }
             group.heard_of(&request.member_id, (now, &self.cluster), &mut self.timers);
@@ -91,7 +92,7 @@ impl GroupShard {
         Ok((draft.records, response))
     }
 
-    /// A copy of the group to try changes on; a new one for a member that joins.
+    /// Returns a draft of the group, creating the group if needed for a joining member.
     fn draft(&self, group_id: &str, member_epoch: i32) -> Result<Draft, ApiError> {
         let is_joining = member_epoch == JOIN_EPOCH;
         let not_found = |problem: String| ApiError::new(ErrorCode::GroupIdNotFound, problem);
@@ -113,7 +114,7 @@ impl GroupShard {
     pub(super) fn empty_group_gives_way(&mut self, now: Now, group_id: &str, effects: &mut Vec<GroupEffect>) {
         let Some(group) = self.modern(group_id) else { return };
         let tombstones = group.tombstones();
-        // Should the tombstones be lost, the record of the classic group does the same.
+        // If the tombstones are lost, the classic group's record has the same effect.
         self.groups.remove(group_id);
         self.group_key(now, group_id);
         let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
@@ -149,7 +150,7 @@ impl GroupShard {
         }
     }
 
-    /// A member that says who it is may ask only as what it is now.
+    /// Checks that a member that identifies itself uses its current epoch.
     pub(super) fn validate_fetch(&self, request: &FetchOffsets) -> Result<(), ErrorCode> {
         let Some((member_id, epoch)) = &request.member else { return Ok(()) };
         match self.groups.get(&*request.group_id) {

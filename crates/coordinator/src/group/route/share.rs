@@ -61,7 +61,8 @@ impl GroupShard {
         let response = draft.heartbeat(&context, client, request, is_late)?;
         if let Some(Group::Share(group)) = self.groups.get_mut(group_id) {
             if draft.group.is_of_epoch_of(&group.hard) {
-                // What the topics changed is written, and need not be looked for again; what is to be written now may be lost.
+                // The effects of the topic changes are already in the log, so no recheck is needed. Records
+                // that are only about to be written could still be lost.
                 group.topics_version = self.topics_version;
             }
             group.heard_of(&request.member_id, (now, &self.cluster), &mut self.timers);
@@ -77,7 +78,7 @@ impl GroupShard {
         }
     }
 
-    /// A copy of the group to try changes on; a new one if there is none.
+    /// Returns a draft of the group, creating the group if it does not exist.
     fn share_or_new(&self, group_id: &str) -> Result<Draft, ApiError> {
         if self.groups.contains_key(group_id) {
             return Ok(Draft::new(self.share(group_id)?.hard.clone()));
@@ -114,7 +115,7 @@ impl GroupShard {
                 let response = draft.answer(&context, request);
                 (draft.records, response)
             }
-            // The group is gone, and what was done for it with it.
+            // The group has been deleted, so the outcome no longer matters.
             (Err(_), ShareStatesRequest::Initialized { .. } | ShareStatesRequest::Deleted(_)) => {
                 (Vec::new(), ShareStatesResponse::Done)
             }
@@ -131,7 +132,8 @@ impl GroupShard {
         self.write_or_reply(now, records, (ticket, GroupResponse::ShareStates(response)), effects);
     }
 
-    /// Before a share group goes, its states do. False: there are none, or it is no such group.
+    /// Starts deleting a share group's states, which must happen before the group is deleted. Returns false
+    /// if it has none or is not a share group.
     pub(super) fn begin_to_delete_share_group(
         &mut self,
         (now, ticket): (Now, Ticket),
@@ -150,7 +152,7 @@ impl GroupShard {
         }
     }
 
-    /// The records by which share groups forget topics that were deleted.
+    /// Returns the records that remove deleted topics from share groups.
     pub(super) fn forget_share_states(&self, topics: &[(Arc<str>, Uuid)]) -> Vec<CoordinatorRecord> {
         let topic_ids: BTreeSet<Uuid> = topics.iter().map(|(_, topic_id)| *topic_id).collect();
         let groups = self.groups.values().filter_map(|group| match group {

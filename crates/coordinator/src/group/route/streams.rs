@@ -64,7 +64,8 @@ impl GroupShard {
         };
         if let Some(Group::Streams(group)) = self.groups.get_mut(group_id) {
             if draft.group.epoch == group.hard.epoch && request.member_epoch >= JOIN_EPOCH {
-                // What the topics changed is written, and need not be looked for again; what is to be written now may be lost.
+                // The effects of the topic changes are already in the log, so no recheck is needed. Records
+                // that are only about to be written could still be lost.
                 group.topics_version = self.topics_version;
             }
             group.take_soft(draft.soft, &request.member_id);
@@ -75,7 +76,7 @@ impl GroupShard {
         Ok((draft.records, heard))
     }
 
-    /// A copy of the group to try changes on; a new one for a member that joins.
+    /// Returns a draft of the group, creating the group if needed for a joining member.
     fn streams_draft(&self, group_id: &str, member_epoch: i32) -> Result<Draft, ApiError> {
         let not_found = |message: String| ApiError::new(ErrorCode::GroupIdNotFound, message);
         let new = || Draft::new(Hard::new(Arc::from(group_id)), Soft::default());

@@ -55,7 +55,7 @@ fn described(member: &Member, image: &MetadataImage) -> DescribedMember {
     }
 }
 
-/// Topics that are gone are left out.
+/// Adds topic names to an assignment. Deleted topics are omitted.
 fn named(partitions: &Partitions, image: &MetadataImage) -> Assignment {
     let topic = |(topic_id, partitions): (&Uuid, &BTreeSet<i32>)| {
         Some(TopicPartitions {

@@ -1,4 +1,5 @@
-//! What a request would change in a group, tried on a copy. The records go to the log; replay then does the same to the group.
+//! Applies a request's changes to a copy of the group and collects the records. Replaying those records from
+//! the log then makes the same changes to the real group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,7 +32,8 @@ impl Draft {
         self.group.apply(change);
     }
 
-    /// Takes in what a member says, moves the group on if that asks for it, and gives the member what it is to have.
+    /// Applies a member's update, bumps the group epoch and reassigns if needed, and updates the member's
+    /// assignment.
     pub(super) fn update(&mut self, context: &Context<'_>, member_id: &Arc<str>, about: About) {
         let before = self.group.member(member_id).cloned().unwrap_or_default();
         let has_resubscribed = about.topics != before.about.topics;
@@ -51,7 +53,8 @@ impl Draft {
         }
     }
 
-    /// The group is assigned anew when members want something else, the topics that they want have changed, or there is more to read.
+    /// Bumps the group epoch if a subscription or the subscribed topics have changed, or more partitions can
+    /// be assigned.
     fn maybe_next_epoch(&mut self, context: &Context<'_>, is_due: bool) {
         if is_due || context.has_new_topics {
             let metadata_hash = metadata_hash(&self.group.topics(), &context.cluster.image);
@@ -66,7 +69,7 @@ impl Draft {
         self.put(&Change::Epoch(Some(GroupEpoch { epoch, metadata_hash })));
     }
 
-    /// Members left.
+    /// Bumps the group epoch after members have left.
     pub(super) fn next_epoch_without(&mut self, context: &Context<'_>) {
         self.next_epoch(metadata_hash(&self.group.topics(), &context.cluster.image));
     }
@@ -100,7 +103,7 @@ impl Draft {
         self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now.wall))));
     }
 
-    /// Gives a member what the target assignment has for it, as far as it wants that still.
+    /// Gives a member its target assignment, limited to the topics that it still subscribes to.
     fn give(&mut self, context: &Context<'_>, member_id: &Arc<str>) {
         let Some(member) = self.group.member(member_id) else { return };
         let target = self.group.target.of(member_id).cloned().unwrap_or_default();
@@ -128,7 +131,8 @@ impl Draft {
         self.put(&Change::States(Some(Arc::new(states))));
     }
 
-    /// Asks for the states of partitions that members want, and that nobody was asked for. `is_late`: who was asked has had its time.
+    /// Requests initialisation of the subscribed partitions that have no state and no request pending. If
+    /// `is_late`, pending requests have timed out and are repeated.
     pub(super) fn initialize(&mut self, context: &Context<'_>, is_late: bool) -> Option<InitializeStates> {
         let image = &context.cluster.image;
         let missing = self.group.states.missing(self.group.each_topic(), image, is_late);

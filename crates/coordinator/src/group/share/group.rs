@@ -1,4 +1,4 @@
-//! One share group, as its records tell of it.
+//! The persisted state of a share group.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,8 +13,8 @@ use super::states::States;
 use crate::group::modern::epoch::{FIRST_EPOCH, LEAVE_EPOCH};
 use crate::group::modern::{GroupEpoch, Target};
 
-/// The hard state of a group. [`Self::apply`] alone changes it, on the way to the log and behind it alike. Persistent maps: a
-/// copy costs nothing, so that a request tries its changes on one.
+/// The hard state of a group. Only [`Self::apply`] changes it, both in drafts and during replay. The maps are
+/// persistent data structures, so a request can cheaply copy the state and try its changes on the copy.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Hard {
     pub(in crate::group) group_id: Arc<str>,
@@ -22,9 +22,9 @@ pub(in crate::group) struct Hard {
     pub(super) members: RedBlackTreeMapSync<Arc<str>, Arc<Member>>,
     pub(super) target: Target,
     pub(super) states: Arc<States>,
-    /// How many members have each subscription; no zeros.
+    /// Number of members with each subscription. Has no zero entries.
     subscriptions: RedBlackTreeMapSync<Arc<BTreeSet<Arc<str>>>, usize>,
-    /// For how many members the target assignment has each partition; no zeros.
+    /// Number of members that each partition has in the target assignment. Has no zero entries.
     readers: HashTrieMapSync<(Uuid, i32), usize>,
 }
 
@@ -61,39 +61,39 @@ impl Hard {
         self.members.size()
     }
 
-    /// The id as the group keeps it, to share.
+    /// Returns the group's own `Arc` of a member id, so that it can be shared.
     pub(super) fn member_key(&self, member_id: &str) -> Option<Arc<str>> {
         self.members.get_key_value(member_id).map(|(key, _)| Arc::clone(key))
     }
 
-    /// All topics that any member reads.
+    /// Returns all topics that any member subscribes to.
     pub(in crate::group) fn topics(&self) -> BTreeSet<Arc<str>> {
         self.each_topic().cloned().collect()
     }
 
-    /// As [`Self::topics`], but a topic may come several times.
+    /// Like [`Self::topics`], but may yield a topic several times.
     pub(super) fn each_topic(&self) -> impl Iterator<Item = &Arc<str>> {
         self.subscriptions.keys().flat_map(|topics| topics.iter())
     }
 
-    /// Whether members want a partition that could be read, and that the target assignment has for nobody.
+    /// Returns whether an initialised partition of a subscribed topic is missing from the target assignment.
     pub(super) fn is_missing_partitions(&self, image: &MetadataImage) -> bool {
         let initialized = self.states.initialized.values().map(|of| of.partitions.len());
-        // The target assignment has nothing else. So it is with most heartbeats.
+        // Fast path for most heartbeats: the target assignment contains only initialised partitions.
         if self.readers.size() >= initialized.sum() {
             return false;
         }
         let is_wanted = |name: &Arc<str>| self.subscriptions.keys().any(|topics| topics.contains(name));
         self.states.initialized.iter().any(|(topic_id, of)| {
             let is_unread = |partition: &i32| !self.readers.contains_key(&(*topic_id, *partition));
-            // The group may not have heard that the topic was deleted.
+            // The group may not have processed the topic's deletion yet.
             of.partitions.iter().any(is_unread)
                 && is_wanted(&of.name)
                 && image.topic_by_id(*topic_id).is_some()
         })
     }
 
-    /// Takes in what a record says.
+    /// Applies one record's change.
     pub(in crate::group) fn apply(&mut self, change: &Change) {
         match change {
             Change::Epoch(epoch) => self.epoch = epoch.unwrap_or_default(),
@@ -126,14 +126,14 @@ impl Hard {
         let mut about = about.clone();
         let mut count = 1;
         if let Some((known, others)) = self.subscriptions.get_key_value(&about.topics) {
-            // Most members of a group want the same.
+            // Most members of a group have the same subscription, so share it.
             (about.topics, count) = (Arc::clone(known), others + 1);
         }
         self.subscriptions.insert_mut(Arc::clone(&about.topics), count);
         self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about, current }));
     }
 
-    /// Takes back what is counted of a member by what it said; gives the rest.
+    /// Removes a member's subscription from the counters. Returns its current assignment.
     fn forget(&mut self, member_id: &Arc<str>) -> Option<Current> {
         let member = self.members.get(member_id)?;
         let count = self.subscriptions.get(&member.about.topics).copied().unwrap_or(0);
@@ -168,7 +168,7 @@ impl Hard {
         }
     }
 
-    /// Asserts what always holds between two requests.
+    /// Asserts the invariants that hold between requests.
     pub(in crate::group) fn check(&self) {
         let id = &self.group_id;
         for (member_id, member) in &self.members {

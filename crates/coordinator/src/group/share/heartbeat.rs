@@ -1,4 +1,5 @@
-//! ShareGroupHeartbeat of a member that joins or stays: it says what is new, and learns what it may read.
+//! ShareGroupHeartbeat from a joining or existing member, which reports its changes and receives its
+//! assignment.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,10 +19,10 @@ use crate::group::modern::epoch::JOIN_EPOCH;
 use crate::group::request::ShareHeartbeat;
 
 impl Draft {
-    /// `request` was validated. `is_late`: whoever was asked to initialise states has had its time.
+    /// `request` must already be validated. `is_late` is true if pending state initialisation has timed out.
     ///
     /// # Errors
-    /// The member is not as it says, or the group is full.
+    /// The member's id or epoch is invalid, or the group is full.
     pub(in crate::group) fn heartbeat(
         &mut self,
         context: &Context<'_>,
@@ -94,7 +95,7 @@ fn validate_epoch(received: i32, current: &Current) -> Result<(), ApiError> {
     Err(ApiError::new(ErrorCode::FencedMemberEpoch, message))
 }
 
-/// What is not said is as it was.
+/// Builds the member's new metadata. Fields that the request omits keep their values.
 fn about(before: &About, client: &ClientContext, request: &ShareGroupHeartbeatRequest) -> About {
     let same = |new: &str, old: &Arc<str>| if **old == *new { Arc::clone(old) } else { Arc::from(new) };
     let topics = request.subscribed_topic_names.as_ref().map(|names| {

@@ -1,4 +1,4 @@
-//! Members leave, or have to go.
+//! Members leaving or being removed from a share group.
 
 use std::sync::Arc;
 
@@ -11,10 +11,10 @@ use crate::group::modern::Context;
 use crate::group::request::ShareHeartbeat;
 
 impl Draft {
-    /// ShareGroupHeartbeat with an epoch of −1.
+    /// Handles a ShareGroupHeartbeat with epoch −1.
     ///
     /// # Errors
-    /// It is no member.
+    /// The member is unknown.
     pub(in crate::group) fn leave(
         &mut self,
         context: &Context<'_>,
@@ -31,12 +31,12 @@ impl Draft {
         Ok(ShareHeartbeat { response, initialize: None })
     }
 
-    /// Members are gone: the group is assigned anew when the next one is heard of.
+    /// Removes members and bumps the group epoch. The next heartbeat triggers a new assignment.
     pub(super) fn remove_all(&mut self, context: &Context<'_>, member_ids: &[Arc<str>]) {
         member_ids.iter().for_each(|member_id| self.remove(member_id));
         self.next_epoch_without(context);
         if self.group.member_count() == 0 {
-            // Nobody is left to be assigned anything; whoever comes next does not wait for the assignment interval.
+            // The group is empty, so the next member to join need not wait for the assignment interval.
             self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, Millis(0)))));
         }
     }
@@ -47,7 +47,7 @@ impl Draft {
         self.put(&Change::Member(Arc::clone(member_id), None));
     }
 
-    /// Nothing is left of the group.
+    /// Writes tombstones for all of the group's records.
     pub(super) fn remove_group(&mut self) {
         let member_ids: Vec<Arc<str>> =
             self.group.members().map(|(member_id, _)| Arc::clone(member_id)).collect();

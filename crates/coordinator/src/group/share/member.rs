@@ -1,31 +1,31 @@
-//! A member of a share group, as its records tell of it.
+//! The persisted state of a share group member.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::group::assignor::Partitions;
 
-/// Its id is the key under which the group keeps it.
+/// A member, stored in the group under its id.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Member {
     pub(in crate::group) about: About,
     pub(in crate::group) current: Current,
 }
 
-/// What a member said about itself: a ShareGroupMemberMetadata record.
+/// The metadata that a member reported: a ShareGroupMemberMetadata record.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct About {
     pub(in crate::group) rack_id: Option<Arc<str>>,
     pub(in crate::group) client_id: Arc<str>,
     pub(in crate::group) client_host: Arc<str>,
-    /// What it wants to read.
+    /// The subscribed topic names.
     pub(in crate::group) topics: Arc<BTreeSet<Arc<str>>>,
 }
 
-/// Where a member is: a ShareGroupCurrentMemberAssignment record.
+/// A member's epoch and assignment: a ShareGroupCurrentMemberAssignment record.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Current {
-    /// 0: not in the group yet.
+    /// The member epoch. 0 means not yet joined.
     pub(in crate::group) epoch: i32,
     pub(in crate::group) previous_epoch: i32,
     pub(in crate::group) assigned: Arc<Partitions>,

@@ -1,4 +1,4 @@
-//! What becomes of the states of share partitions, by which a group has its offsets.
+//! Initialises, alters and deletes share partition states, which hold a share group's offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,7 +39,7 @@ impl Draft {
         }
     }
 
-    /// Whoever was asked to initialise states has done so, or not.
+    /// Records the outcome of a state initialisation.
     fn initialized(&mut self, context: &Context<'_>, initialized: &Partitions, failed: &Partitions) {
         let mut after = (*self.group.states).clone();
         after.end(initialized, failed, &context.cluster.image);
@@ -48,7 +48,7 @@ impl Draft {
         }
     }
 
-    /// The group begins at these offsets.
+    /// Begins resetting the group's start offsets to `offsets`.
     ///
     /// # Errors
     /// NON_EMPTY_GROUP
@@ -64,14 +64,14 @@ impl Draft {
         if !partitions.is_empty() {
             self.put_states(|states| states.begin(&partitions, &context.cluster.image));
         }
-        // A negative one leaves it to the leader of the partition.
+        // A negative offset leaves the choice to the partition's leader.
         let start_offset = |topic_id, partition| {
             offsets.get(&topic_id)?.get(&partition).copied().filter(|offset| *offset >= Offset::ZERO)
         };
         Ok(self.to_initialize(&partitions, start_offset))
     }
 
-    /// The group forgets these topics; None: all.
+    /// Begins deleting the group's states for these topics, or for all topics if `None`.
     ///
     /// # Errors
     /// NON_EMPTY_GROUP
@@ -100,7 +100,7 @@ impl Draft {
         Ok(DeleteStates { group_id: Arc::clone(&self.group.group_id), partitions, unknown })
     }
 
-    /// Of these topics no state is left.
+    /// Removes topics whose states have been deleted.
     pub(in crate::group) fn forget_states(&mut self, topic_ids: &BTreeSet<Uuid>) {
         if !topic_ids.is_disjoint(&self.group.states.topic_ids()) {
             self.put_states(|states| states.forget(topic_ids));

@@ -1,4 +1,5 @@
-//! The records of a share group, as Kafka 4.4 writes them. Each is one change of the group; None is a tombstone.
+//! The records of a share group, in Kafka 4.4's format. Each record is one change to the group; `None` is a
+//! tombstone.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,10 +31,10 @@ const TARGET_MEMBER: i16 = 13;
 const CURRENT_ASSIGNMENT: i16 = 14;
 const STATE_PARTITIONS: i16 = 15;
 
-/// Kafka's `MemberState.STABLE`: members of share groups have no other.
+/// Kafka's `MemberState.STABLE`, the only state of a share group member.
 const STABLE: i8 = 0;
 
-/// What one record changes.
+/// The change that one record makes.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) enum Change {
     Epoch(Option<GroupEpoch>),
@@ -62,7 +63,8 @@ impl GroupChange for Change {
 }
 
 impl Change {
-    /// The group, and what changes in it. None: no such record, or one that cannot be read.
+    /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
+    /// records.
     pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
         Some(match kind {
             METADATA => {

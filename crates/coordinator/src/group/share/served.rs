@@ -1,4 +1,5 @@
-//! A share group on the broker that coordinates it: what its records say, and what is lost with the leadership.
+//! A share group on its coordinator: the persisted state plus the soft state that is lost with the
+//! leadership.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,20 +20,20 @@ use crate::shard::CoordinatorRecord;
 pub(in crate::group) struct ShareGroup {
     pub(in crate::group) hard: Hard,
     deadlines: MemberDeadlines,
-    /// The topics that the group looked at last, see `GroupShard::topics_version`.
+    /// The `GroupShard::topics_version` at which the group last checked its topics.
     pub(in crate::group) topics_version: u64,
     /// Since when nothing was heard of the states that are being initialised.
     states_changed_at: Monotonic,
 }
 
 impl ShareGroup {
-    /// Whoever was asked to initialise states has had its time.
+    /// Returns whether pending state initialisation has timed out.
     pub(in crate::group) fn has_waited_for_states(&self, context: &Context<'_>) -> bool {
         context.now.monotonic.ms_since(self.states_changed_at)
             >= context.config.share_initialize_retry_interval_ms
     }
 
-    /// The writes by which members go. Each leaves a whole group.
+    /// Returns the writes that remove members. Each write leaves the group consistent.
     pub(in crate::group) fn removals(
         &self,
         context: &Context<'_>,
@@ -40,7 +41,7 @@ impl ShareGroup {
     ) -> Vec<Vec<CoordinatorRecord>> {
         let mut draft = Draft::new(self.hard.clone());
         draft.remove_all(context, member_ids);
-        // `group.share.max.size` is at most 1000: so many fit into a batch.
+        // `group.share.max.size` is at most 1000, and that many removals fit into one batch.
         vec![draft.records]
     }
 }

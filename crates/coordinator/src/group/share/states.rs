@@ -1,4 +1,4 @@
-//! Of which partitions the share coordinators have a state, see the picture in [`super`].
+//! Tracks which partitions have a state in the share coordinators; see the diagram in [`super`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,12 +8,12 @@ use model::Uuid;
 
 use crate::group::assignor::Partitions;
 
-/// A ShareGroupStatePartitionMetadata record. No topic is without partitions.
+/// A ShareGroupStatePartitionMetadata record. Has no empty topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::group) struct States {
-    /// Somebody was asked to make them. Those that are initialised already begin anew.
+    /// Partitions whose initialisation was requested. Those that are already initialised are being reset.
     pub(in crate::group) initializing: Topics,
-    /// Members may read these.
+    /// Partitions that can be assigned to members.
     pub(in crate::group) initialized: Topics,
     pub(in crate::group) deleting: BTreeMap<Uuid, Arc<str>>,
 }
@@ -28,7 +28,8 @@ pub(in crate::group) struct OfTopic {
 }
 
 impl States {
-    /// The partitions of `topics` that have no state, and for which nobody was asked. `is_late`: who was asked has had its time.
+    /// Returns the partitions of `topics` that have no state and no pending initialisation. If `is_late`,
+    /// pending initialisations have timed out and are ignored.
     pub(super) fn missing<'a>(
         &self,
         topics: impl Iterator<Item = &'a Arc<str>>,
@@ -55,22 +56,24 @@ impl States {
         missing
     }
 
-    /// Whether a partition that the group comes to is new in a topic that it reads: then it is read from its first record on.
+    /// Returns whether a partition was added to a topic that the group already reads. Such a partition is
+    /// read from its first record.
     pub(super) fn is_growth(&self, topic_id: Uuid, partition: i32) -> bool {
         let asked = self.initializing.get(&topic_id);
         self.initialized.contains_key(&topic_id)
             || asked.is_some_and(|asked| !asked.partitions.contains(&partition))
     }
 
-    /// Somebody is asked to make these.
+    /// Marks partitions as initialising.
     pub(super) fn begin(&mut self, partitions: &Partitions, image: &MetadataImage) {
         add(&mut self.initializing, partitions, image);
         self.deleting.retain(|topic_id, _| !partitions.contains_key(topic_id));
     }
 
-    /// Who was asked has made some, and others not. What nobody is asked for any more is left as it is: the topic is gone, or the
-    /// group was to forget it. A topic that is new to the group needs all that was asked for: what is made later would be taken for
-    /// partitions that the topic has got since.
+    /// Records which partitions were initialised and which failed. Partitions that are no longer pending are
+    /// ignored: their topic was deleted or removed from the group. A topic that is new to the group counts
+    /// only if all of its requested partitions succeeded, because partitions initialised later would be
+    /// mistaken for newly added ones.
     pub(super) fn end(&mut self, initialized: &Partitions, failed: &Partitions, image: &MetadataImage) {
         let mut made = Partitions::new();
         for (topic_id, partition) in each(initialized) {
@@ -89,14 +92,15 @@ impl States {
         add(&mut self.initialized, &made, image);
     }
 
-    /// The topics are gone, and their states with them.
+    /// Removes topics along with their states.
     pub(super) fn forget(&mut self, topic_ids: &BTreeSet<Uuid>) {
         self.initializing.retain(|topic_id, _| !topic_ids.contains(topic_id));
         self.initialized.retain(|topic_id, _| !topic_ids.contains(topic_id));
         self.deleting.retain(|topic_id, _| !topic_ids.contains(topic_id));
     }
 
-    /// All partitions of a topic that may have a state. Of one that is being deleted, it is not known which are left.
+    /// Returns all partitions of a topic that may have a state. For a topic whose states are being deleted
+    /// this is every partition, since it is unknown which remain.
     pub(super) fn of_topic(&self, topic_id: Uuid, image: &MetadataImage) -> BTreeSet<i32> {
         let of_topics = [&self.initialized, &self.initializing].into_iter();
         let known = of_topics.filter_map(|topics| topics.get(&topic_id)).flat_map(|of| &of.partitions);
@@ -109,7 +113,7 @@ impl States {
         partitions
     }
 
-    /// The states of these topics are to go.
+    /// Marks the states of these topics as being deleted.
     pub(super) fn begin_deletion(&mut self, topic_ids: &BTreeSet<Uuid>) {
         for topic_id in topic_ids {
             let initializing = self.initializing.remove(topic_id);

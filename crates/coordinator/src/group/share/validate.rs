@@ -1,4 +1,4 @@
-//! What is wrong with a ShareGroupHeartbeat by itself, with Kafka's messages.
+//! Stateless validation of a ShareGroupHeartbeat, with Kafka's error messages.
 
 use model::{ApiError, ErrorCode};
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
@@ -6,7 +6,7 @@ use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use crate::group::modern::epoch::{JOIN_EPOCH, LEAVE_EPOCH};
 use crate::group::modern::subscription::validate_topic_count;
 
-/// As long as a UUID, in the units in which Java counts.
+/// The length of a UUID, in UTF-16 code units as Java counts.
 const MEMBER_ID_UNITS_MAX: usize = 36;
 
 /// # Errors

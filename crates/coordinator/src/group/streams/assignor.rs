@@ -1,7 +1,7 @@
-//! The assignor `sticky` of streams groups: who runs which task. Tasks stay where they are as long as members have about equally
-//! many; a task that has to move goes to where a copy of its state is.
+//! The `sticky` task assignor of streams groups. Tasks stay on their members as long as the load is roughly
+//! balanced. A task that has to move goes to a member that has a replica of its state.
 //!
-//! Pure, with Apache Kafka's results for equal input.
+//! It is pure and gives the same results as Apache Kafka's for the same input.
 
 mod load;
 #[cfg(test)]
@@ -14,29 +14,29 @@ use self::load::{Loads, Quota};
 use super::java_order::{Heap, hash_order};
 use super::task::{Task, TaskSet, Tasks};
 
-/// The name under which groups and `group.streams.assignors` know it.
+/// The assignor's name in groups and in `group.streams.assignors`.
 pub(in crate::group) const STICKY: &str = "sticky";
 
-/// What the assignor knows of a member.
+/// The assignor's input for one member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::group) struct MemberSpec {
     pub(in crate::group) process_id: Arc<str>,
-    /// What it runs now.
+    /// The member's current active tasks.
     pub(in crate::group) active: TaskSet,
     pub(in crate::group) standby: TaskSet,
-    /// How much state it has of tasks, running or not: sums of offsets.
+    /// The amount of local state for each task, running or not, as a sum of offsets.
     pub(in crate::group) offsets: BTreeMap<Task, i64>,
 }
 
-/// What the assignor knows of a subtopology.
+/// The assignor's input for one subtopology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) struct SubtopologySpec {
     pub(in crate::group) tasks: i32,
-    /// Only tasks with state have copies.
+    /// Only stateful tasks have standby replicas.
     pub(in crate::group) is_stateful: bool,
 }
 
-/// What each member is to run; every member is in the answer. Without members nobody runs anything.
+/// Computes the target assignment. The result has an entry for every member, and is empty if there are none.
 pub(in crate::group) fn assign(
     members: &BTreeMap<Arc<str>, MemberSpec>,
     subtopologies: &BTreeMap<Arc<str>, SubtopologySpec>,
@@ -54,7 +54,7 @@ pub(in crate::group) fn assign(
     sticky.loads.into_tasks()
 }
 
-/// By subtopology and partition.
+/// Returns the tasks of the wanted subtopologies, sorted by subtopology and partition.
 fn tasks_of(
     subtopologies: &BTreeMap<Arc<str>, SubtopologySpec>,
     is_wanted: impl Fn(&SubtopologySpec) -> bool,
@@ -66,15 +66,15 @@ fn tasks_of(
     tasks.collect()
 }
 
-/// An assignment that is being made. Members are known by their places in `loads`.
+/// An assignment in progress. Members are identified by their index in `loads`.
 struct Sticky {
     loads: Loads,
-    /// As many active tasks as a member is to have while others have fewer.
+    /// The number of active tasks that a member may have while others have fewer.
     active: Quota,
-    /// Likewise with the copies.
+    /// The same quota for active and standby tasks together.
     all: Quota,
     was_active: HashMap<Task, usize>,
-    /// Who has state of a task, best first.
+    /// The members that have state for each task, best candidate first.
     had_state: HashMap<Task, Vec<usize>>,
 }
 
@@ -133,7 +133,7 @@ impl Sticky {
         }
     }
 
-    /// Gives the task to that member unless it has enough.
+    /// Assigns the active task to `member` unless it has reached its quota. Returns whether it did.
     fn is_active_at(&mut self, task: &Task, member: Option<usize>) -> bool {
         let Some(member) = member.filter(|member| self.loads.count(*member) < self.active.each) else {
             return false;
@@ -182,7 +182,8 @@ impl Sticky {
         true
     }
 
-    /// In the process with the least to do that has no part in the task yet.
+    /// Assigns a standby task to the least loaded process that does not have the task yet. Returns whether
+    /// there was one.
     fn is_standby_at_least(&mut self, processes: &mut Heap<f64, usize>, task: &Task) -> bool {
         let mut passed_over = Vec::new();
         let mut is_placed = false;

@@ -1,4 +1,4 @@
-//! Whether a streams group takes offsets from a member, and gives it some.
+//! Validates offset commits and offset fetches from members of a streams group.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::group::request::{CommitOffsets, OffsetToCommit};
 
 impl Hard {
     /// # Errors
-    /// The member is none, or its epoch is not one in which it ran the tasks that read the partitions.
+    /// The member is unknown, or did not own the partitions' tasks in the given epoch.
     pub(in crate::group) fn validate_commit(
         &self,
         commit: &CommitOffsets,
@@ -25,27 +25,28 @@ impl Hard {
             return Ok(());
         }
         if is_transactional && epoch < 0 && who.member_id.is_empty() && who.group_instance_id.is_none() {
-            // Old versions of TxnOffsetCommit do not say who the member is.
+            // Old versions of TxnOffsetCommit do not identify the member.
             return Ok(());
         }
         let member = self.member(&who.member_id).ok_or(ErrorCode::UnknownMemberId)?;
         if !is_transactional && !commit.reports_unknown_group {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        // The member learns of its new epoch by a heartbeat, while a commit may be on its way.
+        // A commit may be in flight while the member learns its new epoch from a heartbeat.
         let is_owner = epoch < member.current.epoch && {
             let readers = self.topology.as_ref().map(|topology| topology.readers()).unwrap_or_default();
             commit.partitions.iter().all(|partition| Self::ran_then(&readers, member, epoch, partition))
         };
         match epoch == member.current.epoch || is_owner {
             true => Ok(()),
-            // A producer that speaks older versions of TxnOffsetCommit does not know the other error, and gives up.
+            // A producer that uses an older TxnOffsetCommit version does not know STALE_MEMBER_EPOCH and
+            // treats it as fatal.
             false if is_transactional && !commit.reports_unknown_group => Err(ErrorCode::IllegalGeneration),
             false => Err(ErrorCode::StaleMemberEpoch),
         }
     }
 
-    /// Whether the member had the task of a partition in that epoch already, and still has it.
+    /// Returns whether the member has owned the partition's task since `epoch` or earlier.
     fn ran_then(
         readers: &HashMap<&Str, &Str>,
         member: &Member,
@@ -60,7 +61,7 @@ impl Hard {
     }
 
     /// # Errors
-    /// The member is none, or has another epoch.
+    /// The member is unknown or has a different epoch.
     pub(in crate::group) fn validate_fetch(&self, member_id: &str, epoch: i32) -> Result<(), ErrorCode> {
         let member = self.member(member_id).ok_or(ErrorCode::UnknownMemberId)?;
         if member.current.epoch == epoch { Ok(()) } else { Err(ErrorCode::StaleMemberEpoch) }

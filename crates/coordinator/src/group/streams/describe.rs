@@ -103,7 +103,8 @@ fn key_value((key, value): (&Arc<str>, &Arc<str>)) -> KeyValue {
     KeyValue { key: Str::from(&**key), value: Str::from(&**value), ..KeyValue::default() }
 }
 
-/// With the partitions that its topics have; as its first member said where they are not there yet.
+/// Describes a topology with its actual partition counts or, if its topics are not ready, as the first member
+/// sent it.
 fn described_topology(topology: &Topology, image: &MetadataImage) -> DescribedTopology {
     let configured = Configured::new(topology, image).ok().filter(Configured::is_ready);
     let subtopologies = match configured.and_then(|configured| configured.subtopologies) {

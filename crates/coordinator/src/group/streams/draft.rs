@@ -1,4 +1,5 @@
-//! What a request would change in a group, tried on a copy. The records go to the log; replay then does the same to the group.
+//! Applies a request's changes to a copy of the group and collects the records. Replaying those records from
+//! the log then makes the same changes to the real group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,12 +22,12 @@ use crate::shard::CoordinatorRecord;
 #[derive(Debug)]
 pub(in crate::group) struct Draft {
     pub(in crate::group) group: Hard,
-    /// Counts at once: nothing is written of it.
+    /// Takes effect immediately, because soft state is not written.
     pub(in crate::group) soft: Soft,
     pub(in crate::group) records: Vec<CoordinatorRecord>,
 }
 
-/// Why the newest assignment is not there yet, with Kafka's words.
+/// The reason why a new assignment is delayed, with Kafka's messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Delay {
     InitialRebalance,
@@ -58,7 +59,8 @@ impl Draft {
         context.cluster.streams.of(&self.group.group_id)
     }
 
-    /// Looks at the topics again if they may have changed. Whether they did; and the group's epoch as it would be with them.
+    /// Reconfigures the topology if the topics may have changed. Returns the configured topology and the
+    /// group epoch data that matches it.
     ///
     /// # Errors
     /// STREAMS_INVALID_TOPOLOGY
@@ -85,7 +87,7 @@ impl Draft {
         Ok((configured, epoch))
     }
 
-    /// The group is assigned anew when `epoch` says something else than the group's own, or a member does.
+    /// Bumps the group epoch if `epoch` differs from the group's, or if a member `has_changed`.
     pub(super) fn maybe_next_epoch(&mut self, epoch: GroupEpoch, has_changed: bool) {
         if has_changed || epoch != self.group.epoch {
             let next = self.group.epoch.epoch + 1;
@@ -93,7 +95,7 @@ impl Draft {
         }
     }
 
-    /// Why there is no newer assignment, if there should be one.
+    /// Computes a new target assignment if one is due. Returns the reason if it is delayed instead.
     pub(super) fn maybe_assign(
         &mut self,
         context: &Context<'_>,
@@ -146,10 +148,11 @@ impl Draft {
         self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now.wall))));
     }
 
-    /// Leads a member one step towards the target assignment; without `has_target`, to nothing.
+    /// Moves a member one step towards the target assignment, or towards an empty one if `has_target` is
+    /// false.
     ///
     /// # Errors
-    /// FENCED_MEMBER_EPOCH: it has to begin anew.
+    /// FENCED_MEMBER_EPOCH if the member has to rejoin.
     pub(super) fn reconcile(
         &mut self,
         member_id: &Arc<str>,

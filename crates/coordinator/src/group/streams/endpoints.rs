@@ -1,4 +1,4 @@
-//! Which partitions are behind which endpoint: by this, an application finds the process that has the state of a key.
+//! Maps endpoints to partitions, so that an application can find the process that holds the state for a key.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -37,7 +37,7 @@ pub(super) fn partitions_by_endpoint(
     group.members().filter_map(of_member).collect()
 }
 
-/// What the tasks read.
+/// Returns the input partitions of the tasks.
 fn partitions<'a>(
     tasks: impl Iterator<Item = &'a Task>,
     subtopologies: &BTreeMap<Arc<str>, ConfiguredSubtopology>,
@@ -48,7 +48,7 @@ fn partitions<'a>(
         let Some(subtopology) = subtopologies.get(&task.subtopology) else { continue };
         let made = subtopology.repartition_source_topics.iter().map(|topic| &topic.name);
         for topic in subtopology.source_topics.iter().chain(made) {
-            // Not every topic of a subtopology is as wide as the widest one.
+            // A subtopology's topics may have different partition counts.
             if image.topic(topic).is_some_and(|topic| topic.partition(task.partition).is_some()) {
                 partitions.entry(topic).or_default().insert(task.partition);
             }

@@ -1,4 +1,4 @@
-//! One streams group, as its records tell of it.
+//! The persisted state of a streams group.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,8 +12,8 @@ use super::task::{Held, Task, Tasks};
 use super::topology::Topology;
 use crate::group::modern::epoch::LEAVE_EPOCH;
 
-/// The hard state of a group. [`Self::apply`] alone changes it, on the way to the log and behind it alike. Persistent maps: a
-/// copy costs nothing, so that a request tries its changes on one.
+/// The hard state of a group. Only [`Self::apply`] changes it, both in drafts and during replay. The maps are
+/// persistent data structures, so a request can cheaply copy the state and try its changes on the copy.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Hard {
     pub(in crate::group) group_id: Arc<str>,
@@ -23,16 +23,16 @@ pub(in crate::group) struct Hard {
     pub(super) target: Target,
     /// Member ids by instance id.
     pub(super) static_members: RedBlackTreeMapSync<Arc<str>, Arc<str>>,
-    /// Who has an active task: it is assigned to that member, or the member did not give it up yet.
+    /// The owner of each active task: the member that is assigned it or has not yet revoked it.
     owners: HashTrieMapSync<Task, Arc<str>>,
 }
 
-/// What members are to run in the end.
+/// The tasks that members should eventually run.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Target {
-    /// The group epoch for which it was computed. 1 before the first one, as the group's own.
+    /// The group epoch for which the assignment was computed. Starts at 1, like the group epoch.
     pub(in crate::group) epoch: i32,
-    /// 0: never, or not since the group was empty.
+    /// When the assignment was computed. 0 if never, or not since the group was last empty.
     pub(in crate::group) computed_at: Millis,
     pub(super) members: RedBlackTreeMapSync<Arc<str>, Arc<Tasks>>,
 }
@@ -43,11 +43,11 @@ impl Default for Target {
     }
 }
 
-/// As ListGroups and StreamsGroupDescribe name it.
+/// The group state that ListGroups and StreamsGroupDescribe report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) enum State {
     Empty,
-    /// Topics are missing, or not as the topology needs them.
+    /// Topics are missing or do not meet the topology's requirements.
     NotReady,
     Assigning,
     Reconciling,
@@ -106,12 +106,12 @@ impl Hard {
         self.members.size()
     }
 
-    /// The id as the group keeps it, to share.
+    /// Returns the group's own `Arc` of a member id, so that it can be shared.
     pub(super) fn member_key(&self, member_id: &str) -> Option<Arc<str>> {
         self.members.get_key_value(member_id).map(|(key, _)| Arc::clone(key))
     }
 
-    /// Who has the active task.
+    /// Returns the member that owns an active task.
     pub(super) fn owner(&self, task: &Task) -> Option<&Arc<str>> {
         self.owners.get(task)
     }
@@ -122,7 +122,7 @@ impl Hard {
         topology.flat_map(|topology| topology.source_topics()).map(|topic| Arc::from(&**topic)).collect()
     }
 
-    /// Takes in what a record says.
+    /// Applies one record's change.
     pub(in crate::group) fn apply(&mut self, change: &Change) {
         match change {
             Change::Epoch(epoch) => self.epoch = epoch.clone().unwrap_or_default(),
@@ -163,7 +163,7 @@ impl Hard {
         }
     }
 
-    /// What is left when the member's instance id is no longer its own.
+    /// Releases the member's instance id. Returns its current assignment.
     fn forget_instance(&mut self, member_id: &Arc<str>) -> Option<Current> {
         let member = self.members.get(member_id)?;
         if let Some(instance_id) = &member.about.instance_id
@@ -184,7 +184,7 @@ impl Hard {
         self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about, current }));
     }
 
-    /// In a log that was compacted in part, another member may have a task already.
+    /// Releases a member's tasks. In a partly compacted log, another member may already own one of them.
     fn release(&mut self, member_id: &str, current: &Current) {
         for task in active(current) {
             if self.owners.get(task).is_some_and(|owner| **owner == *member_id) {
@@ -193,7 +193,7 @@ impl Hard {
         }
     }
 
-    /// Asserts what always holds between two requests.
+    /// Asserts the invariants that hold between requests.
     pub(in crate::group) fn check(&self) {
         let id = &self.group_id;
         let mut owned = 0;

@@ -1,4 +1,4 @@
-//! StreamsGroupHeartbeat of a member that joins or stays: it says what is new, and learns which tasks it may run.
+//! StreamsGroupHeartbeat from a joining or existing member, which reports its changes and receives its tasks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,21 +20,21 @@ use crate::group::modern::Context;
 use crate::group::modern::epoch::JOIN_EPOCH;
 use crate::group::request::{ClientContext, StreamsHeartbeat};
 
-/// What a heartbeat is asked with, beside the request.
+/// The inputs of a heartbeat other than the request.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::group) struct Asked<'a> {
     pub(in crate::group) client: &'a ClientContext,
-    /// StreamsGroupHeartbeat 1 and later: the member understands that client tags are missing.
+    /// StreamsGroupHeartbeat 1 and later: the member understands the status for missing client tags.
     pub(in crate::group) knows_missing_tags: bool,
-    /// The group is not there yet: what is soft of it will be lost.
+    /// Whether the group does not exist yet, in which case the draft's soft state is discarded.
     pub(in crate::group) is_new_group: bool,
 }
 
 impl Draft {
-    /// `request` was validated.
+    /// `request` must already be validated.
     ///
     /// # Errors
-    /// The member is not as it says, the group is full, or the topology cannot be run.
+    /// The member's id or epoch is invalid, the group is full, or the topology is invalid.
     pub(in crate::group) fn heartbeat(
         &mut self,
         context: &Context<'_>,
@@ -64,7 +64,8 @@ impl Draft {
         let Some(member) = self.group.member(&member_id).cloned() else {
             return Err(ErrorCode::UnknownMemberId.into());
         };
-        // An answer that got lost may have said so: then the member still has what it had.
+        // The response with the current tasks may have been lost, in which case the member still owns its old
+        // ones.
         let is_behind = owned.as_ref().is_some_and(|owned| *owned != member.current.assigned.tasks());
         let mut response = self.response(context, (&member_id, &member), &before, is_behind || is_joining);
         response.partitions_by_user_endpoint = (self.soft.endpoint_epoch
@@ -82,7 +83,7 @@ impl Draft {
         Ok(StreamsHeartbeat { response, missing_topics: configured.missing.clone() })
     }
 
-    /// Whether what is new of the member asks for another assignment.
+    /// Updates the member's metadata. Returns whether the change requires a new assignment.
     fn describe(
         &mut self,
         member_id: &Arc<str>,
@@ -94,7 +95,7 @@ impl Draft {
             return false;
         }
         let before = before.unwrap_or_default();
-        // A static member that comes back from elsewhere has its tasks again.
+        // A static member that returns from another host keeps its tasks.
         let has_changed = request.instance_id.is_none()
             || about.topology_epoch != before.topology_epoch
             || about.rack_id != before.rack_id
@@ -104,7 +105,7 @@ impl Draft {
         has_changed
     }
 
-    /// The group's topology, whether it is new, and what a member is told that has an older one.
+    /// Returns the group's topology, whether it is new, and a status if the member's topology is stale.
     fn topology_of(
         &mut self,
         member_id: &str,
@@ -187,7 +188,8 @@ impl Draft {
     }
 }
 
-/// What is not said is as it was; but who joins says where it is reached, or is not.
+/// Builds the member's new metadata. Omitted fields keep their values, except that a join without an endpoint
+/// clears the endpoint.
 fn about(before: &About, client: &ClientContext, request: &StreamsGroupHeartbeatRequest) -> About {
     let said = |new: &Option<Str>, old: &Option<Arc<str>>| match new {
         Some(new) if old.as_deref() != Some(&**new) => Some(Arc::from(&**new)),
@@ -220,7 +222,7 @@ fn about(before: &About, client: &ClientContext, request: &StreamsGroupHeartbeat
     }
 }
 
-/// None unless all roles are there.
+/// Returns the tasks that the member reports, or `None` unless all three roles are present.
 fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
     let of = |ids: &Option<Vec<RequestTaskIds>>| {
         Some(tasks(ids.as_ref()?.iter().map(|ids| (&ids.subtopology_id, &ids.partitions))))
@@ -240,7 +242,7 @@ fn ids<'a>(tasks: impl IntoIterator<Item = &'a Task>) -> Vec<ResponseTaskIds> {
     })
 }
 
-/// A member can only have tasks that the topology has.
+/// Checks that every task that the member reports exists in the topology.
 fn check_tasks(configured: &Configured, owned: Option<&Tasks>) -> Result<(), ApiError> {
     let (Some(subtopologies), Some(owned)) = (&configured.subtopologies, owned) else { return Ok(()) };
     if !configured.is_ready() {

@@ -1,10 +1,11 @@
-//! The order in which Java's collections hold things. Where nothing else decides, Kafka's coordinator goes by it: with the same
-//! order, a group that comes from there keeps its tasks.
+//! Reproduces the iteration order of Java's collections. Kafka's coordinator breaks ties in that order, so
+//! matching it lets a group migrated from Kafka keep its tasks.
 
-/// In which order a `HashMap<String, …>` gives what it holds. No key is there twice.
+/// Returns the values in the iteration order of a `HashMap<String, …>`. Keys must be unique.
 ///
-/// `capacity` is what it was made for; `grows_late`: its entries came by `computeIfAbsent`, which makes room one entry later than
-/// `put` does, and puts what falls together in front.
+/// `capacity` is the map's initial capacity. `grows_late` means that the entries were added with
+/// `computeIfAbsent`, which resizes one entry later than `put` and inserts colliding keys at the front of a
+/// bucket.
 pub(super) fn hash_order<'a, V>(
     entries: impl IntoIterator<Item = (&'a str, V)>,
     capacity: usize,
@@ -28,7 +29,7 @@ fn spread_hash(text: &str) -> u32 {
     hash ^ (hash >> 16)
 }
 
-/// A `PriorityQueue`: which of several least elements comes first depends on how they came in.
+/// Mimics Java's `PriorityQueue`, in which the order of equal elements depends on the insertion order.
 #[derive(Debug)]
 pub(super) struct Heap<K, V>(Vec<(K, V)>);
 

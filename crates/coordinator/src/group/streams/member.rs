@@ -1,18 +1,18 @@
-//! A member of a streams group, as its records tell of it.
+//! The persisted state of a streams group member.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::task::Held;
 
-/// Its id is the key under which the group keeps it.
+/// A member, stored in the group under its id.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Member {
     pub(in crate::group) about: About,
     pub(in crate::group) current: Current,
 }
 
-/// What a member said about itself: a StreamsGroupMemberMetadata record.
+/// The metadata that a member reported: a StreamsGroupMemberMetadata record.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct About {
     pub(in crate::group) instance_id: Option<Arc<str>>,
@@ -20,11 +20,11 @@ pub(in crate::group) struct About {
     pub(in crate::group) client_id: Arc<str>,
     pub(in crate::group) client_host: Arc<str>,
     pub(in crate::group) rebalance_timeout_ms: i32,
-    /// Of the topology that the member runs.
+    /// Epoch of the topology that the member runs.
     pub(in crate::group) topology_epoch: i32,
-    /// Members of one process share the directory of its tasks' state: no two of them have a task at the same time.
+    /// Members of one process share a state directory, so no two of them may hold the same task at once.
     pub(in crate::group) process_id: Arc<str>,
-    /// Where interactive queries reach the process.
+    /// The process's endpoint for interactive queries.
     pub(in crate::group) endpoint: Option<Endpoint>,
     pub(in crate::group) client_tags: BTreeMap<Arc<str>, Arc<str>>,
 }
@@ -51,26 +51,26 @@ impl Default for About {
     }
 }
 
-/// How far a member is on its way to the target assignment: a StreamsGroupCurrentMemberAssignment record.
+/// A member's progress towards the target assignment: a StreamsGroupCurrentMemberAssignment record.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Current {
-    /// 0: not in the group yet. −2: a static member that will come back.
+    /// The member epoch. 0 means not yet joined; −2 means a static member that has left temporarily.
     pub(in crate::group) epoch: i32,
     pub(in crate::group) previous_epoch: i32,
     pub(in crate::group) state: MemberState,
     pub(in crate::group) assigned: Held,
-    /// It has to give these up, and has not said yet that it did.
+    /// Tasks that the member must revoke and has not yet confirmed as revoked.
     pub(in crate::group) revoking: Held,
 }
 
-/// See the picture in [`crate::group::consumer`].
+/// See the diagram in [`crate::group::consumer`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::group) enum MemberState {
     #[default]
     Stable,
     UnrevokedTasks,
     UnreleasedTasks,
-    /// Of a newer program.
+    /// A state written by a newer version.
     Unknown,
 }
 
@@ -95,7 +95,7 @@ impl MemberState {
 }
 
 impl Member {
-    /// Nothing is left to do for it until there is another target assignment.
+    /// Returns whether the member has fully converged on the target assignment of this epoch.
     pub(super) fn is_reconciled_to(&self, target_epoch: i32) -> bool {
         self.current.state == MemberState::Stable && self.current.epoch == target_epoch
     }

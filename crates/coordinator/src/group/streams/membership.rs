@@ -1,4 +1,4 @@
-//! Who it is that speaks, and who leaves.
+//! Identifies the sender of a heartbeat and handles members that leave.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::group::modern::epoch::{JOIN_EPOCH, LEAVE_STATIC_EPOCH, validate_epoch
 use crate::group::request::StreamsHeartbeat;
 
 impl Draft {
-    /// A static member that was restarted takes the place of the one that it was.
+    /// Resolves the sender's member id. A restarted static member replaces its previous incarnation.
     pub(super) fn member_of(
         &mut self,
         context: &Context<'_>,
@@ -41,7 +41,7 @@ impl Draft {
             (Some(instance_id), None) if !is_joining => Err(unknown_instance(instance_id)),
             _ => match known {
                 Some(known) => {
-                    // Who joins again owns nothing any more, whatever its epoch was.
+                    // A rejoining member owns no tasks, so its previous epoch does not matter.
                     if !is_joining && let Some(member) = self.group.member(&known) {
                         let epochs = (member.current.epoch, member.current.previous_epoch);
                         let is_subset =
@@ -78,7 +78,7 @@ impl Draft {
         Ok(member_id)
     }
 
-    /// The same member under another id: it has what it had, and joins anew.
+    /// Moves a member to a new id. It keeps its assignment and starts again at the join epoch.
     fn replace(&mut self, old_id: &Arc<str>, old: &Member, new_id: &Arc<str>) {
         let target = self.group.target.members.get(old_id).cloned();
         self.remove(old_id);
@@ -88,10 +88,10 @@ impl Draft {
         self.put(&Change::Current(Arc::clone(new_id), Some(current)));
     }
 
-    /// StreamsGroupHeartbeat with an epoch of −1 or −2.
+    /// Handles a StreamsGroupHeartbeat with epoch −1 or −2.
     ///
     /// # Errors
-    /// It is no member, or not any more.
+    /// The member is unknown or has been fenced.
     pub(in crate::group) fn leave(
         &mut self,
         request: &StreamsGroupHeartbeatRequest,
@@ -124,7 +124,8 @@ impl Draft {
         }
     }
 
-    /// A static member that comes back within its session gets what it had.
+    /// Marks a static member as temporarily away. It keeps its assignment if it returns within its session
+    /// timeout.
     fn leave_for_a_while(&mut self, member_id: &Arc<str>) {
         let Some(member) = self.group.member(member_id) else { return };
         let mut assigned = member.current.assigned.clone();
@@ -139,13 +140,13 @@ impl Draft {
         self.put(&Change::Current(Arc::clone(member_id), Some(current)));
     }
 
-    /// Members are gone: the group is assigned anew.
+    /// Removes members and bumps the group epoch, which triggers a new assignment.
     pub(in crate::group) fn remove_all(&mut self, member_ids: &[Arc<str>]) {
         member_ids.iter().for_each(|member_id| self.remove(member_id));
         let epoch = self.group.epoch.epoch + 1;
         self.put(&Change::Epoch(Some(GroupEpoch { epoch, ..self.group.epoch.clone() })));
         if self.group.member_count() == 0 {
-            // Whoever comes next does not wait for the assignment interval.
+            // The next member to join need not wait for the assignment interval.
             self.put(&Change::TargetEpoch(Some((epoch, model::Millis(0)))));
         }
     }
@@ -156,13 +157,13 @@ impl Draft {
         self.put(&Change::Member(Arc::clone(member_id), None));
     }
 
-    /// Nothing is left of the group.
+    /// Writes tombstones for all of the group's records.
     pub(in crate::group) fn remove_group(&mut self) {
         let member_ids: Vec<Arc<str>> =
             self.group.members().map(|(member_id, _)| Arc::clone(member_id)).collect();
         member_ids.iter().for_each(|member_id| self.remove(member_id));
         self.put(&Change::TargetEpoch(None));
-        // The last one ends the group.
+        // The epoch tombstone deletes the group, so it comes last.
         self.put(&Change::Topology(None));
         self.put(&Change::Epoch(None));
     }

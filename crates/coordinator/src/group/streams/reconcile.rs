@@ -1,8 +1,9 @@
-//! How one member is led to the target assignment: it gives up first, and gets what others have given up.
+//! Reconciles a member with the target assignment. The member revokes tasks first, then receives those that
+//! other members have released.
 //!
-//! The members of a process share the directory in which tasks keep their state. So a task that another member of the process has, in
-//! whatever role, is waited for, while one that changes its role at the same member stays there: a copy becomes the active task, or the
-//! active task a copy, without being closed in between.
+//! The members of a process share one state directory. A member therefore waits for a task that another
+//! member of its process holds in any role. A task that changes role on the same member stays open: a standby
+//! is promoted to active, or an active task demoted to standby, without being closed in between.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,16 +12,16 @@ use super::group::Hard;
 use super::member::{Current, Member, MemberState};
 use super::task::{Held, Task, TaskSet, Tasks};
 
-/// Where a member is to go, and what it says.
+/// The input for reconciling one member: its target and the state it reported.
 pub(super) struct Reconciliation<'a> {
     pub(super) target_epoch: i32,
     pub(super) target: &'a Tasks,
-    /// What the member runs, if it says so.
+    /// The tasks that the member runs, if it reported them.
     pub(super) owned: Option<&'a Tasks>,
     pub(super) others: Others<'a>,
 }
 
-/// What a member must not be given yet.
+/// The tasks of other members, which this member cannot be given yet.
 pub(super) struct Others<'a> {
     group: &'a Hard,
     member_id: &'a str,
@@ -51,13 +52,16 @@ impl<'a> Others<'a> {
 }
 
 impl Current {
-    /// The next step of a member that has not arrived. The same if it has to wait.
+    /// Returns the next state of a member that has not converged. The state is unchanged if the member has to
+    /// wait.
     ///
-    /// None: its state is one of a newer program. It has to give up everything, and join again.
+    /// Returns `None` if the state was written by a newer version. The member must then drop all tasks and
+    /// rejoin.
     pub(super) fn reconcile(&self, to: &Reconciliation<'_>) -> Option<Self> {
         match self.state {
             MemberState::UnrevokedTasks if to.still_owns(&self.revoking) => Some(self.clone()),
-            // The group went on meanwhile: should more be taken away, the member's epoch shows that it did what it was told.
+            // The target may have changed in the meantime. If more must be revoked, the higher epoch shows
+            // that the member completed the earlier revocation.
             MemberState::UnrevokedTasks => Some(self.advance(self.epoch + 1, to)),
             MemberState::Unknown if to.owned.is_none_or(|owned| *owned != Tasks::default()) => None,
             MemberState::Unknown => Some(self.advance(to.target_epoch, to)),
@@ -65,7 +69,7 @@ impl Current {
         }
     }
 
-    /// `revoking_epoch`: the member's epoch if it has to give something up first.
+    /// `revoking_epoch` is the member's next epoch if it has to revoke tasks first.
     fn advance(&self, revoking_epoch: i32, to: &Reconciliation<'_>) -> Self {
         let steps = Steps::new(&self.assigned, to);
         if steps.has_to_revoke {
@@ -81,20 +85,20 @@ impl Current {
         self.next(to.target_epoch, state, assigned, Held::default())
     }
 
-    /// Until the epoch changes again, the member may come with the one before: it missed an answer.
+    /// Until the epoch changes again, a member that missed a response may send the previous epoch.
     fn next(&self, epoch: i32, state: MemberState, assigned: Held, revoking: Held) -> Self {
         let previous_epoch = if self.epoch == epoch { self.previous_epoch } else { self.epoch };
         Self { epoch, previous_epoch, state, assigned, revoking }
     }
 }
 
-/// What becomes of a member's tasks.
+/// The changes to a member's tasks in one reconciliation step.
 struct Steps {
     kept: Held,
     revoked: Held,
     granted: Tasks,
     has_to_revoke: bool,
-    /// For what others have.
+    /// Whether the member must wait for tasks that other members hold.
     has_to_wait: bool,
 }
 
@@ -122,7 +126,7 @@ impl Steps {
         };
         let mut kept =
             Held { active: kept_active, standby: &has.standby & standby, warmup: &has.warmup & warmup };
-        // Copies and active tasks that go on here as copies of the other kind.
+        // Tasks that stay on this member but change role to standby or warm-up.
         let changed = |granted: &mut TaskSet, from: &dyn Fn(&Task) -> bool| -> TaskSet {
             let changed: TaskSet = granted.iter().filter(|task| from(task)).cloned().collect();
             granted.retain(|task| !changed.contains(task));
@@ -140,7 +144,7 @@ impl Steps {
             warmup: has.warmup.iter().filter(|task| !goes_on(task)).cloned().collect(),
         };
         let has_to_revoke = !revoked.is_empty() && to.still_owns(&revoked);
-        // A copy is kept until it becomes the active task.
+        // A standby or warm-up task is kept until it is promoted to active.
         let is_promoted =
             |task: &&Task| active.contains(*task) && (has_to_revoke || !granted.active.contains(*task));
         kept.standby.extend(has.standby.iter().filter(is_promoted).cloned());
@@ -156,7 +160,8 @@ fn split(tasks: &ActiveTasks, is_first: impl Fn(&Task) -> bool) -> (ActiveTasks,
 }
 
 impl Reconciliation<'_> {
-    /// Who does not say what it runs may run everything.
+    /// Returns whether the member may still run any of `tasks`. A member that did not report its tasks is
+    /// assumed to.
     fn still_owns(&self, tasks: &Held) -> bool {
         self.owned.is_none_or(|owned| tasks.has_any_of(owned))
     }

@@ -1,4 +1,5 @@
-//! The records of a streams group, as Kafka 4.4 writes them. Each is one change of the group; None is a tombstone.
+//! The records of a streams group, in Kafka 4.4's format. Each record is one change to the group; `None` is a
+//! tombstone.
 
 mod values;
 
@@ -32,7 +33,7 @@ const TARGET_MEMBER: i16 = 21;
 const CURRENT_ASSIGNMENT: i16 = 22;
 const TOPOLOGY: i16 = 23;
 
-/// What one record changes.
+/// The change that one record makes.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) enum Change {
     Epoch(Option<GroupEpoch>),
@@ -43,20 +44,22 @@ pub(in crate::group) enum Change {
     Topology(Option<Arc<Topology>>),
 }
 
-/// A group changes its epoch whenever its assignment has to.
+/// The group epoch, which increases whenever the assignment has to change.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct GroupEpoch {
     pub(in crate::group) epoch: i32,
     pub(in crate::group) metadata_hash: i64,
-    /// The epoch of the topology whose topics were there, and as it needs them; −1: they were not.
+    /// Epoch of the topology whose topics were found to exist and meet its requirements, or −1 if they did
+    /// not.
     pub(in crate::group) validated_topology_epoch: i32,
-    /// What the last assignment was asked for, by Kafka's names.
+    /// The settings used for the last assignment, under Kafka's names.
     pub(in crate::group) assignment_configs: BTreeMap<Arc<str>, Arc<str>>,
-    /// What Kafka's plugin for topology descriptions has, which there is none of here: kept for a broker that has one.
+    /// State of Kafka's topology description plugin. Ottla has no such plugin, but preserves the values for a
+    /// broker that does.
     pub(in crate::group) descriptions: DescriptionEpochs,
 }
 
-/// Topology epochs of which a plugin has the description, or refused it; −1: none.
+/// The topology epochs whose description a plugin stored or rejected; −1 for none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) struct DescriptionEpochs {
     pub(in crate::group) stored: i32,
@@ -64,7 +67,8 @@ pub(in crate::group) struct DescriptionEpochs {
 }
 
 impl Default for GroupEpoch {
-    /// Kafka's streams groups begin with 1: a member that waits for the first assignment has an epoch, so that it need not join again.
+    /// As in Kafka, streams groups start at epoch 1, so that a member waiting for the first assignment has an
+    /// epoch and need not rejoin.
     fn default() -> Self {
         Self {
             epoch: 1,
@@ -94,7 +98,8 @@ impl GroupChange for Change {
 }
 
 impl Change {
-    /// The group, and what changes in it. None: no such record, or one that cannot be read.
+    /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
+    /// records.
     pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
         Some(match kind {
             METADATA => {

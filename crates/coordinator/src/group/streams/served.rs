@@ -1,4 +1,5 @@
-//! A streams group on the broker that coordinates it: what its records say, and what is lost with the leadership.
+//! A streams group on its coordinator: the persisted state plus the soft state that is lost with the
+//! leadership.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use crate::group::modern::{MemberDeadlines, ModernGroup, Replayed};
 use crate::group::timers::Timers;
 use crate::shard::CoordinatorRecord;
 
-/// A write is one batch, and a batch has a limit: so many members go with one.
+/// Maximum number of members removed per write. A write is one batch, and batch size is limited.
 const REMOVED_MAX: usize = 1_000;
 
 #[derive(Debug)]
@@ -26,17 +27,17 @@ pub(in crate::group) struct StreamsGroup {
     pub(in crate::group) hard: Hard,
     pub(in crate::group) soft: Soft,
     deadlines: MemberDeadlines,
-    /// The topics that the group looked at last, see `GroupShard::topics_version`.
+    /// The `GroupShard::topics_version` at which the group last checked its topics.
     pub(in crate::group) topics_version: u64,
-    /// The change that was applied last brought the first member of a group that was new or empty.
+    /// Whether the last applied change added the first member to a new or empty group.
     has_begun: bool,
 }
 
 impl StreamsGroup {
-    /// Takes what came of a member's request.
+    /// Adopts the soft state that a member's request produced.
     pub(in crate::group) fn take_soft(&mut self, soft: Soft, member_id: &str) {
         self.soft = soft;
-        // Members whose records were lost have told their offsets too.
+        // Drop the offsets reported by members whose records were never written.
         if self.soft.offsets.size() > self.hard.member_count() + 1 {
             let is_known = |id: &str| *id == *member_id || self.hard.member(id).is_some();
             let offsets = self.soft.offsets.iter().filter(|(id, _)| is_known(id));
@@ -60,7 +61,7 @@ impl StreamsGroup {
         }
     }
 
-    /// The writes by which members go. Each leaves a whole group.
+    /// Returns the writes that remove members. Each write leaves the group consistent.
     pub(in crate::group) fn removals(&self, member_ids: &[Arc<str>]) -> Vec<Vec<CoordinatorRecord>> {
         let mut draft = Draft::new(self.hard.clone(), Soft::default());
         let writes = member_ids.chunks(REMOVED_MAX).map(|some| {
@@ -177,7 +178,8 @@ impl Replayed for StreamsGroup {
     }
 
     fn apply(&mut self, change: &Change) {
-        // A static member that takes its old place leaves none for a moment, but the group was assigned then.
+        // Replacing a static member can empty the group for a moment, but then the group already has an
+        // assignment.
         self.has_begun = matches!(change, Change::Member(_, Some(_)))
             && self.hard.member_count() == 0
             && self.hard.target.computed_at == Millis(0);

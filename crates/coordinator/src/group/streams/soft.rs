@@ -1,4 +1,4 @@
-//! What a coordinator knows of a streams group beside its records. It is lost with the leadership, and members tell it again.
+//! The soft state of a streams group. It is lost with the leadership, and members report it again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,25 +11,25 @@ use timebase::Monotonic;
 use super::task::Task;
 use super::topology::Configured;
 
-/// A copy costs nothing.
+/// Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(in crate::group) struct Soft {
-    /// The topology with the topics that the group looked at last.
+    /// The topology, configured with the topics as last checked.
     pub(super) configured: Option<Arc<Configured>>,
     /// The first assignment waits for more members until then.
     pub(super) assigns_from: Option<Monotonic>,
     /// Goes up whenever an endpoint has other partitions.
     pub(super) endpoint_epoch: i32,
-    /// The member that wants all to stop.
+    /// The member that requested an application shutdown.
     pub(super) shutdown_by: Option<Arc<str>>,
     pub(super) offsets: RedBlackTreeMapSync<Arc<str>, Arc<Offsets>>,
 }
 
-/// How much state a member has, in sums of changelog offsets by task.
+/// The amount of local state that a member has, as a sum of changelog offsets per task.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Offsets {
     pub(super) current: BTreeMap<Task, i64>,
-    /// Where the changelogs end.
+    /// The end offsets of the changelogs.
     pub(super) end: BTreeMap<Task, i64>,
 }
 
@@ -38,10 +38,10 @@ impl Soft {
         self.offsets.get(member_id).cloned().unwrap_or_default()
     }
 
-    /// Takes in what a member says of the topology's tasks; None: as before.
+    /// Stores the task offsets that a member reports. `None` keeps the previous values.
     ///
     /// # Errors
-    /// INVALID_REQUEST: a task is there twice.
+    /// INVALID_REQUEST if a task is listed twice.
     pub(super) fn tell_offsets(
         &mut self,
         (member_id, configured): (&Arc<str>, &Configured),

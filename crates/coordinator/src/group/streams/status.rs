@@ -1,9 +1,9 @@
-//! What a member is told of its group beside its tasks.
+//! The statuses that a heartbeat response reports in addition to the tasks.
 
 use protocol::Str;
 pub(super) use protocol::messages::streams_group_heartbeat::Status as Told;
 
-/// With Kafka's codes.
+/// The discriminants are Kafka's status codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::group) enum Status {
     StaleTopology = 0,

@@ -1,4 +1,5 @@
-//! What members of a streams group run: tasks. A task is a subtopology on one partition number of its source topics.
+//! Tasks, the units of work in a streams group. A task is a subtopology applied to one partition number of
+//! its source topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,27 +8,28 @@ use protocol::Str;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(in crate::group) struct Task {
-    /// Its id.
+    /// The subtopology's id.
     pub(in crate::group) subtopology: Arc<str>,
     pub(in crate::group) partition: i32,
 }
 
 pub(in crate::group) type TaskSet = BTreeSet<Task>;
 
-/// What a member is to run, or says that it runs.
+/// The tasks that a member should run, or reports that it runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::group) struct Tasks {
     pub(in crate::group) active: TaskSet,
-    /// Copies of the state of tasks that are active elsewhere.
+    /// Replicas of the state of tasks that are active elsewhere.
     pub(in crate::group) standby: TaskSet,
-    /// Copies that catch up, to become active.
+    /// Replicas that are catching up in order to become active.
     pub(in crate::group) warmup: TaskSet,
 }
 
-/// What a member has been given.
+/// The tasks that a member has been assigned.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::group) struct Held {
-    /// With the member epoch in which each was given: a commit of an older epoch is not from its owner.
+    /// Each active task with the member epoch in which it was assigned. A commit with an older epoch is not
+    /// from its owner.
     pub(in crate::group) active: BTreeMap<Task, i32>,
     pub(in crate::group) standby: TaskSet,
     pub(in crate::group) warmup: TaskSet,
@@ -46,14 +48,14 @@ impl Held {
         self.active.is_empty() && self.standby.is_empty() && self.warmup.is_empty()
     }
 
-    /// Whether any of these is among `tasks`, in the same role.
+    /// Returns whether any of `tasks` is held in the same role.
     pub(super) fn has_any_of(&self, tasks: &Tasks) -> bool {
         tasks.active.iter().any(|task| self.active.contains_key(task))
             || !self.standby.is_disjoint(&tasks.standby)
             || !self.warmup.is_disjoint(&tasks.warmup)
     }
 
-    /// Whether all of `tasks` are among these, in the same role.
+    /// Returns whether all of `tasks` are held in the same role.
     pub(super) fn has_all_of(&self, tasks: &Tasks) -> bool {
         tasks.active.iter().all(|task| self.active.contains_key(task))
             && self.standby.is_superset(&tasks.standby)
@@ -61,7 +63,7 @@ impl Held {
     }
 }
 
-/// From lists of partitions by subtopology, as messages and records have them.
+/// Builds a task set from the per-subtopology partition lists used in messages and records.
 pub(in crate::group) fn tasks<'a>(lists: impl IntoIterator<Item = (&'a Str, &'a Vec<i32>)>) -> TaskSet {
     let mut tasks = TaskSet::new();
     for (subtopology, partitions) in lists {
@@ -72,7 +74,7 @@ pub(in crate::group) fn tasks<'a>(lists: impl IntoIterator<Item = (&'a Str, &'a 
     tasks
 }
 
-/// The reverse of [`tasks`]: by subtopology, and sorted.
+/// The inverse of [`tasks`]: groups tasks into sorted per-subtopology lists.
 pub(in crate::group) fn lists<'a, T>(
     tasks: impl IntoIterator<Item = &'a Task>,
     list: impl Fn(Str, Vec<i32>) -> T,

@@ -1,4 +1,5 @@
-//! The topology of a streams group: its subtopologies, and the topics that they read and write. The first member brings it.
+//! The topology of a streams group: its subtopologies and the topics that they read and write. The first
+//! member supplies it.
 
 mod configured;
 mod partition_counts;
@@ -15,16 +16,17 @@ use protocol::{Str, UnknownTags};
 
 pub(in crate::group) use self::configured::{Configured, ConfiguredSubtopology};
 
-/// As its record has it.
+/// A topology in its record format.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Topology(pub(super) record::StreamsGroupTopologyValue);
 
-/// Topics and groups of topics that a topology may name: its record has to fit into a batch, and it is gone through more than once.
+/// Maximum number of topics and copartition groups in a topology. Its record must fit into a batch, and it is
+/// traversed several times.
 const NAMES_MAX: usize = 10_000;
 
 impl Topology {
     /// # Errors
-    /// STREAMS_INVALID_TOPOLOGY: it names too much, or topics that it does not have.
+    /// STREAMS_INVALID_TOPOLOGY if the topology is too large or refers to topics that it does not have.
     pub(super) fn of_request(topology: &heartbeat::Topology) -> Result<Self, ApiError> {
         let names = |subtopology: &heartbeat::Subtopology| {
             1 + subtopology.source_topics.len()
@@ -48,7 +50,7 @@ impl Topology {
         self.0.epoch
     }
 
-    /// In whatever order the subtopologies are.
+    /// Compares two topologies, ignoring the order of subtopologies.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         let sorted = |topology: &Self| {
             let mut subtopologies = topology.0.subtopologies.clone();
@@ -58,12 +60,12 @@ impl Topology {
         self.epoch() == other.epoch() && sorted(self) == sorted(other)
     }
 
-    /// The topics that subtopologies read, those made for them too.
+    /// Returns the topics that the subtopologies read, including repartition topics.
     pub(in crate::group) fn source_topics(&self) -> impl Iterator<Item = &Str> {
         self.0.subtopologies.iter().flat_map(sources)
     }
 
-    /// All topics that have to be there.
+    /// Returns all topics that must exist.
     pub(super) fn required_topics(&self) -> BTreeSet<Arc<str>> {
         let changelogs =
             self.0.subtopologies.iter().flat_map(|subtopology| &subtopology.state_changelog_topics);
@@ -85,7 +87,7 @@ impl Topology {
     }
 }
 
-/// What a subtopology reads.
+/// Returns the topics that a subtopology reads.
 fn sources(subtopology: &record::Subtopology) -> impl Iterator<Item = &Str> {
     let repartition = subtopology.repartition_source_topics.iter().map(|topic| &topic.name);
     subtopology.source_topics.iter().chain(repartition)

@@ -1,4 +1,4 @@
-//! What is wrong with a StreamsGroupHeartbeat by itself, with Kafka's messages.
+//! Stateless validation of a StreamsGroupHeartbeat, with Kafka's error messages.
 
 use model::{ApiError, ErrorCode};
 use protocol::Str;

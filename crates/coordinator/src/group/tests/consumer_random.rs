@@ -1,6 +1,6 @@
-//! Members of a consumer group that live, die, restart and change their minds, some of the classic protocol, while writes are lost
-//! and the coordinator moves. Nobody ever reads a partition that another member still reads, and when all is calm every partition
-//! has a reader.
+//! Random test in which consumer group members, some using the classic protocol, join, crash, restart and
+//! resubscribe while writes fail and the coordinator moves. No two members may ever read the same partition,
+//! and once the group settles every partition must have a reader.
 
 mod commits;
 
@@ -30,7 +30,7 @@ use crate::shard::Ticket;
 const MEMBERS: u64 = 6;
 const STEPS: usize = 400;
 const SEEDS: u64 = 60;
-/// Of the classic members. Those of the newer protocol have 45 seconds.
+/// Session timeout of the classic members. Consumer-protocol members have 45 seconds.
 const SESSION_TIMEOUT_MS: i32 = 45_000;
 
 #[test]
@@ -52,7 +52,7 @@ fn no_partition_is_read_by_two_and_every_one_is_read_in_the_end() {
     }
 }
 
-/// After how many steps the group was of a kind, and shared.
+/// Number of steps after which the group had each type, and after which several members were reading.
 type Seen = BTreeMap<&'static str, usize>;
 
 fn run(seed: u64) -> Seen {
@@ -82,26 +82,26 @@ fn run(seed: u64) -> Seen {
     test.seen
 }
 
-/// A client, with what it reads. It follows its protocol, whatever it is told.
+/// A simulated client and the partitions it reads. It follows its protocol whatever responses it gets.
 #[derive(Clone, Debug, Default)]
 struct Member {
     name: String,
     is_classic: bool,
     is_alive: bool,
-    /// Of its process: a member that is restarted has another one.
+    /// Specific to the process: a restarted member gets a new id.
     member_id: Str,
     epoch: i32,
     reads: Partitions,
-    /// What it was told last, if it has not done it yet.
+    /// The last assignment received, if it has not been applied yet.
     told: Option<Partitions>,
     topics: Vec<Str>,
     next: Next,
     heard_at: i64,
-    /// What it has decided as the leader of a classic group.
+    /// The assignments it computed as the leader of a classic group.
     assigns: Vec<SyncGroupRequestAssignment>,
 }
 
-/// What a classic member does next.
+/// A classic member's next request.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 enum Next {
     #[default]
@@ -125,7 +125,7 @@ impl Member {
         Self { name: format!("m{number}"), is_classic, topics: vec!["t".into()], ..Self::default() }
     }
 
-    /// It does not read any more, and begins anew.
+    /// Drops all partitions and prepares to rejoin.
     fn lose(&mut self) {
         (self.epoch, self.reads, self.told) = (0, Partitions::new(), None);
         self.next = Next::Join;
@@ -204,7 +204,8 @@ impl Test {
         }
     }
 
-    /// Time passes. A client whose session is over on its own clock reads no more; it has none while it waits for an answer.
+    /// Advances time. A client stops reading when its session expires on its own clock, which does not happen
+    /// while it waits for a response.
     fn pass(&mut self, ms: i64) {
         self.world.pass(ms);
         let now = self.world.now.0;
@@ -331,7 +332,7 @@ impl Test {
                     match ErrorCode::from_code(synced.error_code) {
                         ErrorCode::None => {
                             let given = embedded::assignment(&synced.assignment, &image).unwrap().partitions;
-                            // What it has to give up it gives up, and joins again.
+                            // A member that has to revoke partitions does so and rejoins.
                             let gives_up = member
                                 .reads
                                 .iter()
@@ -368,7 +369,7 @@ impl Test {
         *self.seen.entry("two read").or_default() += usize::from(readers > 1);
     }
 
-    /// A member that died reads nothing; the others, by what they know.
+    /// Checks that no two live members believe they own the same partition.
     fn check(&self) {
         let mut readers: BTreeMap<(Uuid, i32), &str> = BTreeMap::new();
         for member in self.members.iter().filter(|member| member.is_alive) {
@@ -382,13 +383,13 @@ impl Test {
         }
     }
 
-    /// Everybody does what is asked: soon every partition is read that somebody wants.
+    /// Lets all members behave correctly, and checks that every subscribed partition soon has a reader.
     fn calm_down(&mut self) {
         self.world.failing = None;
         if self.members.iter().all(|member| !member.is_alive) {
             self.start(0);
         }
-        // Those of the classic protocol look at the topics themselves, and join again when they have changed.
+        // Classic members watch the topics themselves and rejoin when they change.
         let classic =
             self.members.iter_mut().filter(|member| member.is_classic && member.next == Next::Heartbeat);
         classic.for_each(|member| member.next = Next::Join);
@@ -420,7 +421,8 @@ impl Test {
     }
 }
 
-/// What the leader of a classic group decides: nobody loses anything, and what nobody has goes to who has least.
+/// Computes a classic leader's assignment: members keep their partitions, and unowned ones go to the least
+/// loaded member.
 fn assign(members: &[JoinGroupResponseMember], image: &MetadataImage) -> Vec<SyncGroupRequestAssignment> {
     let said: Vec<_> =
         members.iter().map(|member| embedded::subscription(&member.metadata, image).unwrap()).collect();
@@ -432,7 +434,7 @@ fn assign(members: &[JoinGroupResponseMember], image: &MetadataImage) -> Vec<Syn
                 said[*place].owned.get(&topic.id).is_some_and(|owned| owned.contains(&partition))
             };
             let candidates: Vec<usize> = (0..members.len()).filter(wants).collect();
-            // A partition that somebody gives up is free when all have said so, in the next rebalance.
+            // A revoked partition becomes free in the next rebalance, once no member reports it as owned.
             let is_owned = (0..members.len()).any(|place| has(&place));
             let owner = candidates.iter().copied().find(has);
             let least = candidates.iter().copied().min_by_key(|place| given[*place].iter().count());

@@ -40,7 +40,7 @@ fn a_group_and_a_member_take_a_few_hundred_bytes() {
     assert!(size_of::<Member>() <= 224, "{}", size_of::<Member>());
 }
 
-/// In a debug build a second or two; with work for each pair of members it would be minutes.
+/// Takes a second or two in a debug build. Work that is quadratic in the members would take minutes.
 #[test]
 fn ten_thousand_members_rebalance_and_leave() {
     const MEMBERS: usize = 10_000;

@@ -1,4 +1,4 @@
-//! Consumer groups of the newer protocol with many members and partitions.
+//! Consumer groups (KIP-848) with many members and partitions.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use crate::group::{
     ClientContext, ConsumerGroupConfig, GroupConfig, GroupRequest, GroupResponse, VisibleTopics,
 };
 
-/// A member that does as it is told.
+/// A well-behaved member.
 struct Member {
     member_id: String,
     epoch: i32,
@@ -70,7 +70,7 @@ impl Member {
     }
 }
 
-/// So many members of a group that reads `t`, each with its share of it.
+/// Builds a stable group of `members` members that share the partitions of topic `t`.
 fn settled(members: usize, partitions: i32) -> (World, Vec<Member>) {
     let mut world = World::new(GroupConfig::default());
     world.checks = false;
@@ -78,14 +78,14 @@ fn settled(members: usize, partitions: i32) -> (World, Vec<Member>) {
     world.ask_now(GroupRequest::ClusterChanged(world.cluster.clone()));
     let mut members: Vec<Member> = (0..members).map(|number| Member::join(&mut world, number)).collect();
     world.pass(1_000);
-    // They are told what to give up, say that they did, and hear what others have given up.
+    // Three rounds: learn what to revoke, confirm the revocation, and receive the released partitions.
     for _ in 0..3 {
         members.iter_mut().for_each(|member| member.beat(&mut world));
     }
     (world, members)
 }
 
-/// In a debug build some seconds; with work for each pair of members it would be minutes.
+/// Takes a few seconds in a debug build. Work that is quadratic in the members would take minutes.
 #[test]
 fn ten_thousand_consumers_share_ten_thousand_partitions_and_expire() {
     let (mut world, members) = settled(10_000, 10_000);
@@ -96,7 +96,7 @@ fn ten_thousand_consumers_share_ten_thousand_partitions_and_expire() {
     world.shard.check();
 }
 
-/// `cargo test --release -p coordinator speed_of_an_assignment -- --ignored --nocapture` prints it.
+/// Run with `cargo test --release -p coordinator speed_of_an_assignment -- --ignored --nocapture`.
 #[test]
 #[ignore = "measures; says nothing in a debug build"]
 fn speed_of_an_assignment() {

@@ -1,5 +1,6 @@
-//! Random requests, failures, restarts and times. Invariants hold after each step, each request is answered once, a
-//! fresh shard finds in the log what the live one knows, and nothing is left when all is over.
+//! Random requests, failures, restarts and delays. Checks that the invariants hold after each step, each
+//! request gets exactly one response, a shard loaded from the log matches the live one, and no state remains
+//! at the end.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,7 +49,7 @@ fn a_shard_keeps_its_promises_whatever_it_is_asked() {
     }
 }
 
-/// `SEEDS` runs more, or fewer.
+/// Returns the number of seeds to run. The `SEEDS` environment variable overrides the default.
 pub(super) fn seeds(default: u64) -> u64 {
     std::env::var("SEEDS").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(default)
 }
@@ -80,24 +81,24 @@ fn run(seed: u64) -> BTreeMap<(&'static str, usize), usize> {
     test.seen
 }
 
-/// What a client was told last.
+/// A client's state from its latest responses.
 #[derive(Clone, Default)]
 struct Client {
     member_id: Str,
     generation_id: i32,
-    /// Ids that it has to assign to, if it leads.
+    /// The member ids to assign to, if this client is the leader.
     members: Vec<Str>,
     next: Next,
 }
 
-/// What a client would do next that does what it should.
+/// The next request of a well-behaved client.
 #[derive(Clone, Copy, Default, PartialEq)]
 enum Next {
     #[default]
     Join,
     Sync,
     Heartbeat,
-    /// Its request is not answered yet.
+    /// The client is waiting for a response.
     Nothing,
 }
 
@@ -106,7 +107,7 @@ struct Test {
     clients: Vec<Client>,
     asked: BTreeMap<Ticket, usize>,
     random: Random,
-    /// In how many steps a group was seen in a state, with so many members (3: or more).
+    /// Number of steps in which a group was seen, by state and member count (3 means 3 or more).
     seen: BTreeMap<(&'static str, usize), usize>,
 }
 
@@ -176,7 +177,7 @@ impl Test {
         }
     }
 
-    /// A client does what it should, as itself and in its own group.
+    /// Sends a client's correct next request, with its own id and group.
     fn behave(&mut self, who: usize) {
         let Client { member_id, generation_id, next, .. } = self.clients[who].clone();
         let group_id = Str::from(format!("g{}", who / 4));
@@ -207,13 +208,13 @@ impl Test {
         self.ask(who, |_, _| request.clone());
     }
 
-    /// A client stays in one group, mostly.
+    /// Picks a group id, usually the client's own.
     fn group_id(&mut self, who: usize) -> Str {
         let place = if self.random.below(20) == 0 { self.random.below(GROUPS) } else { who as u64 / 4 };
         Str::from(format!("g{place}"))
     }
 
-    /// Even clients are static members.
+    /// Even-numbered clients are static members.
     fn instance_id(&mut self, who: usize) -> Option<Str> {
         (who.is_multiple_of(2) && self.random.below(10) > 0).then(|| Str::from(format!("i{who}")))
     }
@@ -354,7 +355,7 @@ impl Test {
         for (group_id, group) in live {
             assert_eq!(loaded.get(&group_id), Some(&group), "{group_id}");
         }
-        // Of a group that only had offsets, the log says nothing when they are gone.
+        // A simple (offsets-only) group leaves no trace in the log once its offsets are gone.
         for group in fresh.classic_groups().filter(|group| group.recorded_generation_id.is_some()) {
             assert!(
                 self.world.shard.classic(&group.group_id).is_some(),
@@ -364,7 +365,7 @@ impl Test {
         }
     }
 
-    /// Nobody asks any more.
+    /// Stops sending requests and checks that all state expires.
     fn end(&mut self) {
         self.world.failing = None;
         for producer_id in 0..3 {
@@ -398,7 +399,7 @@ fn sorted(shard: &GroupShard) -> (Vec<String>, Vec<String>) {
     (committed, pending)
 }
 
-/// What was recorded of groups in which nothing is under way.
+/// Returns the persisted state of the groups that are not rebalancing.
 fn settled(shard: &GroupShard) -> BTreeMap<String, String> {
     let is_settled = |state| matches!(state, State::Stable | State::Empty);
     let mut groups = BTreeMap::new();

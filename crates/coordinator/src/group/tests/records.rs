@@ -24,7 +24,7 @@ const OFFSET: [&str; 2] = [
 const OFFSET_TOMBSTONE: &str = "0001000e313739353537303034302d332d6700017500000000";
 const GROUP_TOMBSTONE: &str = "0002000e313739353536393334392d302d67";
 
-/// Of share groups, by Apache Kafka 4.4.0; one of each kind.
+/// One share group record of each type, written by Apache Kafka 4.4.0.
 const SHARE_GROUP: [[&str; 2]; 6] = [
     [
         "000a0004627573790016645662317144506a524d4358524b54794c41366e5f67",

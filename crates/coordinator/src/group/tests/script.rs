@@ -1,24 +1,25 @@
-//! Conversations as text: `testdata/<name>.txt`, with virtual time and exact output. `UPDATE=1` rewrites the output.
+//! Scripted tests in `testdata/<name>.txt`, with virtual time and exact output. `UPDATE=1` rewrites the
+//! output.
 //!
-//! A line that starts at the margin is a command; indented lines are what came of it: records that were written, then
-//! answers. Commands (`=` gives options, all of them optional):
+//! An unindented line is a command. The indented lines after it are its output: the records written, then the
+//! responses. Commands (`key=` marks an optional argument):
 //!
 //! ```text
-//! config initial_delay=3000 max_size=2 …           settings; again: of a new leader
+//! config initial_delay=3000 max_size=2 …           settings; if repeated, those of a new leader
 //! A join id= instance= v=9 protocols=range:m,… topics=t,u type= session= rebalance= group=
 //! A sync A#1=assignment … generation= id= instance= type= protocol=
 //! A heartbeat|commit|leave id= instance= generation= …
 //! A commit t-0=42 t-1=7:metadata v=9 retention= producer=
-//! A fetch t-0 …            all partitions without one; `stable`
+//! A fetch t-0 …            all partitions if none is given; `stable`
 //! describe g v=6 | list states= types= | delete g | delete-offsets g t-0 … | topics-deleted t …
 //! end-transaction 7 commit|abort
 //! pass 3000                milliseconds
 //! restart                  a new leader loads the log
 //! fail NOT_ENOUGH_REPLICAS | fail nothing
-//! other share g [gone]     a record of a group of a kind that is not served
+//! other share g [gone]     a record of a group type that is not served
 //! show                     groups, members, deadlines
 //! ```
-//! `tests/kafka/conversations.py` holds the same conversations with a running broker, Apache Kafka or Ottla.
+//! `tests/kafka/conversations.py` runs the same scripts against a live broker, Apache Kafka or Ottla.
 //!
 //! A client remembers the member id and the generation that it was given. `A#1` is the member id with the number 1 that
 //! begins with `A`; `-` stands for none.
@@ -70,7 +71,7 @@ scripts! {
     groups_of_other_kinds_are_left_alone,
 }
 
-/// Who obeys a script's commands.
+/// Returns the function that executes a script's commands.
 fn player() -> impl FnMut(&str) -> Vec<String> {
     let mut script = Script::default();
     move |line| {
@@ -83,15 +84,15 @@ fn player() -> impl FnMut(&str) -> Vec<String> {
 struct Script {
     world: Option<World>,
     clients: BTreeMap<String, Client>,
-    /// Who asked, and what.
+    /// The client and request name for each ticket.
     asked: BTreeMap<Ticket, (String, &'static str)>,
-    /// States of share partitions that the server is to have initialised.
+    /// Share partition states that the server was asked to initialise.
     states: share::Asked,
     logged: usize,
     output: Vec<String>,
 }
 
-/// What a client was told last.
+/// A client's state from its latest responses.
 #[derive(Clone, Debug)]
 struct Client {
     member_id: String,
@@ -192,7 +193,7 @@ impl Script {
         self.print("");
     }
 
-    /// Lets time pass, and says when things happen.
+    /// Advances time and prints each event with its time.
     fn pass(&mut self, ms: i64) {
         let start = self.world().now.0;
         let mut passed = 0;

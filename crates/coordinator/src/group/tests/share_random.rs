@@ -1,6 +1,6 @@
-//! Members of a share group that live, die, restart and change their minds, while writes are lost, share coordinators refuse or are
-//! silent, topics come and go, and the group coordinator moves. When all is calm every partition is read, and everybody has as much
-//! to do as the others.
+//! Random test in which share group members join, crash, restart and resubscribe while writes fail, share
+//! coordinators fail or do not respond, topics are created and deleted, and the group coordinator moves. Once
+//! the group settles, every partition must have a reader and the load must be balanced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,10 +72,10 @@ struct Member {
     id: String,
     is_alive: bool,
     epoch: i32,
-    /// What it was told last.
+    /// The last assignment received.
     reads: Partitions,
     topics: Vec<Str>,
-    /// It has not said yet what it wants.
+    /// Whether the member has yet to report its subscription.
     has_news: bool,
 }
 
@@ -84,7 +84,7 @@ struct Test {
     members: Vec<Member>,
     random: Random,
     asked: BTreeMap<Ticket, usize>,
-    /// What the server is to have initialised.
+    /// States that the server was asked to initialise.
     states: Vec<InitializeStates>,
     topics: BTreeMap<&'static str, i32>,
     seen: Seen,
@@ -171,7 +171,7 @@ impl Test {
         }
     }
 
-    /// The share coordinators do what they were asked for, or do not, or nobody hears of it.
+    /// Completes the pending initialisations: each succeeds, fails, or loses its response.
     fn answer_for_states(&mut self) {
         for states in std::mem::take(&mut self.states) {
             let (mut initialized, mut failed) = (Partitions::new(), Partitions::new());

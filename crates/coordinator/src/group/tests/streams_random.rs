@@ -1,6 +1,7 @@
-//! Threads of a Kafka Streams application that live, die, restart and stop, several in a process, while writes are lost and the
-//! coordinator moves. No task is ever active at two members, no two members of a process have the same task, and when all is calm every
-//! task runs, with its copies.
+//! Random test in which the threads of a Kafka Streams application, several per process, start, crash,
+//! restart and stop while writes fail and the coordinator moves. No task may ever be active on two members,
+//! no two members of a process may hold the same task, and once the group settles every task must run, with
+//! its standbys.
 
 use std::collections::BTreeMap;
 
@@ -43,7 +44,7 @@ fn no_task_runs_twice_and_every_one_runs_in_the_end() {
     assert!(shared > 2_000, "tasks were shared after {shared} steps only");
 }
 
-/// After how many steps several members had tasks.
+/// Returns the number of steps after which several members had tasks.
 fn run(seed: u64) -> usize {
     let mut random = Random::new(seed);
     let config = GroupConfig { streams_max_size: 3 + random.below(4) as usize, ..GroupConfig::default() };
@@ -71,23 +72,23 @@ fn run(seed: u64) -> usize {
     test.shared
 }
 
-/// A thread. It follows its protocol, whatever it is told.
+/// A simulated stream thread. It follows the protocol whatever responses it gets.
 #[derive(Clone, Debug, Default)]
 struct Member {
     name: String,
     process: Str,
     is_alive: bool,
-    /// One that is restarted has another one.
+    /// A restarted thread gets a new id.
     member_id: Str,
     epoch: i32,
     runs: Tasks,
-    /// What it was told last, if it has not done it yet.
+    /// The last assignment received, if it has not been applied yet.
     told: Option<Tasks>,
     heard_at: i64,
 }
 
 impl Member {
-    /// It does not run anything any more, and begins anew.
+    /// Drops all tasks and prepares to rejoin.
     fn lose(&mut self) {
         (self.epoch, self.runs, self.told) = (0, Tasks::default(), None);
     }
@@ -165,7 +166,7 @@ impl Test {
         }
     }
 
-    /// Time passes. A thread whose session is over on its own clock runs nothing any more.
+    /// Advances time. A thread drops its tasks when its session expires on its own clock.
     fn pass(&mut self, ms: i64) {
         self.world.pass(ms);
         let now = self.world.now.0;
@@ -210,7 +211,7 @@ impl Test {
         }
     }
 
-    /// By what the threads know that are alive.
+    /// Checks the invariants against the tasks that the live threads believe they own.
     fn check(&mut self) {
         let mut active: BTreeMap<&Task, &str> = BTreeMap::new();
         let mut in_process: BTreeMap<(&Str, &Task), &str> = BTreeMap::new();
@@ -228,7 +229,7 @@ impl Test {
         self.shared += usize::from(runners.count() > 1);
     }
 
-    /// Everybody does what is asked: soon every task runs.
+    /// Lets all threads behave correctly, and checks that every task soon runs.
     fn calm_down(&mut self) {
         self.world.failing = None;
         if self.members.iter().all(|member| !member.is_alive) {

@@ -9,7 +9,8 @@ use protocol::records::metadata::topic_record::TopicRecord;
 
 use crate::group::{Cluster, ConsumerGroupConfig, ConsumerGroupConfigs, GroupConfigs, ShareGroupConfig};
 
-/// Topics by name, with their numbers of partitions. Other topics are of another offset.
+/// Builds a cluster from topic names and partition counts. A different set of topics gets a different
+/// metadata offset.
 pub(super) fn cluster(topics: &[(&str, i32)], consumer: ConsumerGroupConfig) -> Cluster {
     let mut records: Vec<MetadataRecord> = Vec::new();
     for (name, partitions) in topics {
@@ -30,7 +31,7 @@ pub(super) fn cluster(topics: &[(&str, i32)], consumer: ConsumerGroupConfig) -> 
     }
     let mut image = MetadataImage::default();
     image.apply(&records, Offset(records.len() as i64)).unwrap();
-    // Share groups are assigned as often.
+    // Share groups use the same assignment interval.
     let assignment_interval_ms = consumer.assignment_interval_ms;
     let share = ShareGroupConfig { assignment_interval_ms, ..ShareGroupConfig::default() };
     let share = Arc::new(GroupConfigs { default: share, ..GroupConfigs::default() });
@@ -38,12 +39,12 @@ pub(super) fn cluster(topics: &[(&str, i32)], consumer: ConsumerGroupConfig) -> 
     Cluster { image: Arc::new(image), consumer: Arc::new(consumer), share, ..Cluster::default() }
 }
 
-/// Made of the name.
+/// Derives a topic id from the name.
 pub(super) fn topic_id(topic: &str) -> Uuid {
     Uuid::from_u128(topic.bytes().fold(0, |id, byte| id << 8 | u128::from(byte)))
 }
 
-/// The name again.
+/// Recovers the name from a topic id.
 pub(super) fn topic_name(topic_id: Uuid) -> String {
     String::from_utf8(topic_id.0.into_iter().filter(|byte| *byte != 0).collect()).unwrap()
 }

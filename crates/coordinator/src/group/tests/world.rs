@@ -1,4 +1,4 @@
-//! A shard with a log in memory, a clock, and clients that remember their answers.
+//! A test harness: a shard with an in-memory log, a clock, and the responses it has given.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,15 +25,15 @@ pub(super) struct World {
     /// Wall clock minus monotonic clock. Changing it steps the wall clock.
     pub(super) wall_offset_ms: i64,
     pub(super) shard: GroupShard,
-    /// What shards are told of the cluster.
+    /// The cluster view that is passed to shards.
     pub(super) cluster: Cluster,
     pub(super) log: Vec<Logged>,
-    /// Answers in their order, with the ticket that they are for.
+    /// Responses in order, each with its ticket.
     pub(super) answers: Vec<(Ticket, Answer)>,
     pub(super) open_tickets: BTreeSet<Ticket>,
     /// The next writes fail with this error.
     pub(super) failing: Option<ErrorCode>,
-    /// Whether invariants are checked after each step, which takes as long as there are members.
+    /// Whether invariants are checked after each step, which takes time linear in the members.
     pub(super) checks: bool,
     next_ticket: u64,
     last_id: Arc<AtomicU64>,
@@ -42,11 +42,11 @@ pub(super) struct World {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Answer {
     Given(GroupResponse),
-    /// By the runtime, whose write failed.
+    /// The runtime's error for a failed write.
     Failed(ErrorCode),
 }
 
-/// Member ids are numbered, on and on over restarts.
+/// Member ids are numbered consecutively, even across restarts.
 pub(super) fn shard(config: GroupConfig, last_id: &Arc<AtomicU64>) -> GroupShard {
     let last_id = Arc::clone(last_id);
     GroupShard::new(config, move || u128::from(last_id.fetch_add(1, Ordering::Relaxed) + 1))
@@ -86,7 +86,7 @@ impl World {
         ticket
     }
 
-    /// The answer, if it was given; each is taken once.
+    /// Removes and returns the response for a ticket, if there is one.
     pub(super) fn answer(&mut self, ticket: Ticket) -> Option<Answer> {
         let place = self.answers.iter().position(|(of, _)| *of == ticket)?;
         Some(self.answers.remove(place).1)
@@ -100,7 +100,7 @@ impl World {
         }
     }
 
-    /// Lets time pass, deadline by deadline.
+    /// Advances time, one deadline at a time.
     pub(super) fn pass(&mut self, ms: i64) {
         let end = self.now.plus_ms(ms);
         while let Some(deadline) = self.shard.next_deadline().filter(|&deadline| deadline <= end) {
@@ -119,7 +119,7 @@ impl World {
         self.shard.check();
     }
 
-    /// The key record of a share or streams group, or its tombstone.
+    /// Appends the metadata record of a share or streams group, or its tombstone.
     pub(super) fn append_other_group(&mut self, kind: i16, group_id: &str, exists: bool) {
         let length = group_id.len() as i16;
         let key = [&kind.to_be_bytes()[..], &length.to_be_bytes(), group_id.as_bytes()].concat();
@@ -132,7 +132,7 @@ impl World {
         self.shard.check();
     }
 
-    /// A shard that was loaded from the log, as after a restart; nobody waits any more.
+    /// Replaces the shard with one loaded from the log, as after a restart. Waiting requests are dropped.
     pub(super) fn restart(&mut self) {
         self.shard = self.fresh();
         self.open_tickets.clear();
@@ -140,7 +140,7 @@ impl World {
         self.carry_out(effects);
     }
 
-    /// A shard that saw the log and was not loaded yet.
+    /// Returns a shard that has replayed the log but has not had `loaded` called.
     pub(super) fn fresh(&self) -> GroupShard {
         let mut fresh = shard(self.shard.config.clone(), &self.last_id).within(self.cluster.clone());
         for (offset, logged) in self.log.iter().enumerate() {
@@ -205,7 +205,6 @@ fn replay(shard: &mut GroupShard, now: Now, offset: Offset, logged: &Logged) {
     shard.replay(now, replay);
 }
 
-/// `Bytes` of a text.
 pub(super) fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
 }

@@ -13,11 +13,11 @@ use tokio::sync::watch;
 use crate::shard::{Effects, ReplayContent};
 use crate::{CoordinatorRecord, Effect, PartitionWriter, Replay, Shard, Ticket, Write, WriteError};
 
-/// Keys and values, and whoever waits for a time.
+/// A key-value store shard whose requests can also wait until a given time.
 #[derive(Debug, Default)]
 pub(super) struct Store {
     pub(super) values: BTreeMap<String, String>,
-    /// Of transactions that have not ended.
+    /// Writes of open transactions.
     pending: BTreeMap<i64, Vec<(String, String)>>,
     waiting: Vec<(Monotonic, Ticket)>,
     failed: Vec<&'static str>,
@@ -28,7 +28,7 @@ pub(super) enum Ask {
     Ping,
     Get(&'static str),
     Put(&'static str, &'static str),
-    /// One write that answers everybody who waits, too.
+    /// One write that also completes all waiting requests.
     PutAndWake(&'static str),
     WaitUntil(Monotonic),
     /// So many records in one write, each with a value of so many bytes.
@@ -127,7 +127,7 @@ impl Shard for Store {
     }
 }
 
-/// A partition in memory, committed as far as a test says.
+/// An in-memory partition whose committed offset the test controls.
 #[derive(Debug)]
 pub(super) struct Log {
     batches: Mutex<Vec<Bytes>>,
@@ -137,11 +137,11 @@ pub(super) struct Log {
     pub(super) refuses: Mutex<Option<ErrorCode>>,
 }
 
-/// Of the batches that the partition takes.
+/// Size limit of the batches that the partition accepts.
 pub(super) const BATCH_BYTES_MAX: usize = 1_000;
 
 impl Log {
-    /// Everything is committed at once.
+    /// Creates a log that commits everything immediately.
     pub(super) fn new() -> Self {
         Self::committed_to(i64::MAX)
     }
@@ -160,7 +160,7 @@ impl Log {
         self.committed.send_replace(Offset(end));
     }
 
-    /// Stored as a leader would, at the end; `damage` may change its bytes before.
+    /// Appends a batch as a leader would. `damage` may corrupt its bytes first.
     pub(super) fn store(&self, batch: &Bytes, damage: impl FnOnce(&mut BytesMut)) -> Offset {
         let (header, _) = Batches::new(batch).next().unwrap().unwrap();
         let mut end = self.end.lock();

@@ -1,5 +1,5 @@
-//! What is done for many share partitions at once: new snapshots for those that nobody writes, so that the log before them can be
-//! deleted; removal with their topic.
+//! Bulk operations on share partitions: new snapshots for idle ones, so that the earlier log can be deleted,
+//! and removal when their topic is deleted.
 
 use std::collections::BTreeSet;
 
@@ -49,8 +49,8 @@ impl ShareShard {
         writes.into_iter().map(Effect::Write).collect()
     }
 
-    /// Topics may have been deleted while no shard could hear of it. Whoever loads knows at least as many topics as those did who
-    /// wrote the log.
+    /// Removes the state of topics that were deleted while no shard was loaded. This is safe because the
+    /// loading broker knows at least the topics that the log's writers knew.
     pub(super) fn forget_missing_topics(&self) -> Vec<ShareEffect> {
         let gone = self.partitions.keys().filter(|key| self.host.partitions(&key.topic_id).is_none());
         writes(gone.map(records::tombstone).collect()).map(Effect::Write).collect()

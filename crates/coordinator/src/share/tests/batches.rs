@@ -1,11 +1,13 @@
-//! Batches over batches. `tests/share_state.rs` of the `tests` package asks Kafka's own class for the table.
+//! Tests of batch merging. `tests/share_state.rs` in the `tests` package obtains the table from Kafka's own
+//! class.
 
 use model::Offset;
 
 use super::batch;
 use crate::share::{DeliveryState, StateBatch, combine};
 
-/// Each line: the start offset; the batches (first-last:state:deliveries), older ones first; `=>`; what Kafka makes of them.
+/// Each line holds the start offset, the batches (first-last:state:deliveries) from oldest to newest, `=>`,
+/// and Kafka's result.
 const TABLE: &str = include_str!("../../../testdata/share/batches.tsv");
 
 #[test]

@@ -1,5 +1,5 @@
-//! Random writes to a few share partitions, with restarts and a log that is deleted behind them, against a model that knows each
-//! record by itself.
+//! Random writes to a few share partitions, with restarts and log pruning, compared with a model that tracks
+//! each record individually.
 
 use std::collections::BTreeMap;
 

@@ -14,10 +14,10 @@ pub(super) struct World {
     /// Wall clock minus monotonic clock. Changing it steps the wall clock.
     pub(super) wall_offset_ms: i64,
     pub(super) shard: ShareShard,
-    /// Each with the offset where it lies. What is deleted is gone from the front.
+    /// Records with their offsets. Pruning removes them from the front.
     pub(super) log: Vec<(Offset, CoordinatorRecord)>,
     end: Offset,
-    /// Every topic has so many partitions.
+    /// The partition count of every topic.
     pub(super) partitions: Arc<AtomicI32>,
     pub(super) config: ShareConfig,
 }
@@ -59,7 +59,7 @@ impl World {
         answers.remove(0)
     }
 
-    /// Lets time pass, deadline by deadline.
+    /// Advances time, one deadline at a time.
     pub(super) fn pass(&mut self, ms: i64) {
         let end = self.now.plus_ms(ms);
         while let Some(deadline) = self.shard.next_deadline().filter(|deadline| *deadline <= end) {
@@ -70,14 +70,14 @@ impl World {
         self.now = end;
     }
 
-    /// Deletes the log up to where the shard says.
+    /// Deletes the log up to the shard's redundant offset.
     pub(super) fn prune(&mut self) {
         if let ShareResponse::RedundantOffset(Some(start)) = self.ask(ShareRequest::RedundantOffset) {
             self.log.retain(|(offset, _)| *offset >= start);
         }
     }
 
-    /// A shard that was loaded from the log.
+    /// Replaces the shard with one loaded from the log.
     pub(super) fn restart(&mut self) {
         let mut fresh = ShareShard::new(self.config.clone(), Box::new(Host(Arc::clone(&self.partitions))));
         for (offset, record) in &self.log {

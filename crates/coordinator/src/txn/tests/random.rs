@@ -1,7 +1,7 @@
-//! Random producers, coordinators that fall over, and what must hold whatever happens.
+//! Random producers and coordinator failures, with invariants that must always hold.
 //!
-//! A model of the partitions receives data and markers. It knows which transaction each record belongs to, and what the
-//! producer was told of it.
+//! A model of the partitions receives data and markers. It tracks each record's transaction and the outcome
+//! that was reported to the producer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,12 +19,12 @@ const STEPS: usize = 2_000;
 struct Client {
     id: &'static str,
     producer: Option<Producer>,
-    /// Partitions that joined its transaction, as far as it was told, with what it wrote there.
+    /// The partitions confirmed as part of its transaction, with the records it wrote to them.
     wrote: BTreeSet<(TopicPartition, u64)>,
     is_fenced: bool,
 }
 
-/// What readers see of one record.
+/// The state of one record as consumers see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Open,
@@ -41,7 +41,7 @@ struct Partitions {
 }
 
 impl Partitions {
-    /// As the leader of a partition does: older epochs are fenced.
+    /// Appends a record as a partition leader would, fencing older epochs.
     fn append(&mut self, partition: &TopicPartition, (id, epoch): Producer, record: u64) -> bool {
         let newest = self.epochs.entry((partition.clone(), id)).or_insert(epoch);
         if *newest > epoch {
@@ -76,7 +76,7 @@ struct Run {
     partitions: Partitions,
     given_out: Vec<Markers>,
     asked_for_markers: Option<Ticket>,
-    /// What the producers were told: records that must be committed, or must not.
+    /// The outcomes reported to producers: which records must be committed and which must not.
     told: BTreeMap<u64, Fate>,
     last_record: u64,
 }
@@ -240,7 +240,7 @@ impl Run {
         self.partitions.mark(&markers);
         let written = TxnRequest::MarkersWritten(markers.id.clone());
         if self.ask(written).is_none() {
-            // The partitions have the markers; the coordinator did not get to write that.
+            // The partitions have the markers, but the coordinator failed to record that.
             self.given_out.push(Markers { partitions: Vec::new(), ..markers });
         }
     }
@@ -252,7 +252,7 @@ impl Run {
         self.world.restart();
     }
 
-    /// What would be loaded is what there is, but for what records do not carry.
+    /// Checks that a shard loaded from the log equals the live one, except for fields that are not persisted.
     fn check_restart(&self) {
         let fresh = self.world.fresh();
         assert_eq!(fresh.transactions.len(), self.world.shard.transactions.len());
@@ -263,7 +263,7 @@ impl Run {
         }
     }
 
-    /// Everything is ended, and every record has the fate that its producer was told.
+    /// Ends all transactions and checks that every record has the outcome that was reported to its producer.
     fn settle(&mut self) {
         self.world.failing = None;
         for _ in 0..20 {

@@ -1,4 +1,4 @@
-//! Records as bytes.
+//! The binary format of the records.
 
 use std::collections::BTreeSet;
 

@@ -1,17 +1,18 @@
-//! Conversations as text: `testdata/txn/<name>.txt`, with virtual time and exact output. `UPDATE=1` rewrites the output.
+//! Scripted tests in `testdata/txn/<name>.txt`, with virtual time and exact output. `UPDATE=1` rewrites the
+//! output.
 //!
-//! A line that starts at the margin is a command; indented lines are what came of it: records that were written, then
-//! answers. Commands (`=` gives options, all of them optional):
+//! An unindented line is a command. The indented lines after it are its output: the records written, then the
+//! responses. Commands (`key=` marks an optional argument):
 //!
 //! ```text
 //! config version=2 timeout_max= timeouts= expiration= expirations=    once, at the start
 //! A init timeout=60000 expect=7/3
-//! A add t-0 t-1 v=4        verify t-0        as whom: as=7/3
+//! A add t-0 t-1 v=4        verify t-0        as another producer: as=7/3
 //! A commit v=5 | A abort v=4
 //! markers                  asks for markers; `written` acknowledges those that were given out
 //! describe a | list states= ids= longer=
-//! version 2 | ids 0        transaction.version; producer ids that are at hand
-//! epoch a 32766            a record that says so
+//! version 2 | ids 0        transaction.version; number of available producer ids
+//! epoch a 32766            writes a record with this epoch
 //! pass 3000 | restart | fail NOT_ENOUGH_REPLICAS | fail nothing
 //! show
 //! ```
@@ -50,7 +51,7 @@ scripts! {
     transactions_are_listed_and_described,
 }
 
-/// Who obeys a script's commands.
+/// Returns the function that executes a script's commands.
 fn player() -> impl FnMut(&str) -> Vec<String> {
     let mut script = Script::default();
     move |line| {
@@ -173,7 +174,7 @@ impl Script {
         self.asked.insert(ticket, asker);
     }
 
-    /// As if the epochs before it had been used.
+    /// Sets a producer's epoch, as if all earlier epochs had been used.
     fn set_epoch(&mut self, id: &str, epoch: i16) {
         let world = self.world();
         let transaction = world.shard.transactions[id].clone();
@@ -235,7 +236,7 @@ impl Script {
         }
     }
 
-    /// Lets time pass, and says when things happen.
+    /// Advances time and prints each event with its time.
     fn pass(&mut self, ms: i64) {
         let start = self.world().now.0;
         let mut passed = 0;
@@ -325,7 +326,7 @@ fn name((id, epoch): Producer) -> String {
     format!("{id}/{epoch}")
 }
 
-/// One line, or one for each part of an answer.
+/// Formats a response as one line, or as one line per part.
 fn print(response: &TxnResponse, now: i64) -> Vec<String> {
     match response {
         TxnResponse::InitProducerId(Ok(producer)) | TxnResponse::EndTransaction(Ok(producer)) => {

@@ -18,7 +18,7 @@ pub(super) struct World {
     pub(super) wall_offset_ms: i64,
     pub(super) shard: TxnShard,
     pub(super) log: Vec<CoordinatorRecord>,
-    /// Answers in their order, with the ticket that they are for.
+    /// Responses in order, each with its ticket.
     pub(super) answers: Vec<(Ticket, Answer)>,
     pub(super) open_tickets: BTreeSet<Ticket>,
     /// The next writes fail with this error.
@@ -28,7 +28,7 @@ pub(super) struct World {
     coordinator_epoch: i32,
 }
 
-/// What all shards of the world have in common.
+/// State shared by all shards of a test.
 pub(super) struct Cluster {
     pub(super) version: AtomicI16,
     pub(super) next_producer_id: AtomicI64,
@@ -55,7 +55,7 @@ impl TxnHost for Host {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Answer {
     Given(TxnResponse),
-    /// By the runtime, whose write failed.
+    /// The runtime's error for a failed write.
     Failed(ErrorCode),
 }
 
@@ -97,13 +97,13 @@ impl World {
         ticket
     }
 
-    /// The answer, if it was given; each is taken once.
+    /// Removes and returns the response for a ticket, if there is one.
     pub(super) fn answer(&mut self, ticket: Ticket) -> Option<Answer> {
         let place = self.answers.iter().position(|(of, _)| *of == ticket)?;
         Some(self.answers.remove(place).1)
     }
 
-    /// Lets time pass, deadline by deadline.
+    /// Advances time, one deadline at a time.
     pub(super) fn pass(&mut self, ms: i64) {
         let end = self.now.plus_ms(ms);
         while let Some(deadline) = self.shard.next_deadline().filter(|&deadline| deadline <= end) {
@@ -115,7 +115,7 @@ impl World {
         self.now = end;
     }
 
-    /// A shard that was loaded from the log, as after a restart; nobody waits any more.
+    /// Replaces the shard with one loaded from the log, as after a restart. Waiting requests are dropped.
     pub(super) fn restart(&mut self) {
         self.coordinator_epoch += 1;
         self.shard = self.fresh();
@@ -124,7 +124,7 @@ impl World {
         self.carry_out(effects);
     }
 
-    /// A shard that saw the log and was not loaded yet.
+    /// Returns a shard that has replayed the log but has not had `loaded` called.
     pub(super) fn fresh(&self) -> TxnShard {
         let host = Box::new(Host(Arc::clone(&self.cluster)));
         let mut fresh = TxnShard::new(self.shard.config.clone(), self.coordinator_epoch, host);

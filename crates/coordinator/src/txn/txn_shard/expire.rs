@@ -1,6 +1,6 @@
-//! What time ends: transactions that take too long, and transactional ids that nobody uses.
+//! Expiry of timed-out transactions and unused transactional ids.
 //!
-//! Both are looked for at intervals, as in Kafka. While there is nothing that could be due, nothing wakes.
+//! Both are checked at intervals, as in Kafka. No timer runs while nothing can expire.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::shard::{Effect, Write};
 use crate::txn::transaction::Transaction;
 use crate::txn::{TxnEffect, records};
 
-/// As many tombstones are written as one batch.
+/// Maximum number of tombstones per batch.
 const TOMBSTONES_MAX: usize = 500;
 
 #[derive(Debug, Default)]
@@ -68,7 +68,7 @@ impl TxnShard {
     pub(in crate::txn) fn next_check(&self) -> Option<Monotonic> {
         let timeouts = self.expiry.timeouts.first().and_then(|(at, _)| {
             let check_at = self.expiry.timeout_check_at?;
-            // The first check of the row that comes when it is due.
+            // The first periodic check at or after the timeout.
             let interval_ms = self.config.timeout_check_interval_ms.max(1);
             let checks = (at.0.saturating_sub(check_at.0).max(0) + interval_ms - 1) / interval_ms;
             Some(Monotonic(check_at.0.saturating_add(checks.saturating_mul(interval_ms))))

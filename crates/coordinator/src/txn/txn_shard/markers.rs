@@ -1,4 +1,4 @@
-//! Transactions that are decided, and whose markers are to be written: who has been told, and who asks.
+//! The queue of decided transactions whose markers must be written.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -10,17 +10,17 @@ use crate::shard::{Effect, Ticket};
 use crate::txn::transaction::Transaction;
 use crate::txn::{Markers, MarkersId, TransactionState, TxnEffect, TxnResponse};
 
-/// As many transactions are given out at a time.
+/// Maximum number of transactions handed out at a time.
 const BATCH_MAX: usize = 1_000;
 
-/// Soft: after a restart all decided transactions are given out again.
+/// Soft state: after a restart, all decided transactions are handed out again.
 #[derive(Debug, Default)]
 pub(in crate::txn) struct MarkerQueue {
-    /// Decided, and not given out.
+    /// Decided but not yet handed out.
     pub(in crate::txn) unsent: BTreeSet<Arc<str>>,
-    /// Given out, and not acknowledged.
+    /// Handed out but not yet acknowledged.
     pub(in crate::txn) sent: HashMap<Arc<str>, u64>,
-    /// Who asked for more. Nobody waits while something is unsent.
+    /// The waiting `NextMarkers` request. Always `None` while `unsent` is not empty.
     waiting: Option<Ticket>,
     last_number: u64,
 }
@@ -45,7 +45,8 @@ impl TxnShard {
         effects.push(Effect::ReplyWhenCommitted(ticket, TxnResponse::NextMarkers(batch)));
     }
 
-    /// If somebody waits for markers, those of `transaction` are for him, once its record is committed.
+    /// If a `NextMarkers` request is waiting, returns its response with the markers of `transaction`, to be
+    /// sent once the record is committed.
     pub(in crate::txn) fn markers_for_waiting(
         &mut self,
         transactional_id: &Arc<str>,
@@ -71,10 +72,10 @@ impl TxnShard {
         }
     }
 
-    /// The record that decided a transaction was not written.
+    /// Takes back a transaction's markers after the record with its decision failed to be written.
     pub(in crate::txn) fn forget_given_out(&mut self, transactional_id: &str) {
         let transaction = self.transactions.get(transactional_id);
-        // It may as well be the record that completes it: that one is tried again.
+        // The failed record may instead be the one that completes the transaction. That write is retried.
         if transaction.is_none_or(|of| !of.state.is_prepared()) {
             self.markers.sent.remove(transactional_id);
         }
@@ -90,7 +91,7 @@ impl TxnShard {
             && self.markers.sent.get(&id.transactional_id) == Some(&id.number);
         let prepared = self.transactions.get(&id.transactional_id);
         let Some(prepared) = prepared.filter(|of| is_expected && of.state.is_prepared()) else {
-            // Of another leadership: whoever leads now has given them out again.
+            // The id is from another leader epoch. The current leader hands the markers out again.
             return Effect::Reply(ticket, TxnResponse::MarkersWritten);
         };
         let completed = prepared.completed(now);
@@ -98,7 +99,7 @@ impl TxnShard {
         self.put(&id.transactional_id, &completed, replies, TxnTag::default())
     }
 
-    /// A record of `transaction` was replayed.
+    /// Updates the queue after a transaction's record was replayed.
     pub(in crate::txn) fn follow_markers(&mut self, transactional_id: &Arc<str>, state: TransactionState) {
         if !state.is_prepared() {
             self.markers.sent.remove(transactional_id);

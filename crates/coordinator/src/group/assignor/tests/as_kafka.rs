@@ -1,4 +1,5 @@
-//! The assignors against what Apache Kafka's own classes answer. `tests/assignors.rs` of the `tests` package asks them.
+//! Compares the assignors with results from Apache Kafka's own classes. `tests/assignors.rs` in the `tests`
+//! package obtains those results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -9,8 +10,9 @@ use model::Uuid;
 use super::{Assignor, MemberSpec, Members, Partitions};
 use crate::group::assignor::simple;
 
-/// Each line: assignor, topics with their numbers of partitions, members, `=>`, and what each member gets. A member is its
-/// id, with `@` and its instance id; what it subscribes to; what it has. Kafka goes through them in the order of the line.
+/// Each line holds the assignor, the topics with their partition counts, the members, `=>`, and each member's
+/// new assignment. A member consists of its id (with `@` and its instance id), its subscription and its
+/// current assignment. Kafka iterates over them in the order of the line.
 const TABLE: &str = include_str!("../../../../testdata/assignor/kafka.tsv");
 
 #[test]

@@ -1,4 +1,5 @@
-//! Random groups that live: members come, go and subscribe anew, topics grow. What must hold after each assignment.
+//! Random group histories in which members join, leave and resubscribe, and topics grow. Invariants are
+//! checked after each assignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,7 +13,7 @@ struct Group {
     members: Members,
     topics: BTreeMap<Uuid, i32>,
     chance: Chance,
-    /// Whether everybody subscribes to everything.
+    /// Whether every member subscribes to every topic.
     is_even: bool,
 }
 
@@ -56,7 +57,8 @@ impl Group {
         assigned
     }
 
-    /// Every partition of a topic that somebody subscribes to is at one member, and that subscribes to it.
+    /// Checks that every partition of a subscribed topic has exactly one owner, which subscribes to that
+    /// topic.
     fn check_owners(&self, assigned: &BTreeMap<Arc<str>, Partitions>) {
         assert!(assigned.keys().eq(self.members.keys()));
         let mut seen = BTreeSet::new();
@@ -87,7 +89,7 @@ fn size(partitions: &Partitions) -> usize {
     partitions.values().map(BTreeSet::len).sum()
 }
 
-/// How many of `before` are not in `after`.
+/// Counts the partitions that are in `before` but not in `after`.
 fn lost(before: &Partitions, after: &Partitions) -> usize {
     let kept =
         before.iter().filter_map(|(topic, before)| Some(before.intersection(after.get(topic)?).count()));
@@ -105,7 +107,8 @@ fn a_uniform_group_is_balanced_and_moves_as_little_as_it_must() {
             let (min, max) = (sizes.clone().min().unwrap_or(0), sizes.clone().max().unwrap_or(0));
             assert!(max - min <= 1, "seed {seed}: {assigned:?}");
 
-            // The members with the most may keep the most. Whatever is above that must move.
+            // The members that had the most partitions get the largest quotas. Anything above the quota must
+            // move.
             let mut quotas: Vec<usize> = sizes.collect();
             let mut had: Vec<usize> = group.members.values().map(|member| size(&member.assigned)).collect();
             quotas.sort_unstable();

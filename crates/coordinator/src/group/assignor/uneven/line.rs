@@ -1,5 +1,5 @@
-//! The subscribers of a topic in a line, those with the fewest partitions in front. Partitions are taken from its end and given
-//! to its front, in rounds.
+//! The subscribers of a topic, sorted by ascending partition count. In each round, partitions are taken from
+//! the most loaded ("rich") members at the end and given to the least loaded ("poor") at the front.
 
 /// ```text
 ///  partitions           ┌─ rich ─┐
@@ -8,25 +8,25 @@
 ///      │ █ █ █ █ █ █ █ █ █ █ █ █ █
 ///      └ └─ poor ─┘ ─────────────────▶ line
 /// ```
-/// In one round each member of a range is visited once. Then the range's level is one higher (poor) or lower (rich), and
-/// it grows by the members that are at that level already.
+/// A round visits each member of a range once. The range's level then goes up (poor) or down (rich) by one,
+/// and the range grows to include the members that are already at that level.
 pub(super) struct Line {
     members: Vec<usize>,
-    /// What each of the poor had when the round began.
+    /// Partition count of each poor member at the start of the round.
     poor_level: isize,
-    /// Where the poor end.
+    /// End of the poor range, exclusive.
     poor_end: usize,
     poor_next: usize,
-    /// What each of the rich had when the round began.
+    /// Partition count of each rich member at the start of the round.
     rich_level: isize,
     rich_start: usize,
     rich_end: usize,
-    /// Those of the rich that this round has not visited end here.
+    /// End of the rich members that this round has not visited yet, exclusive.
     rich_next: usize,
 }
 
 impl Line {
-    /// `subscribers` is not empty. `sizes`: how many partitions each member has.
+    /// `subscribers` must not be empty. `sizes` holds the partition count of each member.
     pub(super) fn new(subscribers: &[usize], sizes: &[usize]) -> Self {
         let mut members = subscribers.to_vec();
         members.sort_by_key(|member| (sizes[*member], *member));
@@ -43,7 +43,7 @@ impl Line {
         }
     }
 
-    /// Who is to get the next partition.
+    /// Returns the member that should receive the next partition.
     pub(super) fn next_poorest(&mut self, sizes: &[usize]) -> usize {
         if self.poor_next == self.poor_end {
             self.poor_level += 1;
@@ -56,11 +56,11 @@ impl Line {
         self.members[self.poor_next - 1]
     }
 
-    /// Who is to give the next partition. None: nobody has one left.
+    /// Returns the member that should give up the next partition, or `None` if no member has one left.
     pub(super) fn next_richest(&mut self, sizes: &[usize]) -> Option<usize> {
         if self.rich_next <= self.rich_start {
             self.rich_level = match self.rich_start.checked_sub(1) {
-                // All of the range were left out.
+                // Every member of the range has been excluded.
                 Some(before) if self.rich_end <= self.rich_start => size(sizes, self.members[before]),
                 _ => self.rich_level - 1,
             };
@@ -73,13 +73,13 @@ impl Line {
         Some(self.members[self.rich_next])
     }
 
-    /// Who was last named by [`Self::next_richest`] has nothing to give.
+    /// Excludes the member last returned by [`Self::next_richest`], which has no partition to give.
     pub(super) fn leave_out_richest(&mut self) {
         self.rich_end -= 1;
         self.members.swap(self.rich_next, self.rich_end);
     }
 
-    /// Whether another move would only exchange who has more.
+    /// Returns whether another move would only swap which member has more.
     pub(super) fn is_balanced(&self) -> bool {
         self.rich_level - self.poor_level <= 1
     }

@@ -1,4 +1,5 @@
-//! What consumers of the classic protocol tell each other within it: a version, then a subscription or an assignment.
+//! The consumer payloads embedded in the classic protocol: a version, followed by a subscription or an
+//! assignment.
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use crate::group::modern::Owned;
 
 const NEWEST_VERSION: i16 = 3;
 
-/// What a classic consumer wants and has.
+/// A classic consumer's subscription and owned partitions.
 #[derive(Debug, Default, PartialEq)]
 pub(in crate::group) struct Subscribed {
     pub(in crate::group) subscription: Subscription,
@@ -22,7 +23,7 @@ pub(in crate::group) struct Subscribed {
     pub(in crate::group) owned: Partitions,
 }
 
-/// None: it is not the metadata of a consumer.
+/// Parses a subscription. Returns `None` if the bytes are not consumer metadata.
 pub(in crate::group) fn subscription(metadata: &Bytes, image: &MetadataImage) -> Option<Subscribed> {
     let value: ConsumerProtocolSubscription = read(metadata)?;
     let mut owned = Partitions::new();
@@ -42,18 +43,18 @@ pub(in crate::group) fn subscription(metadata: &Bytes, image: &MetadataImage) ->
     })
 }
 
-/// What a leader has assigned to a classic consumer.
+/// The assignment that a leader gave a classic consumer.
 #[derive(Debug, Default, PartialEq)]
 pub(in crate::group) struct Assigned {
     pub(in crate::group) partitions: Partitions,
-    /// More than partitions: words for an assignor on the member's side.
+    /// Whether the assignment also carries data for a client-side assignor.
     pub(in crate::group) has_user_data: bool,
 }
 
-/// None: it is not the assignment of a consumer.
+/// Parses an assignment. Returns `None` if the bytes are not a consumer assignment.
 pub(in crate::group) fn assignment(assignment: &Bytes, image: &MetadataImage) -> Option<Assigned> {
     if assignment.is_empty() {
-        // It has joined, and was not assigned anything yet.
+        // The member has joined but has no assignment yet.
         return Some(Assigned::default());
     }
     let value: ConsumerProtocolAssignment = read(assignment)?;
@@ -67,7 +68,7 @@ pub(in crate::group) fn assignment(assignment: &Bytes, image: &MetadataImage) ->
     Some(Assigned { partitions, has_user_data: value.user_data.is_some_and(|data| !data.is_empty()) })
 }
 
-/// In the version of the member's own `metadata`. Topics that are gone are left out.
+/// Encodes an assignment in the version of the member's own `metadata`. Deleted topics are omitted.
 pub(in crate::group) fn encode_assignment(owned: &Owned, metadata: &Bytes, image: &MetadataImage) -> Bytes {
     let version = version(metadata).unwrap_or(0).clamp(0, NEWEST_VERSION);
     let topics = owned.topics().filter_map(|(topic_id, partitions)| {
@@ -94,7 +95,7 @@ fn version(bytes: &Bytes) -> Option<i16> {
     Some(i16::from_be_bytes(*bytes.first_chunk()?))
 }
 
-/// Newer versions only add at the end.
+/// Decodes a versioned payload. Newer versions only append fields, so they are read as the newest known one.
 fn read<M: Message>(bytes: &Bytes) -> Option<M> {
     let version = version(bytes).filter(|version| *version >= 0)?;
     let mut input = Decoder::new(bytes.slice(size_of::<i16>()..));

@@ -1,4 +1,4 @@
-//! Heartbeat in a consumer group: a member learns that it has to join again, since it can be told no more than that.
+//! Classic Heartbeat in a consumer group. The response can only signal that the member has to rejoin.
 
 use model::ErrorCode;
 
@@ -8,7 +8,7 @@ use crate::group::request::Membership;
 
 impl Hard {
     /// # Errors
-    /// The member is none, or has something to do: REBALANCE_IN_PROGRESS.
+    /// The member is unknown, or has to rejoin (REBALANCE_IN_PROGRESS).
     pub(in crate::group) fn heartbeat_classic(&self, who: &Membership) -> Result<(), ErrorCode> {
         let (member_id, member, _) = self.classic_member(&who.member_id, who.group_instance_id.as_deref())?;
         if who.generation_or_member_epoch != member.current.epoch {
@@ -23,7 +23,7 @@ impl Hard {
         if has_to_join { Err(ErrorCode::RebalanceInProgress) } else { Ok(()) }
     }
 
-    /// Whether another member still has what this one is to get.
+    /// Returns whether another member still owns a partition of this member's target assignment.
     fn is_waiting_for_others(&self, member_id: &str, member: &Member) -> bool {
         let target = self.target.of(member_id);
         target.into_iter().flat_map(|target| target.iter()).any(|(topic_id, partitions)| {

@@ -1,4 +1,5 @@
-//! JoinGroup in a consumer group: answered at once with the member's epoch as its generation, and no leader.
+//! JoinGroup in a consumer group. The response is immediate, uses the member's epoch as the generation, and
+//! names no leader.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,10 +19,10 @@ use crate::group::modern::Context;
 pub(in crate::group) const CONSUMER_PROTOCOL_TYPE: &str = "consumer";
 
 impl Draft {
-    /// `member_id` is that of the request, or a new one.
+    /// `member_id` is the id from the request, or a newly generated one.
     ///
     /// # Errors
-    /// The group is full, or the member does not fit in.
+    /// The group is full, or the member is incompatible with it.
     pub(in crate::group) fn join_classic(
         &mut self,
         context: &Context<'_>,
@@ -61,7 +62,7 @@ impl Draft {
                 protocols,
             })),
         };
-        // It looks for the topics of a pattern itself.
+        // A classic consumer resolves patterns on the client side.
         let visible_topics = &VisibleTopics::default();
         let owned = Some(&said.owned);
         let update = Update { member_id: Arc::clone(&member_id), about, owned, visible_topics };
@@ -76,7 +77,8 @@ impl Draft {
         })
     }
 
-    /// A static member that was restarted has no id yet, and takes the place of the one that it was.
+    /// Resolves the joining member's id. A restarted static member has no id yet and replaces its previous
+    /// incarnation.
     fn classic_member_of(
         &mut self,
         context: &Context<'_>,

@@ -1,5 +1,5 @@
-//! LeaveGroup in a consumer group. Members of the newer protocol can be removed by it too: an administrator does not know which
-//! protocol a member speaks.
+//! LeaveGroup in a consumer group. It can also remove consumer-protocol members, because an administrator
+//! does not know which protocol a member uses.
 
 use std::sync::Arc;
 
@@ -9,10 +9,10 @@ use protocol::messages::leave_group::MemberIdentity;
 use crate::group::consumer::group::Hard;
 
 impl Hard {
-    /// Who it is that leaves.
+    /// Returns the id of the member that `identity` refers to.
     ///
     /// # Errors
-    /// It is no member, or not any more.
+    /// The member is unknown or has been fenced.
     pub(in crate::group) fn member_to_remove(
         &self,
         identity: &MemberIdentity,

@@ -1,4 +1,4 @@
-//! SyncGroup in a consumer group: the member takes what it may have now.
+//! SyncGroup in a consumer group: returns the partitions that the member may own now.
 
 use metadata::MetadataImage;
 use model::ErrorCode;
@@ -11,7 +11,7 @@ use crate::group::consumer::member::MemberState;
 
 impl Hard {
     /// # Errors
-    /// The member is none, or has to join again.
+    /// The member is unknown or has to rejoin.
     pub(in crate::group) fn sync_classic(
         &self,
         request: &SyncGroupRequest,

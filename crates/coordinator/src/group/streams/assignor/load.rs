@@ -1,4 +1,4 @@
-//! How much members and processes have to do while an assignment is made.
+//! Tracks the load of members and processes while an assignment is computed.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
@@ -7,7 +7,8 @@ use super::MemberSpec;
 use crate::group::streams::java_order::{Heap, hash_order};
 use crate::group::streams::task::{Task, Tasks};
 
-/// How many tasks each member is to have. Whoever has as many is full, and the rest is divided among the others.
+/// The number of tasks per member. A member that reaches it is full, and the remaining tasks are divided
+/// among the others.
 #[derive(Debug)]
 pub(super) struct Quota {
     tasks: usize,
@@ -38,7 +39,7 @@ pub(super) struct Loads {
 struct Member {
     id: Arc<str>,
     process: usize,
-    /// Of all its tasks.
+    /// The total number of its tasks.
     count: usize,
     tasks: Tasks,
 }
@@ -48,7 +49,7 @@ struct Process {
     members: Vec<usize>,
     tasks: HashSet<Task>,
     count: usize,
-    /// Its members by how many tasks they have; made when it is asked for.
+    /// The process's members by task count, built on demand.
     by_count: Option<Heap<usize, usize>>,
 }
 
@@ -84,7 +85,7 @@ impl Loads {
         self.has(self.members[member].process, task)
     }
 
-    /// Tasks for each member.
+    /// Returns the load of a process in tasks per member.
     pub(super) fn of_process(&self, process: usize) -> f64 {
         let process = &self.processes[process];
         as_number(process.count) / as_number(process.members.len())
@@ -94,7 +95,8 @@ impl Loads {
         Heap::new((0..self.processes.len()).map(|process| (self.of_process(process), process)))
     }
 
-    /// Of these members, one with little to do; `not_with`: whose process has no part in that task.
+    /// Picks a lightly loaded member from `members`, skipping those whose process already has the task
+    /// `not_with`.
     pub(super) fn least(&self, members: &[usize], not_with: Option<&Task>) -> Option<usize> {
         let mut least: Option<(usize, f64, usize)> = None;
         for &member in members {
@@ -109,13 +111,13 @@ impl Loads {
         least.map(|(member, _, _)| member)
     }
 
-    /// How many tasks the member has then.
+    /// Adds a task to a member and returns the member's new task count.
     pub(super) fn add(&mut self, member: usize, task: &Task, is_active: bool) -> usize {
         self.processes[self.members[member].process].by_count = None;
         self.insert(member, task, is_active)
     }
 
-    /// As [`Self::add`], to the member of a process that has the fewest.
+    /// Like [`Self::add`], for the member of a process that has the fewest tasks.
     pub(super) fn add_to_least(&mut self, process: usize, task: &Task, is_active: bool) -> usize {
         if let [only] = self.processes[process].members[..] {
             return self.insert(only, task, is_active);
@@ -148,7 +150,7 @@ impl Loads {
     }
 }
 
-/// Counts of tasks are far below what a float counts exactly.
+/// Task counts are small enough to be exact as floats.
 fn as_number(count: usize) -> f64 {
     u32::try_from(count).unwrap_or(u32::MAX).into()
 }

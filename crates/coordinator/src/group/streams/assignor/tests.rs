@@ -1,4 +1,5 @@
-//! The assignor against what Apache Kafka's own class answers. `tests/assignors.rs` of the `tests` package asks it.
+//! Compares the assignor with results from Apache Kafka's own class. `tests/assignors.rs` in the `tests`
+//! package obtains those results.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -7,9 +8,10 @@ use std::sync::Arc;
 use super::{MemberSpec, SubtopologySpec, assign};
 use crate::group::streams::task::{Task, TaskSet};
 
-/// Each line: the number of standby copies, subtopologies with their numbers of tasks, members, `=>`, and what each member runs and
-/// copies. An `s` stands behind the tasks of a subtopology with state. A member is its id, its process, what it runs, what it copies,
-/// and what it has of tasks' state.
+/// Each line holds the number of standby replicas, the subtopologies with their task counts, the members,
+/// `=>`, and each member's new active and standby tasks. An `s` after the task count marks a stateful
+/// subtopology. A member consists of its id, its process, its active tasks, its standby tasks and its task
+/// offsets.
 const TABLE: &str = include_str!("../../../../testdata/streams_assignor/kafka.tsv");
 
 #[test]
@@ -56,7 +58,7 @@ fn member(text: &str) -> (Arc<str>, MemberSpec) {
     (id.into(), spec)
 }
 
-/// `0:1,2;1:0`, perhaps with `=…` behind the partitions.
+/// Parses `0:1,2;1:0`. Each partition may be followed by `=…`.
 fn tasks(text: &str) -> impl Iterator<Item = (Task, &str)> {
     text.split(';').filter(|part| *part != "-").flat_map(|part| {
         let (subtopology, partitions) = part.split_once(':').unwrap();

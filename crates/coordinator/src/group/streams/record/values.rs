@@ -1,4 +1,4 @@
-//! Between what records say and what the group keeps.
+//! Conversions between record values and the group's in-memory types.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -111,7 +111,7 @@ pub(super) fn target_value(tasks: &Tasks) -> target::StreamsGroupTargetAssignmen
 
 pub(super) fn current(value: &current::StreamsGroupCurrentMemberAssignmentValue) -> Current {
     let of = |ids: &[current::TaskIds]| tasks(ids.iter().map(|ids| (&ids.subtopology_id, &ids.partitions)));
-    // A record that does not say since when: the member's epoch is the safe answer.
+    // If a record has no assignment epochs, the member's epoch is the safe default.
     let active = |ids: &[current::TaskIds]| with_epochs(ids, value.member_epoch);
     Current {
         epoch: value.member_epoch,

@@ -1,4 +1,5 @@
-//! A topology in a cluster: whether its topics are there, how many tasks it has, and which topics are to be made for it.
+//! A topology resolved against the cluster: whether its topics exist, how many tasks it has, and which
+//! internal topics must be created.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,16 +16,16 @@ use crate::group::streams::java_order::hash_order;
 use crate::group::streams::status::Status;
 use crate::group::streams::task::Task;
 
-/// More could never be assigned: an assignment is one record, and that has a limit.
+/// More tasks could never be assigned, because an assignment is one record of limited size.
 const TASKS_MAX: i64 = 100_000;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) struct Configured {
-    /// By id. None: topics that it reads are missing, or do not go together.
+    /// Subtopologies by id. `None` if source topics are missing or their partition counts do not match.
     pub(in crate::group) subtopologies: Option<BTreeMap<Arc<str>, ConfiguredSubtopology>>,
-    /// Topics that are to be made.
+    /// Internal topics that must be created.
     pub(in crate::group) missing: Vec<InternalTopic>,
-    /// Why nobody can run it yet.
+    /// The reason why the topology cannot run yet.
     pub(in crate::group) problem: Option<Problem>,
 }
 
@@ -50,7 +51,7 @@ impl Configured {
         }
     }
 
-    /// Members can run it.
+    /// Returns whether members can run the topology.
     pub(in crate::group) fn is_ready(&self) -> bool {
         self.problem.is_none()
     }
@@ -124,7 +125,8 @@ fn configured(subtopology: &Subtopology, counts: &PartitionCounts<'_>) -> Config
     }
 }
 
-/// By name. A topic that is there has to be as the topology needs it.
+/// Returns the missing internal topics, sorted by name. An existing topic must have the required partition
+/// count.
 fn missing(
     subtopologies: &BTreeMap<Arc<str>, ConfiguredSubtopology>,
     image: &MetadataImage,
@@ -150,7 +152,7 @@ fn missing(
     Ok(missing)
 }
 
-/// The first few names.
+/// Formats the first few topic names for a message.
 fn summary(topics: &BTreeSet<&str>) -> String {
     const SHOWN: usize = 3;
     let first: Vec<&str> = topics.iter().copied().take(SHOWN).collect();

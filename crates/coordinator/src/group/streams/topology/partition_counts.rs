@@ -1,7 +1,8 @@
-//! How many partitions the topics have, or are to have, that a topology makes for itself.
+//! Determines the partition counts of a topology's internal topics.
 //!
-//! A repartition topic has as many as it says; otherwise as many as the widest source of the subtopology that writes it, and the same
-//! as the topics that are joined with it. A changelog has as many as the widest source of its subtopology.
+//! A repartition topic uses its explicit count if it has one. Otherwise it gets the largest count among the
+//! sources of the subtopology that writes it, adjusted to match the topics it is copartitioned with. A
+//! changelog gets the largest count among the sources of its subtopology.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -18,7 +19,7 @@ pub(super) struct PartitionCounts<'a> {
 }
 
 impl<'a> PartitionCounts<'a> {
-    /// All source topics of `subtopologies` that are not made for them are there.
+    /// All external source topics of `subtopologies` must exist.
     pub(super) fn decide(
         subtopologies: &[&'a Subtopology],
         image: &'a MetadataImage,
@@ -38,7 +39,7 @@ impl<'a> PartitionCounts<'a> {
         Ok(counts)
     }
 
-    /// Of a topic that is there; otherwise what was decided.
+    /// Returns a topic's actual partition count if it exists, or else the computed one.
     pub(super) fn of(&self, topic: &str) -> Option<i32> {
         let existing =
             self.image.topic(topic).map(|topic| i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX));
@@ -101,7 +102,7 @@ impl<'a> PartitionCounts<'a> {
         Ok(counts)
     }
 
-    /// Topics that are joined have equally many partitions.
+    /// Gives copartitioned (joined) topics equal partition counts.
     fn copartition(&mut self, subtopologies: &[&'a Subtopology]) -> Result<(), Refusal> {
         let made = subtopologies.iter().flat_map(|subtopology| &subtopology.repartition_source_topics);
         let made: BTreeMap<&str, bool> = made.map(|topic| (&*topic.name, topic.partitions != 0)).collect();
@@ -123,7 +124,7 @@ impl<'a> PartitionCounts<'a> {
         Ok(())
     }
 
-    /// `made`: the repartition topics, and whether their number of partitions is fixed.
+    /// `made` maps each repartition topic to whether its partition count is fixed.
     fn copartition_group(
         &mut self,
         topics: &BTreeSet<&'a str>,

@@ -1,4 +1,4 @@
-//! Why a topology cannot be run, now or ever.
+//! Reasons why a topology cannot run, temporarily or permanently.
 
 use model::ApiError;
 
@@ -10,12 +10,12 @@ pub(in crate::group) struct Problem {
     pub(in crate::group) detail: String,
 }
 
-/// Why a topology is not configured.
+/// The reason why a topology could not be configured.
 #[derive(Debug)]
 pub(super) enum Refusal {
-    /// Other topics would do.
+    /// The cluster's current topics are unsuitable, but that can change.
     Topics(Problem),
-    /// It can never be run.
+    /// The topology can never run.
     Topology(ApiError),
 }
 

@@ -1,5 +1,6 @@
-//! The members of a group are exchanged one after the other, for such that speak the other protocol, in any order and back again.
-//! None dies and nothing is lost: whatever a member has read, it can commit until it has given it up.
+//! Replaces a group's members one by one with members that use the other protocol, in any order and back
+//! again. No member crashes and no write fails. A member must be able to commit a partition until it has
+//! revoked it.
 
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 
@@ -47,7 +48,7 @@ impl Test {
         if !member.is_classic {
             return self.leave(who);
         }
-        // One that waits for an answer is let alone.
+        // Skip a member that is waiting for a response.
         if !member.is_alive || member.next != Next::Heartbeat {
             return;
         }
@@ -86,7 +87,7 @@ impl Test {
             else {
                 panic!("an answer to something else");
             };
-            // A member that knows a generation and has no assignment in it yet commits once it has.
+            // A member that knows the generation but has no assignment yet commits once it has one.
             let is_taken =
                 |code: &ErrorCode| matches!(code, ErrorCode::None | ErrorCode::RebalanceInProgress);
             assert!(codes.iter().all(is_taken), "{codes:?} for {member:?}");

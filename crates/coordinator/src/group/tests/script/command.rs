@@ -1,4 +1,4 @@
-//! From a line to a request.
+//! Parses a script line into a request.
 
 use std::sync::Arc;
 
@@ -259,7 +259,7 @@ impl<'a> Command<'a> {
     }
 }
 
-/// `A#1` as it is on the wire.
+/// Expands `A#1` to the member id used on the wire.
 fn member_id(text: &str) -> String {
     match text.split_once('#') {
         Some((front, number)) => format!("{front}{UUID_FRONT}{number:0>12}"),
@@ -267,7 +267,7 @@ fn member_id(text: &str) -> String {
     }
 }
 
-/// A member id of the wire as scripts write it.
+/// Shortens a wire member id to its script form.
 pub(super) fn short(member_id: &str) -> String {
     match member_id.split_once(UUID_FRONT) {
         Some((front, number)) => format!("{front}#{}", number.trim_start_matches('0')),

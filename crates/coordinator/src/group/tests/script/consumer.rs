@@ -1,11 +1,11 @@
-//! Members of consumer groups of the newer protocol, as they behave when nothing else is said:
+//! Script commands for consumer group (KIP-848) members, with their default behaviour:
 //!
 //! ```text
-//! topics t:4 u:2 interval=0          the topics of the cluster, and how often a group is assigned
+//! topics t:4 u:2 interval=0          the cluster's topics and the assignment interval
 //! A joins topics=t,u pattern= sees=t,u instance= rebalance= assignor= group= id= v=1
-//! A beats                            tells what it owns if that has changed since it last told
+//! A beats                            reports its owned partitions if they changed since its last report
 //! A beats epoch= owned=t:0:1,u:0 topics= …
-//! A keeps                            beats, and has not given up anything yet
+//! A keeps                            sends a heartbeat without having revoked anything
 //! A leaves epoch=-1
 //! consumer-group g                   ConsumerGroupDescribe
 //! ```
@@ -44,7 +44,7 @@ scripts! {
     two_members_expire_at_once,
 }
 
-/// What a member was told last.
+/// A member's state from its latest responses.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Told {
     pub(super) epoch: i32,

@@ -1,4 +1,4 @@
-//! What came of a command, as text.
+//! Formats the results of a command.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::group::group_shard::GroupShard;
 use crate::group::records::{self, GroupRecord};
 use crate::group::tests::world::Logged;
 
-/// One line, or one for each part of an answer.
+/// Formats a response as one line, or as one line per part.
 #[expect(clippy::too_many_lines, reason = "a table")]
 pub(super) fn response(response: &GroupResponse) -> Vec<String> {
     match response {
@@ -175,7 +175,7 @@ fn group(value: &GroupMetadataValue) -> String {
     )
 }
 
-/// Groups, members and how many deadlines there are.
+/// Formats the groups, their members and the number of deadlines.
 pub(super) fn shard(shard: &GroupShard) -> Vec<String> {
     let groups: BTreeMap<_, _> = shard.classic_groups().map(|group| (&group.group_id, group)).collect();
     let mut lines: Vec<_> = groups
@@ -195,7 +195,7 @@ pub(super) fn shard(shard: &GroupShard) -> Vec<String> {
     lines
 }
 
-/// A subscription as its topics, anything else as it is.
+/// Formats a subscription as its topics, and any other bytes as text.
 fn text(bytes: &bytes::Bytes) -> String {
     if bytes.starts_with(&[0, 3]) {
         let mut input = Decoder::new(bytes.slice(2..));

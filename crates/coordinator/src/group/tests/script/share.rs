@@ -1,13 +1,14 @@
-//! Members of share groups, and the server that has the states of their partitions initialised:
+//! Script commands for share group members, and for the server, which gets their partition states
+//! initialised:
 //!
 //! ```text
-//! topics t:4 u:2 interval=0          the topics of the cluster, and how often a group is assigned
+//! topics t:4 u:2 interval=0          the cluster's topics and the assignment interval
 //! A share-joins topics=t,u rack= group= id=
 //! A share-beats epoch= topics=
 //! A share-leaves
-//! states made|refused|lost           what has come of all states that were asked for
+//! states made|refused|lost           the outcome of all pending state initialisations
 //! share-group g                      ShareGroupDescribe
-//! share-offsets g                    of which partitions there is a state
+//! share-offsets g                    lists the partitions that have a state
 //! alter-share-offsets g t-0=5        AlterShareGroupOffsets
 //! delete-share-offsets g t           DeleteShareGroupOffsets; then the states are gone: share-states-gone g t
 //! ```
@@ -41,7 +42,7 @@ scripts! {
     the_group_is_deleted_after_its_states,
 }
 
-/// States that the server was asked for, by group.
+/// States that the server was asked to initialise, by group.
 pub(super) type Asked = BTreeMap<String, Partitions>;
 
 impl Command<'_> {
@@ -84,7 +85,7 @@ impl Command<'_> {
     }
 }
 
-/// What the server is to have initialised.
+/// Returns the states that a response asks the server to initialise.
 pub(super) fn asked_for(response: &GroupResponse) -> Option<&InitializeStates> {
     match response {
         GroupResponse::ShareGroupHeartbeat(ShareHeartbeat { initialize, .. }) => initialize.as_deref(),
@@ -100,7 +101,7 @@ pub(super) fn remember(asked: &mut Asked, states: &InitializeStates) {
     }
 }
 
-/// What the server tells the groups.
+/// Builds the requests with which the server reports the outcome to the groups.
 pub(super) fn told(asked: &mut Asked, what: &str) -> Vec<GroupRequest> {
     let requests =
         std::mem::take(asked).into_iter().filter(|_| what != "lost").map(|(group_id, partitions)| {

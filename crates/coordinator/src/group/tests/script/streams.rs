@@ -1,11 +1,11 @@
-//! Members of streams groups, as they behave when nothing else is said:
+//! Script commands for streams group members, with their default behaviour:
 //!
 //! ```text
-//! topics t:4 interval=0 delay=0 standby=0 tags=zone     the topics of the cluster, and what is set for groups
+//! topics t:4 interval=0 delay=0 standby=0 tags=zone     the cluster's topics and the group configuration
 //! A starts topology=0/t/-/s process= epoch-of-topology= endpoint=host:1 tags=zone:a instance= rebalance= id= v=1
-//! A runs               tells which tasks it runs if it was told others since it last told
+//! A runs               reports its tasks if its assignment changed since its last report
 //! A runs epoch= active=0:1:2,1:0 standby= warmup= offsets=0:1:500 shutdown
-//! A holds              is heard of, and has not given up anything yet
+//! A holds              sends a heartbeat without having revoked anything
 //! A stops epoch=-1
 //! streams-group g      StreamsGroupDescribe
 //! ```
@@ -50,7 +50,7 @@ scripts! {
     what_is_set_for_a_group_takes_effect,
 }
 
-/// What a member was told last.
+/// A member's state from its latest responses.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Told {
     epoch: i32,
@@ -150,7 +150,7 @@ fn key_value(text: &str) -> KeyValue {
     KeyValue { key: key.into(), value: value.into(), ..Default::default() }
 }
 
-/// `0:1:500`: 500 of task 0_1.
+/// Parses `0:1:500`, which is offset 500 for task 0_1.
 fn task_offset(text: &str) -> TaskOffset {
     let parts: Vec<&str> = text.split(':').collect();
     let (partition, offset) = (parts[1].parse().unwrap(), parts[2].parse().unwrap());
