@@ -1,12 +1,12 @@
-//! Goes on from the metadata log that Apache Kafka has left in a directory.
+//! Adopts the metadata log that Apache Kafka has left in a directory.
 //!
 //! ```text
-//! __cluster_metadata-0 of Kafka ── kafka_log: batches ── translation: entries ──┬─▶ survey: what there is, what stands in the way
-//!                                                                               └─▶ raft/adopted: a log of ours, put in its place
+//! __cluster_metadata-0 of Kafka ── kafka_log: batches ── translation: entries ──┬─▶ survey: contents and obstacles
+//!                                                                               └─▶ raft/adopted: our log, which replaces it
 //! ```
 //!
-//! Nothing is written unless all of it can be taken over. The order of the steps stands in `places`; why it is sound for several
-//! controllers, in `docs/decisions/0008-adopting-kafka.md`.
+//! Nothing is written unless the whole log can be adopted. `places` describes the order of the steps, and
+//! `docs/decisions/0008-adopting-kafka.md` explains why this is safe with several controllers.
 
 mod kafka_log;
 mod old_records;
@@ -37,7 +37,7 @@ pub use survey::Survey;
 use survey::read_all;
 pub(crate) use survey::{REMOTE_STORAGE, tiered_topics};
 
-/// What a node knows of itself before it reads Kafka's log.
+/// The node's configuration that is needed to read Kafka's log.
 #[derive(Clone, Debug)]
 pub struct FormerKafkaNode {
     /// `node.id`
@@ -45,11 +45,11 @@ pub struct FormerKafkaNode {
     /// The ids in `controller.quorum.voters`.
     pub static_voters: Vec<BrokerId>,
     pub feature_levels: FeatureLevels,
-    /// Those with the partitions; none if the node is no broker.
+    /// The directories that hold partitions. Empty if the node is not a broker.
     pub log_dirs: Vec<PathBuf>,
 }
 
-/// Why Kafka's log is left as it is.
+/// The reason why Kafka's log was not adopted.
 #[derive(Debug, thiserror::Error)]
 pub enum AdoptionError {
     #[error("{}", .0.join("; "))]
@@ -58,16 +58,17 @@ pub enum AdoptionError {
     Io(#[from] io::Error),
 }
 
-/// What was taken over.
+/// The result of an adoption.
 #[derive(Debug)]
 pub struct Adopted {
     pub survey: Survey,
-    /// Where Kafka's own log is now.
+    /// The new location of Kafka's original log.
     pub kept: PathBuf,
 }
 
 impl FormerKafkaNode {
-    /// What the next start would take over of the directory whose metadata log Apache Kafka has written. `None` if it is not of Kafka.
+    /// Reports what the next start would adopt from the metadata log in `log_dir`. Returns `None` if Apache
+    /// Kafka did not write that log.
     ///
     /// # Errors
     /// Kafka's files cannot be read, or are damaged.
@@ -80,11 +81,11 @@ impl FormerKafkaNode {
         read_all(self, fs, log_dir, &log).map(Some)
     }
 
-    /// Puts a log of ours in the place of Kafka's, if there is one, and finishes what an earlier start has begun. When this returns, it is
-    /// durable. `None` if there was nothing to take over.
+    /// Replaces Kafka's log, if there is one, with ours, and completes an adoption that an earlier start
+    /// began. The result is durable on return. Returns `None` if there was nothing to adopt.
     ///
     /// # Errors
-    /// Then everything is as it was.
+    /// On error, everything is left as it was.
     pub fn adopt(&self, fs: &Arc<dyn Fs>, log_dir: &Path) -> Result<Option<Adopted>, AdoptionError> {
         let places = Places::new(log_dir);
         places.finish(&**fs)?;
@@ -98,7 +99,7 @@ impl FormerKafkaNode {
         places.clear(&**fs)?;
         let written = self.write(fs, &places, &survey);
         if written.is_err() {
-            // The disk may be full. What is left is removed by the next start.
+            // The disk may be full. The next start removes anything that remains.
             drop(places.clear(&**fs));
         }
         written?;
@@ -106,11 +107,11 @@ impl FormerKafkaNode {
         Ok(Some(Adopted { survey, kept }))
     }
 
-    /// Sets the metadata log aside that Kafka's broker has in `log_dir`: a broker that is no controller has none here. Returns where it is,
-    /// if there was one.
+    /// Moves aside the metadata log that a Kafka broker kept in `log_dir`, because a broker-only Ottla node
+    /// has none. Returns its new location, if there was one.
     ///
     /// # Errors
-    /// As [`Self::adopt`].
+    /// See [`Self::adopt`].
     pub fn set_aside_observed_log(
         &self,
         fs: &dyn Fs,
@@ -159,15 +160,16 @@ impl FormerKafkaNode {
     }
 }
 
-/// With which directory id a controller of `controller.quorum.voters` votes: Kafka's log does not say in which directory each has its
-/// log, and all of them must write down the same. One that comes back without its log has another id, and no vote.
+/// Returns the directory id with which a controller in `controller.quorum.voters` votes. It is derived from
+/// the node id because Kafka's log does not record the voters' directories, and all controllers must write
+/// the same values. A controller that returns without its log has a different id and therefore no vote.
 fn static_voter_directory(id: BrokerId) -> Uuid {
     let mut bytes = *b"static-voter\0\0\0\0";
     bytes[12..].copy_from_slice(&id.0.to_be_bytes());
     Uuid(bytes)
 }
 
-/// Whether the voter has such an id. It keeps it when `kraft.version` is raised.
+/// Returns whether the voter has a derived directory id. It keeps that id when `kraft.version` is raised.
 pub(crate) fn has_static_directory(voter: &Voter) -> bool {
     voter.directory_id == static_voter_directory(voter.id)
 }

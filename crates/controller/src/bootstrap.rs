@@ -1,8 +1,8 @@
-//! `bootstrap.checkpoint`: with which levels of its features a cluster begins, as the format of its controllers' directories
-//! was told.
+//! `bootstrap.checkpoint`: the initial feature levels of a cluster, as chosen when its controllers'
+//! directories were formatted.
 //!
-//! The file is Kafka's: record batches with one metadata record in each record. The controller that is active first commits
-//! them with its first own records; afterwards nobody looks at the file.
+//! The file has Kafka's format: record batches with one metadata record per record. The first active
+//! controller commits them together with its own first records; after that the file is ignored.
 
 use std::io::{self, IoSlice};
 use std::path::Path;
@@ -16,13 +16,13 @@ use storage::fs::{Fs, Open, read_exact_at};
 
 /// The file's name in the directory of the metadata log.
 const BOOTSTRAP_CHECKPOINT: &str = "bootstrap.checkpoint";
-/// A handful of features, and what else a format may say.
+/// Size limit of the file, which holds only a few features and the other records from formatting.
 const BYTES_MAX: u64 = 1 << 20;
 
-/// Writes the levels and the users that a new cluster begins with. When it returns, they are durable.
+/// Writes the initial feature levels and users of a new cluster. They are durable on return.
 ///
 /// # Errors
-/// As the system says.
+/// An I/O error.
 pub fn write_first_records(
     fs: &dyn Fs,
     metadata_log_dir: &Path,
@@ -48,7 +48,7 @@ pub fn write_first_records(
     fs.sync_dir(metadata_log_dir)
 }
 
-/// What a new cluster begins with: what the format said, or the newest levels.
+/// Returns the initial records of a new cluster: those from formatting, or else the latest feature levels.
 ///
 /// # Errors
 /// The file cannot be read, or is damaged.
@@ -98,8 +98,8 @@ fn read(fs: &dyn Fs, path: &Path) -> io::Result<Option<Vec<MetadataRecord>>> {
     if batches.rest().is_empty() { Ok(Some(records)) } else { Err(damaged(&"cut short")) }
 }
 
-/// The record of a user's password, or of a feature with a level that this program has: Kafka's own format names features
-/// that are not there yet, and a newer one newer levels.
+/// Keeps SCRAM credential records, and feature records capped at the level that this version supports.
+/// Kafka's format tool names features that Ottla does not have yet, and a newer tool writes higher levels.
 fn possible(record: MetadataRecord, levels: FeatureLevels) -> Option<MetadataRecord> {
     let told = match &record {
         MetadataRecord::FeatureLevel(told) => told,

@@ -1,4 +1,4 @@
-//! One file per command: from the image and a request to records and an answer. Pure.
+//! One file per command. Each is a pure function from the image and a request to records and a response.
 
 pub(crate) mod allocate_producer_ids;
 pub(crate) mod alter_client_quotas;

@@ -1,28 +1,29 @@
-//! What the controller has to know of configuration.
+//! The controller's interface to configuration rules.
 
 use metadata::{ConfigResource, ConfigResourceKind, MetadataImage};
 use model::ApiError;
 
 use crate::topic_rules::TopicRules;
 
-/// What is allowed to be set. The keys are the server's.
+/// Validates configuration changes. The server defines the keys.
 pub trait ConfigRules: Send + Sync {
-    /// Judges one setting; `None` removes it.
+    /// Validates one setting. `None` removes it.
     ///
     /// # Errors
-    /// What AlterConfigs answers.
+    /// The error that AlterConfigs returns.
     fn validate(&self, resource: &ConfigResource, name: &str, value: Option<&str>) -> Result<(), ApiError>;
-    /// Judges all settings of a resource together, as they would be in a cluster that is like `image` otherwise.
+    /// Validates all settings of a resource together, against the rest of the cluster as it is in `image`.
     ///
     /// # Errors
-    /// What AlterConfigs answers.
+    /// The error that AlterConfigs returns.
     fn validate_together(
         &self,
         image: &MetadataImage,
         resource: &ConfigResource,
         overrides: &[(&str, &str)],
     ) -> Result<(), ApiError>;
-    /// Whether a new topic of that name is judged by [`ConfigRules::validate_together`] also when nothing is set for it.
+    /// Returns whether a new topic with this name must pass [`ConfigRules::validate_together`] even if it has
+    /// no overrides.
     fn must_be_configured(&self, _topic: &str) -> bool {
         false
     }
@@ -32,14 +33,14 @@ pub trait ConfigRules: Send + Sync {
         Ok(())
     }
     /// # Errors
-    /// The topic must not have more partitions.
+    /// Partitions must not be added to the topic.
     fn check_growth(&self, _topic: &str) -> Result<(), ApiError> {
         Ok(())
     }
-    /// Whether APPEND and SUBTRACT make sense.
+    /// Returns whether the key is a list, which APPEND and SUBTRACT require.
     fn is_list(&self, kind: ConfigResourceKind, name: &str) -> bool;
-    /// What holds where nothing is set.
+    /// Returns the value that applies if the key is not set.
     fn default_value(&self, resource: &ConfigResource, name: &str) -> Option<String>;
-    /// What a topic's configuration says about its leaders.
+    /// Returns the settings of a topic that govern its leader elections.
     fn topic_rules(&self, image: &MetadataImage, topic: &str) -> TopicRules;
 }

@@ -1,4 +1,5 @@
-//! The active controller: one command at a time, from the image to records to the next image.
+//! The active controller. It runs one command at a time, which turns the current image into records and then
+//! into the next image.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -77,13 +78,13 @@ pub struct Controller {
     node: Node,
     published: Arc<Published>,
     options: ControllerOptions,
-    /// What a new cluster begins with.
+    /// The initial records of a new cluster.
     first_records: Vec<MetadataRecord>,
-    /// Commands are decided one after the other, so that nothing comes between a decision and its records.
+    /// Serialises commands, so that no other command runs between a decision and the commit of its records.
     one_at_a_time: Arc<Semaphore>,
     /// Ordinary commands queue here first, so that an urgent one waits for at most one of them.
     ordinary_queue: Semaphore,
-    /// Of the term in which this node is active.
+    /// The broker sessions, with the term of this node's leadership that they belong to.
     sessions: Mutex<Option<(LeaderEpoch, Sessions)>>,
     observers: Observers,
     pub measured: Measured,
@@ -96,9 +97,9 @@ impl fmt::Debug for Controller {
 }
 
 impl Controller {
-    /// Starts the controller. One that is a quorum by itself is active when this returns, everything that was ever
-    /// committed is in the image, and `publisher` was told of it. One of several looks for the others from now on; the
-    /// publisher is told from [`Self::go_live`] on.
+    /// Starts the controller. A single-node quorum is active on return: everything ever committed is in the
+    /// image and has been passed to `publisher`. A member of a larger quorum starts contacting the others,
+    /// and publishes only after [`Self::go_live`].
     ///
     /// # Errors
     /// The metadata log cannot be read or written, or no leader could be elected.
@@ -160,7 +161,7 @@ impl Controller {
         self.published.image()
     }
 
-    /// Why there will be no controller any more in this process.
+    /// Returns the fatal error that has stopped this process's controller, if any.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         self.node.failure()
@@ -172,7 +173,8 @@ impl Controller {
         self.node.term().is_ok()
     }
 
-    /// The features of a new cluster; they are committed with its first records, which are the first broker's.
+    /// Returns the feature records of a new cluster. They are committed with its first records, which
+    /// register the first broker.
     fn bootstrap(&self, image: &MetadataImage) -> Vec<MetadataRecord> {
         if image.feature_level(METADATA_VERSION) > 0 {
             return Vec::new();
@@ -184,15 +186,17 @@ impl Controller {
         records
     }
 
-    /// Decides against the newest image and commits what follows. Whoever asked may go away meanwhile: the turn ends
-    /// with the commit all the same, or the next command would be decided without these records.
+    /// Runs `decide` against the latest image and commits its records. If the caller is cancelled, the
+    /// command still holds its turn until the commit; otherwise the next command would be decided without
+    /// these records.
     async fn command<T>(&self, decide: impl FnOnce(&MetadataImage) -> Decision<T>) -> Result<T, ApiError> {
         let asked = Instant::now();
         let _admitted = self.ordinary_queue.acquire().await;
         self.run_command(asked, decide).await
     }
 
-    /// Like [`Self::command`], but ahead of the commands that clients have queued. For what brokers and the controller itself need.
+    /// Like [`Self::command`], but runs ahead of queued client commands. For commands from brokers and the
+    /// controller itself.
     async fn urgent_command<T>(
         &self,
         decide: impl FnOnce(&MetadataImage) -> Decision<T>,
@@ -252,7 +256,7 @@ impl Controller {
         decided.await?
     }
 
-    /// Creates topics, or says what would come of it. The results are in the order of `topics`.
+    /// Creates topics, or only validates the request. The results are in the order of `topics`.
     pub async fn create_topics(
         &self,
         topics: Vec<NewTopic>,
@@ -288,11 +292,11 @@ impl Controller {
         decided.await.unwrap_or_else(|error| vec![Err(error); topics.len()])
     }
 
-    /// Brings a deleted topic back, or says what would come back. Its partitions have no leader yet when this returns: brokers
-    /// look for its files.
+    /// Restores a deleted topic, or only validates the request. Its partitions have no leader yet on return,
+    /// because the brokers must first find its files.
     ///
     /// # Errors
-    /// It was not deleted, or too long ago, or there is another topic of its name.
+    /// The topic was not deleted, was deleted too long ago, or its name is in use.
     pub async fn undelete_topic(&self, id: Uuid, validate_only: bool) -> Result<CreatedTopic, ApiError> {
         let now = self.expiry_time(UNDELETE_STEP_DELAY_MS);
         let decided = self.command(|image| {
@@ -305,7 +309,7 @@ impl Controller {
         decided.await?
     }
 
-    /// Grows topics, or says what would come of it. The results are in the order of `topics`.
+    /// Adds partitions to topics, or only validates the request. The results are in the order of `topics`.
     pub async fn create_partitions(
         &self,
         topics: Vec<MorePartitions>,
@@ -322,7 +326,7 @@ impl Controller {
         decided.await.unwrap_or_else(|error| vec![Err(error); topics.len()])
     }
 
-    /// Changes single settings (KIP-339). The results are in the order of `resources`.
+    /// Changes individual settings (KIP-339). The results are in the order of `resources`.
     pub async fn incremental_alter_configs(
         &self,
         resources: Vec<(ConfigResource, Vec<ConfigChange>)>,
@@ -340,10 +344,10 @@ impl Controller {
         self.alter_configs_by(resources, validate_only, alter_configs::replace).await
     }
 
-    /// Whether this node's own configuration allows the changes. They are not made.
+    /// Checks whether this node's own configuration allows the changes, without applying them.
     ///
     /// # Errors
-    /// What [`Self::incremental_alter_configs`] would answer here.
+    /// The error that [`Self::incremental_alter_configs`] would return on this node.
     pub fn judge_incremental_changes(
         &self,
         resource: &ConfigResource,
@@ -354,10 +358,10 @@ impl Controller {
         alter_configs::incremental(&nodes, resource, changes, self.rules()).map(drop)
     }
 
-    /// The same for [`Self::alter_configs`].
+    /// The same check for [`Self::alter_configs`].
     ///
     /// # Errors
-    /// What that would answer here.
+    /// The error that `alter_configs` would return on this node.
     pub fn judge_settings(
         &self,
         resource: &ConfigResource,
@@ -397,7 +401,7 @@ impl Controller {
         decided.await.unwrap_or_else(|error| vec![Err(error); resources.len()])
     }
 
-    /// The first of a block of producer ids that nobody else gets.
+    /// Allocates an exclusive block of producer ids and returns the first.
     ///
     /// # Errors
     /// STALE_BROKER_EPOCH, BROKER_ID_NOT_REGISTERED; or the record could not be committed.
@@ -409,7 +413,8 @@ impl Controller {
         self.urgent_command(|image| allocate_producer_ids::decide(image, broker_id, broker_epoch)).await?
     }
 
-    /// Stops the quorum's node; the metadata log is closed. Another controller takes over at once if there is one.
+    /// Stops the quorum node and closes the metadata log. Another controller, if there is one, takes over
+    /// immediately.
     pub async fn shutdown(&self) {
         self.resign().await;
         let Some(node) = self.node.voter() else { return };

@@ -1,8 +1,8 @@
-//! What a command comes to.
+//! The outcome of a command.
 
 use metadata::MetadataRecord;
 
-/// What follows from a command: records, and the answer once they are committed.
+/// The records that a command produces, and the response to send once they are committed.
 #[derive(Debug)]
 pub(crate) struct Decision<T> {
     pub(crate) records: Vec<MetadataRecord>,

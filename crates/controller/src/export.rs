@@ -1,18 +1,21 @@
-//! The way back to Apache Kafka: the metadata of a stopped node as Kafka's own `__cluster_metadata-0`.
+//! Migration back to Apache Kafka: exports a stopped node's metadata as Kafka's own `__cluster_metadata-0`.
 //!
-//! Kafka is given what a follower has that has just fetched a snapshot and no log yet:
+//! Kafka gets the files of a follower that has just fetched a snapshot and has no log yet:
 //!
 //! ```text
 //! <end offset>-<epoch>.checkpoint   everything up to the end of our log (`snapshot.rs`)
-//! quorum-state                      JSON: a term that nobody has voted in (`quorum_state.rs`)
+//! quorum-state                      JSON: a term in which no node has voted (`quorum_state.rs`)
 //! ```
 //!
-//! The log goes on behind the snapshot, so offsets, and the epochs of brokers that are made of them, go up.
+//! Kafka's log continues after the snapshot, so offsets, and the broker epochs derived from them, keep
+//! increasing.
 //!
-//! **Several controllers.** Each of them is exported by itself, with all that is in its log, committed or not. That is what it would
-//! have the others follow if it led. Raft does the rest: what was committed is in the logs of a majority, whose members vote for
-//! nobody who lacks it. But a snapshot cannot be cut as a log can. So where logs end differently, because the last controller to stop
-//! wrote what it could tell nobody, all are given the snapshot of the one that has most: [`MetadataExport::take_snapshot`].
+//! **Several controllers.** Each is exported separately with its whole log, committed or not, which is what
+//! it would replicate to the others as leader. Raft does the rest: committed entries are in the logs of a
+//! majority, whose members do not vote for a candidate that lacks them. A snapshot, however, cannot be
+//! truncated like a log. So if the logs end differently, because the last controller to stop wrote entries
+//! that it could not replicate, all controllers get the snapshot of the most advanced one:
+//! [`MetadataExport::take_snapshot`].
 
 mod compatibility;
 mod quorum_state;
@@ -38,7 +41,7 @@ use snapshot::ForeignSnapshot;
 pub struct MetadataExport {
     fs: Arc<dyn Fs>,
     state: LastState,
-    /// Of another controller, to be taken for all that this one has.
+    /// Another controller's snapshot, which replaces this one's state.
     foreign: Option<ForeignSnapshot>,
     now: Millis,
 }
@@ -75,11 +78,11 @@ pub enum ExportError {
 }
 
 impl MetadataExport {
-    /// Reads the metadata log in `dir`, a log directory that no process uses. `None`: there is none, as on a broker that is no
-    /// controller; Kafka fetches it from those.
+    /// Reads the metadata log in `dir`, a log directory that no process is using. Returns `None` if there is
+    /// none, as on a broker-only node, where Kafka fetches the metadata from the controllers.
     ///
     /// # Errors
-    /// It is Kafka's already, cannot be read, or ends where Kafka could not go on.
+    /// The log is already Kafka's, cannot be read, or ends in a state from which Kafka could not continue.
     pub fn read(
         fs: &Arc<dyn Fs>,
         dir: &Path,
@@ -95,7 +98,7 @@ impl MetadataExport {
         if state.are_voters_changing {
             return Err(ExportError::VotersChanging);
         }
-        // Kafka would begin new logs in their place.
+        // Kafka would create empty logs in place of the files that are still being searched for.
         if let Some(topic) = state.image.topics().find(|topic| is_searched_for(topic)) {
             return Err(ExportError::ComingBack(Arc::clone(&topic.name)));
         }
@@ -107,12 +110,12 @@ impl MetadataExport {
         if state.voters.iter().any(has_static_directory) {
             state.voters.iter_mut().for_each(|voter| voter.kraft_version = 0);
         }
-        // Kafka removes their files.
+        // Kafka removes the files of deleted topics.
         state.image = Arc::new(state.image.without_deleted_topics());
         Ok(Some(Self { fs: Arc::clone(fs), state, foreign: None, now: clock() }))
     }
 
-    /// Which state of the cluster Kafka goes on from.
+    /// Returns the id of the snapshot from which Kafka continues.
     #[must_use]
     pub fn id(&self) -> SnapshotId {
         self.foreign.as_ref().map_or(self.state.id, |foreign| foreign.id)
@@ -123,7 +126,7 @@ impl MetadataExport {
         &self.state.voters
     }
 
-    /// Registered ones, as far as this controller's own log goes.
+    /// Returns the number of registered brokers according to this controller's own log.
     #[must_use]
     pub fn broker_count(&self) -> usize {
         self.state.image.brokers().count()
@@ -156,10 +159,10 @@ impl MetadataExport {
         kraft_version(&self.state.voters) > 0
     }
 
-    /// Takes the snapshot that the export of another controller has written, in the place of this one's own log.
+    /// Uses the snapshot exported from another controller instead of this one's own log.
     ///
     /// # Errors
-    /// It is none, or older than what this controller has.
+    /// The file is not such a snapshot, or is older than this controller's state.
     pub fn take_snapshot(&mut self, path: &Path) -> Result<(), ExportError> {
         let refused = |reason: String| ExportError::Snapshot { path: path.to_owned(), reason };
         let foreign = ForeignSnapshot::read(&*self.fs, path).map_err(|error| refused(error.to_string()))?;
@@ -175,25 +178,27 @@ impl MetadataExport {
         Ok(())
     }
 
-    /// Makes Kafka's metadata log in `dir`, a copy of the log directory that has none yet. Durable when it returns.
+    /// Writes Kafka's metadata log to `dir`, a copy of the log directory that has no metadata log yet. It is
+    /// durable on return.
     ///
     /// # Errors
-    /// As the system says.
+    /// An I/O error.
     pub fn write_to(&self, dir: &Path) -> Result<(), ExportError> {
         self.write(&dir.join(METADATA_LOG_DIR))
     }
 
-    /// Puts Kafka's metadata log into `dir`, the log directory itself, and returns where ours lies from now on.
+    /// Installs Kafka's metadata log in `dir`, the log directory itself, and returns the new location of
+    /// ours.
     ///
     /// ```text
-    /// Kafka's written under another name ── kill: Ottla starts ──▶ both exchange their names ── kill: Kafka starts
+    /// write Kafka's log under another name ── crash: Ottla starts ──▶ exchange the names ── crash: Kafka starts
     /// ```
     ///
     /// # Errors
-    /// Nothing has changed for Ottla then.
+    /// On error, nothing has changed for Ottla.
     pub fn put_in_place(&self, dir: &Path) -> Result<PathBuf, ExportError> {
         let log_dir = dir.join(METADATA_LOG_DIR);
-        // Kafka takes a directory of this name for one that it has set aside, and of a topic that it looks for nowhere.
+        // Kafka takes a directory with this name for a stray one, of a topic that it never looks for.
         let other = dir.join(format!("{METADATA_LOG_DIR}.ottla-{}-stray", self.state.id.end_offset));
         if self.fs.exists(&other) {
             self.fs.remove_dir_all(&other).map_err(|source| failed(&other, source))?;
@@ -224,7 +229,7 @@ impl MetadataExport {
                 &log_dir.join(QUORUM_STATE),
                 self.state.term.max(self.id().epoch),
             )?;
-            // The names of its files, and its own.
+            // Sync the directory's entries, and then its own entry in the parent.
             self.fs.sync_dir(log_dir)?;
             log_dir.parent().map_or(Ok(()), |parent| self.fs.sync_dir(parent))
         };
@@ -232,7 +237,8 @@ impl MetadataExport {
     }
 }
 
-/// Whether a replica that counts as in sync still looks for its files. The others are filled anyway.
+/// Returns whether an in-sync or eligible replica is still searching for its files. The other replicas are
+/// refilled by replication anyway.
 fn is_searched_for(topic: &TopicImage) -> bool {
     topic.partitions.iter().any(|partition| {
         let mut counted_on = partition.isr.iter().chain(&partition.elr);

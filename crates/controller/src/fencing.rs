@@ -1,14 +1,15 @@
-//! Which brokers are alive, by their heartbeats, and what becomes of a broker that sends one.
+//! Tracks broker liveness by heartbeats and decides the state transition for each heartbeat.
 //!
 //! ```text
 //!              has caught up with the metadata              wants to stop, and leads nothing that others could
 //!   fenced ────────────────────────────────▶ unfenced ──────────────────────────────────────────────▶ may stop
 //!      ▲                                      │  │ wants to stop                                          ▲
-//!      │ silent for the session time-out,     │  ▼                                                        │
+//!      │ session timeout expires,             │  ▼                                                        │
 //!      └──────── or asks for it ──────────────┴─ in controlled shutdown ── leads nothing, and all know ──┘
 //! ```
 //!
-//! Pure: time is an argument. Not replicated: a new active controller gives every broker a new session.
+//! Pure: time is an argument. The state is not replicated, so a new active controller gives every broker a
+//! new session.
 
 use std::collections::BTreeMap;
 
@@ -16,36 +17,36 @@ use metadata::{BrokerImage, MetadataImage};
 use model::{BrokerEpoch, BrokerId, Offset, Uuid};
 use timebase::Monotonic;
 
-/// What a broker says.
+/// The contents of a broker's heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerHeartbeat {
     pub id: BrokerId,
     pub epoch: BrokerEpoch,
-    /// Of the newest metadata record that it has taken in.
+    /// Offset of the latest metadata record that the broker has applied.
     pub metadata_offset: Offset,
     pub wants_fence: bool,
     pub wants_shut_down: bool,
-    /// Those that have failed.
+    /// Log directories that have failed.
     pub offline_log_dirs: Vec<Uuid>,
-    /// Those that are to get no new partitions; `None`: it does not say.
+    /// Log directories that should get no new partitions. `None` if not reported.
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// Directories whose disk is full or read-only.
     pub full_log_dirs: Vec<Uuid>,
 }
 
-/// What follows from a heartbeat.
+/// The state change that a heartbeat causes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Transition {
     Stay,
     Fence,
     Unfence,
-    /// Others lead from now on what the broker leads.
+    /// Move the broker's leaderships to other brokers.
     StartControlledShutdown,
-    /// Fence it, and let it stop.
+    /// Fence the broker and let it stop.
     ShutDown,
 }
 
-/// Sessions of the brokers with this controller, as long as it is active.
+/// The brokers' sessions with this controller while it is active.
 #[derive(Debug)]
 pub(crate) struct Sessions {
     session_timeout_ms: i64,
@@ -58,7 +59,8 @@ struct Session {
     epoch: BrokerEpoch,
     last_contact: Monotonic,
     metadata_offset: Offset,
-    /// Of the metadata in which others lead what it led. All brokers must know of it before it stops.
+    /// Metadata offset at which this broker's leaderships were handed over. All brokers must reach it before
+    /// this one stops.
     shutdown_offset: Option<Offset>,
     /// Whether the last heartbeat reported no offline log directory.
     has_all_dirs_online: bool,
@@ -104,14 +106,14 @@ impl Sessions {
         self.brokers.get(&id).is_some_and(|session| session.metadata_offset != Offset::NONE)
     }
 
-    /// `offset` is that of the metadata in which others lead what the broker has led.
+    /// `offset` is the metadata offset at which the broker's leaderships were handed over.
     pub(crate) fn shutdown_started(&mut self, id: BrokerId, offset: Offset) {
         if let Some(session) = self.brokers.get_mut(&id) {
             session.shutdown_offset.get_or_insert(offset);
         }
     }
 
-    /// What becomes of the broker; `leads` tells whether it leads any partition.
+    /// Decides the broker's transition. `leads` returns whether it leads any partition.
     pub(crate) fn transition(
         &self,
         image: &MetadataImage,
@@ -138,10 +140,12 @@ impl Sessions {
         }
     }
 
-    /// Whether every broker that is up has taken in the metadata in which others lead what the broker led.
+    /// Returns whether every other unfenced broker has applied the metadata that handed over this broker's
+    /// leaderships.
     fn all_know(&self, image: &MetadataImage, id: BrokerId) -> bool {
         let Some(session) = self.brokers.get(&id) else { return false };
-        // A new controller did not see the shutdown begin: what is committed now is later than that.
+        // A new controller did not see the shutdown begin. The current committed offset is safe because it is
+        // later.
         let offset = session.shutdown_offset.unwrap_or_else(|| image.offset());
         let mut others = image.brokers().filter(|other| !other.fenced && other.id != id);
         others.all(|other| self.brokers.get(&other.id).is_some_and(|other| other.metadata_offset >= offset))

@@ -1,11 +1,12 @@
-//! One offset of Apache Kafka's metadata log, in the terms of this program: `adoption` reads it, `raft/adopted.rs` writes it.
+//! One translated offset of Apache Kafka's metadata log. `adoption` produces these entries and
+//! `raft/adopted.rs` writes them.
 
 use metadata::MetadataRecord;
 use model::{LeaderEpoch, Millis, Offset};
 
 use crate::voters::Voter;
 
-/// What stands at one offset.
+/// The translated content of one offset.
 #[derive(Debug, PartialEq)]
 pub(crate) struct KafkaEntry {
     pub(crate) offset: Offset,
@@ -17,7 +18,7 @@ pub(crate) struct KafkaEntry {
 #[derive(Debug, PartialEq)]
 pub(crate) enum Meaning {
     Records(Vec<MetadataRecord>),
-    /// Who votes from here on.
+    /// The voter set from this offset on.
     Voters(Vec<Voter>),
     Nothing,
 }

@@ -1,4 +1,4 @@
-//! What the active controller has done, for metrics: how long commands wait and take, and the leaders that it elected.
+//! Metrics of the active controller: command queue and execution times, and leader elections.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,24 +8,25 @@ use metadata::{MetadataImage, MetadataRecord};
 use model::BrokerId;
 use parking_lot::Mutex;
 
-/// Durations of each kind that are kept, the newest.
+/// Number of recent durations that are kept for each kind.
 const KEPT: usize = 512;
 
-/// Since this process started, and only while it was the active controller: sums over all controllers are right.
+/// Measurements since this process started. They cover only the time in which it was the active controller,
+/// so they can be summed over all controllers.
 #[derive(Debug, Default)]
 pub struct Measured {
-    /// Commands, before their turn came.
+    /// Time that commands waited for their turn.
     pub waits: Recent,
-    /// Commands, from then until they were answered.
+    /// Time from the start of a command's turn to its response.
     pub works: Recent,
-    /// Records, until they were committed and applied.
+    /// Time taken to commit and apply a command's records.
     pub commits: Recent,
     pub elections: AtomicU64,
-    /// Of these, those of a replica that may lack records.
+    /// The elections of a replica that may lack records, a subset of `elections`.
     pub unclean_elections: AtomicU64,
 }
 
-/// The last durations of one kind.
+/// The most recent durations of one kind.
 #[derive(Debug, Default)]
 pub struct Recent {
     last: Mutex<VecDeque<Duration>>,
@@ -42,13 +43,13 @@ impl Recent {
         self.count.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// How many there were.
+    /// Returns the total number of durations recorded.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.count.load(Ordering::Relaxed)
     }
 
-    /// The last ones, the shortest first.
+    /// Returns the recent durations in ascending order.
     #[must_use]
     pub fn sorted(&self) -> Vec<Duration> {
         let mut last: Vec<Duration> = self.last.lock().iter().copied().collect();
@@ -58,7 +59,7 @@ impl Recent {
 }
 
 impl Measured {
-    /// `records` are committed; `image` is that from which they were decided.
+    /// Counts the elections in the committed `records`. `image` is the image from which they were decided.
     pub(crate) fn count_elections(&self, image: &MetadataImage, records: &[MetadataRecord]) {
         let elected = records.iter().filter_map(|record| is_clean_election(image, record));
         let (clean, unclean): (Vec<bool>, Vec<bool>) = elected.partition(|is_clean| *is_clean);
@@ -68,7 +69,7 @@ impl Measured {
     }
 }
 
-/// `None` if the record gives a partition no other leader.
+/// Returns whether a record's election is clean, or `None` if it elects no new leader.
 fn is_clean_election(image: &MetadataImage, record: &MetadataRecord) -> Option<bool> {
     let MetadataRecord::PartitionChange(change) = record else { return None };
     let partition = image.topic_by_id(change.topic_id)?.partition(change.partition_id)?;

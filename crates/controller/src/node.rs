@@ -1,4 +1,4 @@
-//! The part of this node in the metadata quorum: a controller, or one that follows it from outside.
+//! This node's role in the metadata quorum: a controller or an observer.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -12,7 +12,7 @@ use crate::raft::{RaftError, RaftNode, generation_of};
 use crate::sim_quorum::SimVoter;
 use crate::voters::Voter;
 
-/// A clone is the same node.
+/// Clones refer to the same node.
 #[derive(Clone, Debug)]
 pub(crate) enum Node {
     Voter(RaftNode),
@@ -20,12 +20,12 @@ pub(crate) enum Node {
     Simulated(SimVoter),
 }
 
-/// Knows what it was told: it fetches the committed log, and votes for nobody.
+/// A node that fetches the committed log and does not vote. It knows only what is reported to it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Observer {
     leader: Arc<Mutex<Option<(BrokerId, LeaderEpoch)>>>,
     voters: Arc<Mutex<Vec<Voter>>>,
-    /// Where controllers were said to be before there was a log to say it.
+    /// Controller addresses that were reported before the log provided them.
     met: Arc<Mutex<BTreeMap<BrokerId, (String, u16)>>>,
     /// The quorum's generation when this node first met a leader.
     generation: Arc<OnceLock<i32>>,
@@ -34,7 +34,7 @@ pub(crate) struct Observer {
 }
 
 impl Observer {
-    /// The log says who votes from now on.
+    /// Sets the voters from the log.
     pub(crate) fn learn(&self, voters: Vec<Voter>) {
         *self.voters.lock() = voters;
     }
@@ -43,7 +43,7 @@ impl Observer {
         self.met.lock().insert(id, (host, port));
     }
 
-    /// Where the controller is, under the name of a listener if the log knows several.
+    /// Returns a controller's address, using `listener_name` to choose if the log has several.
     pub(crate) fn address_of(&self, id: BrokerId, listener_name: &str) -> Option<(String, u16)> {
         let voters = self.voters.lock();
         let by_log =
@@ -80,7 +80,7 @@ impl Node {
         }
     }
 
-    /// As [`RaftNode::term`].
+    /// See [`RaftNode::term`].
     pub(crate) fn term(&self) -> Result<LeaderEpoch, RaftError> {
         match self {
             Self::Voter(node) => node.term(),
@@ -124,7 +124,7 @@ impl Node {
         }
     }
 
-    /// As [`RaftNode::next_offset`].
+    /// See [`RaftNode::next_offset`].
     pub(crate) fn next_offset(&self) -> Offset {
         match self {
             Self::Voter(node) => node.next_offset(),
@@ -141,7 +141,7 @@ impl Node {
         }
     }
 
-    /// Who votes, as far as this node knows.
+    /// Returns the voters known to this node.
     pub(crate) fn voters(&self) -> Vec<Voter> {
         match self {
             Self::Voter(node) => node.voter_set(),

@@ -1,15 +1,16 @@
-//! What becomes of a partition when its ISR, its replicas or the brokers change: the one place that elects leaders.
+//! Computes a partition's next state when its ISR, its replicas or the brokers change. This is the only place
+//! that elects leaders.
 //!
 //! ```text
-//! who leads    the leader, if it still may ▶ the first replica in the ISR ▶ of the eligible leader replicas, once the ISR
-//!              is empty ▶ the last known leader, once they are gone, too ▶ any replica, if the topic allows it ▶ nobody
-//! ISR          leaves it: who is fenced, stops or lags. Without a leader the last members stay, or become eligible
-//!              leader replicas where the cluster keeps those (KIP-966)
-//! a move       is over when all new replicas are in the ISR; then the old ones go
-//! a topic that comes back after it was deleted: who looks for its files cannot lead, and leaves the ISR when another does
+//! leader       the current one, if still valid ▶ the first replica in the ISR ▶ an eligible leader replica, once the ISR
+//!              is empty ▶ the last known leader, once those are gone too ▶ any replica, if the topic allows it ▶ none
+//! ISR          fenced, stopping or lagging brokers leave it. Without a leader the last members stay, or become eligible
+//!              leader replicas if the cluster has them enabled (KIP-966)
+//! reassignment completes when all new replicas are in the ISR; the old ones are then removed
+//! restore      a replica that is searching for a restored topic's files cannot lead, and leaves the ISR when another leads
 //! ```
 //!
-//! Pure. The image is the one in which the brokers are as the command leaves them.
+//! Pure. The image must already include the command's changes to the brokers.
 
 use bytes::Bytes;
 use metadata::{
@@ -22,18 +23,18 @@ use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use crate::config_rules::ConfigRules;
 use crate::topic_rules::TopicRules;
 
-/// Which leader is wanted.
+/// The kind of leader election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Election {
-    /// The one there is, or else another one that has everything that was committed.
+    /// Keeps the current leader, or else elects a replica that has all committed records.
     Any,
-    /// The first replica, if it has everything that was committed.
+    /// Elects the first replica if it has all committed records.
     Preferred,
-    /// As `Any`; if there is none, one that may have lost records.
+    /// Like `Any`, but falls back to a replica that may have lost records.
     Unclean,
 }
 
-/// A change of one partition in the making.
+/// A builder for the change of one partition.
 #[derive(Debug)]
 pub(crate) struct PartitionChange<'a> {
     image: &'a MetadataImage,
@@ -44,7 +45,7 @@ pub(crate) struct PartitionChange<'a> {
     index: i32,
     election: Election,
     is_new_leadership: bool,
-    /// Stopped without a clean mark: what it acknowledged last may be lost.
+    /// A broker that shut down uncleanly and may have lost the records it acknowledged last.
     distrusted: Option<BrokerId>,
     /// Is known to lack committed records, so only an unclean election may choose it.
     disqualified: Option<BrokerId>,
@@ -116,21 +117,21 @@ impl<'a> PartitionChange<'a> {
         self
     }
 
-    /// What the leader says of its recovery.
+    /// Sets the recovery state that the leader reports.
     #[must_use]
     pub(crate) fn recovery(mut self, recovery: LeaderRecoveryState) -> Self {
         self.recovery = recovery;
         self
     }
 
-    /// The broker is not in sync any more.
+    /// Removes the broker from the ISR.
     #[must_use]
     pub(crate) fn without(mut self, id: BrokerId) -> Self {
         self.isr.retain(|member| *member != id);
         self
     }
 
-    /// The broker may have lost what it acknowledged: it is neither in sync nor eligible any more.
+    /// Removes the broker from the ISR and the ELR, because it may have lost acknowledged records.
     #[must_use]
     pub(crate) fn distrust(mut self, id: BrokerId) -> Self {
         self.distrusted = Some(id);
@@ -152,7 +153,7 @@ impl<'a> PartitionChange<'a> {
         self
     }
 
-    /// Where the partition shall be. The replicas that a running move adds or removes are forgotten.
+    /// Sets the replicas. This overrides the adding and removing replicas of any reassignment in progress.
     #[must_use]
     pub(crate) fn replicas(
         mut self,
@@ -166,14 +167,14 @@ impl<'a> PartitionChange<'a> {
         self
     }
 
-    /// An operator wants the replicas as they are said to be.
+    /// Marks the replicas as chosen by an operator.
     #[must_use]
     pub(crate) fn placed_by_operator(mut self) -> Self {
         self.is_placed_by_operator = !self.before.is_placed_by_operator;
         self
     }
 
-    /// The record that says what changes, with the leader that follows from it; `None` if nothing does.
+    /// Elects the leader and returns the change record, or `None` if nothing changes.
     pub(crate) fn build(mut self) -> Option<MetadataRecord> {
         self.complete_move();
         self.track_eligible();
@@ -233,8 +234,8 @@ impl<'a> PartitionChange<'a> {
         self.removing.clear();
     }
 
-    /// Who leaves the ISR while it is smaller than its minimum has everything that was ever committed: the high watermark
-    /// stands still from then on.
+    /// Updates the ELR. A replica that leaves the ISR while it is below its minimum size has all committed
+    /// records, because the high watermark stops advancing from then on.
     fn track_eligible(&mut self) {
         if !self.keeps_eligible {
             return;
@@ -253,7 +254,7 @@ impl<'a> PartitionChange<'a> {
         self.elr.retain(|id| !isr.contains(id) && replicas.contains(id) && distrusted != Some(*id));
     }
 
-    /// One that was not in the ISR is its only member from now on.
+    /// Elects the leader. A leader from outside the ISR becomes its only member.
     fn elect(&mut self) -> (Option<BrokerId>, bool) {
         let (leader, is_unclean) = self.elected();
         if let Some(leader) = leader.filter(|leader| is_unclean || !self.isr.contains(leader)) {
@@ -264,7 +265,8 @@ impl<'a> PartitionChange<'a> {
             self.recovery = LeaderRecoveryState::Recovering;
         }
         if leader.is_some() && self.before.leader.is_none() {
-            // They may find nothing, or be of a version that does not look: they are in sync when they have caught up.
+            // Replicas that are still searching may find nothing, or run a version that does not search. They
+            // rejoin the ISR once they have caught up.
             let before = self.before;
             let has_log = |id: &BrokerId| !is_searched(before, *id);
             self.isr.retain(has_log);
@@ -273,7 +275,7 @@ impl<'a> PartitionChange<'a> {
         (leader, is_unclean)
     }
 
-    /// The leader, and whether it may have lost records.
+    /// Returns the leader and whether it may have lost records.
     fn elected(&self) -> (Option<BrokerId>, bool) {
         let has_everything = |id: &BrokerId| {
             let is_eligible = self.keeps_eligible && self.isr.is_empty() && self.elr.contains(id);
@@ -311,14 +313,15 @@ impl<'a> PartitionChange<'a> {
         (is_last_resort && self.replicas.contains(&last) && self.is_there(last)).then_some(last)
     }
 
-    /// Whether one that had everything when the topic was deleted is about to find its files.
+    /// Returns whether a live replica that was complete when the topic was deleted is still searching for its
+    /// files.
     fn may_find_everything(&self) -> bool {
         let is_up = |id: &BrokerId| self.image.broker(*id).is_some_and(|broker| broker.is_active());
         let mut had_everything = self.before.isr.iter().chain(&self.before.elr);
         had_everything.any(|id| is_searched(self.before, *id) && is_up(id))
     }
 
-    /// Whether the broker is up, and the directory that holds the replica works.
+    /// Returns whether the broker is active and the directory that holds its replica is online.
     fn is_there(&self, id: BrokerId) -> bool {
         let directory = self.before.directory(id).unwrap_or(Uuid::UNASSIGNED_DIR);
         self.image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
@@ -355,13 +358,13 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// Where a replica is, or where a new one will be.
+    /// Returns the directory of an existing replica, or the default for a new one.
     fn directory(&self, id: BrokerId) -> Uuid {
         self.before.directory(id).unwrap_or_else(|| default_directory(self.image, id))
     }
 }
 
-/// Whether the broker still looks for the log of a deleted topic that comes back.
+/// Returns whether the broker is still searching for the log of a deleted topic that is being restored.
 pub(crate) fn is_searched(partition: &PartitionImage, id: BrokerId) -> bool {
     partition.directory(id) == Some(Uuid::DELETED_DIR)
 }
@@ -392,7 +395,7 @@ pub(crate) fn change_all(
     records
 }
 
-/// The image with these records: for what follows from them in the same command.
+/// Returns a copy of the image with `records` applied, so that the same command can derive further changes.
 pub(crate) fn image_with(image: &MetadataImage, records: &[MetadataRecord]) -> MetadataImage {
     let mut with = image.clone();
     let applied = with.apply(records, image.offset());
@@ -400,7 +403,7 @@ pub(crate) fn image_with(image: &MetadataImage, records: &[MetadataRecord]) -> M
     with
 }
 
-/// The log directory of a new replica, where the broker has no choice.
+/// Returns the log directory for a new replica: the broker's only one, or else unassigned.
 pub(crate) fn default_directory(image: &MetadataImage, id: BrokerId) -> Uuid {
     match image.broker(id).map(|broker| broker.log_dirs.as_slice()) {
         Some([only]) => *only,
@@ -408,7 +411,7 @@ pub(crate) fn default_directory(image: &MetadataImage, id: BrokerId) -> Uuid {
     }
 }
 
-/// "No leader" in records.
+/// The value for "no leader" in records.
 const NO_LEADER: i32 = -1;
 
 fn numbers(ids: &[BrokerId]) -> Vec<i32> {

@@ -1,9 +1,9 @@
-//! Which brokers get the replicas of new partitions.
+//! Replica placement for new partitions.
 //!
-//! The usable brokers stand in a ring in which neighbours are of different racks as far as possible; each partition
-//! takes its replicas from one place further on. So leaders and replicas spread evenly, and a partition's replicas over
-//! the racks. Brokers that are fenced stand in a ring of their own, and get what is left once every broker that is up has a
-//! replica: a topic can be created while a broker is restarted.
+//! The usable brokers form a ring in which neighbours are in different racks where possible. Each partition
+//! takes its replicas starting one position further along. This spreads leaders and replicas evenly, and each
+//! partition's replicas across racks. Fenced brokers form a separate ring and are used only once every active
+//! broker has a replica, so a topic can be created while a broker restarts.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub(crate) struct Ring {
 }
 
 impl Ring {
-    /// `random` decides who leads the first partition.
+    /// `random` determines the leader of the first partition.
     pub(crate) fn new(image: &MetadataImage, random: u128) -> Self {
         let ring = |is_active| {
             let usable = image.brokers().filter(|broker| !broker.is_fully_cordoned());
@@ -30,7 +30,7 @@ impl Ring {
         Self { active, fenced, start }
     }
 
-    /// Whether partitions can have `count` replicas.
+    /// Checks that partitions can have `count` replicas.
     ///
     /// # Errors
     /// INVALID_REPLICATION_FACTOR
@@ -52,7 +52,8 @@ impl Ring {
         Ok(())
     }
 
-    /// The replicas of partition `index`, one that is up first; fewer if there are not so many brokers.
+    /// Returns the replicas of partition `index`, starting with an active broker. Returns fewer than `count`
+    /// if there are not enough brokers.
     pub(crate) fn replicas(&self, index: usize, count: usize) -> Vec<BrokerId> {
         let from = self.start.wrapping_add(index);
         let of = |ring: &[BrokerId], count: usize| -> Vec<BrokerId> {

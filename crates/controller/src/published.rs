@@ -1,4 +1,4 @@
-//! The newest image, and who is told of it.
+//! Holds the latest image and publishes its changes.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use tokio::sync::watch;
 
 /// Acts on changes of the cluster's metadata.
 pub trait ImagePublisher: Send + Sync {
-    /// Called once per change, in order, and before the command that caused it is answered. It must not wait: all
-    /// further changes wait for it.
+    /// Called once per change, in order, before the command that caused it returns. It must not block,
+    /// because all further changes wait for it.
     fn publish(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta);
 }
 
@@ -20,9 +20,10 @@ pub trait ImagePublisher: Send + Sync {
 pub(crate) struct Published {
     image: ArcSwap<MetadataImage>,
     publisher: Arc<dyn ImagePublisher>,
-    /// While the log is read back nobody is told; then of everything at once. The lock gives the order of publishing.
+    /// False while the log is being replayed, during which nothing is published; the full state is then
+    /// published at once. The lock also orders publishing.
     is_live: Mutex<bool>,
-    /// Of the image, told after the publisher was.
+    /// The image's offset, updated after the publisher has been called.
     offset: watch::Sender<Offset>,
 }
 
@@ -55,7 +56,7 @@ impl Published {
         Ok(())
     }
 
-    /// A snapshot takes the place of all there was.
+    /// Replaces the whole image with a snapshot.
     pub(crate) fn replace(&self, image: &Arc<MetadataImage>) {
         let is_live = self.is_live.lock();
         let before = self.image.swap(image.clone());
@@ -65,13 +66,13 @@ impl Published {
         self.offset.send_replace(image.offset());
     }
 
-    /// Returns when everything up to `offset` is in the image.
+    /// Waits until everything up to `offset` is in the image.
     pub(crate) async fn applied(&self, offset: Offset) {
         // The sender lives as long as `self`.
         drop(self.offset.subscribe().wait_for(|applied| *applied >= offset).await);
     }
 
-    /// Tells of everything there is, and of every change from now on.
+    /// Publishes the full current state, and every change from now on.
     pub(crate) fn go_live(&self) {
         let mut is_live = self.is_live.lock();
         if *is_live {

@@ -11,32 +11,33 @@ use protocol::quorum::{QuorumRequest, QuorumResponse};
 
 use crate::voters::{VoterInfo, VoterListener};
 
-/// A future in a box, as a trait object gives it.
+/// A boxed future, as returned by trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// What this controller knows of the quorum before it has read anything.
+/// The quorum configuration that this controller has before it reads its log.
 #[derive(Clone)]
 pub struct QuorumOptions {
     pub origin: QuorumOrigin,
-    /// Where the other controllers reach this one; the first is the one that they use among themselves.
+    /// The listeners at which other controllers reach this one. Controllers use the first among themselves.
     pub listeners: Vec<VoterListener>,
-    /// `controller.quorum.bootstrap.servers`: host and port of controllers, whoever they are.
+    /// `controller.quorum.bootstrap.servers`: hosts and ports of controllers, without their ids.
     pub bootstrap_servers: Vec<(String, u16)>,
     pub transport: Arc<dyn QuorumTransport>,
-    /// How long a voter may not hear from the leader before it stands for election, roughly.
+    /// Approximate time without contact from the leader after which a voter starts an election.
     pub fetch_timeout: Duration,
-    /// How long a message to another voter may take.
+    /// Timeout of a request to another voter.
     pub request_timeout: Duration,
 }
 
-/// Where a quorum comes from if the metadata log is empty.
+/// How the quorum is formed if the metadata log is empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum QuorumOrigin {
-    /// This node founds it by itself.
+    /// This node forms it alone.
     Alone,
-    /// `controller.quorum.voters`, this node among them, with their addresses: they found it together.
+    /// The nodes in `controller.quorum.voters`, which include this one, form it together. Holds their
+    /// addresses.
     Voters(Vec<(BrokerId, String, u16)>),
-    /// It exists, or another node founds it; this one follows until it is made a voter.
+    /// The quorum exists or another node forms it. This node follows until it is made a voter.
     Elsewhere,
 }
 
@@ -52,8 +53,9 @@ impl QuorumOptions {
         self.listeners.first().map_or("CONTROLLER", |listener| &listener.name)
     }
 
-    /// What the log shall say of this node, if it founds the quorum by itself. One that nobody can reach, or that is named in
-    /// `controller.quorum.voters`, makes a quorum that does not change until `kraft.version` is raised.
+    /// Returns this node's voter entry if it forms the quorum alone. A node that has no listeners, or is
+    /// named in `controller.quorum.voters`, forms a quorum that cannot change until `kraft.version` is
+    /// raised.
     pub(crate) fn founds_alone(&self) -> Option<VoterInfo> {
         match &self.origin {
             QuorumOrigin::Alone if !self.listeners.is_empty() => Some(VoterInfo::at(self.listeners.clone())),
@@ -74,10 +76,11 @@ impl QuorumOptions {
 
 /// Carries messages to other controllers.
 pub trait QuorumTransport: Send + Sync + 'static {
-    /// A way to a controller that nothing else uses: its messages do not wait behind others.
+    /// Opens a dedicated connection to a controller, so that its messages do not queue behind others.
     fn connect(&self, host: &str, port: u16) -> Arc<dyn QuorumConnection>;
 
-    /// Whether the host says that nobody listens there: the process is gone. One that does not answer may live.
+    /// Returns whether the host refuses connections to the port, which means that the process is gone. A
+    /// process that merely does not respond may be alive.
     fn is_refused<'a>(&'a self, _host: &'a str, _port: u16) -> BoxFuture<'a, bool> {
         Box::pin(std::future::ready(false))
     }
@@ -88,7 +91,7 @@ pub trait QuorumTransport: Send + Sync + 'static {
     }
 }
 
-/// Messages to one controller.
+/// A connection to one controller.
 pub trait QuorumConnection: Send + Sync + 'static {
     fn send(
         &self,
@@ -97,12 +100,12 @@ pub trait QuorumConnection: Send + Sync + 'static {
     ) -> BoxFuture<'_, Result<QuorumResponse, QuorumUnreachable>>;
 }
 
-/// No answer came from the controller.
+/// The controller did not respond.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct QuorumUnreachable(pub String);
 
-/// For a quorum of one.
+/// The transport of a single-node quorum.
 #[derive(Clone, Copy, Debug)]
 pub struct NoTransport;
 

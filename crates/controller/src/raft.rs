@@ -1,4 +1,4 @@
-//! Everything of openraft, behind concrete types: nothing outside this module names it.
+//! Wraps openraft behind concrete types. Nothing outside this module refers to it.
 //!
 //! ```text
 //! controller ── propose ──▶ node ──▶ openraft ── append ──▶ log_store ──▶ __cluster_metadata-0
@@ -7,10 +7,10 @@
 //!                                        └─ network ──▶ messages ──▶ transport ──▶ requests of another node
 //! ```
 //!
-//! One raft entry is one record batch: its index is the batch's base offset, its term the partition leader epoch.
-//! The batch holds the metadata records of one command; so an entry is atomic, and no second index is needed. Blank and
-//! membership entries are control batches. What is no longer in the log stands in a `snapshot`. `adopted` begins a log where Apache
-//! Kafka has stopped.
+//! One Raft entry is one record batch: its index is the batch's base offset, and its term is the partition
+//! leader epoch. The batch holds the metadata records of one command, so an entry is atomic and no second
+//! index is needed. Blank and membership entries are control batches. Entries that have been deleted from the
+//! log are covered by a `snapshot`. `adopted` starts a log where Apache Kafka stopped.
 
 mod activity;
 mod addresses;

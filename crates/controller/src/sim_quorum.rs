@@ -1,7 +1,9 @@
-//! A metadata quorum in memory that does as it is told: for simulations of whole clusters in one thread.
+//! An in-memory metadata quorum under the caller's control, for single-threaded simulations of whole
+//! clusters.
 //!
-//! What is appended is committed at once; who leads, and when each of the others learns of what is committed, the simulation
-//! says. The controllers over it are the real ones, and so is everything that they decide. openraft has tests of its own.
+//! Appended entries are committed immediately. The simulation decides which node leads and when each of the
+//! others learns of committed entries. The controllers on top of it, and all their decisions, are the real
+//! ones. openraft has its own tests.
 
 use std::sync::Arc;
 
@@ -12,20 +14,21 @@ use parking_lot::Mutex;
 use crate::published::Published;
 use crate::raft::RaftError;
 
-/// The committed log, and who leads. A clone is the same quorum.
+/// The committed log and the current leader. Clones share the same quorum.
 #[derive(Clone, Debug, Default)]
 pub struct SimQuorum(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// An entry's place is its offset.
+    /// An entry's index is its offset.
     entries: Vec<Arc<[MetadataRecord]>>,
     leader: Option<BrokerId>,
     term: i32,
 }
 
 impl SimQuorum {
-    /// A new term, with this leader or none. It is active once it knows of everything that is committed.
+    /// Starts a new term with this leader, or none. The leader is active once it has applied everything
+    /// committed.
     pub fn elect(&self, leader: Option<BrokerId>) {
         let mut state = self.0.lock();
         state.term += 1;
@@ -40,7 +43,7 @@ impl SimQuorum {
         self.0.lock().leader
     }
 
-    /// Everything that is committed from `offset` on.
+    /// Returns all committed entries from `offset` on.
     #[must_use]
     pub fn committed_from(&self, offset: Offset) -> Vec<Arc<[MetadataRecord]>> {
         let state = self.0.lock();
@@ -48,7 +51,7 @@ impl SimQuorum {
     }
 }
 
-/// A controller's place in the quorum.
+/// A controller's handle on the simulated quorum.
 #[derive(Clone, Debug)]
 pub(crate) struct SimVoter {
     pub(crate) id: BrokerId,
@@ -83,7 +86,7 @@ impl SimVoter {
         Offset(self.quorum.0.lock().entries.len() as i64)
     }
 
-    /// Applies the next committed entry that this controller does not know of yet.
+    /// Applies the next committed entry that this controller has not applied yet.
     pub(crate) fn learn_next(&self) -> Result<Option<Offset>, RaftError> {
         let next = self.applied_end();
         let entry = self.quorum.0.lock().entries.get(next).cloned();

@@ -5,8 +5,8 @@ use model::{ApiError, ErrorCode};
 
 use crate::{ConfigRules, TopicRules};
 
-/// Knows `list` (default `x`) and any key but `bad`. What a topic is called says what its rules are: `unclean`, `cached`
-/// (acknowledged from the page cache), `min2`, `kept` (can come back for a second after it was deleted).
+/// Accepts `list` (default `x`) and any key except `bad`. A topic's name selects its rules: `unclean`,
+/// `cached` (acknowledged from the page cache), `min2`, `kept` (restorable for one second after deletion).
 pub(crate) struct TestRules;
 
 impl ConfigRules for TestRules {

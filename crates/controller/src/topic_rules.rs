@@ -1,15 +1,15 @@
-//! What the configuration of a topic says about who may lead it.
+//! The topic settings that govern leader election.
 
-/// The values in force for one topic.
+/// The effective values for one topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicRules {
     /// `min.insync.replicas`
     pub min_insync_replicas: usize,
     /// `unclean.leader.election.enable`
     pub unclean_leader_election: bool,
-    /// `flush.messages` is 1: whoever is in the ISR has fsynced everything that is committed, and so has it still after a
-    /// crash.
+    /// Whether `flush.messages` is 1. Every ISR member has then fsynced all committed records and still has
+    /// them after a crash.
     pub acks_are_durable: bool,
-    /// `file.delete.delay.ms`, or more: so long the topic can come back after it was deleted.
+    /// How long the topic can be restored after deletion: at least `file.delete.delay.ms`.
     pub file_delete_delay_ms: i64,
 }

@@ -1,7 +1,8 @@
-//! The voters of the metadata quorum (KIP-853): who they are, where they are reached, and which change of them is allowed.
+//! The voters of the metadata quorum (KIP-853): their identities and addresses, and the rules for changing
+//! them.
 //!
-//! Pure. With `kraft.version` 1 the log says where the voters are, and they can change. A quorum that was made of
-//! `controller.quorum.voters` has 0 until it is raised.
+//! Pure. With `kraft.version` 1, the log holds the voters' addresses and the voter set can change. A quorum
+//! formed from `controller.quorum.voters` is at level 0 until it is raised.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use std::sync::Arc;
 use metadata::KRAFT_VERSION;
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
 
-/// Where a controller is reached, under the name of its listener.
+/// A controller's named listener and its address.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct VoterListener {
     pub name: Arc<str>,
@@ -17,8 +18,8 @@ pub struct VoterListener {
     pub port: u16,
 }
 
-/// What the membership says of a controller beside its key. Of the voters of `controller.quorum.voters` it says nothing: their
-/// addresses stand there.
+/// The membership data of a controller other than its key. It is empty for the voters in
+/// `controller.quorum.voters`, whose addresses are in that setting.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub(crate) struct VoterInfo {
     pub(crate) listeners: Vec<VoterListener>,
@@ -27,7 +28,7 @@ pub(crate) struct VoterInfo {
 }
 
 impl VoterInfo {
-    /// Of a controller in a quorum that can change.
+    /// Creates the data for a controller in a dynamic quorum.
     pub(crate) fn at(listeners: Vec<VoterListener>) -> Self {
         Self { listeners, kraft_version: 1 }
     }
@@ -40,11 +41,11 @@ pub struct Voter {
     pub directory_id: Uuid,
     /// Empty as long as `kraft.version` is 0.
     pub listeners: Vec<VoterListener>,
-    /// The highest level of `kraft.version` that it is known to work at; 0 until somebody has raised it.
+    /// The highest `kraft.version` level that the voter is known to support. 0 until the level is raised.
     pub kraft_version: i16,
 }
 
-/// As Kafka writes a ReplicaKey.
+/// Formats the voter as Kafka formats a ReplicaKey.
 impl fmt::Display for Voter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "ReplicaKey(id={}, directoryId={})", self.id, self.directory_id)
@@ -56,7 +57,8 @@ impl Voter {
         (self.id, self.directory_id) == (id, directory_id)
     }
 
-    /// The host and port under a listener's name, or under the first name if it has no such listener.
+    /// Returns the host and port of the named listener, or of the first listener if there is none with that
+    /// name.
     #[must_use]
     pub fn address(&self, listener_name: &str) -> Option<(&str, u16)> {
         let named = self.listeners.iter().find(|listener| &*listener.name == listener_name);
@@ -64,12 +66,13 @@ impl Voter {
     }
 }
 
-/// The level of `kraft.version` that these voters make.
+/// Returns the `kraft.version` level of a quorum with these voters.
 pub(crate) fn kraft_version(voters: &[Voter]) -> i16 {
     voters.iter().map(|voter| voter.kraft_version).min().unwrap_or(0)
 }
 
-/// Whether a controller may become a voter. `listener_name` is that by which controllers reach each other.
+/// Checks that a controller may become a voter. `listener_name` is the listener that controllers use among
+/// themselves.
 pub(crate) fn check_add(voters: &[Voter], new: &Voter, listener_name: &str) -> Result<(), ApiError> {
     if new.id.0 < 0 || new.directory_id == Uuid::ZERO || new.listeners.is_empty() {
         return Err(invalid("Add voter request didn't include a valid voter"));
@@ -90,7 +93,7 @@ pub(crate) fn check_add(voters: &[Voter], new: &Voter, listener_name: &str) -> R
     Ok(())
 }
 
-/// Whether a voter may go. The last one never may.
+/// Checks that a voter may be removed. The last voter never may.
 pub(crate) fn check_remove(voters: &[Voter], id: BrokerId, directory_id: Uuid) -> Result<(), ApiError> {
     if id.0 < 0 || directory_id == Uuid::ZERO {
         return Err(invalid("Remove voter request didn't include a valid voter"));
@@ -104,7 +107,7 @@ pub(crate) fn check_remove(voters: &[Voter], id: BrokerId, directory_id: Uuid) -
     Err(ApiError::new(ErrorCode::VoterNotFound, message))
 }
 
-/// Whether a voter may change where it is reached. Kafka's answer has no room for a message.
+/// Checks that a voter may change its listeners. Kafka's response has no field for an error message.
 pub(crate) fn check_update(
     voters: &[Voter],
     changed: &Voter,
@@ -139,17 +142,19 @@ fn invalid(message: impl Into<String>) -> ApiError {
     ApiError::new(ErrorCode::InvalidRequest, message.into())
 }
 
-/// What a controller that is no voter, or has moved, asks of the leader.
+/// The change that a controller requests from the leader if it is not a voter or has moved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Wish {
-    /// The voter is reached elsewhere now.
+    /// The voter has new listeners.
     Update(Voter),
-    /// The voter with this id has another directory: it was lost, and must go before the new one can come.
+    /// The voter with this id has a different directory, which was lost. It must be removed before the new
+    /// one can be added.
     RemoveOld(Voter),
     Add(Voter),
 }
 
-/// What `me` has to ask for, if anything. With `joins`, `controller.quorum.auto.join.enable`, it wants to vote.
+/// Returns the change that `me` should request, if any. `joins` is `controller.quorum.auto.join.enable`:
+/// whether it wants to become a voter.
 #[must_use]
 pub fn wish_of(me: &Voter, voters: &[Voter], joins: bool) -> Option<Wish> {
     if kraft_version(voters) == 0 || me.listeners.is_empty() {
@@ -164,7 +169,7 @@ pub fn wish_of(me: &Voter, voters: &[Voter], joins: bool) -> Option<Wish> {
     }
 }
 
-/// Separated as Java separates the elements of a collection.
+/// Formats elements with the separator of Java's collections.
 struct Listed<'a, T>(&'a [T]);
 
 impl<T: fmt::Display> fmt::Display for Listed<'_, T> {

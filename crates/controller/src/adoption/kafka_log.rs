@@ -1,7 +1,8 @@
-//! The files of Apache Kafka's metadata log, read as they are: the newest snapshot, and the batches behind it.
+//! Reads the files of Apache Kafka's metadata log without changing them: the latest snapshot and the batches
+//! after it.
 //!
-//! A log may end in a batch that is not whole: it was being written when the process or the system went down, and nobody was
-//! told of it. It counts as not there, as for Kafka itself. Whatever else is damaged is an error.
+//! The log may end in a torn batch, which was being written during a crash and was never acknowledged. It is
+//! ignored, as in Kafka. Any other corruption is an error.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,33 +14,34 @@ use storage::fs::{File, Fs, Open};
 
 use crate::raft::{SnapshotId, snapshot_ids};
 
-/// Read at once.
+/// Size of each read.
 const READ_BYTES: usize = 1 << 20;
-/// Kafka makes batches of up to 8 MiB.
+/// Kafka writes batches of up to 8 MiB.
 const BATCH_BYTES_MAX: usize = 64 << 20;
 const TEXT_BYTES_MAX: usize = 4096;
 const QUORUM_STATE: &str = "quorum-state";
 
-/// Takes a batch whose checksum is right.
+/// A callback that receives each batch whose checksum is valid.
 pub(super) type Take<'a> = dyn FnMut(&BatchHeader, &[u8]) -> io::Result<()> + 'a;
 
-/// What there is, by the names of the files.
+/// The files of a Kafka metadata log, identified by their names.
 #[derive(Debug)]
 pub(super) struct KafkaLog<'a> {
     fs: &'a dyn Fs,
     dir: &'a Path,
     pub(super) snapshot: Option<SnapshotId>,
-    /// By their base offsets.
+    /// The base offsets of the segments, sorted.
     segments: Vec<Offset>,
     /// The last epoch in which this node voted, led or followed.
     pub(super) epoch: LeaderEpoch,
 }
 
-/// Where the batches of a file end, if not with the file.
+/// The point at which a file's valid batches end, if that is before the end of the file.
 struct Damage {
     position: u64,
     reason: BatchError,
-    /// There is a right batch anywhere behind the damaged one, whose length may be what is damaged.
+    /// Whether a valid batch exists at any position after the damaged one, whose length field may itself be
+    /// corrupt.
     is_followed: bool,
 }
 
@@ -57,7 +59,7 @@ impl<'a> KafkaLog<'a> {
         Ok(Self { fs, dir, snapshot: snapshot_ids(&names).last().copied(), segments, epoch })
     }
 
-    /// Each batch of the newest snapshot.
+    /// Passes each batch of the latest snapshot to `take`.
     pub(super) fn snapshot_batches(&self, take: &mut Take<'_>) -> io::Result<()> {
         let Some(SnapshotId { end_offset, epoch }) = self.snapshot else { return Ok(()) };
         let path = self.dir.join(format!("{:020}-{:010}.checkpoint", end_offset.0, epoch.0));
@@ -67,7 +69,8 @@ impl<'a> KafkaLog<'a> {
         }
     }
 
-    /// Each batch from `from` on. Returns where the log ends, or `from` if it ends before.
+    /// Passes each batch from offset `from` on to `take`. Returns the log end offset, or `from` if the log
+    /// ends earlier.
     pub(super) fn batches_from(&self, from: Offset, take: &mut Take<'_>) -> io::Result<Offset> {
         let mut next = from;
         if self.segments.first().is_some_and(|first| *first > from) {
@@ -123,11 +126,11 @@ impl<'a> KafkaLog<'a> {
     }
 }
 
-/// Goes through a file, with no more of it in memory than the batch that it is at.
+/// Reads a file sequentially, buffering only as far as the current batch requires.
 struct Reader<'a> {
     file: &'a dyn File,
     piece: Vec<u8>,
-    /// What has been read from `position` on.
+    /// The bytes that have been read from `position` on.
     ahead: BytesMut,
     position: u64,
     has_ended: bool,
@@ -138,7 +141,7 @@ impl<'a> Reader<'a> {
         Self { file, piece: vec![0; READ_BYTES], ahead: BytesMut::new(), position: 0, has_ended: false }
     }
 
-    /// What begins here, read as far as it takes to know.
+    /// Parses the batch at the current position, reading as much as is needed to validate it.
     fn batch(&mut self) -> io::Result<Result<BatchHeader, BatchError>> {
         loop {
             let whole = whole_batch(&self.ahead);
@@ -157,7 +160,7 @@ impl<'a> Reader<'a> {
         self.position += bytes as u64;
     }
 
-    /// Looks at every place behind this one.
+    /// Tries every later position and returns whether a valid batch starts at any of them.
     fn finds_another(&mut self) -> io::Result<bool> {
         while !self.ahead.is_empty() {
             self.skip(1);
@@ -169,7 +172,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The header of the batch at the front, if that is whole and its checksum right.
+/// Returns the header of the first batch if that batch is complete and its checksum is valid.
 fn whole_batch(bytes: &[u8]) -> Result<BatchHeader, BatchError> {
     let header = BatchHeader::parse(bytes)?;
     let batch = bytes.get(..header.size()).ok_or(BatchError::Truncated)?;
@@ -183,7 +186,8 @@ impl Damage {
     }
 }
 
-/// From `{"leaderId":1,"leaderEpoch":17,"votedId":-1,"data_version":0}`.
+/// Reads the epoch from `quorum-state`, which looks like
+/// `{"leaderId":1,"leaderEpoch":17,"votedId":-1,"data_version":0}`.
 fn epoch(fs: &dyn Fs, dir: &Path) -> io::Result<LeaderEpoch> {
     let path: PathBuf = dir.join(QUORUM_STATE);
     let mut text = vec![0; TEXT_BYTES_MAX];

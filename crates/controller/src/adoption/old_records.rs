@@ -1,4 +1,5 @@
-//! Partitions with records in the formats of before Apache Kafka 0.11. Kafka still reads them from its disks; this program does not.
+//! Detects partitions with records in the formats from before Apache Kafka 0.11. Kafka still reads these from
+//! disk; Ottla does not.
 
 use std::path::{Path, PathBuf};
 
@@ -6,12 +7,12 @@ use storage::fs::{Fs, Open};
 
 use super::some_names::named;
 
-/// As far as the magic byte of a batch, or of what was there before batches.
+/// Length of the header up to and including the magic byte, in both batches and legacy messages.
 const HEADER_BYTES: usize = 17;
 const LENGTH_AT: usize = 8;
 const MAGIC: u8 = 2;
 
-/// Why the node cannot serve its partitions, if some have such records.
+/// Returns an obstacle message if any partition has records in an old format.
 pub(super) fn old_records(fs: &dyn Fs, log_dirs: &[PathBuf]) -> Option<String> {
     let partitions = with_old_records(fs, log_dirs);
     let named = named(&partitions);
@@ -20,11 +21,12 @@ pub(super) fn old_records(fs: &dyn Fs, log_dirs: &[PathBuf]) -> Option<String> {
     })
 }
 
-/// The names of their directories. Old records are the oldest of a log, so that its first ones tell.
+/// Returns the directory names of such partitions. Old-format records are the oldest in a log, so checking
+/// its first record is enough.
 fn with_old_records(fs: &dyn Fs, log_dirs: &[PathBuf]) -> Vec<String> {
     let mut found = Vec::new();
     for dir in log_dirs {
-        // What cannot be read is offline, and none of this concern.
+        // An unreadable directory is offline and does not matter here.
         let names = fs.read_dir(dir).unwrap_or_default();
         let is_log =
             |name: &String| name.rsplit_once('-').is_some_and(|(_, number)| number.parse::<u32>().is_ok());

@@ -1,20 +1,22 @@
-//! Where Kafka's metadata log, the one that takes its place, and the parts of it lie, and in which order they are exchanged.
+//! The paths of Kafka's metadata log and its replacement, and the order of the steps that exchange them.
 //!
 //! ```text
 //!            __cluster_metadata-0   ….ottla-stray/__cluster_metadata-0   ….kafka-stray
 //! at first   Kafka's                —                                    —
 //! write      Kafka's                ours, growing                        —
-//! rename     Kafka's                —                                    ours, whole
+//! rename     Kafka's                —                                    ours, complete
 //! exchange   ours                   —                                    Kafka's
 //! ```
 //!
-//! Killed before the exchange, the directory is still Kafka's, and the next start begins anew. So there is a metadata log at any moment:
-//! without one Kafka would begin a new cluster and set all partitions aside.
+//! After a crash before the exchange, the directory is still Kafka's and the next start begins again. A
+//! metadata log thus exists at every moment. Without one, Kafka would start a new cluster and treat all
+//! partitions as stray.
 //!
-//! Some file systems, such as NFS, cannot exchange two names. There Kafka's log is renamed, and then ours; the next start finishes what is
-//! killed in between.
+//! Some file systems, such as NFS, cannot exchange two names atomically. There, Kafka's log is renamed first
+//! and then ours; after a crash in between, the next start completes the step.
 //!
-//! Apache Kafka passes over directories with such names: to it they are parts of the metadata log that are none of a broker's.
+//! Apache Kafka skips directories with these names: it takes them for metadata log directories, which are not
+//! the broker's concern.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -27,7 +29,7 @@ use crate::raft::{METADATA_LOG_DIR, QUORUM_STATE};
 pub(super) struct Places {
     log_dir: PathBuf,
     pub(super) current: PathBuf,
-    /// Has a directory of the log's name in it, which is the log in the making.
+    /// Contains the new log while it is being written, in a subdirectory with the log's usual name.
     pub(super) making: PathBuf,
 }
 
@@ -41,7 +43,7 @@ impl Places {
         self.making.join(METADATA_LOG_DIR)
     }
 
-    /// Where Kafka's logs are kept, of one adoption after the other.
+    /// Returns the paths at which Kafka's logs are kept, one for each successive adoption.
     fn places_to_keep(&self) -> impl Iterator<Item = PathBuf> {
         let name = |number: u32| match number {
             1 => format!("{METADATA_LOG_DIR}.kafka-stray"),
@@ -50,12 +52,12 @@ impl Places {
         (1..).map(move |number| self.log_dir.join(name(number)))
     }
 
-    /// Where Kafka's log will be kept: a name that is free.
+    /// Returns the first unused path at which to keep Kafka's log.
     fn kept(&self, fs: &dyn Fs) -> PathBuf {
         self.places_to_keep().find(|path| !fs.exists(path)).unwrap_or_default()
     }
 
-    /// Removes a log that was not finished, or not exchanged.
+    /// Removes a new log that was not completed or not exchanged.
     pub(super) fn clear(&self, fs: &dyn Fs) -> io::Result<()> {
         if !fs.exists(&self.making) {
             return Ok(());
@@ -68,7 +70,7 @@ impl Places {
         fs.remove_dir_all(&self.making)
     }
 
-    /// Puts the new log, which is whole, in the place of Kafka's. Returns where that is kept.
+    /// Replaces Kafka's log with the completed new log. Returns the path at which Kafka's is kept.
     pub(super) fn exchange(&self, fs: &dyn Fs) -> io::Result<PathBuf> {
         fs.sync_dir(&self.made())?;
         fs.sync_dir(&self.making)?;
@@ -102,7 +104,7 @@ impl Places {
         Ok(kept)
     }
 
-    /// Goes on where a start was killed between the two renamings.
+    /// Completes an exchange that was interrupted between the two renames.
     pub(super) fn finish(&self, fs: &dyn Fs) -> io::Result<()> {
         if fs.exists(&self.current) || !fs.exists(&self.made()) {
             return Ok(());
@@ -113,7 +115,7 @@ impl Places {
     }
 }
 
-/// Whether a log of ours lies there. Kafka's has JSON in the same file.
+/// Returns whether the directory holds an Ottla log. Kafka's `quorum-state` is JSON; ours is not.
 fn is_ours(fs: &dyn Fs, log: &Path) -> bool {
     let mut first = [0];
     let read = fs.open(&log.join(QUORUM_STATE), Open::Read).and_then(|file| file.read_at(&mut first, 0));

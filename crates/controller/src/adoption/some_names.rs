@@ -1,6 +1,6 @@
-//! Names in a sentence, of which there may be thousands.
+//! Formats a list of names, possibly thousands, for a message.
 
-/// So many topics or partitions are named; of more it is said how many there are.
+/// Maximum number of topics or partitions named. The rest are only counted.
 const NAMED_MAX: usize = 5;
 
 pub(crate) fn named<T: AsRef<str>>(all: &[T]) -> String {

@@ -1,4 +1,4 @@
-//! What Kafka's metadata log has in it, and what of that cannot be taken over.
+//! Surveys the contents of Kafka's metadata log and finds anything that cannot be adopted.
 
 use std::io;
 use std::path::Path;
@@ -21,23 +21,24 @@ use crate::voters::{Voter, VoterListener};
 pub(crate) const REMOTE_STORAGE: &str = "remote.storage.enable";
 /// A quorum that has always stood in the log is in its first batch, behind LeaderChange and KRaftVersion.
 const FIRST_VOTERS_MAX: Offset = Offset(2);
-/// Until a snapshot has them, a controller may have to take back who votes, and the one before did not stand in the log.
+/// Until a snapshot contains the voters, a controller may have to roll back to the previous voter set, which
+/// was never in the log.
 const RAISED_LATELY: &str = "kraft.version was raised after Kafka wrote its newest metadata snapshot: run Kafka until it has written another";
 const MIGRATING: &str = "the migration from ZooKeeper is not finished: finalize it under Kafka 3.9 first";
 
-/// What a start takes over.
+/// The state that a start would adopt.
 #[derive(Debug)]
 pub struct Survey {
     pub cluster_id: String,
-    /// As of the end of Kafka's log.
+    /// The metadata as of the end of Kafka's log.
     pub image: Arc<MetadataImage>,
-    /// Behind the last record of Kafka's log, as Kafka counts.
+    /// The end offset of Kafka's log, in Kafka's numbering.
     pub end_offset: Offset,
-    /// Why the start will refuse, each a clause; none if it will not.
+    /// The reasons why the start will refuse, one clause each. Empty if it will not.
     pub obstacles: Vec<String>,
-    /// Those with whom the log begins.
+    /// The initial voters of the new log.
     pub(super) voters: Vec<Voter>,
-    /// With which directory id this node votes, if not with that of its directory.
+    /// The directory id with which this node votes, if it differs from its directory's own id.
     pub(super) voter_directory: Option<Uuid>,
 }
 
@@ -107,7 +108,8 @@ pub(super) fn read_all(
     Ok(Survey { cluster_id, image: Arc::new(image), end_offset, obstacles, voters, voter_directory })
 }
 
-/// What Kafka's newest snapshot has in it; nothing if there is none. `voters` are those of a log that does not name them.
+/// Reads the state in Kafka's latest snapshot, or an empty state if there is none. `voters` is used if the
+/// snapshot names no voters.
 pub(super) fn snapshot(
     log: &KafkaLog<'_>,
     translation: &mut Translation,
@@ -132,7 +134,7 @@ pub(super) fn snapshot(
     Ok(AdoptedState { image, end_offset, epoch, time, voters, last_vote: log.epoch })
 }
 
-/// Those of a quorum that stands in the configuration alone.
+/// Returns the voters of a static quorum, which is defined only in the configuration.
 fn static_voters(
     node: &FormerKafkaNode,
     directory_id: Option<Uuid>,

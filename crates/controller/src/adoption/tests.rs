@@ -24,7 +24,7 @@ fn node() -> FormerKafkaNode {
     }
 }
 
-/// A node that Kafka was stopped on, with the topic `a`, and `b` in its last batch.
+/// The disk of a stopped Kafka node with topic `a`, and topic `b` in its last batch.
 fn stopped(torn_bytes: usize) -> SimFs {
     let fs = SimFs::new();
     let mut kafka = KafkaDirectory::new(&fs, Path::new(DIR), (1, Uuid([4; 16])));
@@ -42,7 +42,7 @@ fn adopt(fs: &SimFs) -> Result<Option<Adopted>, AdoptionError> {
     node().adopt(&fs, Path::new(DIR))
 }
 
-/// The files of Kafka's log, wherever it is now.
+/// Returns the sizes of the files of Kafka's log, wherever it is now.
 fn kept(fs: &SimFs) -> Vec<u64> {
     let is_of_kafka = |dir: &PathBuf| {
         let mut first = [0];
@@ -54,7 +54,7 @@ fn kept(fs: &SimFs) -> Vec<u64> {
     ["00000000000000000000.log", "quorum-state"].map(|name| fs.file_len(&dir.join(name)).unwrap()).to_vec()
 }
 
-/// What kills and power cuts could leave while a node is taken over.
+/// Returns the disk states that a kill or power cut could leave during an adoption.
 fn killed(fs: &SimFs) -> Vec<SimFs> {
     let images: Arc<Mutex<Vec<SimFs>>> = Arc::default();
     let seen = Arc::clone(&images);
@@ -67,7 +67,7 @@ fn killed(fs: &SimFs) -> Vec<SimFs> {
     std::mem::take(&mut *images.lock().unwrap())
 }
 
-/// Which change of the disk exchanges the two logs.
+/// Returns the index of the disk operation that exchanges the two logs.
 fn exchanged_at() -> u64 {
     let (fs, seen) = (stopped(0), Arc::new(Mutex::new(Vec::new())));
     let seen_here = Arc::clone(&seen);
@@ -151,7 +151,7 @@ fn a_batch_that_was_being_written_is_not_there() {
 
 #[test]
 fn damage_before_the_end_is_an_error() {
-    // In a record, and in a length that is beyond the end of the file then.
+    // Corrupt a record, and a length field so that it points beyond the end of the file.
     for (position, bytes) in [(70, &b"?"[..]), (8, &[0, 1, 0, 0])] {
         let fs = stopped(0);
         let path = Path::new(DIR).join("__cluster_metadata-0/00000000000000000000.log");
@@ -162,7 +162,7 @@ fn damage_before_the_end_is_an_error() {
     }
 }
 
-/// The first bytes of a partition's log.
+/// Writes the first bytes of a partition's log.
 fn write_partition(fs: &SimFs, name: &str, magic: u8) {
     let dir = Path::new(DIR).join(name);
     fs.create_dir_all(&dir).unwrap();

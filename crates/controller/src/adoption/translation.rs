@@ -1,4 +1,4 @@
-//! What the batches of Apache Kafka's metadata log say, in the terms of this program.
+//! Translates the batches of Apache Kafka's metadata log into Ottla's entries.
 //!
 //! ```text
 //! Kafka      offset  7        8            9         10        11
@@ -6,9 +6,10 @@
 //! here               nothing  both         nothing   nothing   nothing   … Config and all else since Begin
 //! ```
 //!
-//! Every offset is one entry here. The records of a batch belong to its last one, so that they count together, as in Kafka; those of a
-//! metadata transaction (KIP-868) to the last one of the batch that ends it. What an entry says follows from the log up to it alone:
-//! controllers whose logs agree in Kafka agree here.
+//! Each Kafka offset becomes one entry. The records of a batch go into its last entry, so that they apply
+//! atomically as in Kafka. The records of a metadata transaction (KIP-868) go into the last entry of the
+//! batch that ends it. An entry depends only on the log up to that offset, so controllers whose Kafka logs
+//! agree also agree after the translation.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -24,25 +25,25 @@ use crate::kafka_entry::{KafkaEntry, Meaning};
 use crate::raft::read_voters;
 use crate::voters::Voter;
 
-/// UnregisterControllerRecord: as RegisterControllerRecord, of no use here.
+/// The type of UnregisterControllerRecord, which is ignored like RegisterControllerRecord.
 const UNREGISTER_CONTROLLER: u32 = 29;
 /// Kafka's `ZkMigrationState`s MIGRATION and PRE_MIGRATION, in which brokers may still depend on ZooKeeper.
 const ZK_MIGRATING: [i8; 2] = [1, 2];
 
-/// Reads batches in the order of the log.
+/// Translates batches, which must be passed in log order.
 #[derive(Debug, Default)]
 pub(super) struct Translation {
-    /// What the transaction has so far that has begun.
+    /// The records of the open transaction, if there is one.
     transaction: Option<Vec<MetadataRecord>>,
-    /// Records that this program does not know, and how many of them there are.
+    /// Counts of the records that this version does not know.
     pub(super) unknown: BTreeMap<String, usize>,
-    /// Those who voted when the last leader was elected.
+    /// The voters at the last leader election.
     pub(super) electorate: Option<Vec<i32>>,
     pub(super) is_migrating_from_zookeeper: bool,
 }
 
 impl Translation {
-    /// The entries that a batch makes, one for each of its offsets.
+    /// Translates a batch into one entry per offset.
     pub(super) fn batch(&mut self, header: &BatchHeader, batch: &[u8]) -> io::Result<Vec<KafkaEntry>> {
         let records = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
         if !matches!(header.attributes.compression(), Ok(model::Compression::None)) {
@@ -70,7 +71,7 @@ impl Translation {
                 }
                 None => Meaning::Nothing,
             };
-            // A batch's checksum leaves out its offset, which may be anything.
+            // The checksum does not cover the base offset, so it may have any value.
             let offset = Offset(header.base_offset.0.saturating_add(i64::from(delta)));
             let (epoch, time) = (header.partition_leader_epoch, Millis(header.max_timestamp));
             KafkaEntry { offset, epoch, time, meaning }
@@ -105,7 +106,7 @@ impl Translation {
         Ok(())
     }
 
-    /// Who votes, if the record says so.
+    /// Processes a control record. Returns the voters if the record sets them.
     fn control(&mut self, key: Option<&[u8]>, value: Bytes) -> io::Result<Option<Vec<Voter>>> {
         match ControlRecordType::of_key(key).map_err(invalid)? {
             ControlRecordType::KRaftVoters => read_voters(value).map(Some),
@@ -122,7 +123,8 @@ impl Translation {
     }
 }
 
-/// Before `metadata.version` 3.7-IV2 records did not say in which directory a replica lies: the brokers will.
+/// Fills in placeholder directories. Before `metadata.version` 3.7-IV2, records did not name a replica's
+/// directory; the brokers report it later.
 fn with_directories(record: MetadataRecord) -> MetadataRecord {
     match record {
         MetadataRecord::Partition(mut partition) if partition.directories.is_empty() => {

@@ -1,4 +1,4 @@
-//! Directories as Apache Kafka leaves them, for tests.
+//! Builds directories as Apache Kafka leaves them, for tests.
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
@@ -29,7 +29,7 @@ pub(crate) struct KafkaDirectory<'a> {
 }
 
 impl<'a> KafkaDirectory<'a> {
-    /// With nothing in its log.
+    /// Creates a directory with an empty log.
     pub(crate) fn new(fs: &'a SimFs, dir: &Path, (node_id, directory_id): (i32, Uuid)) -> Self {
         fs.create_dir_all(&dir.join("__cluster_metadata-0")).unwrap();
         let (node_id, directory_id) = (BrokerId(node_id), Some(directory_id));
@@ -38,7 +38,7 @@ impl<'a> KafkaDirectory<'a> {
         Self { fs, dir: dir.to_owned(), next: Offset(0), epoch: LeaderEpoch(0), segment: Vec::new() }
     }
 
-    /// A leader of the next epoch begins.
+    /// Starts the next epoch with a leader change.
     pub(crate) fn elect(&mut self, voters: &[i32]) {
         self.epoch.0 += 1;
         let voter = |id: &i32| Voter { voter_id: *id, ..Voter::default() };
@@ -53,7 +53,7 @@ impl<'a> KafkaDirectory<'a> {
         self.append(&batch);
     }
 
-    /// Who votes stands in the log, by their ids and directories.
+    /// Writes a voters record with the given ids and directory ids.
     pub(crate) fn write_voters(&mut self, voters: &[(i32, Uuid)]) {
         let k_raft_version_feature =
             KRaftVersionFeature { max_supported_version: 1, ..KRaftVersionFeature::default() };
@@ -69,7 +69,7 @@ impl<'a> KafkaDirectory<'a> {
         self.append(&batch);
     }
 
-    /// One batch.
+    /// Writes the records as one batch.
     pub(crate) fn write(&mut self, records: &[MetadataRecord]) {
         let mut batch = self.batch();
         for record in records {
@@ -79,7 +79,7 @@ impl<'a> KafkaDirectory<'a> {
         self.append(&batch);
     }
 
-    /// A record that no program knows.
+    /// Writes a record of an unknown type.
     pub(crate) fn write_unknown(&mut self) {
         let mut batch = self.batch();
         batch.push(7, None, Some(&[1, 99, 0]), &[]);
@@ -95,7 +95,7 @@ impl<'a> KafkaDirectory<'a> {
         self.segment.extend_from_slice(&batch.clone().build());
     }
 
-    /// Writes the files; the log lacks its last `torn_bytes`.
+    /// Writes the files, omitting the last `torn_bytes` of the log.
     pub(crate) fn stop(self, torn_bytes: usize) {
         let log = &self.segment[..self.segment.len() - torn_bytes];
         let epoch = self.epoch.0;

@@ -1,4 +1,4 @@
-//! Sets and removes quotas of users, clients and addresses (KIP-546, KIP-612).
+//! Sets and removes quotas of users, clients and IP addresses (KIP-546, KIP-612).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,19 +13,20 @@ pub const USER: &str = "user";
 pub const CLIENT_ID: &str = "client-id";
 pub const IP: &str = "ip";
 
-/// Whole numbers may be off by this much, as they come as floating point.
+/// Tolerance for integer quotas, which arrive as floating-point numbers.
 const FRACTION_MAX: f64 = 1e-6;
 
-/// What changes for one entity; a value of `None` removes the quota.
+/// The changes for one entity. A value of `None` removes the quota.
 #[derive(Clone, Debug)]
 pub struct QuotaAlteration {
     pub entity: QuotaEntity,
     pub values: Vec<(Arc<str>, Option<f64>)>,
-    /// Whether an `ip` is an address or the name of a host. Only the caller can look names up.
+    /// Whether an `ip` entity is a valid address or a resolvable host name. Only the caller can resolve
+    /// names.
     pub is_ip_known: bool,
 }
 
-/// One result for each entity, in the order in which they came.
+/// Returns one result per entity, in request order.
 pub(crate) fn decide(
     image: &MetadataImage,
     alterations: &[QuotaAlteration],
@@ -79,7 +80,7 @@ fn alter(image: &MetadataImage, alteration: &QuotaAlteration) -> Result<Vec<Meta
     Ok(records)
 }
 
-/// What a quota is counted in.
+/// The numeric type of a quota.
 #[derive(Clone, Copy)]
 enum Number {
     Int,
@@ -97,7 +98,7 @@ const CLIENT_KEYS: Keys = &[
 ];
 const IP_KEYS: Keys = &[("connection_creation_rate", Number::Int)];
 
-/// The keys that such an entity can have.
+/// Validates the entity and returns the quota keys that it supports.
 fn keys_of(alteration: &QuotaAlteration) -> Result<Keys, ApiError> {
     let entity = &alteration.entity;
     if entity.is_empty() {
@@ -113,7 +114,7 @@ fn keys_of(alteration: &QuotaAlteration) -> Result<Keys, ApiError> {
     }
     let Some(ip) = entity.name(IP) else { return Ok(CLIENT_KEYS) };
     if entity.len() > 1 {
-        // Kafka's spelling.
+        // The typo matches Kafka's message.
         return refuse(
             "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId"
                 .to_owned(),

@@ -12,7 +12,7 @@ use protocol::records::metadata::config_record::ConfigRecord;
 use crate::config_rules::ConfigRules;
 use crate::partition_change::{change_all, image_with};
 
-/// Kafka's numbers on the wire.
+/// The discriminants are Kafka's wire values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigOperation {
     Set = 0,
@@ -29,11 +29,11 @@ pub struct ConfigChange {
     pub value: Option<String>,
 }
 
-/// The cluster that a change is for.
+/// The cluster state against which a change is validated.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Nodes<'a> {
     pub(crate) image: &'a MetadataImage,
-    /// The voters of the quorum. One that is no broker is configured as a broker is.
+    /// The quorum's voters. A controller-only node is configured in the same way as a broker.
     pub(crate) controllers: &'a [BrokerId],
 }
 
@@ -44,7 +44,7 @@ pub(crate) type Alter = fn(
     &dyn ConfigRules,
 ) -> Result<Vec<MetadataRecord>, ApiError>;
 
-/// Changes the settings that are named.
+/// Changes only the named settings.
 pub(crate) fn incremental(
     nodes: &Nodes<'_>,
     resource: &ConfigResource,
@@ -63,7 +63,7 @@ pub(crate) fn incremental(
                 Some(changed_list(resource, change, &set.unwrap_or_default(), rules)?)
             }
         };
-        // Kafka lets go of what it does not know, and of what is not set.
+        // Like Kafka, allow the deletion of keys that are unknown or not set.
         if value.is_some() {
             rules.validate(resource, name, value.as_deref())?;
         }
@@ -75,7 +75,7 @@ pub(crate) fn incremental(
     finish(nodes.image, resource, &old, &new, rules)
 }
 
-/// Replaces all settings by those that are named.
+/// Replaces all settings with the given ones.
 pub(crate) fn replace(
     nodes: &Nodes<'_>,
     resource: &ConfigResource,
@@ -93,7 +93,7 @@ pub(crate) fn replace(
     finish(nodes.image, resource, &old, &new, rules)
 }
 
-/// Records that remove everything that is set for a resource.
+/// Returns the records that remove all settings of a resource.
 pub(crate) fn remove_all(image: &MetadataImage, resource: &ConfigResource) -> Vec<MetadataRecord> {
     let set = image.configs(resource).into_iter().flat_map(|configs| configs.iter());
     set.map(|(name, _)| record(resource, name, None)).collect()
@@ -102,7 +102,7 @@ pub(crate) fn remove_all(image: &MetadataImage, resource: &ConfigResource) -> Ve
 type Settings = BTreeMap<String, String>;
 
 impl Nodes<'_> {
-    /// What is set for a resource that exists.
+    /// Checks that a resource exists and returns its settings.
     fn current(&self, resource: &ConfigResource) -> Result<Settings, ApiError> {
         let Self { image, controllers } = self;
         let name = &*resource.name;
@@ -210,7 +210,7 @@ fn check_cordons(
     Err(ApiError::new(ErrorCode::InvalidConfig, message))
 }
 
-/// Eligible leader replicas rest on one minimum that holds for the whole cluster.
+/// Eligible leader replicas (ELR) require one cluster-wide `min.insync.replicas`.
 fn check_min_insync_replicas(
     image: &MetadataImage,
     resource: &ConfigResource,
@@ -232,8 +232,8 @@ fn check_min_insync_replicas(
     Ok(())
 }
 
-/// What a cluster needs that begins to keep eligible leader replicas: a minimum for the whole cluster, and none for single
-/// brokers.
+/// Returns the records needed to enable ELR: they set a cluster-wide `min.insync.replicas` and remove
+/// per-broker values.
 pub(crate) fn one_min_insync_replicas(image: &MetadataImage, rules: &dyn ConfigRules) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     for (resource, configs) in image.config_resources() {
@@ -244,14 +244,15 @@ pub(crate) fn one_min_insync_replicas(image: &MetadataImage, rules: &dyn ConfigR
     }
     let cluster = ConfigResource::default_broker();
     if image.configs(&cluster).and_then(|configs| configs.get(MIN_INSYNC_REPLICAS)).is_none() {
-        // What a topic has that says nothing by itself.
+        // The value for a topic without overrides.
         let value = rules.topic_rules(image, "").min_insync_replicas.to_string();
         records.push(record(&cluster, MIN_INSYNC_REPLICAS, Some(&value)));
     }
     records
 }
 
-/// Eligible leader replicas that are none any more by a smaller minimum, once these records are applied.
+/// Returns the changes that clear eligible leader replicas which become obsolete because these records lower
+/// `min.insync.replicas`.
 pub(crate) fn eligible_after(
     image: &MetadataImage,
     rules: &dyn ConfigRules,

@@ -1,8 +1,8 @@
-//! Gives a partition another ISR, as its leader asks (KIP-497).
+//! Changes a partition's ISR at its leader's request (KIP-497).
 //!
-//! The leader's epoch and the partition's are compared with what the leader believes: whoever knows less is told so, and
-//! nothing happens. Nobody gets into an ISR who is fenced, about to stop, or has started again since it fetched (KIP-903):
-//! it may have lost what it had.
+//! The request's leader epoch and partition epoch are compared with the current ones; a stale request gets an
+//! error and changes nothing. A broker cannot join the ISR if it is fenced, is shutting down, or has
+//! restarted since it fetched (KIP-903), because it may have lost data.
 
 use std::collections::BTreeSet;
 
@@ -13,19 +13,19 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::PartitionChange;
 
-/// What the leader of a partition asks for.
+/// An ISR change requested by a partition's leader.
 #[derive(Clone, Debug)]
 pub struct IsrChange {
     pub topic_id: Uuid,
     pub partition: i32,
     pub leader_epoch: LeaderEpoch,
     pub partition_epoch: i32,
-    /// With the epochs of the brokers; −1: not known.
+    /// The new ISR with broker epochs; −1 means unknown.
     pub isr: Vec<(BrokerId, BrokerEpoch)>,
     pub recovery: LeaderRecoveryState,
 }
 
-/// What the partition is now.
+/// The partition's state after the change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IsrChanged {
     pub leader: Option<BrokerId>,
@@ -58,7 +58,7 @@ pub(crate) fn decide(
         }
         records.extend(record);
         if after.leader_epoch != partition.leader_epoch {
-            // The move of the partition is over with it, and the leader was not part of where it went.
+            // The change completed a reassignment, and the leader is not among the target replicas.
             return Err(ErrorCode::NewLeaderElected.into());
         }
         Ok(IsrChanged {
@@ -97,7 +97,7 @@ fn check<'a>(
         return refuse(ErrorCode::UnknownTopicOrPartition);
     };
     if change.leader_epoch > partition.leader_epoch || change.partition_epoch > partition.partition_epoch {
-        // The leader has heard of a newer controller than this one.
+        // The leader has seen metadata from a newer controller than this one.
         return refuse(ErrorCode::NotController);
     }
     if change.leader_epoch < partition.leader_epoch {

@@ -1,4 +1,4 @@
-//! Sets and removes SCRAM credentials of users (KIP-554). At most one change of a user in a request.
+//! Sets and removes SCRAM credentials of users (KIP-554). A request may change each user at most once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use crate::decision::Decision;
 #[derive(Clone, Debug)]
 pub struct ScramAlteration {
     pub user: Arc<str>,
-    /// Kafka's number.
+    /// Kafka's numeric mechanism id.
     pub mechanism: i8,
-    /// `None` removes; an error is what the caller found wrong with the request itself.
+    /// `None` removes the credential. An error is the caller's validation failure for this entry.
     pub credential: Result<Option<ScramCredential>, ApiError>,
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn decide(
     let mut by_user: BTreeMap<Arc<str>, Result<MetadataRecord, ApiError>> = BTreeMap::new();
     for alteration in alterations {
         match by_user.get_mut(&alteration.user) {
-            // What was wrong with the first change stays the answer.
+            // Keep the error from the first change.
             Some(Err(_)) => {}
             Some(decided) => {
                 let message = "A user credential cannot be altered twice in the same request";

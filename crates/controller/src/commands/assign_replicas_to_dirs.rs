@@ -1,4 +1,5 @@
-//! A broker with several log directories says which of them it has put its replicas in (AssignReplicasToDirs, KIP-858).
+//! AssignReplicasToDirs (KIP-858): a broker with several log directories reports which one holds each of its
+//! replicas.
 
 use metadata::{MetadataImage, MetadataRecord};
 use model::{BrokerId, Uuid};
@@ -16,8 +17,8 @@ pub struct DirectoryAssignment {
     pub directory: Uuid,
 }
 
-/// Replicas that are no more, and those that are known to be there, are passed over. One that is in a directory that does not
-/// work, or in none, neither leads nor is in sync any more.
+/// Skips replicas that no longer exist or are already recorded in that directory. A replica in an offline
+/// directory, or in none, loses its leadership and leaves the ISR.
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
@@ -42,7 +43,7 @@ pub(crate) fn decide(
         let topic_rules = rules.topic_rules(&after, &topic.name);
         let place = (topic.id, assignment.partition);
         let change = PartitionChange::of(&after, topic_rules, place, partition);
-        // Without its files it begins anew, and must not be taken for one that has everything, if there may be such a one.
+        // A replica without its files starts empty. It must not count as complete if another replica may be.
         let has_others = partition.isr.iter().chain(&partition.elr).any(|other| *other != id);
         let change = if is_suspect || !works && has_others && was_searched(image, id, *assignment) {
             change.distrust(id)

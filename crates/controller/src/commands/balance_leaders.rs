@@ -1,5 +1,5 @@
-//! Gives leadership back to preferred leaders that are in the ISR again (`auto.leader.rebalance.enable`), a bounded number of
-//! partitions at a time.
+//! Moves leadership back to preferred leaders that have rejoined the ISR (`auto.leader.rebalance.enable`),
+//! for a bounded number of partitions at a time.
 
 use metadata::{MetadataImage, PartitionImage};
 
@@ -7,10 +7,10 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{Election, change_all};
 
-/// Partitions that change their leader at a time, as in Kafka.
+/// Maximum number of leader changes per run, as in Kafka.
 const ELECTIONS_MAX: usize = 1000;
 
-/// Answers how many partitions have another leader now.
+/// The response is the number of partitions whose leader changed.
 pub(crate) fn decide(image: &MetadataImage, rules: &dyn ConfigRules) -> Decision<usize> {
     let prefers_another = |partition: &PartitionImage| {
         let preferred = partition.replicas.first().copied();

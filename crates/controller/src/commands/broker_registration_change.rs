@@ -1,4 +1,4 @@
-//! The record by which a registered broker is fenced, unfenced or on its way out.
+//! Builds the record that fences or unfences a registered broker, or starts its controlled shutdown.
 
 use metadata::MetadataRecord;
 use model::{BrokerEpoch, BrokerId};

@@ -1,4 +1,4 @@
-//! Renews a delegation token, lets it end earlier, or ends it at once; and removes those that have ended.
+//! Renews or expires a delegation token, and removes expired tokens.
 
 use std::sync::Arc;
 
@@ -10,19 +10,20 @@ use security::Principal;
 use super::create_delegation_token::{TokenLifetimes, later};
 use crate::decision::Decision;
 
-/// So many at a time.
+/// Maximum number of tokens removed per command.
 const REMOVED_MAX: usize = 1000;
 
-/// Until when a token is to last.
+/// A change to a token's expiry time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TokenChange {
-    /// So many milliseconds from now on, if there may be so many; not above 0: as long as a new one.
+    /// Renews for this many milliseconds from now, up to the configured limit. 0 or less means as long as a
+    /// new token.
     Renew(i64),
-    /// So many milliseconds from now on; below 0: it is removed.
+    /// Expires this many milliseconds from now. A negative value removes the token.
     Expire(i64),
 }
 
-/// `id`: `None` where the requester has shown the HMAC of no token. The answer is when the token ends.
+/// `id` is `None` if the requester's HMAC matches no token. The response is the token's new expiry time.
 pub(crate) fn decide(
     image: &MetadataImage,
     id: Option<&Arc<str>>,
@@ -36,7 +37,7 @@ pub(crate) fn decide(
     let Some((id, token)) = found else { return refuse(ErrorCode::DelegationTokenNotFound) };
     let (is_over, may) = (token.is_expired(now), token.may_be_renewed_by(requester));
     let lasts_ms = match change {
-        // Kafka looks at these two in another order for each of the changes.
+        // Kafka checks expiry and ownership in a different order for each kind of change.
         TokenChange::Renew(_) if is_over => return refuse(ErrorCode::DelegationTokenExpired),
         _ if !may => return refuse(ErrorCode::DelegationTokenOwnerMismatch),
         TokenChange::Expire(period_ms) if period_ms < 0 => {
@@ -51,7 +52,7 @@ pub(crate) fn decide(
     Decision { records: vec![changed.record(id).into()], answer: Ok(expiry_timestamp) }
 }
 
-/// Removes tokens that have expired. The answer is how many; there may be more.
+/// Removes expired tokens. The response is the number removed; more may remain.
 pub(crate) fn remove_expired(image: &MetadataImage, now: Millis) -> Decision<usize> {
     let expired = image.delegation_tokens().filter(|(_, token)| token.is_expired(now));
     let records: Vec<_> = expired.take(REMOVED_MAX).map(|(id, _)| removal(id)).collect();
@@ -84,7 +85,7 @@ mod tests {
         image
     }
 
-    /// A token of alice, which bob has asked for and carol may renew.
+    /// Creates a token that alice owns, bob requested and carol may renew.
     fn create(image: &mut MetadataImage, max_lifetime_ms: i64) -> Result<(Arc<str>, i64, i64), ErrorCode> {
         let wanted = NewDelegationToken {
             owner: Principal::user("alice"),

@@ -1,4 +1,5 @@
-//! A broker is about to stop: others lead what it has led, and it leaves the ISRs before it is gone.
+//! Controlled shutdown: moves a broker's leaderships to other brokers and removes it from the ISRs before it
+//! stops.
 
 use metadata::{MetadataImage, MetadataRecord};
 use model::{BrokerEpoch, BrokerId};
@@ -8,7 +9,7 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{change_all, image_with};
 
-/// Nothing happens if the broker is in controlled shutdown, or registered anew since.
+/// Does nothing if the broker is already in controlled shutdown or has registered again since.
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,

@@ -1,4 +1,5 @@
-//! A broker's log directories that are to get no new partitions (KIP-1066). What is in them stays.
+//! Cordons a broker's log directories, so that they get no new partitions (KIP-1066). Existing partitions
+//! stay.
 
 use metadata::MetadataImage;
 use model::{BrokerEpoch, BrokerId, Uuid};
@@ -6,7 +7,7 @@ use protocol::records::metadata::broker_registration_change_record::BrokerRegist
 
 use crate::decision::Decision;
 
-/// `cordoned` are all that are cordoned now.
+/// `cordoned` is the complete current list.
 pub(crate) fn decide(
     image: &MetadataImage,
     (id, epoch): (BrokerId, BrokerEpoch),

@@ -1,4 +1,4 @@
-//! Creates ACLs. One that is there already is no error, and gets no second record.
+//! Creates ACLs. An existing ACL is not an error and gets no second record.
 
 use std::collections::HashSet;
 
@@ -9,12 +9,12 @@ use security::acl::{Acl, HostPattern, Operation, PatternType, Permission, Resour
 
 use crate::decision::Decision;
 
-/// Of one request.
+/// Maximum number of ACLs per request.
 pub(crate) const ACLS_MAX: usize = 10_000;
-/// The level of `metadata.version` from which on hosts may be ranges: 4.4-IV1.
+/// The first `metadata.version` level that allows CIDR host ranges: 4.4-IV1.
 const RANGES_SINCE: i16 = 32;
 
-/// `wanted` has no ids yet. The results are in its order.
+/// The records in `wanted` have no ids yet. The results are in the same order.
 pub(crate) fn decide(
     image: &MetadataImage,
     wanted: &[AccessControlEntryRecord],
@@ -81,7 +81,7 @@ fn check(wanted: &AccessControlEntryRecord, has_ranges: bool) -> Result<Acl, Api
     })
 }
 
-/// What a number means that only filters may have.
+/// Returns the name of a code that is valid only in filters.
 fn in_filters(what: &str, code: i8) -> &'static str {
     match (what, code) {
         (_, 1) => "ANY",

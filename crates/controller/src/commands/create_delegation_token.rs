@@ -1,4 +1,5 @@
-//! Creates a delegation token (KIP-48; KIP-373: for another owner). Whether the requester may is asked before.
+//! Creates a delegation token (KIP-48), optionally for another owner (KIP-373). The caller authorises the
+//! request first.
 
 use std::sync::Arc;
 
@@ -8,29 +9,29 @@ use security::Principal;
 
 use crate::decision::Decision;
 
-/// The level of `metadata.version` from which on there are tokens: 3.6-IV2.
+/// The first `metadata.version` level that supports tokens: 3.6-IV2.
 const TOKENS_SINCE: i16 = 14;
 
-/// How long tokens last.
+/// The configured token lifetimes.
 #[derive(Clone, Copy, Debug)]
 pub struct TokenLifetimes {
     /// `delegation.token.max.lifetime.ms`
     pub max_ms: i64,
-    /// `delegation.token.expiry.time.ms`: without renewal.
+    /// `delegation.token.expiry.time.ms`: the lifetime without renewal.
     pub expiry_ms: i64,
 }
 
-/// What is wanted of a token.
+/// A request for a new token.
 #[derive(Clone, Debug)]
 pub struct NewDelegationToken {
     pub owner: Principal,
     pub requester: Principal,
     pub renewers: Vec<Principal>,
-    /// Not above 0: as long as there may be.
+    /// 0 or less means the configured maximum.
     pub max_lifetime_ms: i64,
 }
 
-/// The answer has the token's id.
+/// The response includes the token's id.
 pub(crate) fn decide(
     image: &MetadataImage,
     wanted: &NewDelegationToken,
@@ -60,7 +61,7 @@ pub(crate) fn decide(
 }
 
 impl TokenLifetimes {
-    /// What was asked for, if that is less than the longest there is.
+    /// Caps `asked_ms` at `longest_ms`. A value of 0 or less means `longest_ms`.
     pub(crate) fn within(self, longest_ms: i64, asked_ms: i64) -> i64 {
         if asked_ms > 0 { longest_ms.min(asked_ms) } else { longest_ms }
     }

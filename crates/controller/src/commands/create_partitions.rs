@@ -1,4 +1,4 @@
-//! Grows topics.
+//! Adds partitions to topics.
 
 use metadata::{MetadataImage, MetadataRecord, TopicImage};
 use model::{ApiError, BrokerId, ErrorCode};
@@ -10,13 +10,13 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::placement::{Ring, check_not_cordoned};
 
-/// How many partitions a topic shall have.
+/// A request to increase a topic's partition count.
 #[derive(Clone, Debug)]
 pub struct MorePartitions {
     pub topic: String,
-    /// Old ones included.
+    /// The new total, including existing partitions.
     pub count: i32,
-    /// The replicas of the new ones; `None` leaves it to the controller.
+    /// The replicas of the new partitions. `None` lets the controller place them.
     pub assignments: Option<Vec<Vec<BrokerId>>>,
 }
 

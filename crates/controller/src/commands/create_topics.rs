@@ -15,15 +15,15 @@ use crate::decision::Decision;
 use crate::partition_change::default_directory;
 use crate::placement::{Ring, check_not_cordoned};
 
-/// A topic that shall be. Its name was checked.
+/// A topic to create. Its name has already been validated.
 #[derive(Clone, Debug)]
 pub struct NewTopic {
     pub name: Arc<str>,
-    /// −1: the default.
+    /// −1 means the default.
     pub partitions: i32,
-    /// −1: the default.
+    /// −1 means the default.
     pub replication_factor: i16,
-    /// Partition and replicas; empty leaves it to the controller.
+    /// The replicas of each partition. If empty, the controller places them.
     pub assignments: Vec<(i32, Vec<BrokerId>)>,
     pub configs: Vec<(String, Option<String>)>,
 }
@@ -35,7 +35,7 @@ impl NewTopic {
     }
 }
 
-/// What became, or would become, of a [`NewTopic`].
+/// The result of creating or validating a [`NewTopic`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreatedTopic {
     pub id: Uuid,
@@ -63,7 +63,7 @@ pub(crate) fn decide(
         return Decision { records, answer: topics.iter().map(refuse).collect() };
     }
     let maker = Maker { image, defaults, rules, random };
-    // The names of one request are not compared with each other, as in Kafka; they are different ones.
+    // As in Kafka, the names within one request are not checked against each other. They are distinct.
     let names = TopicNames::new(image);
     let answer = topics.iter().map(|topic| {
         names.check(&topic.name)?;
@@ -75,7 +75,7 @@ pub(crate) fn decide(
     Decision { records, answer }
 }
 
-/// Partitions that one request may create.
+/// Maximum number of partitions that one request may create.
 pub(crate) const PARTITIONS_MAX: usize = 10_000;
 
 pub(crate) fn too_many_partitions() -> ApiError {
@@ -91,7 +91,7 @@ fn partition_count(topics: &[NewTopic], defaults: Defaults) -> usize {
     topics.iter().map(count).sum()
 }
 
-/// `.` and `_` are the same in the names of metrics.
+/// Normalises a topic name. `.` and `_` are equivalent in metric names.
 fn collision_name(name: &str) -> String {
     name.replace('.', "_")
 }
@@ -161,7 +161,7 @@ impl Maker<'_> {
         Ok((records, created))
     }
 
-    /// Random, not in use, and none whose text begins with a hyphen.
+    /// Returns a random, unused topic id whose text form does not begin with a hyphen.
     fn new_id(&self) -> Uuid {
         loop {
             if let Some(id) =
@@ -291,7 +291,7 @@ pub(crate) fn check_assignment(
     }
 }
 
-/// A new partition needs a leader.
+/// Checks that a replica is active, because a new partition needs a leader.
 pub(crate) fn check_anyone_is_up(
     image: &MetadataImage,
     partition: i32,

@@ -1,4 +1,4 @@
-//! Deletes the ACLs that filters let through.
+//! Deletes the ACLs that match filters.
 
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ use super::create_acls::ACLS_MAX;
 use crate::decision::Decision;
 use crate::limits::too_large;
 
-/// What one filter deleted; an ACL that several let through stands at each of them.
+/// The ACLs that one filter deleted. An ACL that matches several filters is listed for each.
 pub type DeletedAcls = Result<Vec<Arc<Acl>>, ApiError>;
 
 type Entry<'a> = (Uuid, &'a Arc<Acl>);

@@ -1,4 +1,5 @@
-//! Deletes topics, with what was configured for them. For some time they can come back, see `undelete_topic`.
+//! Deletes topics along with their configuration. They can be restored for a limited time; see
+//! `undelete_topic`.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,8 @@ use super::alter_configs;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 
-/// So many deleted topics are kept at most. While there are, those that are deleted are gone at once.
+/// Maximum number of deleted topics that are kept for restoring. At this limit, further topics are deleted
+/// permanently right away.
 const KEPT_MAX: usize = 10_000;
 
 pub(crate) fn decide(

@@ -1,4 +1,4 @@
-//! Gives partitions their preferred leader back (KIP-460), or one that may have lost records.
+//! Elects preferred leaders (KIP-460), or unclean leaders that may have lost records.
 
 use metadata::{MetadataImage, MetadataRecord, PartitionImage};
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
@@ -12,7 +12,7 @@ use crate::topic_rules::TopicRules;
 pub enum ElectionType {
     /// The first replica, if it is in the ISR.
     Preferred,
-    /// For a partition without a leader: any replica that is there.
+    /// Any available replica, for a partition without a leader.
     Unclean,
 }
 

@@ -1,5 +1,6 @@
-//! Gives a leader to partitions that have none and whose topic allows one that may have lost records
-//! (`unclean.leader.election.enable`): their last replicas were gone before the topic allowed it.
+//! Elects leaders for leaderless partitions whose topic allows unclean elections
+//! (`unclean.leader.election.enable`). This covers partitions that lost their last in-sync replicas before
+//! the setting was enabled.
 
 use metadata::{MetadataImage, PartitionImage};
 
@@ -7,7 +8,7 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::change_all;
 
-/// Answers how many partitions have a leader now.
+/// The response is the number of partitions that got a leader.
 pub(crate) fn decide(image: &MetadataImage, rules: &dyn ConfigRules) -> Decision<usize> {
     let is_waiting = |partition: &PartitionImage| partition.leader.is_none();
     let records = change_all(image, rules, is_waiting, |change| change);

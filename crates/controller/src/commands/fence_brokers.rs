@@ -1,5 +1,5 @@
-//! Takes brokers out of the cluster that are silent, or that ask for it: they lead nothing and are in no ISR in which
-//! somebody else is left.
+//! Fences brokers that have missed their heartbeats or ask to be fenced. They lose their leaderships and
+//! leave every ISR that has another member.
 
 use metadata::{MetadataImage, MetadataRecord};
 use model::{BrokerEpoch, BrokerId};
@@ -9,7 +9,7 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{change_all, image_with};
 
-/// Those that are fenced already, or registered anew since, are passed over.
+/// Skips brokers that are already fenced or have registered again since.
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,

@@ -1,6 +1,6 @@
-//! Log directories of a broker have failed (KIP-858): it leads no partition any more whose log is in one of them.
+//! Handles failed log directories (KIP-858): the broker stops leading the partitions whose logs are in them.
 //!
-//! In Kafka the broker's heartbeats say so.
+//! In Kafka, the broker's heartbeats report this.
 
 use metadata::{MetadataImage, MetadataRecord};
 use model::{BrokerEpoch, BrokerId, Uuid};
@@ -10,8 +10,8 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{PartitionChange, image_with};
 
-/// `online` are the ids of the directories that work, at least one; `lost` the partitions whose log is in another, by topic id
-/// and number.
+/// `online` lists the ids of the working directories, at least one. `lost` lists the partitions whose logs
+/// are elsewhere, by topic id and index.
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
@@ -39,7 +39,8 @@ pub(crate) fn decide(
             continue;
         };
         let topic_rules = rules.topic_rules(&after, &topic.name);
-        // A last member stays in the ISR: when the directory works again, what was committed is in it.
+        // The last member stays in the ISR, because its directory holds the committed records once it is back
+        // online.
         let change = PartitionChange::of(&after, topic_rules, (*topic_id, *index), partition).without(id);
         records.extend(change.build());
     }

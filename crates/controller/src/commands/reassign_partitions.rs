@@ -1,7 +1,7 @@
-//! Moves partitions to other replicas (KIP-455).
+//! Reassigns partitions to other replicas (KIP-455).
 //!
-//! New replicas are added first; the old ones go when all new ones are in the ISR, which whoever changes the ISR sees
-//! to. Where nothing has to be copied, the move is over at once.
+//! New replicas are added first. The old ones are removed by the ISR change that brings the last new replica
+//! into the ISR. If nothing has to be copied, the reassignment completes immediately.
 
 use metadata::{LeaderRecoveryState, MetadataImage, MetadataRecord, PartitionImage};
 use model::{ApiError, BrokerId, ErrorCode};
@@ -12,7 +12,7 @@ use crate::decision::Decision;
 use crate::partition_change::PartitionChange;
 use crate::placement::check_not_cordoned;
 
-/// Where a partition shall be; `None` takes a running move back.
+/// The target replicas of a partition. `None` cancels a reassignment in progress.
 #[derive(Clone, Debug)]
 pub struct Reassignment {
     pub topic: String,
@@ -64,12 +64,12 @@ fn reassign(
     }
 }
 
-/// How many replicas there are once a running move is over.
+/// Returns the number of replicas after any reassignment in progress has completed.
 fn size(partition: &PartitionImage) -> usize {
     partition.replicas.iter().filter(|id| !partition.removing.contains(id)).count()
 }
 
-/// The replicas as they were before a running move.
+/// Returns the replicas from before any reassignment in progress.
 fn settled(partition: &PartitionImage) -> Vec<BrokerId> {
     partition.replicas.iter().filter(|id| !partition.adding.contains(id)).copied().collect()
 }
@@ -80,7 +80,8 @@ fn start(change: PartitionChange<'_>, target: &[BrokerId]) -> Option<MetadataRec
     let mut removing: Vec<BrokerId> = before.iter().filter(|id| !target.contains(id)).copied().collect();
     let isr = &change.before().isr;
     if !isr.iter().any(|id| target.contains(id) || before.contains(id)) {
-        // The move that is given up has the only replicas that have everything: they go when the new ones have it, too.
+        // The only in-sync replicas belong to the abandoned reassignment. Keep them until the new replicas
+        // have caught up.
         removing.extend(isr);
     }
     let replicas: Vec<BrokerId> = target.iter().chain(&removing).copied().collect();
@@ -96,7 +97,7 @@ fn cancel(change: PartitionChange<'_>, name: &str, index: i32) -> Result<Option<
     if partition.isr.iter().any(|id| replicas.contains(id)) {
         return Ok(change.replicas(replicas, Vec::new(), Vec::new()).build());
     }
-    // Only new replicas have everything: one of the old ones would have to lead with what it has.
+    // Only new replicas are in sync, so an old one would have to lead with incomplete data.
     if !change.rules().unclean_leader_election {
         let message = format!(
             "Unable to revert partition assignment for {name}:{index} because it would require an unclean leader election."

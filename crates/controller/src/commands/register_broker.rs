@@ -1,9 +1,9 @@
 //! BrokerRegistration.
 //!
-//! A broker that has the controller in its own process has the controller's metadata, and is not fenced from the start; any
-//! other is, until its heartbeats say that it has caught up. One that comes back with the same log directories takes its old
-//! place at once: the lock on the directory has proved that the old process is gone. Kafka lets it wait until the old session
-//! ends.
+//! A broker that runs in the controller's process shares its metadata and starts unfenced. Any other broker
+//! is fenced until its heartbeats show that it has caught up. A broker that returns with the same log
+//! directories replaces its old registration immediately, because the directory lock proves that the old
+//! process is gone. Kafka makes it wait until the old session expires.
 //!
 //! The partitions that it leads get a new leader epoch: what it wrote last in the old one may be lost, and followers and
 //! consumers find out by the epoch. If it did not stop cleanly, it leaves the ISRs in which acknowledged records may have been
@@ -27,21 +27,21 @@ use crate::partition_change::{PartitionChange, change_all, image_with};
 #[derive(Clone, Debug)]
 pub struct BrokerRegistration {
     pub id: BrokerId,
-    /// One per process.
+    /// Unique to each broker process.
     pub incarnation_id: Uuid,
     pub endpoints: Vec<Endpoint>,
-    /// Levels of features that it can run at.
+    /// The feature levels that the broker supports.
     pub features: Vec<FeatureRange>,
     pub rack: Option<Arc<str>>,
     /// Ids of the log directories that are online.
     pub log_dirs: Vec<Uuid>,
-    /// Its epoch before it stopped, if it stopped cleanly.
+    /// The broker's epoch before it stopped, if it stopped cleanly.
     pub previous_epoch: Option<BrokerEpoch>,
-    /// Whether it has yet to show that it has caught up with the metadata.
+    /// Whether the broker has yet to show that it has caught up with the metadata.
     pub is_fenced: bool,
 }
 
-/// The epoch is the offset of the record.
+/// The response is the broker epoch, which is the offset of the registration record.
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
@@ -50,7 +50,8 @@ pub(crate) fn decide(
 ) -> Decision<Result<BrokerEpoch, ApiError>> {
     if let Some(known) = image.broker(broker.id).filter(|known| known.incarnation_id == broker.incarnation_id)
     {
-        // It has not heard the answer, or a request of its comes late. Another epoch would make a stranger of it.
+        // A retry after a lost response, or a delayed request. A new epoch would invalidate the one that the
+        // broker uses.
         return Decision { records: Vec::new(), answer: Ok(known.epoch) };
     }
     if let Err(error) = check(image, broker) {
@@ -151,7 +152,8 @@ fn is_second_process(registered: &BrokerImage, broker: &BrokerRegistration) -> b
         && !shares_dir
 }
 
-/// Although it did not stop cleanly. A lone replica is taken as it is.
+/// Returns whether the broker still has everything it acknowledged despite an unclean shutdown. A sole
+/// replica is always trusted.
 fn has_what_it_acknowledged(change: &PartitionChange<'_>, broker: &BrokerRegistration) -> bool {
     let partition = change.before();
     let directory = partition.directory(broker.id).filter(|directory| !directory.is_reserved());

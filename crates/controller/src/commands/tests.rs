@@ -315,7 +315,7 @@ fn a_deleted_topic_comes_back_as_it_was_until_its_time_is_over() {
         assert_eq!((&after.replicas, &after.isr), (&before.replicas, &before.isr));
         assert_eq!((after.leader, after.leader_epoch.0), (None, before.leader_epoch.0 + 1));
     }
-    // Who has found the files leads.
+    // The broker that has found the files becomes the leader.
     let found = DirectoryAssignment { topic_id: id, partition: 0, directory: Uuid([2; 16]) };
     world.run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(2), &[found]));
     let partitions = &world.image.topic("kept").unwrap().partitions;

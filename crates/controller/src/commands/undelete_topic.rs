@@ -1,7 +1,9 @@
-//! Brings a deleted topic back, with its id, partitions, replicas, settings and records; and forgets those whose time is over.
+//! Restores a deleted topic with its id, partitions, replicas, settings and records, and purges deleted
+//! topics whose grace period has expired.
 //!
-//! Nobody knows here which brokers have its files still. So its partitions begin without a leader, each replica in
-//! [`Uuid::DELETED_DIR`]: a broker that finds the files says where they are, and may lead then, as after the failure of a directory.
+//! The controller does not know which brokers still have the topic's files. Its partitions therefore start
+//! without a leader, with each replica in [`Uuid::DELETED_DIR`]. A broker that finds the files reports their
+//! directory and can then lead, as after a directory failure.
 
 use std::sync::Arc;
 
@@ -40,7 +42,8 @@ pub(crate) fn decide(
     Decision { records, answer: Ok(created) }
 }
 
-/// All that were in sync may lead, who is away too: it may be the only one that has its files still.
+/// Returns the restored partition. All former ISR members may lead, even one that is down, because it may be
+/// the only one that still has the files.
 fn next(last: &PartitionImage) -> PartitionImage {
     let mut next = PartitionImage::clone(last);
     next.leader = None;
@@ -50,7 +53,7 @@ fn next(last: &PartitionImage) -> PartitionImage {
     next
 }
 
-/// Forgets the topics that cannot come back any more. Answers how many.
+/// Purges the topics that can no longer be restored. The response is their number.
 pub(crate) fn forget(image: &MetadataImage, now: Millis) -> Decision<usize> {
     let over = image.deleted_topics().filter(|deleted| deleted.until <= now);
     let ids: Vec<Uuid> = over.map(|deleted| deleted.topic.id).collect();

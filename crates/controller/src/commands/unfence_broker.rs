@@ -1,4 +1,4 @@
-//! A broker has caught up with the metadata: it may lead, and join the ISRs, from now on.
+//! Unfences a broker that has caught up with the metadata, so that it can lead and join ISRs.
 
 use metadata::{MetadataImage, MetadataRecord};
 use model::{BrokerEpoch, BrokerId};
@@ -8,7 +8,7 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::{change_all, image_with};
 
-/// Nothing happens if the broker is not fenced, or registered anew since.
+/// Does nothing if the broker is not fenced or has registered again since.
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,

@@ -1,4 +1,4 @@
-//! Forgets a broker that is gone for good (KIP-588).
+//! Unregisters a broker that has been removed permanently (KIP-588).
 
 use metadata::{ConfigResource, MetadataImage, MetadataRecord};
 use model::{ApiError, BrokerId, ErrorCode};

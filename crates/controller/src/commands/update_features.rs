@@ -1,4 +1,5 @@
-//! Raises and lowers the levels of features (KIP-584, KIP-778): all that are named, or none.
+//! Upgrades and downgrades feature levels (KIP-584, KIP-778). Either all updates in a request apply or none
+//! does.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,16 +17,16 @@ use super::alter_configs::one_min_insync_replicas;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 
-/// The level that a feature shall have.
+/// The requested level of a feature.
 #[derive(Clone, Debug)]
 pub struct FeatureUpdate {
     pub name: String,
     pub level: i16,
-    /// `None` for a number that does not exist.
+    /// `None` if the request has an unknown upgrade type.
     pub upgrade_type: Option<UpgradeType>,
 }
 
-/// Whether a level may go down.
+/// Whether a level may be lowered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UpgradeType {
     Upgrade,
@@ -34,7 +35,7 @@ pub enum UpgradeType {
 }
 
 impl UpgradeType {
-    /// By Kafka's number on the wire.
+    /// Converts Kafka's wire value.
     #[must_use]
     pub const fn from_id(id: i8) -> Option<Self> {
         match id {
@@ -46,11 +47,11 @@ impl UpgradeType {
     }
 }
 
-/// What the image does not say of the controller that decides.
+/// Facts about the deciding controller that are not in the image.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Here {
     pub(crate) node_id: BrokerId,
-    /// The level of `kraft.version`, for which there is no record: who asks has the quorum raise it.
+    /// The level of `kraft.version`. It has no metadata record; the caller raises it through the quorum.
     pub(crate) kraft_version: i16,
     pub(crate) levels: FeatureLevels,
 }
@@ -61,7 +62,7 @@ pub(crate) fn decide(
     here: Here,
     updates: &[FeatureUpdate],
 ) -> Decision<Result<(), ApiError>> {
-    // Of a feature that is named twice, the last word counts.
+    // If a feature is listed twice, the last entry wins.
     let by_name: BTreeMap<&str, &FeatureUpdate> =
         updates.iter().map(|update| (update.name.as_str(), update)).collect();
     let level_after = |name: &str| by_name.get(name).map_or(image.feature_level(name), |update| update.level);
@@ -94,7 +95,8 @@ pub(crate) fn decide(
     Decision { records, answer: Ok(()) }
 }
 
-/// A partition without an ISR has its eligible replicas in it from now on: they have everything that was committed.
+/// Returns the records that clear all ELRs. A partition with an empty ISR gets its eligible replicas as the
+/// ISR, because they have all committed records.
 fn forget_eligible(image: &MetadataImage) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     for topic in image.topics() {
@@ -116,7 +118,7 @@ fn forget_eligible(image: &MetadataImage) -> Vec<MetadataRecord> {
     records
 }
 
-/// The record, unless the level is what it is already; or what is wrong, in Kafka's words.
+/// Validates an update. Returns its record, `None` if none is needed, or Kafka's error message.
 fn judge(
     image: &MetadataImage,
     here: Here,
@@ -170,7 +172,7 @@ fn judge(
     Ok((*level != current && !is_of_quorum).then(|| record.into()))
 }
 
-/// Who cannot work at that level.
+/// Returns a message naming a node that does not support the level, if there is one.
 fn not_supported(image: &MetadataImage, here: Here, known: &Feature, level: i16) -> Option<String> {
     let why = |who: String, min: i16, max: i16| match max {
         _ if (min..=max).contains(&level) => None,
@@ -189,7 +191,7 @@ fn not_supported(image: &MetadataImage, here: Here, known: &Feature, level: i16)
     })
 }
 
-/// Down goes only what has left no records that an older program cannot read.
+/// Allows a downgrade only if the current version cannot have written records that the older one cannot read.
 fn check_metadata_version(current: i16, level: i16, upgrade_type: UpgradeType) -> Result<(), String> {
     let versions = MetadataVersion::at(current).zip(MetadataVersion::at(level));
     let is_closed = versions.is_none_or(|(current, level)| current.may_have_records_unknown_to(level));
@@ -216,7 +218,7 @@ mod tests {
         record.into()
     }
 
-    /// What comes of an update in a cluster of this `metadata.version`.
+    /// Returns the result of an update in a cluster at `metadata.version` `from`.
     fn answer(from: i16, name: &str, to: i16, upgrade_type: UpgradeType) -> Result<(), String> {
         let mut image = MetadataImage::default();
         image.apply(&[level(METADATA_VERSION, from)], model::Offset(0)).unwrap();

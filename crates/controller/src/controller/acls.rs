@@ -1,4 +1,4 @@
-//! Who may do what: ACLs come and go.
+//! Commands that create and delete ACLs.
 
 use model::ApiError;
 use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
@@ -10,7 +10,7 @@ use crate::commands::{create_acls, delete_acls};
 use crate::limits::CommandSize;
 
 impl Controller {
-    /// Creates ACLs, whose ids are given here. The results are in the order of `acls`.
+    /// Creates ACLs and assigns their ids. The results are in the order of `acls`.
     pub async fn create_acls(&self, acls: &[AccessControlEntryRecord]) -> Vec<Result<(), ApiError>> {
         let decided = self
             .client_command(CommandSize::flat(acls), |image| {

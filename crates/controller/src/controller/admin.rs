@@ -1,4 +1,4 @@
-//! Commands of administrators, beside those for topics and configuration.
+//! Admin commands other than those for topics and configuration.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::decision::Decision;
 use crate::limits::{CommandSize, ENTRIES_MAX};
 
 impl Controller {
-    /// Sets and removes quotas, or says what would come of it. One result for each entity.
+    /// Sets and removes quotas, or only validates the request. Returns one result per entity.
     pub async fn alter_client_quotas(
         &self,
         alterations: &[QuotaAlteration],
@@ -66,7 +66,7 @@ impl Controller {
         .await
     }
 
-    /// Moves partitions, or takes moves back. The results are in the order of `reassignments`.
+    /// Starts or cancels partition reassignments. The results are in the order of `reassignments`.
     pub async fn reassign_partitions(
         &self,
         reassignments: &[Reassignment],
@@ -96,10 +96,10 @@ impl Controller {
         results
     }
 
-    /// Changes levels of features, or says what would come of it.
+    /// Changes feature levels, or only validates the request.
     ///
     /// # Errors
-    /// INVALID_UPDATE_VERSION, and then none is changed; or the records could not be committed.
+    /// INVALID_UPDATE_VERSION, in which case no level is changed; or the records could not be committed.
     pub async fn update_features(
         &self,
         updates: &[FeatureUpdate],
@@ -123,7 +123,7 @@ impl Controller {
         if is_raised && !validate_only { self.raise_kraft_version().await } else { Ok(()) }
     }
 
-    /// Forgets a broker.
+    /// Removes a broker's registration.
     ///
     /// # Errors
     /// BROKER_ID_NOT_REGISTERED; or the record could not be committed.

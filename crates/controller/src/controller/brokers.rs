@@ -1,4 +1,4 @@
-//! What brokers say of themselves: that they begin, live and stop.
+//! Requests from brokers: registration, heartbeats, ISR changes and shutdown.
 
 use metadata::MetadataImage;
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
@@ -12,18 +12,18 @@ use crate::commands::{
 use crate::fencing::{BrokerHeartbeat, Sessions, Transition};
 use crate::limits::check_node_lists;
 
-/// How the controller sees a broker.
+/// The controller's view of a broker, returned for a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeartbeatAnswer {
-    /// Whether it knows of its own registration.
+    /// Whether the broker has applied the metadata up to its own registration.
     pub is_caught_up: bool,
     pub is_fenced: bool,
-    /// It may stop now.
+    /// Whether the broker may stop now.
     pub should_shut_down: bool,
 }
 
 impl Controller {
-    /// Registers a broker. One with a new incarnation takes the place of the old one at once.
+    /// Registers a broker. A new incarnation replaces the old one immediately.
     ///
     /// # Errors
     /// DUPLICATE_BROKER_REGISTRATION, INVALID_REGISTRATION, UNSUPPORTED_VERSION; or the records could not be committed.
@@ -36,7 +36,7 @@ impl Controller {
         self.urgent_command(decide).await?
     }
 
-    /// Gives partitions other ISRs, as the broker that leads them asks. The results are in the order of `changes`.
+    /// Changes the ISRs of partitions at their leader's request. The results are in the order of `changes`.
     ///
     /// # Errors
     /// STALE_BROKER_EPOCH, NOT_CONTROLLER; or the records could not be committed.
@@ -55,7 +55,8 @@ impl Controller {
         self.urgent_command(decide).await?
     }
 
-    /// Brokers are known to be gone, though their sessions have not ended. Those of other epochs are passed over.
+    /// Fences brokers that are known to be gone before their sessions expire. Entries with a different epoch
+    /// are skipped.
     ///
     /// # Errors
     /// NOT_CONTROLLER; or the records could not be committed.
@@ -63,7 +64,7 @@ impl Controller {
         self.urgent_command(|image| fence_brokers::decide(image, self.rules(), brokers)).await
     }
 
-    /// A broker lives. When this returns, what follows from it is committed.
+    /// Handles a broker's heartbeat. Any resulting changes are committed on return.
     ///
     /// # Errors
     /// STALE_BROKER_EPOCH, NOT_CONTROLLER; or the records could not be committed.
@@ -130,7 +131,7 @@ impl Controller {
         })
     }
 
-    /// The sessions of this term; a new one begins with a new session for everyone.
+    /// Runs `ask` on this term's broker sessions. A new term gives every broker a new session.
     pub(super) fn with_sessions<T>(
         &self,
         term: LeaderEpoch,

@@ -1,4 +1,4 @@
-//! Delegation tokens come, are renewed, and go.
+//! Commands that create, renew and expire delegation tokens.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::commands::create_delegation_token::{self, NewDelegationToken};
 use crate::limits::CommandSize;
 
 impl Controller {
-    /// Creates a token, and gives its id.
+    /// Creates a token and returns it with its id.
     ///
     /// # Errors
     /// INVALID_PRINCIPAL_TYPE, UNSUPPORTED_VERSION; or the record could not be committed.
@@ -27,7 +27,7 @@ impl Controller {
         .await?
     }
 
-    /// Renews or ends a token, and gives its end.
+    /// Renews or expires a token and returns its expiry time.
     ///
     /// # Errors
     /// DELEGATION_TOKEN_NOT_FOUND, _EXPIRED, _OWNER_MISMATCH; or the record could not be committed.

@@ -1,6 +1,6 @@
-//! What the active controller does by itself: fences brokers that are silent, gives leadership back to preferred leaders,
-//! elects leaders uncleanly where a topic has come to allow it, forgets deleted topics, and removes delegation tokens that have
-//! expired.
+//! Background tasks of the active controller: it fences brokers that miss their heartbeats, moves leadership
+//! back to preferred leaders, runs unclean elections for topics that have enabled them, purges deleted
+//! topics, and removes expired delegation tokens.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +12,12 @@ use crate::commands::{
     balance_leaders, elect_uncleanly, fence_brokers, raise_internal_topics, undelete_topic,
 };
 
-/// How often and how fast.
+/// Intervals and settings of the background tasks.
 #[derive(Clone, Debug)]
 pub struct DutyOptions {
     /// `broker.session.timeout.ms`
     pub broker_session_timeout_ms: i64,
-    /// `leader.imbalance.check.interval.seconds`; `None` leaves leadership where it is.
+    /// `leader.imbalance.check.interval.seconds`. `None` disables leader rebalancing.
     pub leader_imbalance_check_interval: Option<Duration>,
     /// `delegation.token.expiry.check.interval.ms`
     pub expired_tokens_check_interval: Duration,
@@ -25,16 +25,18 @@ pub struct DutyOptions {
     pub internal_topics: Vec<raise_internal_topics::InternalTopic>,
 }
 
-/// A broker is noticed to be silent this much later than its time-out, at most a tenth of it.
+/// Upper bound on the check interval, which is otherwise a tenth of the session timeout. An expired session
+/// is detected up to one interval late.
 const LOOK_INTERVAL_MAX: Duration = Duration::from_millis(500);
 const LOOK_INTERVAL_MIN: Duration = Duration::from_millis(50);
-/// How often partitions without a leader are looked for whose topic allows an unclean election.
+/// Interval of the check for leaderless partitions whose topic allows an unclean election.
 const UNCLEAN_ELECTION_INTERVAL: Duration = Duration::from_secs(5);
-/// How often brokers are looked for that internal topics lack.
+/// Interval of the check for brokers that could host the missing replicas of internal topics.
 const INTERNAL_TOPICS_INTERVAL: Duration = Duration::from_secs(2);
 
 impl Controller {
-    /// Does its duties for as long as it is polled, whenever this node is the active controller.
+    /// Runs the background tasks whenever this node is the active controller, for as long as the future is
+    /// polled.
     pub async fn run_duties(self: Arc<Self>) {
         let options = &self.options.duties;
         let session_timeout_ms = u64::try_from(options.broker_session_timeout_ms).unwrap_or(0);
@@ -71,13 +73,14 @@ impl Controller {
         }
     }
 
-    /// Gives leadership back to preferred leaders that are in sync again.
+    /// Moves leadership back to preferred leaders that are in sync again.
     pub async fn balance_leaders(&self) {
         let balanced = self.urgent_command(|image| balance_leaders::decide(image, self.rules())).await;
         report("partitions were given back to their preferred leaders", balanced);
     }
 
-    /// Deleted topics whose time is over cannot come back, and brokers remove their files.
+    /// Purges deleted topics whose grace period has expired. They can no longer be restored, and brokers
+    /// remove their files.
     async fn forget_deleted_topics(&self) {
         let now = self.expiry_time(UNDELETE_STEP_DELAY_MS);
         if self.image().deleted_topics().any(|deleted| deleted.until <= now) {
@@ -90,14 +93,15 @@ impl Controller {
         }
     }
 
-    /// Fences the brokers whose sessions have ended, if this node is the active controller.
+    /// Fences the brokers whose sessions have expired, if this node is the active controller.
     pub async fn fence_silent_brokers(&self) {
         let Ok(term) = self.node.term() else { return };
         let image = self.image();
         let now = (self.options.monotonic_clock)();
         let me = self.options.node_id;
-        // The broker in this process lives as long as the controller does, unless it is one of an earlier process that has
-        // not registered anew: it cannot as long as that one's session lasts, if its disk was replaced.
+        // The broker in this process lives as long as the controller, so it is exempt. The exception is a
+        // registration from an earlier process: after a disk replacement, the new broker cannot register
+        // until that session expires.
         let expired = self.with_sessions(term, &image, |sessions| {
             let mut expired = sessions.expired(now, &image);
             expired.retain(|(id, _)| *id != me || !sessions.was_heard(*id));
@@ -109,7 +113,7 @@ impl Controller {
         let ids: Vec<BrokerId> = expired.iter().map(|(id, _)| *id).collect();
         match self.urgent_command(|image| fence_brokers::decide(image, self.rules(), &expired)).await {
             Ok(()) => tracing::warn!(brokers = ?ids, "fenced: no heartbeat within broker.session.timeout.ms"),
-            // Another controller has taken over, or there is no majority for one.
+            // Another controller has taken over, or the quorum has lost its majority.
             Err(error) if error.code == ErrorCode::NotController => {}
             Err(error) => {
                 tracing::warn!(brokers = ?ids, %error, "brokers are silent, but could not be fenced");
@@ -127,7 +131,7 @@ fn report(what: &str, done: Result<usize, ApiError>) {
     }
 }
 
-/// Counts time in the steps that the caller sleeps.
+/// A periodic timer that is advanced by the caller's sleep intervals.
 struct Due {
     every: Duration,
     passed: Duration,

@@ -1,4 +1,4 @@
-//! What a broker says of its log directories.
+//! Handles brokers' reports about their log directories.
 
 use metadata::{MetadataImage, PartitionImage};
 use model::{ApiError, BrokerEpoch, BrokerId, Uuid};
@@ -8,8 +8,8 @@ use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
 use crate::commands::log_dirs_offline;
 
 impl Controller {
-    /// Directories have failed: `online` are those that work, `lost` the partitions whose log is in none of them. They have
-    /// another leader, or none, when this returns.
+    /// Handles failed directories. `online` lists the working ones, and `lost` the partitions whose logs are
+    /// in none of those. On return, these partitions have another leader or none.
     ///
     /// # Errors
     /// The records could not be committed.
@@ -22,7 +22,8 @@ impl Controller {
         self.urgent_command(|image| log_dirs_offline::decide(image, self.rules(), broker, online, lost)).await
     }
 
-    /// As [`Self::log_dirs_offline`], by the directories that have failed. Nothing happens if all have: the broker stops.
+    /// Like [`Self::log_dirs_offline`], but takes the failed directories. Does nothing if all have failed,
+    /// because the broker then stops.
     pub(super) async fn directories_failed(
         &self,
         broker: (BrokerId, BrokerEpoch),
@@ -47,7 +48,7 @@ impl Controller {
         self.urgent_command(decide).await
     }
 
-    /// Notes where the replicas of a broker are.
+    /// Records the directories that hold a broker's replicas.
     ///
     /// # Errors
     /// The records could not be committed.

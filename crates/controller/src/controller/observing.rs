@@ -1,6 +1,7 @@
-//! Nodes that follow the metadata from outside the quorum: as such a node sees it, and as the active controller does.
+//! Observers, which follow the metadata from outside the quorum. This covers both the observer's side and the
+//! active controller's.
 //!
-//! An observer fetches what is committed and nothing else, so that it never has to take something back.
+//! An observer fetches only committed entries, so it never has to roll anything back.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,19 +21,20 @@ use crate::node::{Node, Observer};
 use crate::published::Published;
 use crate::raft::{CommittedEntry, SnapshotId, read_entries};
 
-/// An observer that has not fetched for this long is no longer told of, as in Kafka.
+/// An observer that has not fetched for this long is no longer reported, as in Kafka.
 const OBSERVER_SESSION_MS: i64 = 300_000;
-/// Observers that are told of at once.
+/// Maximum number of observers that are tracked.
 const OBSERVERS_MAX: usize = 10_000;
 
-/// What an observer gets for a fetch.
+/// The response to an observer's fetch.
 #[derive(Clone, Debug)]
 pub struct FetchedMetadata {
-    /// Record batches as the log has them.
+    /// Record batches as stored in the log.
     pub batches: Bytes,
     pub high_watermark: Offset,
     pub log_start_offset: Offset,
-    /// What to fetch before anything else: the log does not have what comes next, or only the long way.
+    /// A snapshot to fetch first, because the log no longer has the next entries or replaying them would take
+    /// longer.
     pub snapshot: Option<SnapshotId>,
 }
 
@@ -63,8 +65,8 @@ impl Observers {
 }
 
 impl Controller {
-    /// A node that is no voter. What it knows of the metadata it is told with [`Self::apply_fetched`], and of who is active
-    /// with [`Self::leader_told`].
+    /// Creates a node that is not a voter. It receives metadata through [`Self::apply_fetched`] and learns
+    /// the active controller through [`Self::leader_told`].
     #[must_use]
     pub fn observer(options: ControllerOptions, publisher: Arc<dyn ImagePublisher>) -> Arc<Self> {
         let published = Arc::new(Published::new(MetadataImage::new(&*options.cluster_id), publisher));
@@ -87,7 +89,8 @@ impl Controller {
         matches!(self.node, Node::Observer(_))
     }
 
-    /// Committed batches from `from` on, for an observer (its id and directory), which has everything before. `None` if this node is not active.
+    /// Returns the committed batches from offset `from` on, for an observer (id and directory id) that has
+    /// everything before it. Returns `None` if this node is not active.
     ///
     /// # Errors
     /// The metadata log cannot be read, or does not reach back that far.
@@ -113,17 +116,17 @@ impl Controller {
         Ok(Some(FetchedMetadata { batches, high_watermark, log_start_offset, snapshot }))
     }
 
-    /// What an observer was told of the active controller.
+    /// Records the active controller as reported to this observer.
     pub fn leader_told(&self, leader: Option<(BrokerId, LeaderEpoch)>) {
         if let Node::Observer(observer) = &self.node {
             observer.told(leader);
         }
     }
 
-    /// Applies committed batches that an observer has fetched. Returns the offset behind them.
+    /// Applies committed batches that this observer has fetched. Returns the next offset to fetch.
     ///
     /// # Errors
-    /// They are damaged, or do not follow on what is there.
+    /// The batches are corrupt or do not fit the current image.
     pub fn apply_fetched(&self, batches: &Bytes) -> io::Result<Offset> {
         if let Some(reason) = self.failure() {
             return Err(io::Error::other(reason));

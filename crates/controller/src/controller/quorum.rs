@@ -1,4 +1,4 @@
-//! This controller among the others.
+//! This controller's role in the quorum.
 
 use model::{BrokerId, LeaderEpoch, Millis, Offset, Uuid};
 use protocol::quorum::{QuorumRequest, QuorumResponse};
@@ -6,20 +6,20 @@ use protocol::quorum::{QuorumRequest, QuorumResponse};
 use super::Controller;
 use crate::raft::{RaftNode, VoterProgress};
 
-/// What DescribeQuorum tells.
+/// The data that DescribeQuorum returns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumDescription {
     pub leader_id: BrokerId,
     pub leader_epoch: LeaderEpoch,
-    /// Exclusive end of what is committed and in the image.
+    /// The exclusive end offset of the entries that are committed and applied to the image.
     pub high_watermark: Offset,
     pub log_end_offset: Offset,
     pub voters: Vec<ReplicaProgress>,
-    /// Those who follow the log and are no voters.
+    /// Nodes that follow the log but are not voters.
     pub observers: Vec<ReplicaProgress>,
 }
 
-/// How far a replica of the metadata log is.
+/// The progress of a replica of the metadata log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaProgress {
     pub id: BrokerId,
@@ -34,7 +34,7 @@ pub struct ReplicaProgress {
 }
 
 impl Controller {
-    /// The quorum as its leader sees it; `None` if this node is not the leader.
+    /// Describes the quorum as its leader sees it. Returns `None` if this node is not the leader.
     #[must_use]
     pub fn describe_quorum(&self) -> Option<QuorumDescription> {
         let leader_epoch = self.node.term().ok()?;
@@ -43,7 +43,7 @@ impl Controller {
         let leader = ReplicaProgress {
             id: self.options.node_id,
             directory_id: self.options.directory_id,
-            // The image may be newer than what the log says of itself.
+            // The image may be ahead of the end offset that the log reports.
             log_end_offset: node.next_offset().max(high_watermark),
             last_fetch: (self.options.clock)(),
             last_caught_up: (self.options.clock)(),
@@ -70,25 +70,25 @@ impl Controller {
         })
     }
 
-    /// Where this node's metadata log ends; `None` for one that is no controller.
+    /// Returns the end offset of this node's metadata log, or `None` if it is not a controller.
     #[must_use]
     pub fn log_end_offset(&self) -> Option<Offset> {
         self.node.voter().map(RaftNode::next_offset)
     }
 
-    /// Whether this node is a quorum by itself.
+    /// Returns whether this node is the only voter.
     #[must_use]
     pub fn is_alone(&self) -> bool {
         self.node.voter().is_some_and(RaftNode::is_only_voter)
     }
 
-    /// The active controller and its epoch, as far as this node knows. It may be another already.
+    /// Returns the last known active controller and its epoch, which may be out of date.
     #[must_use]
     pub fn leader(&self) -> Option<(BrokerId, LeaderEpoch)> {
         self.node.leader()
     }
 
-    /// Has another controller become active, if this one is and there are others.
+    /// Transfers leadership to another controller, if this one is active and there are others.
     pub async fn resign(&self) {
         if self.is_active()
             && !self.is_alone()
@@ -98,24 +98,25 @@ impl Controller {
         }
     }
 
-    /// Answers what another controller asks.
+    /// Handles a request from another controller.
     pub async fn handle_quorum_request(&self, request: QuorumRequest) -> QuorumResponse {
         self.node.handle(request).await
     }
 
-    /// A connection has ended by which controller `id` had this one follow the metadata log: it may be gone.
+    /// Reports that the connection over which controller `id` replicated the metadata log to this node has
+    /// closed, so that controller may be down.
     pub fn suspect_leader(&self, id: BrokerId) {
         if let Some(node) = self.node.voter() {
             node.suspect_leader(id);
         }
     }
 
-    /// Tells the publisher of everything there is, and of every change from now on.
+    /// Publishes the full current state, and every change from now on.
     pub fn go_live(&self) {
         self.published.go_live();
     }
 
-    /// Returns when everything up to `offset` is in the image of this node.
+    /// Waits until everything up to `offset` is in this node's image.
     pub async fn applied(&self, offset: Offset) {
         self.published.applied(offset).await;
     }

@@ -1,4 +1,4 @@
-//! A controller over a quorum in memory.
+//! A controller on top of an in-memory quorum.
 
 use std::sync::Arc;
 
@@ -16,8 +16,8 @@ use crate::published::Published;
 use crate::sim_quorum::{SimQuorum, SimVoter};
 
 impl Controller {
-    /// A voter of a simulated quorum, which knows nothing yet: see [`Self::learn_next`]. The publisher is told from
-    /// [`Self::go_live`] on.
+    /// Creates a voter of a simulated quorum. It starts with no metadata; see [`Self::learn_next`]. It
+    /// publishes only after [`Self::go_live`].
     #[must_use]
     pub fn simulated(
         options: ControllerOptions,
@@ -48,10 +48,10 @@ impl Controller {
         })
     }
 
-    /// Takes in the next entry that the simulated quorum has committed; `false` if there is none.
+    /// Applies the next entry that the simulated quorum has committed. Returns `false` if there is none.
     ///
     /// # Errors
-    /// The records do not fit to those before.
+    /// The records are inconsistent with the earlier ones.
     pub fn learn_next(&self) -> Result<bool, ControllerError> {
         let Node::Simulated(voter) = &self.node else { return Ok(false) };
         voter.learn_next().map(|offset| offset.is_some()).map_err(|error| ControllerError(error.to_string()))

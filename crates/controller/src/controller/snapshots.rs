@@ -1,5 +1,5 @@
-//! Snapshots of the metadata for nodes that follow it from outside the quorum: the active controller hands them out in
-//! pieces, and an observer puts them together.
+//! Metadata snapshots for observers: the active controller serves them in chunks, and the observer
+//! reassembles them.
 
 use std::fmt;
 use std::io;
@@ -11,28 +11,28 @@ use super::Controller;
 use crate::node::Node;
 use crate::raft::{SnapshotId, SnapshotReader};
 
-/// A piece of a snapshot, and how long the whole is.
+/// A chunk of a snapshot, with the snapshot's total size.
 #[derive(Clone, Debug)]
 pub struct SnapshotPiece {
     pub bytes: Bytes,
     pub size_bytes: u64,
 }
 
-/// The newest snapshot of the metadata that this node has on disk.
+/// The latest metadata snapshot on this node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NewestSnapshot {
     pub size_bytes: u64,
-    /// Since it was written.
+    /// Time since the snapshot was written.
     pub age_ms: i64,
 }
 
-/// Why there is no piece.
+/// The reason why a snapshot chunk cannot be served.
 #[derive(Debug)]
 pub enum SnapshotRefusal {
     NotActive,
-    /// There is none of that name, or none any more.
+    /// The snapshot does not exist, or has been deleted.
     NotFound,
-    /// It ends before.
+    /// The position is outside the snapshot.
     PositionOutOfRange,
     Unreadable(io::Error),
 }
@@ -56,16 +56,16 @@ impl SnapshotFetch {
         self.id
     }
 
-    /// Where the next piece begins.
+    /// Returns the position of the next chunk.
     #[must_use]
     pub fn position(&self) -> u64 {
         self.position
     }
 
-    /// Takes the next piece.
+    /// Appends the next chunk.
     ///
     /// # Errors
-    /// It is damaged.
+    /// The chunk is corrupt.
     pub fn push(&mut self, piece: &[u8]) -> io::Result<()> {
         self.position += piece.len() as u64;
         self.reader.push(piece)
@@ -73,7 +73,7 @@ impl SnapshotFetch {
 }
 
 impl Controller {
-    /// A piece of a snapshot that the active controller has.
+    /// Reads a chunk of a snapshot on the active controller.
     ///
     /// # Errors
     /// See [`SnapshotRefusal`].
@@ -97,7 +97,8 @@ impl Controller {
         Ok(SnapshotPiece { bytes, size_bytes })
     }
 
-    /// Looks at the disk. `None` without a snapshot, where it cannot be read, and on a node that is no controller.
+    /// Checks the disk for the latest snapshot. Returns `None` if there is none, it cannot be read, or this
+    /// node is not a controller.
     #[must_use]
     pub fn newest_snapshot(&self) -> Option<NewestSnapshot> {
         let (size_bytes, written) = self.node.voter()?.newest_stored_snapshot()?;
@@ -105,17 +106,17 @@ impl Controller {
         Some(NewestSnapshot { size_bytes, age_ms })
     }
 
-    /// An observer was told to fetch this snapshot.
+    /// Starts fetching the snapshot that this observer was directed to.
     #[must_use]
     pub fn begin_snapshot(&self, id: SnapshotId) -> SnapshotFetch {
         let reader = SnapshotReader::new(&self.options.cluster_id, id);
         SnapshotFetch { id, reader, position: 0 }
     }
 
-    /// Puts a snapshot, all of which has been fetched, in place of everything there is, unless it is older.
+    /// Replaces the image with a fully fetched snapshot, unless the snapshot is older.
     ///
     /// # Errors
-    /// It is not whole.
+    /// The snapshot is incomplete.
     pub fn apply_snapshot(&self, fetched: SnapshotFetch) -> io::Result<()> {
         if let Some(reason) = self.failure() {
             return Err(io::Error::other(reason));

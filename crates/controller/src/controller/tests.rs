@@ -28,7 +28,7 @@ async fn start(dir: &Path) -> (Arc<Controller>, Arc<Seen>, BrokerEpoch) {
     start_on(Arc::new(RealFs::default()), dir).await
 }
 
-/// On a directory that there is; broker 1 registers.
+/// Starts a controller on an existing directory and registers broker 1.
 pub(crate) async fn test_start(fs: Arc<dyn Fs>, dir: &Path) -> (Arc<Controller>, BrokerEpoch) {
     let (controller, _, epoch) = start_on(fs, dir).await;
     (controller, epoch)
@@ -134,7 +134,7 @@ async fn without_a_clean_stop_nothing_is_lost_that_was_answered() {
         let name: Arc<str> = format!("t{round}").into();
         controller.create_topics(vec![NewTopic::with_defaults(name)], false).await.remove(0).unwrap();
         assert_eq!(controller.image().topic_count(), round + 1);
-        // Not stopped: the log is neither closed nor synced once more.
+        // No shutdown: the log is neither closed nor synced again.
         controller.node.voter().unwrap().stop_abruptly().await;
     }
 }

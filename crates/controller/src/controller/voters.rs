@@ -1,4 +1,4 @@
-//! The voters of the quorum that this controller is in: who they are, and changes of them.
+//! Queries and changes the voters of this controller's quorum.
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use crate::node::Node;
 use crate::raft::RaftNode;
 use crate::voters::{Voter, kraft_version};
 
-/// What a single change of the voters may take when nobody says how long.
+/// Default timeout of a single voter change.
 const CHANGE_MAX: Duration = Duration::from_secs(10);
 
 impl Controller {
-    /// Who votes, as far as this node knows; by id.
+    /// Returns the voters known to this node, sorted by id.
     #[must_use]
     pub fn voters(&self) -> Vec<Voter> {
         self.node.voters()
@@ -27,7 +27,7 @@ impl Controller {
         kraft_version(&self.voters())
     }
 
-    /// Host and port of another controller, if it is known where it is.
+    /// Returns the host and port of another controller, if known.
     #[must_use]
     pub fn address_of(&self, id: BrokerId) -> Option<(String, u16)> {
         match &self.node {
@@ -37,7 +37,7 @@ impl Controller {
         }
     }
 
-    /// This controller as a voter, whether it is one or not; `None` for a broker.
+    /// Describes this controller as a voter, even if it is not one. Returns `None` for a broker.
     #[must_use]
     pub fn as_voter(&self) -> Option<Voter> {
         self.node.voter().map(RaftNode::as_voter)
@@ -53,15 +53,16 @@ impl Controller {
         self.active()?.add_voter(new, timeout).await
     }
 
-    /// Takes the vote of a controller. If it is this one, another takes over, and the answer is NOT_CONTROLLER: ask that one.
+    /// Removes a voter. If it is this controller, another one takes over and the result is NOT_CONTROLLER;
+    /// the caller should retry there.
     ///
     /// # Errors
-    /// VOTER_NOT_FOUND, also for the last one; INVALID_REQUEST, UNSUPPORTED_VERSION, REQUEST_TIMED_OUT.
+    /// VOTER_NOT_FOUND, also for the last voter; INVALID_REQUEST, UNSUPPORTED_VERSION, REQUEST_TIMED_OUT.
     pub async fn remove_voter(&self, id: BrokerId, directory_id: Uuid) -> Result<(), ApiError> {
         self.active()?.remove_voter(id, directory_id, CHANGE_MAX).await
     }
 
-    /// A voter is reached elsewhere from now on. `supported` is the range of `kraft.version` that it can work at.
+    /// Updates a voter's listeners. `supported` is the range of `kraft.version` that it supports.
     ///
     /// # Errors
     /// VOTER_NOT_FOUND, INVALID_REQUEST, UNSUPPORTED_VERSION, REQUEST_TIMED_OUT.
@@ -99,7 +100,8 @@ impl Controller {
         node.ok_or_else(|| ErrorCode::NotController.into())
     }
 
-    /// Where an observer was told that a controller is. It counts until the log says it.
+    /// Records a controller address that was reported to this observer. It applies until the log provides
+    /// one.
     pub fn controller_told(&self, id: BrokerId, host: String, port: u16) {
         if let Node::Observer(observer) = &self.node {
             observer.meet(id, host, port);

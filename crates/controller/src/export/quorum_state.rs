@@ -7,8 +7,8 @@ use model::{LeaderEpoch, Uuid};
 use storage::checkpoint::store_text;
 use storage::fs::{Fs, Open};
 
-/// Writes the state of a voter that knows of no leader. `last`: the last term that this node took part in. The one behind it is
-/// written, in which none of our controllers has voted, so that Kafka is free to.
+/// Writes the state of a voter that knows no leader. `last` is the last term in which this node took part.
+/// The next term is written, because none of our controllers has voted in it and Kafka is therefore free to.
 pub(super) fn store(fs: &dyn Fs, path: &Path, last: LeaderEpoch) -> io::Result<()> {
     let (epoch, nobody) = (last.0.saturating_add(1), Uuid::ZERO);
     let text = format!(
@@ -17,7 +17,7 @@ pub(super) fn store(fs: &dyn Fs, path: &Path, last: LeaderEpoch) -> io::Result<(
     store_text(fs, path, &text).map_err(io::Error::other)
 }
 
-/// Kafka's is JSON; ours begins with another letter.
+/// Returns whether the file is Kafka's, which is JSON. Ours starts with a different character.
 pub(super) fn is_of_kafka(fs: &dyn Fs, path: &Path) -> bool {
     let mut first = [0];
     let read = fs.open(path, Open::Read).and_then(|file| file.read_at(&mut first, 0));

@@ -1,4 +1,4 @@
-//! A snapshot of the metadata with nothing in it that Apache Kafka does not know.
+//! Builds a metadata snapshot that contains nothing unknown to Apache Kafka.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -20,13 +20,13 @@ use super::compatibility::Compatibility;
 use crate::raft::{LastState, SnapshotBatches, SnapshotId, parse_snapshot_name};
 use crate::voters::{Voter, kraft_version};
 
-/// The batches of the snapshot. Kafka keeps snapshots by the time in their header.
+/// Returns the snapshot's batches. Kafka's snapshot retention uses the time in the header.
 pub(super) fn batches(state: &LastState, now: Millis) -> io::Result<SnapshotBatches<'_>> {
     let header =
         SnapshotHeaderRecord { last_contained_log_timestamp: now.0, ..SnapshotHeaderRecord::default() };
     let mut control = vec![(ControlRecordType::SnapshotHeader, header.to_bytes(0).map_err(invalid)?)];
     let k_raft_version = kraft_version(&state.voters);
-    // Static voters stand in the configuration alone.
+    // Static voters are defined only in the configuration.
     if k_raft_version > 0 {
         let version = KRaftVersionRecord { k_raft_version, ..KRaftVersionRecord::default() };
         let voters =
@@ -60,7 +60,7 @@ fn voter_data(voter: &Voter) -> VoterData {
     }
 }
 
-/// Without our tagged fields, and directories that have a meaning to us alone.
+/// Removes Ottla's tagged fields and Ottla-specific directory ids from a record.
 fn as_kafka_has_it(mut record: MetadataRecord) -> MetadataRecord {
     if let MetadataRecord::Partition(partition) = &mut record {
         partition.unknown_tags = UnknownTags::default();
@@ -70,7 +70,7 @@ fn as_kafka_has_it(mut record: MetadataRecord) -> MetadataRecord {
     record
 }
 
-/// A snapshot that the export of another controller made. It is copied as it is.
+/// A snapshot exported from another controller. It is copied unchanged.
 #[derive(Debug)]
 pub(super) struct ForeignSnapshot {
     pub(super) id: SnapshotId,
@@ -80,7 +80,7 @@ pub(super) struct ForeignSnapshot {
 
 impl ForeignSnapshot {
     /// # Errors
-    /// It cannot be read, is not whole, or was made for Ottla.
+    /// The file cannot be read, is incomplete, or is one of Ottla's own snapshots.
     pub(super) fn read(fs: &dyn Fs, path: &Path) -> io::Result<Self> {
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         let id = parse_snapshot_name(name);
@@ -101,7 +101,7 @@ impl ForeignSnapshot {
     }
 }
 
-/// That the batches are whole, with a header that is not ours and a footer.
+/// Checks that the batches are intact, that the header is not Ottla's, and that there is a footer.
 fn check(bytes: &[u8]) -> io::Result<()> {
     let (mut batches, mut has_ended) = (Batches::new(bytes), false);
     for batch in batches.by_ref() {

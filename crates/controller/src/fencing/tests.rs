@@ -4,7 +4,7 @@ use timebase::Monotonic;
 
 use super::*;
 
-/// Brokers with these ids; their epochs are 10 times as much. Broker 3 is fenced.
+/// Brokers with these ids, each with an epoch of 10 times its id. Broker 3 is fenced.
 fn image(ids: &[i32]) -> MetadataImage {
     let mut image = MetadataImage::default();
     let register = |id: &i32| RegisterBrokerRecord {

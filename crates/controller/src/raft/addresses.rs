@@ -1,11 +1,11 @@
-//! Where each controller is reached, from whoever knows it best.
+//! Resolves each controller's address from the most reliable source.
 //!
 //! ```text
-//! kraft.version 1   what the controller said of itself, until the log says something new; else what the log says
-//! kraft.version 0   controller.quorum.voters; a controller that is not in it: what it said of itself
+//! kraft.version 1   the address that the controller reported, until the log has a newer one; else the log's
+//! kraft.version 0   controller.quorum.voters; for a controller not listed there, the address that it reported
 //! ```
 //!
-//! That a controller tells by itself where it is lets a quorum find together again whose controllers have all moved.
+//! Self-reported addresses let a quorum re-form even after all of its controllers have moved.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,10 +17,10 @@ use super::members::{Members, key_of, voter};
 use super::types::{ReplicaKey, VoterInfo};
 use crate::voters::{Voter, VoterListener};
 
-/// Controllers that are remembered without being members.
+/// Maximum number of non-member controllers whose addresses are kept.
 const STRANGERS_MAX: usize = 100;
 
-/// A clone is the same.
+/// Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Addresses(Arc<Mutex<Known>>);
 
@@ -31,7 +31,7 @@ struct Known {
 }
 
 impl Addresses {
-    /// The controller itself says where it is.
+    /// Records the address that a controller reports for itself.
     pub(super) fn tells(&self, controller: &Voter) {
         let (key, mut known) = (key_of(controller), self.0.lock());
         let is_member = known.by_log.contains_key(&key) || known.by_itself.contains_key(&key);
@@ -40,7 +40,7 @@ impl Addresses {
         }
     }
 
-    /// The log has a new membership.
+    /// Updates the addresses from a new membership in the log.
     pub(super) fn learn(&self, members: &Members) {
         let mut known = self.0.lock();
         let by_log: BTreeMap<_, _> =
@@ -50,12 +50,12 @@ impl Addresses {
         *before = by_log;
     }
 
-    /// An entry that is not committed yet may name a controller first.
+    /// Records the address of a controller that first appears in an uncommitted entry.
     pub(super) fn meets(&self, key: ReplicaKey, info: &VoterInfo) {
         self.0.lock().by_log.entry(key).or_insert_with(|| info.listeners.clone());
     }
 
-    /// Where `key` is reached under the name of a listener, as far as it is known.
+    /// Returns the address of `key` for a listener name, if known.
     pub(super) fn of(
         &self,
         key: ReplicaKey,

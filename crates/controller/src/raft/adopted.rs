@@ -1,7 +1,8 @@
-//! The first log and snapshot of a controller that goes on where Apache Kafka has stopped.
+//! Writes the first log and snapshot of a controller that continues where Apache Kafka stopped.
 //!
-//! What Kafka has at offset n is entry n + 1, of the same epoch. Entry 0, of epoch 0, says who votes, as in every log. The snapshot has
-//! what Kafka's newest one has; the log has the rest, which may not be committed: the quorum finds out, as after any other stop.
+//! Kafka's offset n becomes entry n + 1, with the same epoch. Entry 0, in epoch 0, holds the voters, as in
+//! every log. The snapshot has the contents of Kafka's latest one. The log has the rest, which may be
+//! uncommitted; the quorum resolves that as after any other restart.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -29,14 +30,14 @@ use super::types::{Entry, ReplicaKey, StoredMembership, Vote};
 use crate::kafka_entry::{KafkaEntry, Meaning};
 use crate::voters::Voter;
 
-/// Beside the log, where the node votes with another directory id than that of its directory.
+/// A file next to the log, present if the node votes with a directory id other than its directory's own.
 const VOTER_DIRECTORY: &str = "voter-directory-id";
 
-/// What the log goes on from.
+/// The state from which the new log continues.
 #[derive(Debug)]
 pub(crate) struct AdoptedState {
     pub(crate) image: MetadataImage,
-    /// Behind the last of Kafka's offsets that is in the image, and the epoch of that.
+    /// The offset after the last Kafka offset in the image. `epoch` is the epoch of that last offset.
     pub(crate) end_offset: Offset,
     pub(crate) epoch: LeaderEpoch,
     pub(crate) time: Millis,
@@ -45,12 +46,12 @@ pub(crate) struct AdoptedState {
     pub(crate) last_vote: LeaderEpoch,
 }
 
-/// A log in the making.
+/// An adopted log that is being written.
 #[derive(Debug)]
 pub(crate) struct AdoptedLog(Log);
 
 impl AdoptedLog {
-    /// Writes the snapshot, and begins the log behind it, in `dir/__cluster_metadata-0`, which must not exist.
+    /// Writes the snapshot and starts the log after it, in `dir/__cluster_metadata-0`, which must not exist.
     pub(crate) fn begin(fs: &Arc<dyn Fs>, dir: &Path, state: AdoptedState) -> io::Result<Self> {
         let AdoptedState { image, end_offset, epoch, time, voters, last_vote } = state;
         let dir = dir.join(METADATA_LOG_DIR);
@@ -62,7 +63,7 @@ impl AdoptedLog {
             meta: SnapshotMeta { last_log_id: Some(last), last_membership },
             snapshot: ImageSnapshot { image: Arc::new(image), time },
         };
-        // For nobody: in that epoch it may have voted for another.
+        // Vote for no real candidate, because the node may already have voted for another in that epoch.
         let term = u64::try_from(last_vote.0.max(epoch.0)).map_err(invalid)?;
         let vote = (term > 0).then(|| Vote::new(term, ReplicaKey::default()));
         let state = State { vote, committed: Some(last), purged: Some(last) };
@@ -78,7 +79,7 @@ impl AdoptedLog {
         Ok(Self(log))
     }
 
-    /// Appends what comes next in Kafka's log.
+    /// Appends the next entry of Kafka's log.
     pub(crate) fn append(&mut self, entry: KafkaEntry) -> io::Result<()> {
         let KafkaEntry { offset, epoch, time, meaning } = entry;
         let payload = match meaning {
@@ -97,13 +98,13 @@ impl AdoptedLog {
         self.0.append_as_follower(batch, time).map(drop).map_err(io::Error::other)
     }
 
-    /// When it returns, everything is durable but the name of the directory.
+    /// Closes the log. On return, everything is durable except the directory's own entry.
     pub(crate) fn finish(mut self) -> io::Result<()> {
         self.0.close_clean().map_err(io::Error::other)
     }
 }
 
-/// Who votes by Kafka's VotersRecord.
+/// Decodes the voters from Kafka's VotersRecord.
 pub(crate) fn read_voters(record: Bytes) -> io::Result<Vec<Voter>> {
     decode_members(record).map(|members| voters(&members))
 }
@@ -114,7 +115,8 @@ pub(crate) fn write_voter_directory(fs: &dyn Fs, dir: &Path, id: Uuid) -> io::Re
     store_text(fs, &path, &format!("{id}\n")).map_err(io::Error::other)
 }
 
-/// The directory id with which the node votes whose metadata log lies in `dir`, if it is another one than the directory's own.
+/// Returns the directory id with which the node whose metadata log is in `dir` votes, if it differs from the
+/// directory's own.
 pub(crate) fn voter_directory(fs: &dyn Fs, dir: &Path) -> io::Result<Option<Uuid>> {
     let path: PathBuf = dir.join(METADATA_LOG_DIR).join(VOTER_DIRECTORY);
     let file = match fs.open(&path, Open::Read) {

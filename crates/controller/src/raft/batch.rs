@@ -11,8 +11,9 @@ use model::{
     ProducerEpoch, ProducerId, Record, Records,
 };
 
-/// The metadata records of one command, applied as one: the records of a batch, each with one of them, as they stand in it. All
-/// have the offset of the batch, so that a command is one entry and takes one offset.
+/// The metadata records of one command, which are applied atomically. They are stored as the encoded records
+/// of a batch, one metadata record each. All have the batch's offset, so a command is one entry and takes one
+/// offset.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct MetadataBatch {
     records: Bytes,
@@ -21,7 +22,7 @@ pub(crate) struct MetadataBatch {
 
 impl MetadataBatch {
     /// # Errors
-    /// As [`MetadataRecord::encode`].
+    /// See [`MetadataRecord::encode`].
     pub(super) fn encode(records: &[MetadataRecord]) -> Result<Self, RecordError> {
         let (mut bytes, mut count) = (Vec::new(), 0);
         for record in records {
@@ -34,13 +35,13 @@ impl MetadataBatch {
         Ok(Self { records: bytes.into(), count })
     }
 
-    /// The records of a batch, which are looked at by [`Self::decode`].
+    /// Wraps the records of a batch. They are not validated until [`Self::decode`].
     pub(super) fn of(records: Bytes, count: i32) -> Self {
         Self { records, count }
     }
 
     /// # Errors
-    /// `InvalidData` when they are damaged, or not known to this version of the program.
+    /// `InvalidData` if the records are corrupt or unknown to this version.
     pub(super) fn decode(&self) -> io::Result<Vec<MetadataRecord>> {
         decode_records(&self.records, self.count)
     }
@@ -50,7 +51,7 @@ impl MetadataBatch {
     }
 
     /// # Errors
-    /// `InvalidInput` when they are more bytes than a batch can say.
+    /// `InvalidInput` if the records are too large for a batch's length field.
     pub(super) fn to_batch(
         &self,
         base_offset: Offset,
@@ -95,10 +96,11 @@ impl fmt::Display for MetadataBatch {
     }
 }
 
-/// The metadata records in the records of a batch. One may hold several: so the log was written at first.
+/// Decodes the metadata records in a batch's records. One record may hold several, as in the log's original
+/// format.
 ///
 /// # Errors
-/// As [`MetadataBatch::decode`].
+/// See [`MetadataBatch::decode`].
 pub(super) fn decode_records(records: &[u8], count: i32) -> io::Result<Vec<MetadataRecord>> {
     let mut decoded = Vec::new();
     for record in Records::new(records, count) {

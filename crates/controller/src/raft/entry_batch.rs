@@ -1,4 +1,4 @@
-//! A raft entry as a record batch, and back.
+//! Converts between Raft entries and record batches.
 //!
 //! ```text
 //! base offset             index
@@ -9,7 +9,7 @@
 //!                         Membership  key type 6 (KRaftVoters)  · VotersRecord
 //! ```
 //!
-//! `members` says how a membership stands in the VotersRecord.
+//! `members` describes how a membership is encoded in the VotersRecord.
 
 use std::io;
 
@@ -30,10 +30,10 @@ use super::members::{decode_members, encode_members, voters};
 use super::types::{Entry, LogId, Meta, ReplicaKey};
 use crate::voters::Voter;
 
-/// The batch that holds `entry`.
+/// Encodes `entry` as a batch.
 ///
 /// # Errors
-/// `InvalidInput` when the index, the term or the size is beyond what a batch can say.
+/// `InvalidInput` if the index, term or size does not fit the batch format.
 pub(super) fn encode(entry: &Entry, now: Millis) -> io::Result<Bytes> {
     let log_id = entry.log_id();
     let index = i64::try_from(log_id.index()).map_err(invalid)?;
@@ -52,7 +52,7 @@ pub(super) fn encode(entry: &Entry, now: Millis) -> io::Result<Bytes> {
     Ok(batch.build())
 }
 
-/// The entry that `batch` holds; its CRC was checked when it was written or recovered.
+/// Decodes the entry in `batch`, whose CRC was checked when it was written or recovered.
 ///
 /// # Errors
 /// `InvalidData` when it is not a batch that [`encode`] wrote.
@@ -77,19 +77,19 @@ pub(super) fn decode(header: &BatchHeader, batch: &[u8]) -> io::Result<Entry> {
     Ok(Entry::new(log_id, payload))
 }
 
-/// What an entry says to somebody outside the quorum.
+/// The contents of an entry that matter to an observer.
 #[derive(Debug)]
 pub(crate) struct CommittedEntry {
     pub(crate) offset: Offset,
     pub(crate) records: Vec<MetadataRecord>,
-    /// Who votes from here on, if that changes.
+    /// The voter set from this entry on, if it changes.
     pub(crate) voters: Option<Vec<Voter>>,
 }
 
-/// The entries in these batches.
+/// Decodes the entries in these batches.
 ///
 /// # Errors
-/// `InvalidData` when they are damaged.
+/// `InvalidData` if the batches are corrupt.
 pub(crate) fn read_entries(batches: &[u8]) -> io::Result<Vec<CommittedEntry>> {
     let mut read = Vec::new();
     let mut rest = Batches::new(batches);
@@ -107,7 +107,7 @@ pub(crate) fn read_entries(batches: &[u8]) -> io::Result<Vec<CommittedEntry>> {
     if rest.rest().is_empty() { Ok(read) } else { Err(damaged("a batch is cut short")) }
 }
 
-/// The id of the entry with this term and index.
+/// Returns the id of the entry with this term and index.
 pub(super) fn log_id(term: LeaderEpoch, index: i64) -> io::Result<LogId> {
     let term = u64::try_from(term.0).map_err(invalid)?;
     let index = u64::try_from(index).map_err(invalid)?;

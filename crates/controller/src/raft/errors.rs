@@ -1,4 +1,4 @@
-//! Errors of what is read and written here.
+//! Error constructors for encoding and decoding the metadata log.
 
 use std::io;
 

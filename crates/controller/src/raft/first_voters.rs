@@ -1,4 +1,5 @@
-//! A quorum that is there before any of its voters runs: `ottla storage format` writes who they are into the log of each.
+//! Defines a quorum before any of its voters runs: `ottla storage format` writes the voter set into each
+//! voter's log.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,8 +18,8 @@ use super::members::{Members, info_of, key_of};
 use super::types::Entry;
 use crate::voters::Voter;
 
-/// Begins the metadata log in `dir`, a log directory, with these voters. Every one of them must begin with the same. Durable
-/// when it returns.
+/// Starts the metadata log in the log directory `dir` with these voters. Every voter must start with the same
+/// set. The log is durable on return.
 ///
 /// # Errors
 /// There is a log already, or it cannot be written.
@@ -32,7 +33,7 @@ pub fn write_first_voters(
     let nodes: BTreeMap<_, _> = voters.iter().map(info).collect();
     let members = Members::new(vec![nodes.keys().copied().collect()], nodes).map_err(invalid)?;
     let store = LogStore::open(LogStoreOptions { fs, dir, clock, config: storage::LogConfig::default() })?;
-    // What openraft writes when it founds a quorum.
+    // The same entry that openraft writes when it initialises a quorum.
     let entry = Entry::new(log_id(LeaderEpoch(0), 0)?, EntryPayload::Membership(members));
     let written = store.append_first(&entry);
     store.close()?;

@@ -1,5 +1,6 @@
-//! Controllers that follow the log and do not vote, openraft's learners: the leader takes in whoever says hello, and forgets
-//! who is silent for long. A controller becomes a voter from here, once it has everything.
+//! Controllers that follow the log without voting (openraft's learners). The leader admits any controller
+//! that sends a hello, and removes those that stay silent for long. A learner can become a voter once it has
+//! caught up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,14 +13,14 @@ use super::members::{info_of, key_of};
 use super::types::ReplicaKey;
 use crate::voters::{Voter, kraft_version};
 
-/// As long as Kafka remembers an observer.
+/// The same time for which Kafka remembers an observer.
 const FORGET_AFTER: Duration = Duration::from_secs(300);
 
 /// How long each follower has been silent.
 pub(super) type Silences = BTreeMap<ReplicaKey, Duration>;
 
 impl RaftNode {
-    /// When each other member was heard of last, as the leader knows it.
+    /// Returns the time since the leader last heard from each other member.
     fn heard_ago(&self) -> BTreeMap<ReplicaKey, Option<Duration>> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -27,27 +28,28 @@ impl RaftNode {
         acked.map(|(key, at)| (*key, at.as_ref().map(|at| openraft::Instant::elapsed(&**at)))).collect()
     }
 
-    /// Whether a member lives, as far as the leader knows.
+    /// Returns whether a member is alive, as far as the leader knows.
     pub(super) fn is_alive(&self, key: ReplicaKey) -> bool {
         let alive_within = self.network.options.fetch_timeout;
         self.heard_ago().get(&key).copied().flatten().is_some_and(|ago| ago < alive_within)
     }
 
-    /// A member that lives, and has the id but not the directory of `stranger`.
+    /// Returns a live member that has the id of `stranger` but a different directory.
     pub(super) fn alive_with_id_of(&self, stranger: ReplicaKey) -> Option<ReplicaKey> {
         let members = self.raft.voter_ids().chain(self.raft.learner_ids());
         let mut same_id = members.filter(|key| key.id == stranger.id && *key != stranger);
         same_id.find(|key| self.is_alive(*key))
     }
 
-    /// Sends the log to the controller from now on, unless it is a member already.
+    /// Adds the controller as a learner, unless it is already a member.
     pub(super) fn admit(&self, stranger: Voter) {
         let key = key_of(&stranger);
         if self.raft.voter_ids().chain(self.raft.learner_ids()).any(|member| member == key) {
             return;
         }
         let node = self.clone();
-        // It asks again until it is led: another change that is under way is no reason to wait.
+        // The controller retries until it has a leader, so there is no need to wait for another change in
+        // progress.
         tokio::spawn(async move {
             let info = info_of(&stranger);
             let added = node.raft.change_membership(ChangeMembers::AddNodes([(key, info)].into()), true);
@@ -85,7 +87,7 @@ impl RaftNode {
         }
     }
 
-    /// `passed` has gone by since this was called last.
+    /// Removes the learners that have been silent for too long. `passed` is the time since the last call.
     pub(super) async fn forget_silent_followers(&self, silences: &mut Silences, passed: Duration) {
         let followers: BTreeSet<ReplicaKey> = self.raft.learner_ids().collect();
         silences.retain(|key, _| followers.contains(key));

@@ -1,15 +1,16 @@
-//! How controllers find each other: at the first start, and whenever one of them has no leader.
+//! How controllers discover each other, at the first start and whenever one of them has no leader.
 //!
 //! ```text
-//! no leader ── says to all it knows who it is and where ──┬─ none of controller.quorum.voters knows of a quorum ─▶ they
-//!                                                         │                 begin one, with the same voters each
-//!                                                         └─ somebody has a leader ─▶ the leader is told as well, and
-//!                                                                            has this node follow the log from then on
+//! no leader ── sends its id and address to all it knows ──┬─ none of controller.quorum.voters knows of a quorum ─▶ they
+//!                                                         │                 form one, each with the same voters
+//!                                                         └─ one of them has a leader ─▶ the leader is contacted too, and
+//!                                                                            adds this node as a learner
 //! ```
 //!
-//! A controller is its id and its directory. One that comes back with an empty directory is another one, and finds no quorum
-//! to found: the others have one. So a lost disk never makes a second cluster of the same name, nor a second vote: the new
-//! controller follows, and votes when it is added.
+//! A controller is identified by its id and its directory. One that returns with an empty directory is a
+//! different controller, and cannot form a quorum because the others already have one. A lost disk therefore
+//! never creates a second cluster with the same id, or a second vote: the new controller follows, and votes
+//! only once it is added.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -26,26 +27,27 @@ use super::types::{ReplicaKey, VoterInfo};
 use crate::quorum::QuorumOrigin;
 
 const BETWEEN_ROUNDS: Duration = Duration::from_millis(100);
-/// After so long it is said what is waited for; and again after as long once more.
+/// Interval at which a controller logs what it is waiting for.
 const NOTICE_AFTER: Duration = Duration::from_secs(5);
-/// How often a controller that has a leader makes sure of it, as a part of `controller.quorum.fetch.timeout.ms`.
+/// Number of times per `controller.quorum.fetch.timeout.ms` that a controller checks that it still has its
+/// leader.
 const LOOKS_PER_FETCH_TIMEOUT: u32 = 2;
 
-/// What came of asking everybody.
+/// The outcome of contacting all known controllers.
 enum Round {
-    /// These have not answered.
+    /// These controllers did not respond.
     Missing(Vec<String>),
-    /// There is a quorum, and its leader knows of this node if it was reached.
+    /// A quorum exists, and its leader knows of this node if it could be reached.
     Exists,
-    /// One of them wants to have nothing to do with this one, and says why.
+    /// A controller rejected this one, for the given reason.
     Refused(String),
-    /// All of `controller.quorum.voters` have answered, and none of them knows of a quorum.
+    /// All of `controller.quorum.voters` responded, and none of them knows of a quorum.
     Complete(BTreeMap<ReplicaKey, VoterInfo>),
 }
 
 impl RaftNode {
-    /// Runs for as long as the node does: looks for the others whenever nobody leads it, and for a leader at those who
-    /// follow.
+    /// Runs for the node's lifetime. Contacts the other controllers whenever there is no leader and, on the
+    /// leader, checks the learners.
     pub(super) async fn stay_in_touch(self) {
         let follow_up = self.network.options.fetch_timeout / LOOKS_PER_FETCH_TIMEOUT;
         let (mut heard, mut unled) = (0, Duration::ZERO);
@@ -79,7 +81,7 @@ impl RaftNode {
         }
     }
 
-    /// Whether this node leads, or has heard of its leader since it was asked last.
+    /// Returns whether this node leads, or has heard from its leader since the last call.
     fn has_leader(&self, heard: &mut u64) -> bool {
         let now = self.heard.load(std::sync::atomic::Ordering::Relaxed);
         let is_followed = std::mem::replace(heard, now) != now;
@@ -90,7 +92,7 @@ impl RaftNode {
         let named: Vec<String> = voters.keys().map(ToString::to_string).collect();
         tracing::info!(voters = named.join(","), "founding the metadata quorum");
         if let Err(error) = self.raft.initialize(voters).await {
-            // Another voter was faster: its first entries are here.
+            // Another voter was faster, and its first entries have already arrived.
             tracing::debug!(%error, "quorum not founded by this node");
         }
     }
@@ -112,7 +114,7 @@ impl RaftNode {
         }
     }
 
-    /// Tells all controllers that are known where this one is.
+    /// Sends this controller's address to all known controllers.
     async fn ask_round(&self, is_initialized: bool) -> Round {
         let me = self.key();
         let options = &self.network.options;
@@ -159,7 +161,7 @@ impl RaftNode {
         }
     }
 
-    /// Says hello there, and to the leader that is named in answer.
+    /// Sends a hello to `place`, and then to the leader that the response names.
     async fn greet(&self, place: (String, u16)) -> io::Result<HelloAnswer> {
         let answer = self.network.peer_at(place.clone()).hello().await?;
         let id = BrokerId(answer.id);

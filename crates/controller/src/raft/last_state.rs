@@ -1,4 +1,4 @@
-//! What the quorum's files of a stopped node add up to.
+//! Reconstructs a stopped node's state from its quorum files.
 
 use std::io;
 use std::path::Path;
@@ -19,21 +19,23 @@ use super::quorum_state::QUORUM_STATE;
 use super::snapshot::{SnapshotFiles, SnapshotId};
 use crate::voters::Voter;
 
-/// Everything that the node has in its log, committed or not: what a node has that would lead with this log.
+/// The state after applying the node's whole log, committed or not, as it would be if the node became leader
+/// with this log.
 #[derive(Clone, Debug)]
 pub(crate) struct LastState {
-    /// Of a snapshot with all that is in the log.
+    /// The id of a snapshot that covers the whole log.
     pub(crate) id: SnapshotId,
-    /// The last term that the node has taken part in.
+    /// The last term in which the node took part.
     pub(crate) term: LeaderEpoch,
     pub(crate) image: Arc<MetadataImage>,
     pub(crate) voters: Vec<Voter>,
-    /// The log ends in the middle of a change of the voters.
+    /// Whether the log ends in the middle of a voter change.
     pub(crate) are_voters_changing: bool,
 }
 
 impl LastState {
-    /// Of the node whose metadata log lies in `dir`, a log directory. `None`: there is none, or nothing is in it.
+    /// Reads the state from the metadata log in the log directory `dir`. Returns `None` if the log is missing
+    /// or empty.
     ///
     /// # Errors
     /// The files cannot be read, or are damaged.
@@ -44,7 +46,7 @@ impl LastState {
         clock: fn() -> Millis,
     ) -> io::Result<Option<Self>> {
         let log_dir = dir.join(METADATA_LOG_DIR);
-        // A log store makes what is not there.
+        // Check first, because opening a log store creates any missing files.
         if !fs.exists(&log_dir.join(QUORUM_STATE)) {
             return Ok(None);
         }

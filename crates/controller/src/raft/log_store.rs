@@ -29,21 +29,21 @@ use super::types::{Entry, LogId, Meta, Vote};
 
 /// The directory of the metadata log within its log directory.
 pub(crate) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
-/// Entries that are read for a follower at once; one at least.
+/// Size limit of one read for a follower. At least one entry is always read.
 const READ_BYTES_MAX: usize = 1 << 20;
-/// When the disk is full.
+/// Retry interval while the disk is full.
 const BETWEEN_WRITES: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Debug)]
 pub(super) struct LogStoreOptions {
     pub(super) fs: Arc<dyn Fs>,
-    /// The log directory that `__cluster_metadata-0` lies in.
+    /// The log directory that contains `__cluster_metadata-0`.
     pub(super) dir: PathBuf,
     pub(super) clock: fn() -> Millis,
     pub(super) config: LogConfig,
 }
 
-/// The log, the vote and the commit index of this node. A clone is the same store.
+/// The log, vote and commit index of this node. Clones share the same store.
 #[derive(Clone, Debug)]
 pub(super) struct LogStore(Arc<Inner>);
 
@@ -57,8 +57,8 @@ struct Inner {
 }
 
 impl LogStore {
-    /// Opens what is there, or an empty log. A batch at the end that was cut by a crash is gone; it was never
-    /// acknowledged.
+    /// Opens the existing log, or creates an empty one. A final batch torn by a crash is dropped; it was
+    /// never acknowledged.
     pub(super) fn open(options: LogStoreOptions) -> io::Result<Self> {
         let LogStoreOptions { fs, dir, clock, config } = options;
         let dir = dir.join(METADATA_LOG_DIR);
@@ -71,7 +71,7 @@ impl LogStore {
         quorum_state.assume_purged(purged);
         let log_start = quorum_state.get().purged.map_or(0, |purged| purged.index() + 1);
         let hint = OpenHint {
-            // The log of the cluster is small, and reading it is what a start does anyway. It has no gaps.
+            // Recover the whole log: it is small, start-up reads it anyway, and it has no gaps.
             recovery_point: Some(Offset::ZERO),
             log_start_offset: Some(offset(log_start)?).filter(|start| quorum_state.is_known() || start.0 > 0),
             clean_shutdown: false,
@@ -100,7 +100,7 @@ impl LogStore {
         log.append_as_follower(encode(entry, now)?, now).map(drop).map_err(failed)
     }
 
-    /// Ends the thread after what it has to do, and closes the log.
+    /// Lets the log thread finish its queued work, then closes the log.
     pub(super) fn close(&self) -> io::Result<()> {
         let Some((jobs, thread)) = self.0.thread.lock().take() else { return Ok(()) };
         drop(jobs);
@@ -128,8 +128,8 @@ impl LogStore {
         self.wait(|done| Job::Store(state, done)).await
     }
 
-    /// Appends batches, as soon as there is room for them: a full disk is no reason to give up the quorum. Meanwhile this node
-    /// neither leads nor votes.
+    /// Appends batches, waiting for disk space if necessary, because a full disk is no reason to leave the
+    /// quorum. While it waits, this node neither leads nor votes.
     async fn write(&self, mut batches: Bytes, now: Millis) -> io::Result<()> {
         let mut has_waited = false;
         while let Err(error) = self.try_write(&mut batches, now) {
@@ -148,7 +148,7 @@ impl LogStore {
         Ok(())
     }
 
-    /// Leaves in `batches` what was not appended.
+    /// On failure, leaves the batches that were not appended in `batches`.
     fn try_write(&self, batches: &mut Bytes, now: Millis) -> Result<(), StorageError> {
         let mut log = lock(&self.0.log);
         let appended = log.append_as_follower(batches.clone(), now).map(drop);
@@ -187,17 +187,17 @@ impl LogStore {
 }
 
 impl LogStore {
-    /// The first offset that was not purged.
+    /// Returns the first offset that has not been purged.
     pub(super) fn start(&self) -> Offset {
         lock(&self.0.log).log_start_offset()
     }
 
-    /// Entries from this index on, some at a time; none behind the last one.
+    /// Reads a limited number of entries starting at `index`. Returns none past the end of the log.
     pub(super) fn read_from(&self, index: u64) -> io::Result<Vec<Entry>> {
         self.read(index, i64::MAX as u64, READ_BYTES_MAX)
     }
 
-    /// The last term that this node has voted in, or led.
+    /// Returns the last term in which this node voted or led.
     pub(super) fn vote_term(&self) -> Option<u64> {
         lock(&self.0.quorum_state).get().vote.map(|vote| vote.leader_id.term)
     }
@@ -247,7 +247,7 @@ impl LogStore {
         lock(&self.0.log).size_bytes()
     }
 
-    /// Whole batches from `from` on, below `to`; one at least, if there is one.
+    /// Reads whole batches in `from..to`, and at least one if there is any.
     pub(super) fn read_batches(&self, from: Offset, to: Offset, bytes_max: usize) -> io::Result<Bytes> {
         let log = lock(&self.0.log);
         let read = log.read(from, to, bytes_max, true).map_err(failed)?;
@@ -306,8 +306,8 @@ impl RaftLogStorage<Meta> for LogStore {
         self.clone()
     }
 
-    /// Raft counts on the term and on whom this node voted for in it. That the vote was won may be lost in a crash: then
-    /// it is a vote that was given.
+    /// Raft requires the term and this node's vote in it to be durable. The fact that the vote was won may be
+    /// lost in a crash, which leaves it as a vote that was merely cast.
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         {
             let mut quorum_state = lock(&self.0.quorum_state);

@@ -1,7 +1,7 @@
 //! The one thread that makes the metadata log durable.
 //!
-//! Votes and flushes are carried out in the order in which openraft asked for them. Everything that waits when a sync
-//! begins is covered by it: group commit without a timer.
+//! Votes and flushes run in the order in which openraft requested them. One sync covers everything that is
+//! waiting when it starts, which gives group commit without a timer.
 
 use std::cell::Cell;
 use std::io;
@@ -19,9 +19,9 @@ use super::quorum_state::{QuorumState, State};
 use super::types::Meta;
 
 pub(super) enum Job {
-    /// Entries were appended: tell openraft when they are durable.
+    /// Notifies openraft once the appended entries are durable.
     Flush(IOFlushed<Meta>),
-    /// Make everything that was appended or cut durable.
+    /// Makes all appends and truncations durable.
     Sync(oneshot::Sender<io::Result<()>>),
     Store(State, oneshot::Sender<io::Result<()>>),
 }
@@ -31,7 +31,8 @@ pub(super) fn start(
     log: Arc<Mutex<Log>>,
     quorum_state: Arc<Mutex<QuorumState>>,
 ) -> io::Result<(Sender<Job>, JoinHandle<()>)> {
-    // Not bounded here: openraft bounds its requests, and each of them brings one job at most.
+    // The channel is unbounded because openraft bounds its requests, and each of them creates at most one
+    // job.
     let (sender, receiver) = channel();
     let thread = LogThread { fs, log, quorum_state, has_failed: Cell::new(false) };
     // openraft counts what it finds here as durable: what a process wrote that died before its sync becomes so now.
@@ -59,7 +60,7 @@ impl LogThread {
                     Job::Flush(done) => flushes.push(done),
                     Job::Sync(done) => {
                         self.finish(&mut flushes);
-                        // Whoever asked may have gone.
+                        // The requester may have gone.
                         let _gone = done.send(self.sync());
                     }
                     Job::Store(state, done) => {
@@ -92,7 +93,7 @@ impl LogThread {
         synced
     }
 
-    /// Outside the log's lock, so that appends and reads go on.
+    /// Syncs without holding the log's lock, so that appends and reads can continue.
     fn sync_files(&self) -> io::Result<()> {
         let handle = self.log.lock().flush_handle();
         handle.files.iter().try_for_each(|file| file.sync_data())?;

@@ -1,7 +1,8 @@
-//! What the metadata log itself tells where `quorum-state` is lost: an operator deleted it, or a backup lacks it.
+//! Infers the quorum state from the metadata log if `quorum-state` is lost, because an operator deleted it or
+//! a backup lacks it.
 //!
-//! The log begins at the oldest snapshot, and its last term is one in which this node must not vote again. What no file tells is
-//! a vote in a later term; it counts only if the quorum is in the middle of that election.
+//! The log starts at the oldest snapshot, and this node must not vote again in the log's last term. A vote in
+//! a later term cannot be recovered; it matters only if the quorum is in the middle of that election.
 
 use std::io;
 use std::path::Path;
@@ -13,7 +14,7 @@ use super::entry_batch::log_id;
 use super::snapshot::{SnapshotId, snapshot_ids};
 use super::types::{LogId, ReplicaKey, Vote};
 
-/// The last entry before the log in `dir` begins; `None` if it begins with the first entry that there ever was.
+/// Returns the id of the last entry before the log in `dir` starts, or `None` if nothing was ever purged.
 pub(super) fn purged(fs: &dyn Fs, dir: &Path) -> io::Result<Option<LogId>> {
     let names = fs.read_dir(dir)?;
     let Some(first) = first_segment(&names).filter(|first| *first > Offset::ZERO) else { return Ok(None) };

@@ -1,6 +1,7 @@
-//! A membership of openraft as Kafka's VotersRecord, and back.
+//! Converts between openraft's membership and Kafka's VotersRecord.
 //!
-//! Voters stand there as Kafka's tools expect them. What Kafka has no word for stands in tagged fields of the record:
+//! Voters are encoded as Kafka's tools expect. Data that Kafka has no field for goes into tagged fields of
+//! the record:
 //!
 //! ```text
 //! 20000  the configurations (one, or several of a joint membership) and all members, by their keys
@@ -28,7 +29,7 @@ const MEMBERSHIP_TAG: u32 = 20_000;
 const LEARNERS_TAG: u32 = 20_001;
 const REPLICA_KEY_BYTES: usize = 20;
 
-/// Those who vote, by their ids.
+/// Returns the voters, sorted by id.
 pub(super) fn voters(members: &Members) -> Vec<Voter> {
     members.voter_ids().map(|key| voter(key, members.get_node(&key))).collect()
 }

@@ -1,4 +1,4 @@
-//! openraft's messages as those of the wire, and back.
+//! Converts between openraft's messages and wire messages.
 
 use std::io;
 
@@ -15,7 +15,7 @@ use super::entry_batch::{decode, encode, log_id, term};
 use super::types::{LogId, Meta, ReplicaKey, Vote};
 use crate::voters::VoterListener;
 
-/// A message that has the form of another one.
+/// An openraft message that has a wire representation.
 pub(super) trait OnWire: Sized {
     fn to_wire(&self) -> io::Result<Bytes>;
     fn from_wire(bytes: Bytes) -> io::Result<Self>;
@@ -62,7 +62,7 @@ impl OnWire for AppendEntriesRequest<Meta> {
     fn to_wire(&self) -> io::Result<Bytes> {
         let mut entries = BytesMut::new();
         for entry in &self.entries {
-            // The receiver gives the batch its own time when it writes it.
+            // The receiver sets its own timestamp when it writes the batch.
             entries.extend_from_slice(&encode(entry, Millis(0))?);
         }
         let message = wire::AppendRequest {
@@ -171,7 +171,7 @@ pub(super) fn vote_to_wire(vote: &Vote) -> io::Result<wire::Vote> {
 }
 
 pub(super) fn vote_from_wire(vote: &wire::Vote) -> io::Result<Vote> {
-    // A term is a leader epoch.
+    // A term must fit in a leader epoch.
     let term = u64::from(u32::try_from(vote.term).map_err(invalid)?.min(i32::MAX.unsigned_abs()));
     let key = ReplicaKey { id: BrokerId(vote.voted_for_id), directory_id: vote.voted_for_directory };
     Ok(if vote.committed { Vote::new_committed(term, key) } else { Vote::new(term, key) })
@@ -275,7 +275,7 @@ mod tests {
         for place in 0..bytes.len() {
             let mut damaged = BytesMut::from(&bytes[..]);
             damaged[place] ^= 0x10;
-            // Either refused, or the change is in a field of its own; never a panic.
+            // The message is either rejected or decoded with one changed field. It must never panic.
             drop(AppendEntriesRequest::<Meta>::from_wire(damaged.freeze()));
         }
         let value = bytes.windows(3).position(|window| window == b"abc").unwrap();

@@ -1,4 +1,4 @@
-//! How this node reaches the other voters: openraft's requests as messages of the transport.
+//! Sends openraft's requests to the other voters as messages of the transport.
 
 use std::future::Future;
 use std::io;
@@ -27,9 +27,9 @@ use super::snapshot::{ImageSnapshot, Piece, StateSnapshot, answer_from_wire, pie
 use super::types::{Meta, ReplicaKey, Vote, VoterInfo};
 use crate::quorum::{QuorumConnection, QuorumOptions};
 
-/// How long a voter may take to write a snapshot that it has got.
+/// Time allowed for a voter to write a snapshot that it has received.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(60);
-/// Others are asked again soon, so nobody waits for long for a voter that does not answer.
+/// Short because the query is repeated soon, so an unresponsive voter should not be waited for.
 const OPINION_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Empty tagged field of `QuorumRequest`: the sender has lost contact with the quorum. Its heartbeats do not show a working leader.
@@ -60,7 +60,7 @@ impl Network {
         Peer { network: self.clone(), to, place: None, open: Mutex::default(), refusal: Mutex::default() }
     }
 
-    /// Whoever listens there.
+    /// Returns a client for whichever controller listens at `place`.
     pub(super) fn peer_at(&self, place: (String, u16)) -> Peer {
         let to = ReplicaKey { id: BrokerId(-1), directory_id: Uuid::ZERO };
         Peer { place: Some(place), ..self.peer(to) }
@@ -71,14 +71,14 @@ impl Network {
     }
 }
 
-/// The way to one controller.
+/// A client for one controller.
 pub(super) struct Peer {
     network: Network,
     to: ReplicaKey,
-    /// `None`: wherever the controller is at the time.
+    /// A fixed address. `None` follows the controller's current address.
     place: Option<(String, u16)>,
     open: Mutex<Option<Open>>,
-    /// Why it was refused last, said once.
+    /// The reason for the last rejection, so that it is logged only once.
     refusal: Mutex<String>,
 }
 
@@ -88,7 +88,7 @@ struct Open {
 }
 
 impl Peer {
-    /// The connection to where the controller is now; another one than before if it has moved.
+    /// Returns a connection to the controller's current address, reconnecting if that has changed.
     fn connection(&self) -> io::Result<Arc<dyn QuorumConnection>> {
         let place = self.place.clone().or_else(|| self.network.address(self.to));
         let place = place
@@ -151,7 +151,7 @@ impl Peer {
         S::from_wire(answer?)
     }
 
-    /// Returns when it is installed, or as soon as the voter knows of a higher vote.
+    /// Sends a snapshot. Returns once it is installed, or as soon as the voter reports a higher vote.
     async fn send_snapshot(
         &self,
         vote: &Vote,
@@ -169,14 +169,15 @@ impl Peer {
         Err(io::Error::other("a snapshot without an end"))
     }
 
-    /// Whether the voter finds the leader gone that is named in the request, and would follow this one: if not, the error says so.
+    /// Asks whether the voter also considers the leader in the request gone, and would follow this node.
+    /// Returns an error if not.
     pub(super) async fn would_follow(&self, request: &TransferLeaderRequest<Meta>) -> io::Result<()> {
         let body = transfer_to_wire(request)?;
         self.exchange_within(kind::REPLACE_LEADER, body, OPINION_TIMEOUT).await.map(drop)
     }
 
-    /// Tells the controller where this one is. It says who it is and whom it follows; an error of the kind
-    /// `PermissionDenied` says why it wants to have nothing to do with this one.
+    /// Sends this node's address to the controller, which responds with its identity and its leader. A
+    /// `PermissionDenied` error carries the reason why it rejects this node.
     pub(super) async fn hello(&self) -> io::Result<HelloAnswer> {
         let listeners = listeners_to_wire(&self.network.options.listeners);
         let hello = Hello { listeners, ..Hello::default() }.to_bytes(0).map_err(io::Error::other)?;
@@ -198,7 +199,7 @@ impl RaftNetworkV2<Meta> for Peer {
         request: AppendEntriesRequest<Meta>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<Meta>, RPCError<Meta>> {
-        // The answer comes when the follower has flushed, so the interval of heartbeats is no measure for it.
+        // The follower responds only after flushing, so the heartbeat interval is not a suitable timeout.
         self.ask(kind::APPEND, &request).await.map_err(unreachable)
     }
 
@@ -210,7 +211,7 @@ impl RaftNetworkV2<Meta> for Peer {
         self.ask(kind::VOTE, &request).await.map_err(unreachable)
     }
 
-    /// Not left to openraft, whose default grants every pre-vote.
+    /// Overrides openraft's default, which grants every pre-vote.
     async fn pre_vote(
         &mut self,
         request: VoteRequest<Meta>,

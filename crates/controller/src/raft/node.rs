@@ -1,4 +1,4 @@
-//! This controller's raft node: started, asked to append, stopped.
+//! This controller's Raft node: start-up, appends and shutdown.
 
 mod contact;
 mod gone_leader;
@@ -39,9 +39,9 @@ use gone_leader::GoneLeader;
 use restored::StartState;
 use snapshot_keeper::Keeper;
 
-/// Reading back a large log takes its time; an election among one takes none.
+/// Allows for replaying a large log. The single-node election itself is instant.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
-/// How long a leader that stops waits for the next one.
+/// How long a stopping leader waits for its successor.
 const RESIGN_TIMEOUT: Duration = Duration::from_secs(1);
 const CHANNEL_SIZE: u64 = 4096;
 
@@ -58,7 +58,7 @@ pub(crate) struct NodeOptions {
     pub(crate) snapshots: SnapshotOptions,
 }
 
-/// Why the node cannot start or go on.
+/// The reason why the node cannot start or continue.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RaftError {
     #[error("metadata log: {0}")]
@@ -70,16 +70,16 @@ pub(crate) enum RaftError {
     NotController,
 }
 
-/// How far a member of the quorum is.
+/// The replication progress of a quorum member.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct VoterProgress {
     pub(crate) id: BrokerId,
     pub(crate) directory_id: Uuid,
-    /// Or it only follows.
+    /// False for a learner.
     pub(crate) is_voter: bool,
-    /// Behind the last entry that it is known to have.
+    /// The offset after the last entry that the member is known to have.
     pub(crate) next_offset: Option<Offset>,
-    /// Since it was heard of.
+    /// Time since the member's last acknowledgement.
     pub(crate) acked_ago_ms: Option<i64>,
 }
 
@@ -89,11 +89,11 @@ pub(crate) struct RaftNode {
     pub(super) network: Network,
     pub(super) log: LogStore,
     pub(super) state_machine: StateMachine,
-    /// Messages of the leader so far.
+    /// Number of messages received from the leader so far.
     pub(super) heard: Arc<AtomicU64>,
     pub(super) gone_leader: Arc<GoneLeader>,
     pub(super) stopping: Arc<Notify>,
-    /// One change of the voters at a time.
+    /// Serialises voter changes.
     pub(super) voter_changes: Arc<Semaphore>,
     pub(super) keeper: Arc<Keeper>,
     pub(super) incoming: Arc<Incoming>,
@@ -110,20 +110,20 @@ impl std::fmt::Debug for RaftNode {
 }
 
 impl RaftNode {
-    /// Starts the node. The only voter of its quorum is the leader when this returns, and has applied everything that was
-    /// ever committed; one of several looks for the others from now on.
+    /// Starts the node. If it is the only voter, it is the leader on return and has applied everything ever
+    /// committed. Otherwise it starts contacting the other voters.
     pub(crate) async fn start(options: NodeOptions, published: Arc<Published>) -> Result<Self, RaftError> {
         let node = Self::open(options, published).await?;
         let key = node.key();
         node.keeper.start(node.clone());
         let is_new = !node.raft.is_initialized().await.map_err(raft_error)?;
-        // Asked before the quorum is founded: for a moment after that it is not known here.
+        // Evaluate this before initialising the quorum, because the membership is briefly unknown afterwards.
         let alone = node.network.options.founds_alone();
         let is_alone = if is_new { alone.is_some() } else { node.is_only_voter() };
         if let Some(info) = alone.filter(|_| is_new) {
             node.raft.initialize(BTreeMap::from([(key, info)])).await.map_err(raft_error)?;
         } else if is_alone {
-            // Nobody else could have been elected: no reason to wait for a timeout.
+            // No other node can have been elected, so there is no need to wait for the election timeout.
             node.raft.trigger().elect(false).await.map_err(raft_error)?;
         }
         if is_alone {
@@ -197,7 +197,6 @@ impl RaftNode {
         self.network.me
     }
 
-    /// Whether this node is a quorum by itself.
     pub(crate) fn is_only_voter(&self) -> bool {
         let me = *self.raft.node_id();
         let mut voters = self.raft.voter_ids().peekable();
@@ -215,7 +214,7 @@ impl RaftNode {
         metrics.current_leader.map(|leader| (leader.id, LeaderEpoch(term)))
     }
 
-    /// Has another voter lead, if there is one that follows closely; it may fail without a word.
+    /// Transfers leadership to the most up-to-date other voter, if there is one. May fail silently.
     pub(crate) async fn resign(&self) {
         let me = self.key();
         let voters: BTreeSet<ReplicaKey> = self.raft.voter_ids().collect();
@@ -235,7 +234,7 @@ impl RaftNode {
                 |metrics| metrics.current_leader.is_some_and(|leader| leader != me),
                 "another leader",
             );
-            // Without one, the others elect one by themselves.
+            // If the transfer fails, the other voters hold a normal election.
             drop(changed.await);
         }
     }
@@ -255,9 +254,9 @@ impl RaftNode {
         metrics.running_state.map_err(raft_error)
     }
 
-    /// The term in which this node is the leader now, and has applied all that was committed before it. For a command that
-    /// is computed against the image and appended with [`RaftNode::append`] of the same term, nothing can have come
-    /// between.
+    /// Returns the term in which this node currently leads and has applied everything committed earlier. If a
+    /// command is computed against the image and appended with [`RaftNode::append`] in the same term, nothing
+    /// can have come in between.
     pub(crate) fn term(&self) -> Result<LeaderEpoch, RaftError> {
         let leader = self.raft.as_leader().map_err(|_| RaftError::NotController)?;
         if self.state_machine.applied_term() != Some(leader.term()) || self.is_isolated() {
@@ -267,7 +266,7 @@ impl RaftNode {
         Ok(LeaderEpoch(term))
     }
 
-    /// Appends the records as one entry, if this node still leads in this term. When it returns, they are committed,
+    /// Appends the records as one entry, if this node still leads in `term`. On return they are committed,
     /// applied and published.
     pub(crate) async fn append(
         &self,
@@ -279,7 +278,7 @@ impl RaftNode {
         let (responder, written) = ProgressResponder::complete_only();
         let write = self.raft.write(batch).with_leader(leader).responder(responder);
         write.await.map_err(raft_error)?;
-        // A node that stops answers nobody.
+        // A node that is stopping drops the responder without a response.
         let written = written.await.map_err(raft_error)?.map_err(|error| match error {
             ClientWriteError::ForwardToLeader(_) | ClientWriteError::LogEntryDiscarded(_) => {
                 RaftError::NotController
@@ -289,7 +288,7 @@ impl RaftNode {
         i64::try_from(written.data).map(Offset).map_err(|error| RaftError::Raft(error.to_string()))
     }
 
-    /// The voters and those who follow, and how far they are as far as a leader knows; in the order of their ids.
+    /// Returns the voters and learners, sorted by id, with their progress as known to a leader.
     pub(crate) fn members(&self) -> Vec<VoterProgress> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -313,12 +312,12 @@ impl RaftNode {
         members.nodes().map(|(key, _)| progress(*key)).collect()
     }
 
-    /// Batches below `to`, which must be committed.
+    /// Reads the batches below `to`, which must be committed.
     pub(crate) fn read_committed(&self, from: Offset, to: Offset, bytes_max: usize) -> io::Result<Bytes> {
         self.log.read_batches(from, to, bytes_max)
     }
 
-    /// A piece of a snapshot, and how long it is; see [`SnapshotFiles::read`].
+    /// Reads a chunk of a snapshot and its total size; see [`SnapshotFiles::read`].
     pub(crate) fn read_snapshot(
         &self,
         id: SnapshotId,
@@ -328,7 +327,6 @@ impl RaftNode {
         self.keeper.files().read(id, position, bytes_max)
     }
 
-    /// The first offset that the log has.
     pub(crate) fn log_start_offset(&self) -> Offset {
         self.log.start()
     }
@@ -341,13 +339,13 @@ impl RaftNode {
         self.raft.metrics().borrow_watched().running_state.as_ref().err().map(ToString::to_string)
     }
 
-    /// The entry that is appended next, as long as this node leads.
+    /// Returns the offset of the next entry to be appended, as long as this node leads.
     pub(crate) fn next_offset(&self) -> Offset {
         let last = self.raft.metrics().borrow_watched().last_log_index;
         Offset(last.map_or(0, |last| i64::try_from(last).unwrap_or(i64::MAX - 1) + 1))
     }
 
-    /// As if the process had been killed: nothing is synced or closed.
+    /// Stops as if the process had been killed: nothing is synced or closed.
     #[cfg(test)]
     pub(crate) async fn stop_abruptly(&self) {
         self.stopping.notify_one();
@@ -355,7 +353,7 @@ impl RaftNode {
         self.keeper.stop().await;
     }
 
-    /// Everything that was appended is durable when it returns.
+    /// Stops the node. Everything that was appended is durable on return.
     pub(crate) async fn shutdown(&self) -> Result<(), RaftError> {
         self.stopping.notify_one();
         self.raft.shutdown().await.map_err(raft_error)?;
@@ -364,8 +362,8 @@ impl RaftNode {
     }
 }
 
-/// A follower stands for election when its lease, the longest election timeout, and an election timeout have passed
-/// without a word of the leader: with the default of 2 s, after 1.8 to 2.4 s.
+/// A follower starts an election once its lease (the longest election timeout) plus an election timeout have
+/// passed without contact from the leader. With the default of 2 s, that is after 1.8 to 2.4 s.
 fn config(fetch_timeout: Duration) -> Result<Config, RaftError> {
     let tenth = u64::try_from(fetch_timeout.as_millis() / 10).unwrap_or(u64::MAX).clamp(20, 60_000);
     let config = Config {

@@ -1,7 +1,7 @@
-//! `quorum-state`: the vote, how far the log is known to be committed, and what was purged of it.
+//! `quorum-state`: the vote, the known commit index, and the last purged entry.
 //!
 //! ```text
-//! two slots, at 0 and 4096; the one with the higher counter and a right CRC counts
+//! two slots, at 0 and 4096; the valid one has a correct CRC and the higher counter
 //!   0  8  "OTTLAQS1"
 //!   8  8  counter           one higher with every write
 //!  16  1  vote: 0 none, 1 not committed, 2 committed
@@ -14,8 +14,8 @@
 //!  79  4  CRC-32C of the 79 bytes before
 //! ```
 //!
-//! Votes and purges are synced before they count. The commit index is a hint that may be lost, so it is not; but a
-//! write that is not synced may tear, so it always goes to the slot that was *not* synced last.
+//! Votes and purges are synced before they take effect. The commit index is a hint that may be lost, so it is
+//! not synced. An unsynced write may tear, however, so it always goes to the slot that was *not* synced last.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -39,14 +39,15 @@ const SLOT_DISTANCE: u64 = 4096;
 pub(super) struct QuorumState {
     file: Arc<dyn File>,
     counter: u64,
-    /// The slot that holds what must survive.
+    /// The slot that was synced last, which must not be overwritten.
     synced_slot: u64,
     state: State,
-    /// Directories that must be synced before anything in the file is sure to be found.
+    /// Directories that must be synced before the file is certain to survive a crash.
     unsynced_dirs: Vec<PathBuf>,
     /// Whether the state was found in the file, or has been written to it.
     is_known: bool,
-    /// A sync has failed. What the file holds is not known any more, and another sync would not tell.
+    /// Whether a sync has failed. The file's contents are then unknown, and another sync would not reveal
+    /// that.
     has_failed: bool,
 }
 
@@ -58,11 +59,11 @@ pub(super) struct State {
 }
 
 impl QuorumState {
-    /// Opens the file in `dir`, or makes both. A file without a right slot is one that was never synced: it is durable
-    /// with the first [`Self::store`], and not needed before.
+    /// Opens the file in `dir`, creating both if needed. A file without a valid slot was never synced; it
+    /// becomes durable with the first [`Self::store`] and is not needed before then.
     pub(super) fn open(fs: &dyn Fs, dir: &Path) -> io::Result<Self> {
         let path = dir.join(QUORUM_STATE);
-        // Also of a file that is there: whoever made it may have died before it synced them.
+        // Also for an existing file, because the process that created it may have died before syncing them.
         let unsynced_dirs = [Some(dir), dir.parent()].into_iter().flatten().map(Path::to_owned).collect();
         if !fs.exists(&path) {
             fs.create_dir_all(dir)?;
@@ -77,28 +78,29 @@ impl QuorumState {
         let newest = (0..).zip(slots).filter_map(|(slot, found)| found.map(|(n, state)| (n, slot, state)));
         let (counter, synced_slot, state) =
             newest.max_by_key(|(counter, ..)| *counter).unwrap_or((0, 1, State::default()));
-        // What was read may be what was never synced; now it must not be overwritten before it is.
+        // The slot that was read may never have been synced. Sync it before the other slot can be
+        // overwritten.
         file.sync_data()?;
         let (is_known, has_failed) = (counter > 0, false);
         Ok(Self { file, counter, synced_slot, state, unsynced_dirs, is_known, has_failed })
     }
 
-    /// False: the node is new, or its file was lost.
+    /// Returns false if the node is new or its file was lost.
     pub(super) fn is_known(&self) -> bool {
         self.is_known
     }
 
-    /// What the log says was purged of it, where the file does not tell.
+    /// Sets the last purged entry as inferred from the log, when the file does not have it.
     pub(super) fn assume_purged(&mut self, purged: Option<LogId>) {
         self.state.purged = purged;
     }
 
-    /// As [`Self::assume_purged`].
+    /// Like [`Self::assume_purged`], for the vote.
     pub(super) fn assume_vote(&mut self, vote: Option<Vote>) {
         self.state.vote = vote;
     }
 
-    /// These directories have been synced since the file was opened.
+    /// Records that these directories have been synced since the file was opened.
     pub(super) fn dirs_synced(&mut self, dirs: &[PathBuf]) {
         self.unsynced_dirs.retain(|dir| !dirs.contains(dir));
     }
@@ -125,7 +127,7 @@ impl QuorumState {
         Ok(())
     }
 
-    /// May be lost in a crash; then what was stored before is found.
+    /// Stores the state without syncing. If a crash loses it, the previously stored state is found.
     pub(super) fn store_unsynced(&mut self, state: State) -> io::Result<()> {
         if self.has_failed {
             return Err(io::Error::other(

@@ -1,4 +1,4 @@
-//! Several controllers in one process: how a quorum grows, shrinks, loses disks and moves.
+//! Tests with several controllers in one process: a quorum grows, shrinks, loses disks and changes addresses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -27,10 +27,10 @@ const CLUSTER: &str = "cluster";
 const DEADLINE: Duration = Duration::from_secs(30);
 const SHORT: Duration = Duration::from_millis(300);
 const FETCH_TIMEOUT: Duration = Duration::from_millis(500);
-/// Whatever happens before [`DEADLINE`] does not happen because time has passed.
+/// A timeout so long that nothing within [`DEADLINE`] can be caused by its expiry.
 const ENDLESS: Duration = Duration::from_secs(600);
 
-/// Who listens at which port.
+/// A simulated network that maps ports to nodes.
 #[derive(Clone, Default)]
 struct World(Arc<Mutex<Places>>);
 
@@ -38,11 +38,11 @@ struct World(Arc<Mutex<Places>>);
 struct Places {
     nodes: BTreeMap<u16, RaftNode>,
     cut_off: BTreeSet<u16>,
-    /// From where to where connections are refused, whoever listens there.
+    /// The `(from, to)` port pairs whose connections are refused, even if a node listens there.
     refused: BTreeSet<(u16, u16)>,
 }
 
-/// The world as it is seen from one port.
+/// The network as seen from one port.
 struct Seen {
     world: World,
     from: u16,
@@ -125,7 +125,7 @@ async fn run(world: &World, options: NodeOptions) -> RaftNode {
     node
 }
 
-/// On an empty disk, with the origin `Alone` for the first and `Elsewhere` for all others.
+/// Starts a node on an empty disk, with the origin `Alone` for the first node and `Elsewhere` for all others.
 async fn start(world: &World, me: &Voter) -> RaftNode {
     start_with(world, me, FETCH_TIMEOUT).await
 }
@@ -143,7 +143,7 @@ fn disk() -> SimFs {
     disk
 }
 
-/// As a crash of the process: its connections end.
+/// Simulates a process crash, which closes the node's connections.
 async fn kill(world: &World, node: &RaftNode, port: u16) {
     world.0.lock().nodes.remove(&port);
     node.stop_abruptly().await;
@@ -168,7 +168,7 @@ async fn write(node: &RaftNode) -> Offset {
     node.append(&[], node.term().unwrap()).await.unwrap()
 }
 
-/// Three voters, begun with the first.
+/// Starts a quorum of three voters, formed by the first.
 async fn three(world: &World) -> [RaftNode; 3] {
     three_with(world, FETCH_TIMEOUT).await
 }
@@ -223,7 +223,7 @@ async fn a_leader_that_others_hear_stays_when_connections_break() {
     let [first, second, third] = three_with(&world, ENDLESS).await;
     let before = first.leader();
     let leader = first.raft.server_metrics().borrow_watched().vote;
-    // Both lose a connection, and one of them gets no new one.
+    // Both followers lose their connection to the leader, and one of them cannot reconnect.
     world.0.lock().refused.extend([(1, 2), (2, 1)]);
     for other in [&second, &third] {
         other.suspect_leader(BrokerId(1));
@@ -353,7 +353,7 @@ async fn voters_that_were_written_into_their_logs_find_together_wherever_they_ar
         let again = write_first_voters(fs, "/data".into(), &voters, || Millis(0));
         assert!(again.is_err(), "a log is begun once");
     }
-    // All have moved since, to where the bootstrap servers are.
+    // All have since moved to the addresses of the bootstrap servers.
     let mut nodes = Vec::new();
     for (id, disk) in (1..).zip(&disks) {
         let me = voter(id, id.unsigned_abs() as u8, id.unsigned_abs() as u16);

@@ -1,4 +1,4 @@
-//! What other voters ask of this one.
+//! Handles requests from other voters.
 
 use std::io;
 use std::sync::atomic::Ordering;
@@ -20,11 +20,11 @@ use super::messages::{
 use super::network::ISOLATED_TAG;
 use super::types::{Meta, ReplicaKey, VoterInfo};
 
-/// Why a message is refused.
+/// The reason why a message is rejected.
 struct Refused(ErrorCode, String);
 
 impl RaftNode {
-    /// Answers a message of another voter.
+    /// Handles a message from another voter.
     pub(crate) async fn handle(&self, request: QuorumRequest) -> QuorumResponse {
         let is_own_cluster = *request.cluster_id == *self.network.cluster_id;
         let mut response = match self.answer(request).await {
@@ -44,10 +44,10 @@ impl RaftNode {
         response
     }
 
-    /// Takes a piece of a snapshot, and puts it in place of everything there is when it is whole.
+    /// Receives a chunk of a snapshot, and installs the snapshot once it is complete.
     ///
     /// # Errors
-    /// It does not follow on the pieces before.
+    /// The chunk does not follow the previous ones.
     async fn take_snapshot_piece(&self, body: Bytes) -> io::Result<Bytes> {
         let piece = SnapshotRequest::from_bytes(body, 0).map_err(io::Error::other)?;
         let vote = vote_from_wire(&piece.vote)?;
@@ -153,7 +153,8 @@ impl RaftNode {
         Refused(ErrorCode::InvalidVoterKey, message)
     }
 
-    /// A controller without a leader says where it is. The leader has it follow the log.
+    /// Handles the hello in which a controller without a leader reports its address. The leader adds it as a
+    /// learner.
     async fn hello(&self, from: ReplicaKey, body: Bytes) -> Result<io::Result<Bytes>, Refused> {
         let hello = Hello::from_bytes(body, 0).map_err(|error| malformed(io::Error::other(error)))?;
         let other = voter(from, Some(&VoterInfo::at(listeners_from_wire(&hello.listeners))));

@@ -1,16 +1,17 @@
-//! Snapshots of the metadata: what all entries up to one of them add up to, so that these need not be kept.
+//! Metadata snapshots. A snapshot holds the state after all entries up to a given one, so those entries need
+//! not be kept.
 //!
 //! ```text
-//! state machine ── keeper: enough bytes, or long ago ──▶ <end offset>-<epoch>.checkpoint ──▶ openraft is told
-//!                     └ too many, or too old: the log begins at the next snapshot, and the one before goes
+//! state machine ── keeper: size or age limit reached ──▶ <end offset>-<epoch>.checkpoint ──▶ openraft is notified
+//!                     └ too many, or too old: the log start moves to the next snapshot, and the older one is removed
 //!
-//! a start      the newest snapshot that can be read, then the log behind it
-//! a voter      that needs entries which are gone gets the snapshot from the leader (`transfer`)
-//! an observer  is told of it when it fetches, and fetches the file in pieces
+//! start-up     loads the latest readable snapshot, then the log after it
+//! a voter      that needs purged entries receives the snapshot from the leader (`transfer`)
+//! an observer  learns of it from a fetch response, and fetches the file in chunks
 //! ```
 //!
-//! The log begins at the oldest snapshot that there is, or at its first entry: from each snapshot on it has everything. So a
-//! damaged snapshot can be done without as long as there is one before it.
+//! The log starts at the oldest snapshot, or at its first entry, so it is complete from every snapshot on. A
+//! corrupt snapshot is therefore dispensable as long as an older one exists.
 
 mod batches;
 mod files;
@@ -31,17 +32,17 @@ pub use limits::SnapshotOptions;
 pub(crate) use limits::StoredSnapshot;
 pub(super) use transfer::{Incoming, Piece, answer_from_wire, pieces};
 
-/// Which snapshot, as Kafka names it.
+/// Identifies a snapshot, in the same way as Kafka does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SnapshotId {
-    /// Behind the last entry that is in it.
+    /// The offset after the snapshot's last entry.
     pub end_offset: Offset,
-    /// Of the last entry that is in it.
+    /// The epoch of the snapshot's last entry.
     pub epoch: LeaderEpoch,
 }
 
 impl SnapshotId {
-    /// Of the snapshot whose last entry this is.
+    /// Returns the id of the snapshot whose last entry is `last`.
     pub(super) fn of(last: &LogId) -> Option<Self> {
         let index = i64::try_from(last.index()).ok()?;
         let epoch = i32::try_from(term(last)).ok()?;
@@ -49,11 +50,11 @@ impl SnapshotId {
     }
 }
 
-/// What openraft hands about as a snapshot's data. It is an image, so that nothing is copied.
+/// The snapshot data that openraft passes around. It is a shared image, so nothing is copied.
 #[derive(Clone, Debug)]
 pub(super) struct ImageSnapshot {
     pub(super) image: Arc<MetadataImage>,
-    /// When the last entry in it was applied where the snapshot was made.
+    /// When its last entry was applied on the node that made the snapshot.
     pub(super) time: Millis,
 }
 

@@ -1,4 +1,4 @@
-//! Committed entries become the image. No decision is made here: facts go in.
+//! Applies committed entries to the image. No decisions are made here.
 
 use std::io;
 use std::sync::Arc;
@@ -20,16 +20,16 @@ use super::snapshot::{ImageSnapshot, SnapshotFiles, SnapshotId, StateSnapshot};
 use super::types::{LogId, Meta, ReplicaKey, StoredMembership, VoterInfo};
 use crate::published::Published;
 
-/// A clone is the same state machine.
+/// Clones share the same state machine.
 #[derive(Clone, Debug)]
 pub(super) struct StateMachine {
     published: Arc<Published>,
     clock: fn() -> Millis,
     files: Arc<SnapshotFiles>,
     applied: Arc<Mutex<Applied>>,
-    /// Of the entries behind the newest snapshot.
+    /// Size of the entries after the latest snapshot.
     bytes_since_snapshot: watch::Sender<u64>,
-    /// Told of every membership.
+    /// Updated on every membership change.
     addresses: Addresses,
 }
 
@@ -41,12 +41,12 @@ struct Applied {
     /// When the last entry was applied.
     time: Millis,
     newest: Option<(SnapshotId, StateSnapshot)>,
-    /// The newest was written, and openraft is about to ask for it.
+    /// Whether the latest snapshot was just written and openraft is about to request it.
     is_announced: bool,
 }
 
 impl StateMachine {
-    /// Begins with the image of `newest`, if there is a snapshot, and else with that of `published`.
+    /// Starts from the image in `newest` if there is a snapshot, or else from the one in `published`.
     pub(super) fn new(
         published: Arc<Published>,
         clock: fn() -> Millis,
@@ -72,12 +72,12 @@ impl StateMachine {
         Self { published, clock, files, applied, bytes_since_snapshot, addresses }
     }
 
-    /// The term of the last entry that was applied.
+    /// Returns the term of the last applied entry.
     pub(super) fn applied_term(&self) -> Option<u64> {
         self.applied.lock().last.as_ref().map(term)
     }
 
-    /// What a snapshot has in it that is made now; `None` before the first entry.
+    /// Returns a snapshot of the current state, or `None` before the first entry.
     pub(super) fn state(&self) -> Option<StateSnapshot> {
         let applied = self.applied.lock();
         let meta = SnapshotMeta { last_log_id: applied.last, last_membership: applied.membership.clone() };
@@ -89,7 +89,7 @@ impl StateMachine {
         *self.bytes_since_snapshot.borrow()
     }
 
-    /// Returns when there are so many bytes of entries behind the newest snapshot.
+    /// Waits until at least `bytes` of entries follow the latest snapshot.
     pub(super) async fn grown(&self, bytes: u64) {
         // The sender lives as long as `self`.
         drop(self.bytes_since_snapshot.subscribe().wait_for(|grown| *grown >= bytes.max(1)).await);
@@ -99,7 +99,8 @@ impl StateMachine {
         self.applied.lock().newest.as_ref().map(|(id, _)| *id)
     }
 
-    /// A snapshot is on disk, with so many bytes of entries that were in none. What openraft asks for next is this one.
+    /// Records that a snapshot is on disk and covers `bytes` of entries that no snapshot covered before.
+    /// openraft's next request gets this snapshot.
     pub(super) fn written(&self, snapshot: StateSnapshot, bytes: u64) {
         if self.keep_if_newest(snapshot) {
             self.applied.lock().is_announced = true;
@@ -107,7 +108,8 @@ impl StateMachine {
         }
     }
 
-    /// One from the leader may have come meanwhile.
+    /// Keeps the snapshot only if it is the latest, because one from the leader may have arrived in the
+    /// meantime.
     fn keep_if_newest(&self, snapshot: StateSnapshot) -> bool {
         let Some(id) = snapshot.meta.last_log_id.as_ref().and_then(SnapshotId::of) else { return false };
         let mut applied = self.applied.lock();
@@ -193,7 +195,8 @@ impl RaftStateMachine<Meta> for StateMachine {
         Ok((applied.last, applied.membership.clone()))
     }
 
-    /// An entry that does not fit is fatal: skipping it would let this node's state drift from the others'.
+    /// An entry that cannot be applied is fatal: skipping it would make this node's state diverge from the
+    /// others'.
     async fn apply<S>(&mut self, mut entries: S) -> io::Result<()>
     where
         S: Stream<Item = io::Result<EntryResponder<Meta>>> + Unpin + OptionalSend,

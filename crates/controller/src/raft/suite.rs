@@ -46,7 +46,8 @@ impl StoreBuilder<Meta, LogStore, StateMachine, tempfile::TempDir> for Builder {
     }
 }
 
-/// openraft counts on what it finds: an entry that a process wrote, which died before its sync, is durable from then on.
+/// openraft assumes that the entries it finds are durable, including any written by a process that died
+/// before syncing.
 #[tokio::test]
 async fn what_a_killed_controller_had_not_synced_is_durable_once_the_log_is_open_again() {
     let disk = SimFs::new();

@@ -32,8 +32,8 @@ impl From<u64> for ReplicaKey {
 }
 
 openraft::declare_raft_types!(
-    /// `leader_id_std`: at most one leader in a term, as Kafka's leader epoch must name exactly one. The answer to a
-    /// write is the index it got.
+    /// `leader_id_std` allows at most one leader per term, because Kafka's leader epoch must identify exactly
+    /// one. The response to a write is its index.
     pub(crate) Meta:
         D = MetadataBatch,
         R = u64,

@@ -1,12 +1,13 @@
-//! Changes of the voters, carried out on the leader: one at a time, each one entry of the log.
+//! Voter changes, executed on the leader one at a time. Each is one log entry.
 //!
 //! ```text
-//! add      stranger ── hello ──▶ follower ── has everything ──▶ voter
-//! remove   voter ──▶ follower, or forgotten if it is dead;  the leader itself hands over first
-//! update   voter ──▶ voter that is reached elsewhere
+//! add      non-member ── hello ──▶ learner ── catches up ──▶ voter
+//! remove   voter ──▶ learner, or dropped if it is dead;  the leader first transfers leadership to remove itself
+//! update   voter ──▶ voter with new listeners
 //! ```
 //!
-//! One voter more or less keeps a majority in common with the voters before, so no joint configuration is needed.
+//! When only one voter is added or removed, the old and new majorities overlap, so no joint configuration is
+//! needed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,17 +31,17 @@ const BUSY: &str = "Request timed out waiting for leader to handle previous vote
 type Written<T> = Result<T, OpenRaftError<Meta, ClientWriteError<Meta>>>;
 
 impl RaftNode {
-    /// Who this node is, and where it is reached.
+    /// Returns this node's identity and listeners.
     pub(crate) fn as_voter(&self) -> Voter {
         voter(self.key(), Some(&VoterInfo::at(self.network.options.listeners.clone())))
     }
 
-    /// Who votes, by the newest entry that says it.
+    /// Returns the voters according to the latest membership entry.
     pub(crate) fn voter_set(&self) -> Vec<Voter> {
         voters(self.membership().membership())
     }
 
-    /// Where the controller is, if it is a member.
+    /// Returns the controller's address, if it is a member.
     pub(crate) fn address_of(&self, id: BrokerId) -> Option<(String, u16)> {
         let members = self.raft.voter_ids().chain(self.raft.learner_ids());
         members.filter(|key| key.id == id).find_map(|key| self.network.address(key))
@@ -180,7 +181,7 @@ impl RaftNode {
         Ok(())
     }
 
-    /// Has everybody learn where a voter is now.
+    /// Records a voter's new listeners in the log.
     pub(crate) async fn update_voter(
         &self,
         changed: Voter,
@@ -190,14 +191,15 @@ impl RaftNode {
         let deadline = Instant::now() + timeout;
         let _turn = self.turn(deadline).await?;
         check_update(&self.voter_set(), &changed, self.network.options.listener_name(), supported)?;
-        // The entry may need this very voter to be committed.
+        // Use the new address right away, because committing the entry may require this very voter.
         self.network.addresses.tells(&changed);
         let nodes = || [(key_of(&changed), info_of(&changed))].into();
         let change = || self.raft.change_membership(ChangeMembers::SetNodes(nodes()), true);
         self.until_done(deadline, change).await
     }
 
-    /// Writes down where the voters of `controller.quorum.voters` are: `kraft.version` is 1 from then on.
+    /// Writes the addresses of the voters in `controller.quorum.voters` to the log, which raises
+    /// `kraft.version` to 1.
     pub(crate) async fn raise_kraft_version(&self, timeout: Duration) -> Result<(), ApiError> {
         let deadline = Instant::now() + timeout;
         let _turn = self.turn(deadline).await?;
@@ -216,7 +218,7 @@ impl RaftNode {
         if key == self.key() {
             return VoterInfo::at(options.listeners.clone());
         }
-        // The voter itself says more when it reads this.
+        // The voter reports its full listeners when it reads this entry.
         let listener = |(host, port): (String, u16)| VoterListener {
             name: options.listener_name().into(),
             host: host.into(),
@@ -234,7 +236,7 @@ impl RaftNode {
         }
     }
 
-    /// Whether the controller at that address is the one that is meant.
+    /// Checks that the controller at the new voter's address has the expected identity.
     async fn find(&self, new: &Voter, listener_name: &str) -> Result<(), ApiError> {
         let Some((host, port)) = new.address(listener_name) else { return Ok(()) };
         let answer = self.network.peer_at((host.to_owned(), port)).hello().await;
@@ -272,7 +274,7 @@ impl RaftNode {
             change(&mut voters);
             let nodes = before.nodes().filter(|(key, _)| Some(**key) != forgotten);
             let nodes: BTreeMap<_, _> = nodes.map(|(key, info)| (*key, info.clone())).collect();
-            // What cannot be made is refused by openraft: the membership of before is proposed again.
+            // If openraft rejects the new membership as invalid, the previous one is proposed again.
             let after = Members::new(vec![voters], nodes).unwrap_or_else(|_| before.membership().clone());
             let unchanged = Precondition::LastMembershipLogId { last_membership_log_id: *before.log_id() };
             self.raft.append_membership(after, EntryPayload::Blank, [unchanged])
@@ -280,7 +282,7 @@ impl RaftNode {
         .await
     }
 
-    /// Tries again as long as another change of the members is under way.
+    /// Retries as long as another membership change is in progress.
     async fn until_done<T, F: Future<Output = Written<T>>>(
         &self,
         deadline: Instant,

@@ -8,7 +8,7 @@ use protocol::records::metadata::register_controller_record::RegisterControllerR
 use super::*;
 use crate::adoption::written_by_kafka::feature;
 
-/// The offsets that say something, and which levels they set.
+/// Returns the offsets that carry records, with the feature levels that they set.
 fn read(batches: &[&[MetadataRecord]]) -> (Vec<(i64, Vec<i16>)>, Translation) {
     let (mut translation, mut next, mut found) = (Translation::default(), Offset(4), Vec::new());
     for records in batches {

@@ -1,4 +1,4 @@
-//! ACLs are created once, found by filters, and gone when they are deleted.
+//! ACLs are created once, found by filters, and removed on deletion.
 
 use metadata::{METADATA_VERSION, MetadataImage};
 use model::{ApiError, ErrorCode, Offset};

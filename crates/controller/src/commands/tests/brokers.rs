@@ -1,4 +1,4 @@
-//! Brokers come, fall silent, stop and come back; partitions follow.
+//! Tests how partitions change as brokers register, miss heartbeats, stop and return.
 
 use metadata::{
     ConfigResource, ELIGIBLE_LEADER_REPLICAS_VERSION, FeatureRange, LeaderRecoveryState, MetadataImage,
@@ -201,7 +201,7 @@ fn a_broker_with_the_controller_in_it_leads_on_with_a_new_epoch() {
 fn the_last_member_of_an_isr_leads_on_whatever_it_may_have_lost() {
     let mut world = World::of("cached", &[1, 2]);
     world.silent(&[2]);
-    // It has the controller in it, and so is not fenced first.
+    // The broker shares its process with the controller, so it does not start fenced.
     world.register(&broker(1, 99, None)).unwrap();
     assert_eq!(world.image.topic("cached").unwrap().partitions[0].leader, Some(BrokerId(1)));
     let mut world = World::with_elr("cached", &[1, 2]);

@@ -1,5 +1,5 @@
-//! Brokers come and go at random while records are committed: whoever leads has every record that was committed, unless the
-//! partition says that it may have lost some.
+//! Brokers fail and return at random while records are committed. The leader must have every committed
+//! record, unless the partition is marked as possibly having lost some.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::partition_change::PartitionChange;
 use crate::test_rules::TestRules;
 
-/// Numbers that a seed decides (xorshift).
+/// A seeded random number generator (xorshift).
 struct Dice(u64);
 
 impl Dice {
@@ -29,7 +29,7 @@ struct Run {
     world: World,
     dice: Dice,
     name: &'static str,
-    /// How many of the committed records each replica has, from the first on.
+    /// The length of the prefix of committed records that each replica has.
     records: BTreeMap<BrokerId, u64>,
     committed: u64,
     losses: usize,
@@ -83,7 +83,7 @@ impl Run {
         self.check();
     }
 
-    /// A record is committed if the leader may.
+    /// Commits a record if the partition has a leader and enough in-sync replicas.
     fn produce(&mut self) {
         let partition = self.partition();
         let rules = TestRules.topic_rules(&self.world.image, self.name);
@@ -96,7 +96,7 @@ impl Run {
         }
     }
 
-    /// A follower has everything, and the leader lets it into the ISR.
+    /// Lets a follower catch up and join the ISR.
     fn catch_up(&mut self, id: BrokerId) {
         let partition = self.partition();
         let is_up = self.world.image.broker(id).unwrap().is_active();
@@ -130,7 +130,7 @@ impl Run {
         }
     }
 
-    /// What was in the page cache alone is lost.
+    /// Loses the records that were only in the page cache.
     fn crash(&mut self, id: BrokerId) {
         if self.name.contains("cached") {
             let kept = self.dice.below(usize::try_from(self.records[&id]).unwrap() + 1);
@@ -171,14 +171,14 @@ impl Run {
     }
 }
 
-/// Losses of all seeds.
+/// Returns the total number of losses over all seeds.
 fn run(name: &'static str, keeps_eligible: bool) -> usize {
     let mut losses = 0;
     for seed in 0..300 {
         let mut run = Run::new(name, keeps_eligible, seed);
         (0..120).for_each(|_| run.step());
         losses += run.losses;
-        // In the end everyone comes back, and somebody leads.
+        // Finally all brokers return, and the partition must have a leader.
         for id in BROKERS {
             run.world.restarts(id, Some(run.world.epoch(id)));
             run.world.catches_up(id);

@@ -15,7 +15,7 @@ impl World {
         &self.image.topic("t").unwrap().partitions[0]
     }
 
-    /// Replicas, those that come, those that go, the ISR and the leader.
+    /// Formats the replicas, the adding and removing replicas, the ISR and the leader.
     pub(super) fn shown(&self) -> String {
         let ids = |ids: &[BrokerId]| ids.iter().map(|id| id.0.to_string()).collect::<Vec<_>>().join(",");
         let p = self.partition();

@@ -1,4 +1,4 @@
-//! What Apache Kafka gets of a controller that has stopped.
+//! Tests the export of a stopped controller to Apache Kafka.
 
 use metadata::MetadataRecord;
 use model::control::ControlRecordType;
@@ -9,7 +9,7 @@ use crate::{ExportError, MetadataExport, SnapshotId};
 
 const LOG: &str = "/d/__cluster_metadata-0";
 
-/// The disk of a controller that had some topics and stopped, and what it knew.
+/// Returns the disk and the image of a controller that created some topics and stopped.
 async fn stopped() -> (SimFs, Arc<MetadataImage>) {
     let fs = SimFs::new();
     let (controller, ..) = start_on(Arc::new(fs.clone()), Path::new("/d")).await;
@@ -22,7 +22,7 @@ async fn stopped() -> (SimFs, Arc<MetadataImage>) {
     let image = controller.image();
     assert_eq!(image.deleted_topic_count(), 1);
     controller.shutdown().await;
-    // Of a topic that may come back Kafka learns nothing.
+    // Restorable deleted topics are not exported.
     (fs, Arc::new(image.without_deleted_topics()))
 }
 
@@ -62,7 +62,7 @@ async fn kafka_gets_a_snapshot_of_all_that_was_decided_and_a_term_that_nobody_vo
             }
         }
     }
-    // Static voters: who votes is not in it.
+    // Static voters are not in the snapshot.
     assert_eq!(control, [ControlRecordType::SnapshotHeader, ControlRecordType::SnapshotFooter]);
     let mut again = MetadataImage::new("c");
     again.apply(&records, image.offset()).unwrap();

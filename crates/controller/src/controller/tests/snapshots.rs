@@ -1,4 +1,4 @@
-//! Controllers whose log is short: what they know beyond it stands in snapshots.
+//! Controllers with a truncated log, whose older state is in snapshots.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,7 +11,7 @@ use protocol::quorum::{QuorumRequest, QuorumResponse};
 use super::*;
 use crate::{BoxFuture, QuorumConnection, QuorumTransport, QuorumUnreachable, SnapshotId, SnapshotRefusal};
 
-/// Of everything the least.
+/// Minimal limits, which produce many snapshots.
 const MANY: SnapshotOptions = SnapshotOptions {
     bytes_between_max: 2000,
     interval_ms_max: 0,
@@ -113,7 +113,7 @@ async fn a_damaged_snapshot_is_done_without_if_there_is_an_older_one() {
     controller.shutdown().await;
 }
 
-/// Creates the topics from..to and stops when the log is cut.
+/// Creates the numbered topics and stops once the start of the log has been deleted.
 async fn run_until_cut(dir: &Path, topics: std::ops::Range<usize>) {
     run_with_until_cut(MANY, dir, topics).await;
 }
@@ -166,7 +166,7 @@ async fn a_power_cut_at_any_moment_leaves_a_snapshot_and_the_log_behind_it() {
     let images: Arc<Mutex<Vec<(SimFs, usize)>>> = Arc::default();
     let (noted, answered_before, changes) = (images.clone(), answered.clone(), AtomicUsize::new(0));
     disk.observe(move |disk| {
-        // A prime: each kind of change gets its turn.
+        // A prime stride, so that every kind of disk operation is sampled.
         if changes.fetch_add(1, Ordering::SeqCst) % 7 == 0 {
             let answered = answered_before.load(Ordering::SeqCst);
             let mut images = noted.lock();
@@ -195,7 +195,7 @@ async fn a_power_cut_at_any_moment_leaves_a_snapshot_and_the_log_behind_it() {
     assert!(cut > 10, "{cut} of the images had a log that was cut");
 }
 
-/// Ways between controllers of one process.
+/// In-process connections between controllers.
 #[derive(Clone, Default)]
 struct Wires(Arc<Mutex<BTreeMap<BrokerId, Arc<Controller>>>>);
 

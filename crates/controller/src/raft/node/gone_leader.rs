@@ -1,13 +1,14 @@
-//! Has another controller lead as soon as the process of the leader is gone, long before its silence says so.
+//! Replaces the leader as soon as its process is gone, long before its silence would time out.
 //!
 //! ```text
-//! a connection ends by which it led ─▶ suspected, until it is heard ─▶ its host refuses a connection: gone
-//!   ─▶ the other voters are asked ─▶ a majority finds the same, and would follow ─▶ election
+//! its replication connection closes ─▶ suspected until it is heard from ─▶ its host refuses a connection: gone
+//!   ─▶ the other voters are asked ─▶ a majority agrees, and would follow ─▶ election
 //! ```
 //!
-//! What one voter sees proves little: the others may still hear the leader, and then it stays. A host that does not answer at
-//! all is left to `controller.quorum.fetch.timeout.ms`. Of two voters that find the leader gone, only one may stand for
-//! election: the one with the longer log, or else with the lower id. So they never split the votes.
+//! One voter's view proves little: if the others still hear from the leader, it stays. A host that does not
+//! respond at all is left to `controller.quorum.fetch.timeout.ms`. Of two voters that find the leader gone,
+//! only one may start an election: the one with the longer log or, on a tie, the lower id. They therefore
+//! never split the vote.
 
 use std::cmp::Reverse;
 use std::io;
@@ -25,11 +26,11 @@ use tokio::sync::Notify;
 use super::RaftNode;
 use crate::raft::types::{LogId, Meta, ReplicaKey, Vote};
 
-/// How often a suspected leader is looked at: the other voters may notice a little later.
+/// Number of times that a suspected leader is checked, because the other voters may notice a little later.
 const LOOKS: usize = 40;
 const BETWEEN_LOOKS: Duration = Duration::from_millis(50);
 
-/// The leader, if it may be gone.
+/// Tracks a leader that is suspected to be gone.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct GoneLeader {
     suspect: Mutex<Option<Suspect>>,
@@ -38,14 +39,15 @@ pub(in crate::raft) struct GoneLeader {
 
 #[derive(Clone, Copy, Debug)]
 struct Suspect {
-    /// With which it leads.
+    /// The vote with which the suspect leads.
     vote: Vote,
-    /// Messages of the leader until its connection ended.
+    /// Number of messages received from the leader before its connection closed.
     heard: u64,
 }
 
 impl RaftNode {
-    /// A connection has ended by which controller `id` had this one follow.
+    /// Marks controller `id` as suspect after the connection over which it replicated to this node has
+    /// closed.
     pub(crate) fn suspect_leader(&self, id: BrokerId) {
         let vote = self.raft.server_metrics().borrow_watched().vote;
         let leader = vote.leader_id.voted_for;
@@ -56,7 +58,7 @@ impl RaftNode {
         }
     }
 
-    /// Runs for as long as the node does.
+    /// Runs for the node's lifetime.
     pub(in crate::raft) async fn replace_gone_leaders(self) {
         loop {
             self.gone_leader.suspected.notified().await;
@@ -70,7 +72,7 @@ impl RaftNode {
         }
     }
 
-    /// The vote of the leader, if nothing was heard of it since it is suspected.
+    /// Returns the leader's vote if nothing has been received from it since it became suspect.
     fn suspected_leader(&self) -> Option<Vote> {
         let suspect = (*self.gone_leader.suspect.lock())?;
         let is_silent = self.heard.load(Ordering::Relaxed) == suspect.heard;
@@ -78,7 +80,7 @@ impl RaftNode {
         (is_silent && leads).then_some(suspect.vote)
     }
 
-    /// Stands for election if the leader is gone and a majority of the voters finds so too.
+    /// Starts an election if the leader is gone and a majority of the voters agrees.
     pub(in crate::raft) async fn maybe_replace(&self, leader: Vote) -> io::Result<()> {
         let me = self.key();
         let voters: Vec<ReplicaKey> = self.raft.voter_ids().collect();
@@ -107,7 +109,7 @@ impl RaftNode {
         stood.map_err(io::Error::other)
     }
 
-    /// Whether this voter finds the leader gone as well, and leaves it to the sender to take its place.
+    /// Returns whether this voter also finds the leader gone and lets the sender replace it.
     pub(in crate::raft) async fn would_follow(&self, request: &TransferLeaderRequest<Meta>) -> bool {
         let rank = |last: Option<LogId>, key: ReplicaKey| (last, Reverse(key));
         let sender = rank(request.last_log_id().copied(), *request.to_node_id());

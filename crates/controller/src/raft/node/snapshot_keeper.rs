@@ -1,4 +1,4 @@
-//! Makes snapshots when they are due, and removes the oldest with the log before them.
+//! Creates snapshots when they are due, and removes the oldest ones along with the log before them.
 
 use std::io;
 use std::sync::Arc;
@@ -14,13 +14,13 @@ use tokio::time::Instant;
 use super::{RaftError, RaftNode};
 use crate::raft::snapshot::{SnapshotFiles, SnapshotId, SnapshotOptions, StoredSnapshot};
 
-/// How often it is looked whether something is due by its age.
+/// Upper bound on the interval between age-based checks.
 const LOOK_INTERVAL_MAX: Duration = Duration::from_secs(60);
 const LOOK_INTERVAL_MIN: Duration = Duration::from_millis(100);
-/// The leader purges its log when nobody is being sent of it.
+/// The leader purges its log only while those entries are not being sent to a follower.
 const PURGE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The task that looks after the snapshots, and what it works with.
+/// The task that maintains the snapshots, and its state.
 #[derive(Debug)]
 pub(in crate::raft) struct Keeper {
     files: Arc<SnapshotFiles>,
@@ -47,12 +47,13 @@ impl Keeper {
         *self.task.lock() = Some(tokio::spawn(node.keep_snapshots()));
     }
 
-    /// Returns when nothing is written any more. To be called when openraft has stopped: the task may wait for it.
+    /// Waits until the task has stopped writing. Call this after openraft has stopped, because the task may
+    /// be waiting for it.
     pub(in crate::raft) async fn stop(&self) {
         self.stop.notify_one();
         let task = self.task.lock().take();
         if let Some(task) = task {
-            // It ends by itself; if it panicked, that was told.
+            // The task ends by itself, and a panic has already been reported.
             drop(task.await);
         }
     }
@@ -65,7 +66,7 @@ impl Keeper {
 }
 
 impl RaftNode {
-    /// Looks after the snapshots until the node is stopped.
+    /// Maintains the snapshots until the node stops.
     async fn keep_snapshots(self) {
         let keeper = Arc::clone(&self.keeper);
         let interval = keeper.look_interval();
@@ -73,7 +74,7 @@ impl RaftNode {
         loop {
             tokio::select! {
                 () = keeper.stop.notified() => return,
-                // A disk that is full is not tried without pause.
+                // After a failure, wait for the interval so that a full disk is not retried in a tight loop.
                 () = self.state_machine.grown(keeper.options.bytes_between_max), if !has_failed => {}
                 () = tokio::time::sleep(interval) => {}
             }
@@ -93,7 +94,7 @@ impl RaftNode {
         }
     }
 
-    /// Writes what is applied now, and tells openraft, which may forget the entries from then on.
+    /// Writes a snapshot of the applied state and notifies openraft, which may then purge those entries.
     async fn make_snapshot(&self) -> Result<(), RaftError> {
         let bytes_in_it = self.state_machine.bytes_since_snapshot();
         let Some(snapshot) = self.state_machine.state() else { return Ok(()) };
@@ -114,7 +115,7 @@ impl RaftNode {
         Ok(())
     }
 
-    /// Lets the log begin at a later snapshot for as long as there is too much, or it is too old.
+    /// Advances the log start to later snapshots for as long as the size or age limit is exceeded.
     async fn remove_old_snapshots(&self) -> Result<(), RaftError> {
         let keeper = &self.keeper;
         loop {
@@ -131,7 +132,7 @@ impl RaftNode {
                     "the log to be purged",
                 );
                 if purged.await.is_err() {
-                    // Another time: entries before are being sent.
+                    // Earlier entries are being sent to a follower. Retry later.
                     return Ok(());
                 }
             }
@@ -144,14 +145,14 @@ impl RaftNode {
         }
     }
 
-    /// How many bytes the newest snapshot on disk has, and when it was written.
+    /// Returns the size and write time of the latest snapshot on disk.
     pub(crate) fn newest_stored_snapshot(&self) -> Option<(u64, Millis)> {
         let snapshots = self.keeper.files.list().ok()?;
         snapshots.last().map(|newest| (newest.bytes, newest.time))
     }
 
-    /// The newest snapshot, for one that lacks what came before `from`; `None` if the log has it all. One that has nothing is
-    /// better served with a snapshot than with the log, however long that is.
+    /// Returns the latest snapshot if a fetch at `from` should use it, or `None` if the log will do. A node
+    /// that has nothing yet is always better served by a snapshot, whatever the log's length.
     pub(crate) fn snapshot_for(&self, from: Offset) -> Option<SnapshotId> {
         let newest = self.state_machine.newest_snapshot()?;
         (from <= Offset(0) || from < self.log.start()).then_some(newest)

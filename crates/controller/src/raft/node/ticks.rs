@@ -1,5 +1,6 @@
-//! Switches openraft's clock off while nobody needs it: the only member of a quorum that leads it has no follower to send
-//! heartbeats to, and nobody else can be elected. The clock ticks 25 times a second, most of what an idle broker does.
+//! Disables openraft's tick while it is not needed: a leader that is the only member has no followers to send
+//! heartbeats to, and no other node can be elected. The tick runs 25 times a second, which is most of what an
+//! idle broker does.
 
 use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -7,7 +8,7 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use super::RaftNode;
 
 impl RaftNode {
-    /// Runs for as long as the node does.
+    /// Runs for the node's lifetime.
     pub(in crate::raft) async fn tick_while_needed(self) {
         let me = self.key();
         let mut metrics = self.raft.server_metrics();

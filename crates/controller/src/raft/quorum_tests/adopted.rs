@@ -1,4 +1,4 @@
-//! Controllers that have run Apache Kafka, each with the log that it was left with.
+//! Tests with controllers that ran Apache Kafka, each starting from the log that Kafka left it.
 
 use metadata::FeatureLevels;
 
@@ -7,7 +7,7 @@ use crate::adoption::FormerKafkaNode;
 use crate::adoption::written_by_kafka::{KafkaDirectory, broker, metadata_version, topic};
 use crate::raft::voter_directory;
 
-/// What Kafka's log of a controller has behind what all have.
+/// Writes the part of a controller's Kafka log that follows the common prefix.
 type Tail = fn(&mut KafkaDirectory<'_>);
 
 const IDS: [i32; 3] = [1, 2, 3];
@@ -48,7 +48,8 @@ fn topics(node: &RaftNode) -> Vec<String> {
 
 #[tokio::test]
 async fn controllers_of_kafka_agree_on_what_a_majority_had_whatever_their_logs_end_in() {
-    // Controller 1 led, wrote something that nobody got, and was cut off; the others went on without it.
+    // Controller 1 led, wrote an entry that was never replicated, and was partitioned. The others continued
+    // without it.
     let cut_off: Tail = |kafka| kafka.write(&topic("nowhere"));
     let ahead: Tail = |kafka| {
         kafka.elect(&[2, 1, 3]);

@@ -1,4 +1,4 @@
-//! A snapshot as record batches, and back. As Kafka writes it, so that its tools read it:
+//! Converts between snapshots and record batches. The format is Kafka's, so that Kafka's tools can read it:
 //!
 //! ```text
 //! control batch    SnapshotHeader   time of the last entry; the voters' entry in its tagged field 20001 (term, index)
@@ -7,7 +7,7 @@
 //! control batch    SnapshotFooter
 //! ```
 //!
-//! Offsets count the records of the snapshot from 0; the epoch is that of its last entry.
+//! Offsets number the snapshot's records from 0. The epoch is that of its last entry.
 
 use std::io;
 use std::iter::Peekable;
@@ -30,11 +30,11 @@ use crate::raft::members::{decode_members, encode_members, voters};
 use crate::raft::types::{LogId, StoredMembership};
 use crate::voters::Voter;
 
-/// A batch ends with the record that reaches this.
+/// A batch ends with the record that brings it to this size.
 const BATCH_BYTES: usize = 512 << 10;
 const VOTERS_ENTRY_TAG: u32 = 20_001;
 
-/// Makes the batches of a snapshot one by one: no more than one is in memory.
+/// Produces the batches of a snapshot one by one, so that at most one is in memory.
 pub(crate) struct SnapshotBatches<'a> {
     epoch: LeaderEpoch,
     time: Millis,
@@ -54,7 +54,7 @@ enum Part {
 }
 
 impl<'a> SnapshotBatches<'a> {
-    /// Of a snapshot that has an entry.
+    /// The snapshot must cover at least one entry.
     pub(super) fn new(id: SnapshotId, snapshot: &'a StateSnapshot) -> io::Result<Self> {
         let (time, voters) = (snapshot.snapshot.time, &snapshot.meta.last_membership);
         let mut header =
@@ -72,7 +72,7 @@ impl<'a> SnapshotBatches<'a> {
         Ok(Self::with_header((id.epoch, time), header, snapshot.snapshot.image.records()))
     }
 
-    /// `header`: the control records in front, the snapshot's header first.
+    /// `header` holds the leading control records, starting with the snapshot header.
     pub(crate) fn with_header(
         (epoch, time): (LeaderEpoch, Millis),
         header: Vec<(ControlRecordType, Bytes)>,
@@ -142,12 +142,13 @@ impl Iterator for SnapshotBatches<'_> {
     }
 }
 
-/// A snapshot that comes in pieces of any size. Beside the image in the making, no more than one batch is in memory.
+/// Reads a snapshot that arrives in chunks of any size. Apart from the image being built, at most one batch
+/// is in memory.
 #[derive(Debug)]
 pub(crate) struct SnapshotReader {
     id: SnapshotId,
     image: MetadataImage,
-    /// A batch that is not whole yet.
+    /// The bytes of an incomplete batch.
     rest: BytesMut,
     next_offset: Offset,
     header: Option<(Millis, StoredMembership)>,
@@ -160,10 +161,10 @@ impl SnapshotReader {
         Self { id, image, rest, next_offset, header: None, has_ended: false }
     }
 
-    /// Takes the bytes that come next.
+    /// Consumes the next bytes.
     ///
     /// # Errors
-    /// `InvalidData` when they are not of this snapshot.
+    /// `InvalidData` if the bytes do not belong to this snapshot.
     pub(crate) fn push(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.rest.extend_from_slice(bytes);
         loop {
@@ -224,27 +225,27 @@ impl SnapshotReader {
         Ok(())
     }
 
-    /// The snapshot, when its last bytes have come.
+    /// Returns the snapshot after its last bytes have been pushed.
     ///
     /// # Errors
-    /// `InvalidData` when some are missing.
+    /// `InvalidData` if bytes are missing.
     pub(in crate::raft) fn finish(mut self) -> io::Result<StateSnapshot> {
         if !self.has_ended || !self.rest.is_empty() {
             return Err(damaged("it is cut short"));
         }
         let (time, last_membership) = self.header.ok_or_else(|| damaged("no header"))?;
         let last = Offset(self.id.end_offset.0 - 1);
-        // The offset counts even if there is nothing in the image.
+        // Set the offset even if the image is empty.
         self.image.apply(&[], last).map_err(invalid)?;
         let last_log_id = Some(log_id(self.id.epoch, last.0)?);
         let snapshot = ImageSnapshot { image: self.image.into(), time };
         Ok(Snapshot { meta: SnapshotMeta { last_log_id, last_membership }, snapshot })
     }
 
-    /// The image and who votes, for one that does not.
+    /// Returns the image and the voters, for an observer.
     ///
     /// # Errors
-    /// As [`Self::finish`].
+    /// See [`Self::finish`].
     pub(crate) fn finish_image(self) -> io::Result<(Arc<MetadataImage>, Vec<Voter>)> {
         let snapshot = self.finish()?;
         let voters = voters(snapshot.meta.last_membership.membership());

@@ -1,7 +1,7 @@
 //! Snapshots in the directory of the metadata log: `<end offset, 20 digits>-<epoch, 10 digits>.checkpoint`.
 //!
-//! A file is written under another name, synced, and renamed: under its own name it is always whole. What a crash leaves of
-//! an unfinished one is removed at the next start.
+//! A file is written under a temporary name, synced and then renamed, so it is always complete under its
+//! final name. An unfinished file left by a crash is removed at the next start.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ use super::{SnapshotId, StateSnapshot};
 
 const SUFFIX: &str = ".checkpoint";
 const UNFINISHED: &str = ".checkpoint.part";
-/// Read at once when a snapshot is loaded.
+/// Size of each read when a snapshot is loaded.
 const READ_BYTES: usize = 1 << 20;
 
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub(crate) struct SnapshotFiles {
 }
 
 impl SnapshotFiles {
-    /// Those in `dir`, the directory of the metadata log.
+    /// `dir` is the directory of the metadata log.
     pub(crate) fn new(fs: Arc<dyn Fs>, dir: PathBuf) -> Arc<Self> {
         Arc::new(Self { fs, dir })
     }
@@ -37,7 +37,8 @@ impl SnapshotFiles {
         self.dir.join(format!("{:020}-{:010}{suffix}", id.end_offset.0, id.epoch.0))
     }
 
-    /// Writes a snapshot, which is durable when this returns. One of the same name has the same in it, and is replaced.
+    /// Writes a snapshot, which is durable on return. An existing one with the same name has the same
+    /// contents and is replaced.
     pub(in crate::raft) fn store(
         &self,
         id: SnapshotId,
@@ -46,7 +47,7 @@ impl SnapshotFiles {
         self.store_batches(id, SnapshotBatches::new(id, snapshot)?)
     }
 
-    /// As [`Self::store`], of one that is made of these batches.
+    /// Like [`Self::store`], for a snapshot given as batches.
     pub(crate) fn store_batches(
         &self,
         id: SnapshotId,
@@ -56,7 +57,7 @@ impl SnapshotFiles {
         self.remove_if_exists(&unfinished)?;
         let written = self.write(&unfinished, batches);
         if written.is_err() {
-            // The disk may be full. If this fails as well, the next start does it.
+            // The disk may be full. If the removal fails too, the next start does it.
             drop(self.fs.remove_file(&unfinished));
         }
         let bytes = written?;
@@ -77,7 +78,7 @@ impl SnapshotFiles {
         Ok(bytes)
     }
 
-    /// As [`Self::store`], where others do not wait for it.
+    /// Like [`Self::store`], but on a blocking thread so that other tasks are not held up.
     pub(in crate::raft) async fn store_in_background(
         self: &Arc<Self>,
         snapshot: &StateSnapshot,
@@ -89,7 +90,7 @@ impl SnapshotFiles {
         stored.map_err(io::Error::other)?.map(|stored| stored.id)
     }
 
-    /// All there are, the oldest first.
+    /// Returns all snapshots, oldest first.
     pub(in crate::raft) fn list(&self) -> io::Result<Vec<StoredSnapshot>> {
         elsewhere(|| {
             let ids = snapshot_ids(&self.fs.read_dir(&self.dir)?);
@@ -101,18 +102,18 @@ impl SnapshotFiles {
         })
     }
 
-    /// The newest snapshot that can be read. Ones that cannot are removed if the log has all that came behind an older
-    /// one, or was never cut: `log_start` is where it begins.
+    /// Loads the latest readable snapshot. Unreadable ones are removed if the log is complete from an older
+    /// snapshot on, or was never purged. `log_start` is the log's start offset.
     ///
     /// # Errors
-    /// The log lacks entries, and no snapshot has them.
+    /// Entries are missing from the log, and no snapshot covers them.
     pub(in crate::raft) fn load_newest(
         &self,
         cluster_id: &str,
         log_start: Offset,
     ) -> io::Result<Option<(SnapshotId, StateSnapshot)>> {
         self.remove_unfinished()?;
-        // The log may be cut for one whose process died between the renaming and this.
+        // The log may get purged for a snapshot whose writer died between the rename and the directory sync.
         self.fs.sync_dir(&self.dir)?;
         let mut unreadable = Vec::new();
         let stored = self.list()?;
@@ -165,8 +166,8 @@ impl SnapshotFiles {
         }
     }
 
-    /// A piece of a snapshot's file, from `position` on, and how long the file is. `None` if there is no such snapshot;
-    /// no bytes if it ends before.
+    /// Reads a chunk of a snapshot file at `position` and returns it with the file's size. Returns `None` if
+    /// the snapshot does not exist, and an empty chunk if `position` is past its end.
     pub(in crate::raft) fn read(
         &self,
         id: SnapshotId,
@@ -185,7 +186,8 @@ impl SnapshotFiles {
         Ok(Some((piece.into(), len)))
     }
 
-    /// Removes the snapshots that end before `log_start`: the log does not go on from them. Returns how many.
+    /// Removes the snapshots that end before `log_start`, because the log no longer continues from them.
+    /// Returns their number.
     pub(in crate::raft) fn remove_before(&self, log_start: Offset) -> io::Result<usize> {
         let mut stored = self.list()?;
         stored.retain(|snapshot| snapshot.id.end_offset < log_start);
@@ -208,14 +210,14 @@ impl SnapshotFiles {
     }
 }
 
-/// Those among the names of a directory's files, the oldest first.
+/// Returns the snapshot ids among a directory's file names, oldest first.
 pub(crate) fn snapshot_ids(names: &[String]) -> Vec<SnapshotId> {
     let mut ids: Vec<SnapshotId> = names.iter().filter_map(|name| parse(name)).collect();
     ids.sort_unstable();
     ids
 }
 
-/// The snapshot whose file has this name.
+/// Parses a snapshot's file name.
 pub(crate) fn parse(name: &str) -> Option<SnapshotId> {
     let (end_offset, epoch) = name.strip_suffix(SUFFIX)?.split_once('-')?;
     let number = |digits: &str, len| {

@@ -1,4 +1,4 @@
-//! When a snapshot is due, and which ones are kept. No decision here needs more than numbers.
+//! Pure rules for when a snapshot is due and which snapshots are kept.
 
 use model::Millis;
 use storage::LogConfig;
@@ -31,19 +31,20 @@ pub(crate) struct StoredSnapshot {
     pub(in crate::raft) time: Millis,
 }
 
-/// The log is removed by whole segments: none shall hold much more than lies between two snapshots.
+/// Lower bound on the segment size. The log is removed in whole segments, so a segment should not hold much
+/// more than the bytes between two snapshots.
 const SEGMENT_BYTES_MIN: u64 = 64 << 10;
 
 impl SnapshotOptions {
-    /// Whether so many bytes of entries behind the last snapshot, the first of which was applied so long ago, are due to
-    /// come into one.
+    /// Returns whether a snapshot is due, given the `bytes` of entries after the last snapshot and the age
+    /// `ms` of the first of them.
     pub(in crate::raft) fn is_due(&self, bytes: u64, ms: i64) -> bool {
         bytes >= self.bytes_between_max && bytes > 0
             || bytes > 0 && self.interval_ms_max > 0 && ms >= self.interval_ms_max
     }
 
-    /// Where the log shall begin from now on, if the oldest of these snapshots shall go: at the one after it. The newest
-    /// always stays.
+    /// If the oldest snapshot should be removed, returns the next one, at which the log should then start.
+    /// The latest is always kept.
     pub(in crate::raft) fn next_start(
         &self,
         snapshots: &[StoredSnapshot],
@@ -57,7 +58,7 @@ impl SnapshotOptions {
         (is_too_much || is_too_old).then_some(next.id)
     }
 
-    /// The metadata log as the engine is to keep it.
+    /// Returns the storage configuration of the metadata log.
     pub(in crate::raft) fn log_config(&self) -> LogConfig {
         let between = i32::try_from(self.bytes_between_max.max(SEGMENT_BYTES_MIN)).unwrap_or(i32::MAX);
         LogConfig {
@@ -69,7 +70,7 @@ impl SnapshotOptions {
 }
 
 impl SnapshotOptions {
-    /// As a broker has them by default.
+    /// A broker's default values.
     pub const DEFAULT: Self = Self {
         bytes_between_max: 20 << 20,
         interval_ms_max: 3_600_000,

@@ -1,7 +1,8 @@
-//! A snapshot on its way from the leader to a voter that needs entries which are gone.
+//! Transfers a snapshot from the leader to a voter that needs purged entries.
 //!
-//! The batches of the snapshot travel one by one, the next when the last was taken. The voter makes the image of them as they
-//! come, so that neither side has more than one in memory. What goes wrong on the way is begun anew by openraft.
+//! The snapshot's batches are sent one at a time, each after the previous one was accepted. The voter builds
+//! the image as they arrive, so neither side holds more than one batch in memory. openraft restarts a
+//! transfer that fails.
 
 use std::io;
 
@@ -16,13 +17,13 @@ use super::{SnapshotId, StateSnapshot};
 use crate::raft::messages::{id_from_wire, id_to_wire, vote_from_wire, vote_to_wire};
 use crate::raft::types::{LogId, Meta, Vote};
 
-/// A piece that is sent, and whether it is the last.
+/// An encoded chunk, and whether it is the last.
 pub(in crate::raft) struct Piece {
     pub(in crate::raft) body: Bytes,
     pub(in crate::raft) is_last: bool,
 }
 
-/// The messages that carry a snapshot, made one by one.
+/// Lazily produces the messages that carry a snapshot.
 pub(in crate::raft) fn pieces<'a>(
     vote: &'a Vote,
     snapshot: &'a StateSnapshot,
@@ -56,7 +57,7 @@ pub(in crate::raft) fn answer_from_wire(body: Bytes) -> io::Result<SnapshotRespo
     Ok(SnapshotResponse::new(vote_from_wire(&answer.vote)?))
 }
 
-/// The snapshot that is coming to this voter.
+/// The snapshot that this voter is receiving.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct Incoming(Mutex<Option<Arriving>>);
 
@@ -69,7 +70,7 @@ struct Arriving {
 }
 
 impl Incoming {
-    /// Takes a piece; the snapshot, if it was the last.
+    /// Consumes a chunk. Returns the snapshot if the chunk was the last.
     pub(in crate::raft) fn take(
         &self,
         cluster_id: &str,
@@ -86,7 +87,7 @@ impl Incoming {
             let reader = SnapshotReader::new(cluster_id, id);
             *slot = Some(Arriving { vote, last, position: 0, reader });
         }
-        // Until it has been taken, the rest is of no use.
+        // The partial snapshot is put back only if this chunk is accepted. Without the chunk it is useless.
         let mut arriving = slot.take().ok_or_else(|| refused("its beginning is not here"))?;
         if (arriving.vote, arriving.last, arriving.position) != (vote, last, piece.position) {
             return Err(refused("another piece is expected"));

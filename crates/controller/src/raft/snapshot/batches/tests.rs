@@ -81,7 +81,8 @@ fn what_is_damaged_or_missing_is_noticed() {
     assert!(read(&[&bytes[..], &batches[2]].concat(), 1000).is_err(), "more behind the end");
 }
 
-/// The log is cut for a snapshot that is found at a start, whether or not an earlier process got to sync its name.
+/// A snapshot found at start-up allows the log to be purged, even if the earlier process never synced its
+/// directory entry.
 #[test]
 fn a_snapshot_that_was_found_outlives_a_power_cut() {
     let (disk, dir) = (SimFs::new(), Path::new("/d"));
