@@ -1,9 +1,10 @@
-//! The broker as a whole: what it owns, how it starts, how it stops.
+//! The broker: the components that it owns, and its startup and shutdown.
 //!
 //! ```text
 //! start   listeners bound ─▶ log directories locked ─▶ controller replays the metadata ─▶ broker registered
 //!         ─▶ connections accepted ─▶ ready
-//! stop    others lead what it leads ─▶ no more connections ─▶ requests in flight answered ─▶ logs closed and marked clean ─▶ controller stopped
+//! stop    leadership handed over ─▶ no more connections ─▶ requests in flight answered
+//!         ─▶ logs closed and marked clean ─▶ controller stopped
 //! ```
 
 mod audit_log;
@@ -100,17 +101,18 @@ use streams_topics::StreamsTopics;
 use tiering::Tiering;
 use transaction_coordinator::TransactionCoordinator;
 
-/// How long the broker waits for what it asks of the active controller.
+/// Timeout for the broker's own requests to the active controller.
 const ASK_MAX: Duration = Duration::from_secs(20);
 
-/// One node: a broker, unless it is a controller alone, which leads and follows nothing. Shared by all connections.
+/// The state of one node, shared by all connections. A controller-only node has one too, but leads and
+/// follows no partitions.
 #[derive(Debug)]
 pub struct Broker {
     pub node_id: BrokerId,
     pub broker_epoch: BrokerEpoch,
     pub config: Arc<Config>,
     pub settings: Settings,
-    /// `None`: everyone may do everything.
+    /// `None` if there is no authorizer, which allows everything.
     pub authorization: Option<Arc<Authorization>>,
     pub live: Arc<LiveConfigs>,
     pub log_manager: Arc<LogManager>,
@@ -137,31 +139,31 @@ pub struct Broker {
     pub fetchers: Arc<ReplicaFetchers>,
     pub producer_ids: Arc<ProducerIds>,
     pub(crate) mover: ReplicaMover,
-    /// Held while a new block of producer ids is asked for.
+    /// Held while a new block of producer ids is requested.
     pub(crate) refilling: Semaphore,
-    /// Not set: there is no remote storage.
+    /// Unset if remote storage is not configured.
     pub(crate) tiering: OnceLock<Arc<Tiering>>,
     pub shutdown: CancellationToken,
-    /// Why the broker must stop although nobody told it to.
+    /// The fatal error that forces the broker to stop, if there is one.
     pub(crate) failure: watch::Sender<Option<String>>,
 }
 
-/// For consumers, who hear of what retention deleted no later than this.
+/// Upper bound for `look_at_all_ms`, so that consumers learn of deletions by retention within this time.
 const LOOK_AT_ALL_MS_MAX: u64 = 5_000;
 
-/// Configuration that is read with every request, looked up once.
+/// Settings that every request reads, resolved once at startup.
 #[derive(Clone, Copy, Debug)]
 pub struct Settings {
     /// `socket.request.max.bytes`
     pub request_bytes_max: usize,
     /// `fetch.max.bytes`
     pub fetch_max_bytes: usize,
-    /// How often a session looks at all its partitions, in milliseconds: a follower that says nothing new of them must be heard
-    /// of several times in `replica.lag.time.max.ms`.
+    /// Interval in milliseconds at which a fetch session scans all its partitions. A follower's unchanged
+    /// partitions must count as fetched several times per `replica.lag.time.max.ms`.
     pub look_at_all_ms: u64,
     /// `auto.create.topics.enable`
     pub auto_create_topics: bool,
-    /// `replica.selector.class`: consumers are sent to a replica of their rack.
+    /// `replica.selector.class`: whether consumers are redirected to a replica in their rack.
     pub rack_aware: bool,
 }
 
@@ -180,22 +182,22 @@ impl Settings {
 }
 
 impl Broker {
-    /// Whether this node serves clients; one that is a controller alone does not.
+    /// Returns whether this node serves clients, which a controller-only node does not.
     #[must_use]
     pub fn is_broker(&self) -> bool {
         self.broker_epoch.0 >= 0
     }
 
-    /// The metadata that this broker knows of now.
+    /// Returns this broker's current metadata image.
     #[must_use]
     pub fn image(&self) -> Arc<MetadataImage> {
         self.live.image()
     }
 
-    /// Creates topics that a client asked for by name, with the broker's defaults. Gives the errors by name; a topic
-    /// that another request created meanwhile is none.
+    /// Auto-creates topics with the broker's defaults and returns the errors by topic name. A topic that
+    /// another request created concurrently is not an error.
     pub async fn create_missing_topics(&self, names: BTreeSet<Arc<str>>) -> HashMap<Arc<str>, ErrorCode> {
-        // What this broker says counts more than what the controller does, which may be another node.
+        // This broker's settings take precedence over those of the controller, which may be another node.
         let said = |key: &'static str| self.config.static_value(key).map(|_| self.config.get_int(key));
         let partitions = said(keys::NUM_PARTITIONS).unwrap_or(-1);
         let factor = said(keys::DEFAULT_REPLICATION_FACTOR).and_then(|factor| i16::try_from(factor).ok());
@@ -211,10 +213,10 @@ impl Broker {
         failed.filter(|(_, error)| *error != ErrorCode::TopicAlreadyExists).collect()
     }
 
-    /// A producer id that nobody else has.
+    /// Returns a unique producer id.
     ///
     /// # Errors
-    /// The controller gives no new block.
+    /// The controller did not allocate a new block.
     pub async fn next_producer_id(&self) -> Result<i64, ApiError> {
         loop {
             if let Some(id) = self.producer_ids.next_of_block() {
@@ -224,10 +226,10 @@ impl Broker {
         }
     }
 
-    /// Sees to it that there are producer ids at hand.
+    /// Requests a new block of producer ids if the current one is exhausted.
     ///
     /// # Errors
-    /// The controller gives no new block.
+    /// The controller did not allocate a new block.
     pub async fn refill_producer_ids(&self) -> Result<(), ApiError> {
         let _one_at_a_time = self.refilling.acquire().await;
         if self.producer_ids.is_empty() {
@@ -236,7 +238,7 @@ impl Broker {
         Ok(())
     }
 
-    /// The first of a new block.
+    /// Requests a block of producer ids from the controller and returns its first id.
     async fn allocate_producer_ids(&self) -> Result<i64, ApiError> {
         if self.controller.is_active() {
             return self.controller.allocate_producer_ids(self.node_id, self.broker_epoch).await;
@@ -253,7 +255,7 @@ impl Broker {
         }
     }
 
-    /// Stops the broker. Later reasons than the first do not count.
+    /// Stops the broker because of a fatal error. Only the first reason is kept.
     fn fail(&self, reason: String) {
         self.failure.send_if_modified(|failure| {
             let is_first = failure.is_none();
@@ -262,7 +264,7 @@ impl Broker {
         });
     }
 
-    /// Returns when the broker cannot go on, with the reason.
+    /// Waits for a fatal error and returns its reason.
     pub(crate) async fn failed(&self) -> String {
         let mut failure = self.failure.subscribe();
         let failed = failure.wait_for(Option::is_some).await.ok().and_then(|reason| reason.clone());
@@ -292,12 +294,12 @@ impl Broker {
             self.replicas.flush_leftovers();
             if self.log_manager.refuses_records() {
                 let log_manager = Arc::clone(&self.log_manager);
-                // What comes of it is logged where it happens.
+                // The callee logs the outcome.
                 drop(file_work::begin(move || log_manager.make_room()).await);
             }
             if tick.is_multiple_of(TICKS_PER_CHECKPOINT) {
                 let log_manager = Arc::clone(&self.log_manager);
-                // A failure takes the directory offline, which is logged where it happens.
+                // A failure takes the directory offline, which the callee logs.
                 drop(file_work::begin(move || log_manager.write_checkpoints()).await);
                 self.release_unused_memory();
                 self.groups.retry_loads(&self.image());
@@ -310,7 +312,7 @@ impl Broker {
             }
             self.look_after_log_dirs(&mut log_dirs).await;
             if self.producer_ids.take_wanted() && self.refill_producer_ids().await.is_err() {
-                // Whoever wants one comes again.
+                // The next caller that needs an id triggers another attempt.
                 tracing::warn!("the controller gives no producer ids");
             }
             if tick.is_multiple_of(ticks_per_expiration_check) {

@@ -1,4 +1,4 @@
-//! `ottla.audit`: what was noted goes to the log, or as lines of JSON to a topic.
+//! Writes the audit trail (`ottla.audit`) to the log, or to a topic as JSON records.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,13 +16,14 @@ use crate::clock;
 use crate::config::keys;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// How long a stop waits for the last entries to be written.
+/// Time for which shutdown waits for the last entries to be written.
 const LAST_MAX: Duration = Duration::from_secs(2);
-/// What a record takes beside its value.
+/// Size of a record apart from its value, in bytes.
 const RECORD_OVERHEAD: usize = 32;
 const TOPIC: &str = "topic";
 
-/// An entry as the topic has it. `docs/security.md` has the fields: none may go or change its meaning.
+/// An entry as written to the topic. The fields are documented in `docs/security.md`: do not remove one or
+/// change its meaning.
 #[derive(Serialize)]
 struct Line<'a> {
     time: String,
@@ -74,7 +75,7 @@ impl<'a> Line<'a> {
 }
 
 impl Broker {
-    /// Writes what was noted, until the broker stops.
+    /// Writes recorded audit events until the broker stops.
     pub(crate) async fn write_audit(self: Arc<Self>) {
         let Some(audit) = &self.live.audit else { return };
         let topic = (self.config.get_str(keys::OTTLA_AUDIT) == TOPIC).then(|| AuditTopic::new(&self));
@@ -123,7 +124,7 @@ impl AuditTopic {
         }
     }
 
-    /// Gives how many of the entries were written: the first ones.
+    /// Writes the entries in order and returns how many were written.
     async fn write(&self, entries: &[Entry]) -> usize {
         let bytes_max = self.broker.live.log_config(&self.name).max_message_bytes;
         let bytes_max = usize::try_from(bytes_max).unwrap_or(0);
@@ -152,7 +153,8 @@ impl AuditTopic {
         written
     }
 
-    /// One that this node leads, if there is one: to write elsewhere is a request, which is noted there.
+    /// Prefers a partition that this node leads. Writing to another node takes a request, which that node
+    /// would audit in turn.
     fn partition_of(&self, topic: &TopicImage) -> i32 {
         let leads = |partition: &Arc<metadata::PartitionImage>| partition.leader == Some(self.broker.node_id);
         let count = topic.partitions.len().max(1);
@@ -161,7 +163,7 @@ impl AuditTopic {
     }
 }
 
-/// As RFC 3339 has it, in UTC.
+/// Formats a time as RFC 3339, in UTC.
 fn in_words(time: Millis) -> String {
     const DAY_MS: i64 = 24 * 60 * 60 * 1000;
     let (days, ms) = (time.0.div_euclid(DAY_MS), time.0.rem_euclid(DAY_MS));

@@ -1,6 +1,6 @@
-//! What clients have used of their quotas. What a quota means is in `security::quota`.
+//! Tracks client usage against quotas. `security::quota` defines the quota semantics.
 //!
-//! As long as nobody has a quota, a request costs one look at a flag and nothing is measured.
+//! While no quota is set, a request costs one flag check and nothing is measured.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -16,24 +16,24 @@ use timebase::Monotonic;
 use crate::clock;
 use crate::config::{Config, keys};
 
-/// What a quota is about.
+/// The resource that a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QuotaKind {
     Produce = 1,
     Fetch = 2,
-    /// The time that threads work for a client.
+    /// Thread time spent on a client's requests.
     Request = 4,
     ControllerMutation = 8,
 }
 
-/// A client, as quotas tell them apart.
+/// A client's identity for quota purposes.
 #[derive(Clone, Copy, Debug)]
 pub struct Client<'a> {
     pub user: &'a str,
     pub client_id: &'a str,
 }
 
-/// The quotas of one kind, and what was used of them.
+/// The limits and measured usage for one kind of quota.
 #[derive(Debug, Default)]
 struct Quotas<M> {
     limits: ArcSwap<Limits>,
@@ -42,7 +42,7 @@ struct Quotas<M> {
 
 #[derive(Debug)]
 pub struct ClientQuotas {
-    /// A bit for each kind that somebody has a quota of.
+    /// Bit mask of the kinds for which any quota is set.
     set: AtomicU8,
     windows: Windows,
     mutation_windows: Windows,
@@ -52,14 +52,14 @@ pub struct ClientQuotas {
     mutation: Quotas<TokenBucket>,
 }
 
-/// What the metrics tell of those who are measured together.
+/// Metric values for the clients that share one meter.
 #[derive(Debug)]
 pub(crate) struct Reading {
     pub(crate) user: String,
     pub(crate) client_id: String,
-    /// The rate, or the tokens that are left.
+    /// The measured rate, or the remaining tokens.
     pub(crate) value: f64,
-    /// Milliseconds, on average.
+    /// Average throttle time in milliseconds.
     pub(crate) throttle_time: f64,
 }
 
@@ -94,7 +94,7 @@ impl ClientQuotas {
         }
     }
 
-    /// What is set counts from the next request on.
+    /// Loads the quotas from `image`. They apply from the next request on.
     pub(super) fn update(&self, image: &MetadataImage) {
         let mut set = 0;
         for kind in QuotaKind::ALL {
@@ -113,7 +113,7 @@ impl ClientQuotas {
         self.set.store(set, Ordering::Relaxed);
     }
 
-    /// Whether anybody has a quota of any of these kinds.
+    /// Returns whether any quota of these kinds is set.
     #[inline]
     pub(crate) fn is_any_set(&self, kinds: &[QuotaKind]) -> bool {
         let set = self.set.load(Ordering::Relaxed);
@@ -125,12 +125,12 @@ impl ClientQuotas {
         self.used(QuotaKind::Produce, client, bytes as f64)
     }
 
-    /// Counts the bytes of a response with records, which will be sent.
+    /// Counts the bytes of a fetch response that is about to be sent.
     pub(crate) fn fetched(&self, client: Client<'_>, bytes: usize) -> Duration {
         self.used(QuotaKind::Fetch, client, bytes as f64)
     }
 
-    /// The most that a fetch may ask for: more would never be within the quota.
+    /// Returns the largest fetch size that can fit within the client's quota.
     pub(crate) fn fetch_bytes_max(&self, client: Client<'_>) -> usize {
         if !self.is_any_set(&[QuotaKind::Fetch]) {
             return usize::MAX;
@@ -140,8 +140,9 @@ impl ClientQuotas {
         bound.map_or(usize::MAX, |bound| self.windows.most_at_once(bound) as usize)
     }
 
-    /// Takes back what [`Self::fetched`] has counted: the response is sent without records. `false` if the client had used nothing
-    /// else: it would never get a batch that is larger than what the windows allow.
+    /// Reverts [`Self::fetched`] for a response that is sent without records. Returns `false` and keeps the
+    /// usage if the client has used nothing else: otherwise it could never fetch a batch larger than the
+    /// quota windows allow.
     pub(crate) fn take_back_fetched(&self, client: Client<'_>, bytes: usize) -> bool {
         let (now, limits) = (clock::monotonic(), self.fetch.limits.load());
         let mut meters = self.fetch.meters.lock();
@@ -154,14 +155,15 @@ impl ClientQuotas {
         !is_alone
     }
 
-    /// Counts the time that threads have worked for a request.
+    /// Counts the thread time spent on a request.
     pub(crate) fn worked(&self, client: Client<'_>, time: Duration) -> Duration {
-        // Percent of one thread: a whole second in a second is 100. One window is the longest wait.
+        // The unit is percent of one thread: one second of work per second is 100. The throttle time is
+        // capped at one window.
         let wait = self.used(QuotaKind::Request, client, time.as_secs_f64() * 100.0);
         wait.min(duration(self.windows.len_ms))
     }
 
-    /// Remembers for which quota somebody has to wait.
+    /// Records the throttle time that a quota imposed on a client.
     pub(crate) fn throttled(&self, kind: QuotaKind, client: Client<'_>, wait: Duration) {
         let (now, wait_ms) = (clock::monotonic(), i64::try_from(wait.as_millis()).unwrap_or(i64::MAX));
         match kind {
@@ -170,10 +172,10 @@ impl ClientQuotas {
         }
     }
 
-    /// Takes tokens for changes of partitions, if the client owes none. Otherwise it gives how long to wait first.
+    /// Takes tokens for partition mutations, unless the client's bucket is overdrawn.
     ///
     /// # Errors
-    /// How long the client has to wait.
+    /// The time for which the client must wait first.
     pub(crate) fn change(&self, client: Client<'_>, partitions: usize) -> Result<(), Duration> {
         self.mutation.tokens(client, |bucket, bound| {
             let (windows, now) = (self.mutation_windows, clock::monotonic());
@@ -187,7 +189,7 @@ impl ClientQuotas {
         })
     }
 
-    /// Takes tokens in any case, and gives how long the client has to wait afterwards.
+    /// Takes tokens unconditionally and returns the resulting throttle time.
     pub(crate) fn change_at_once(&self, client: Client<'_>, partitions: usize) -> Duration {
         let taken = self.mutation.tokens(client, |bucket, bound| {
             let (windows, now) = (self.mutation_windows, clock::monotonic());
@@ -200,7 +202,7 @@ impl ClientQuotas {
         taken.err().unwrap_or_default()
     }
 
-    /// All clients that were measured in the last hour.
+    /// Returns the readings of all clients measured in the last hour.
     pub(crate) fn readings(&self, kind: QuotaKind) -> Vec<Reading> {
         let now = clock::monotonic();
         if kind != QuotaKind::ControllerMutation {
@@ -220,7 +222,7 @@ impl ClientQuotas {
         }
     }
 
-    /// Counts a use, and gives how long the client has to wait for it.
+    /// Records usage and returns the resulting throttle time.
     fn used(&self, kind: QuotaKind, client: Client<'_>, value: f64) -> Duration {
         if !self.is_any_set(&[kind]) {
             return Duration::ZERO;
@@ -256,7 +258,7 @@ impl<M: Default> Quotas<M> {
 }
 
 impl Quotas<TokenBucket> {
-    /// Nothing is taken from a client without a quota.
+    /// Calls `take` with the client's bucket and limit. Does nothing for a client without a quota.
     fn tokens(
         &self,
         client: Client<'_>,
@@ -279,7 +281,7 @@ fn limits(image: &MetadataImage, kind: QuotaKind) -> Limits {
     limits
 }
 
-/// At most what `throttle_time_ms` can say.
+/// Converts a throttle time, clamped to the range of `throttle_time_ms`.
 fn duration(wait_ms: i64) -> Duration {
     Duration::from_millis(wait_ms.clamp(0, i64::from(i32::MAX)).unsigned_abs())
 }

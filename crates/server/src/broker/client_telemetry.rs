@@ -1,4 +1,5 @@
-//! What clients push of their own metrics (KIP-714), and what they are asked for: as the `client-metrics` resources say.
+//! Client telemetry (KIP-714): receives the metrics that clients push, as subscribed by the `client-metrics`
+//! resources.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -11,7 +12,7 @@ use timebase::Monotonic;
 use crate::config::keys::client_metrics::{INTERVAL_MS, MATCH, METRICS};
 use crate::config::{Config, keys};
 
-/// The receiver of a broker.
+/// The broker's telemetry receiver.
 #[derive(Debug)]
 pub struct ClientTelemetry {
     /// `ottla.telemetry.enable`
@@ -34,7 +35,7 @@ impl ClientTelemetry {
         }
     }
 
-    /// Follows the subscriptions in the metadata.
+    /// Loads the subscriptions from the metadata image.
     pub(super) fn update(&self, image: &MetadataImage) {
         let resources = image.config_resources();
         let wishes = resources.filter(|(resource, _)| resource.kind == ConfigResourceKind::ClientMetrics);
@@ -62,7 +63,7 @@ impl ClientTelemetry {
         self.is_enabled && (self.has_subscriptions.load(Ordering::Relaxed) || !is_librdkafka(name, version))
     }
 
-    /// As [`Receiver::subscribe`].
+    /// Calls [`Receiver::subscribe`].
     ///
     /// # Errors
     /// As there.
@@ -73,10 +74,10 @@ impl ClientTelemetry {
         self.receiver.lock().subscribe(id, caller, now)
     }
 
-    /// Takes a push. `decode` reads it, without the lock.
+    /// Accepts a push. `decode` parses it and is called without the lock.
     ///
     /// # Errors
-    /// It comes too soon, is too large, or cannot be read.
+    /// The push is too early, too large or malformed.
     pub fn push(
         &self,
         push: Push,
@@ -97,7 +98,7 @@ impl ClientTelemetry {
         refused.map_or(Ok(()), Err)
     }
 
-    /// What each client said last, copied; and how many numbers were lost for want of room.
+    /// Returns a copy of each client's latest metrics, and the number of values dropped for lack of space.
     #[must_use]
     pub fn clients(&self, now: Monotonic) -> (Vec<(Uuid, Client)>, u64) {
         let mut receiver = self.receiver.lock();
@@ -108,7 +109,7 @@ impl ClientTelemetry {
         (clients, lost)
     }
 
-    /// Clients that have asked or pushed lately.
+    /// Returns the number of clients that have subscribed or pushed recently.
     #[must_use]
     pub fn client_count(&self, now: Monotonic) -> usize {
         self.receiver.lock().clients(now).count()

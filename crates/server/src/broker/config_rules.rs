@@ -1,4 +1,4 @@
-//! What the controller may set, by the table of keys.
+//! Validates the controller's configuration changes against the table of keys.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::clock;
 use crate::config::{Config, DynamicBrokerConfigs, TlsConfig, TopicConfig, Value, broker_value, keys};
 use crate::net::tls::ServerTls;
 
-/// The rules of the table of keys, with this broker's defaults.
+/// Validation rules from the table of keys, combined with this broker's defaults.
 #[derive(Debug)]
 pub(crate) struct KeyRules {
     pub(crate) config: Arc<Config>,
@@ -40,7 +40,7 @@ impl ConfigRules for KeyRules {
                     |name| before.and_then(|before| before.get(name)),
                     after,
                 )?;
-                // Without remote storage somebody else may use the name, as tests of Kafka's own classes do.
+                // Without remote storage, the name is free for other uses, such as Kafka's own tests.
                 let is_in_use = self.config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
                 if *resource.name == *REMOTE_LOG_METADATA && is_in_use {
                     let overrides: ConfigImage = overrides.iter().copied().collect();
@@ -97,7 +97,7 @@ impl ConfigRules for KeyRules {
         };
         TopicRules {
             min_insync_replicas: usize::try_from(min_insync_replicas).unwrap_or(1),
-            // By hand alone where it costs the records of other topics.
+            // An unclean election here would lose other topics' records, so it is only ever manual.
             unclean_leader_election: topic != REMOTE_LOG_METADATA
                 && config.value(keys::topic::UNCLEAN_LEADER_ELECTION_ENABLE) == Value::Boolean(true),
             acks_are_durable: config.long(keys::topic::FLUSH_MESSAGES) == 1,
@@ -106,7 +106,7 @@ impl ConfigRules for KeyRules {
     }
 }
 
-/// Keys and certificates that a listener could not take are refused before they are set.
+/// Rejects keys and certificates that a listener could not load, before they are stored.
 fn check_certificates(
     config: &Config,
     before: &DynamicBrokerConfigs,
@@ -118,7 +118,7 @@ fn check_certificates(
     };
     for listener in config.listeners().iter().filter(|listener| listener.protocol.has_tls()) {
         let (before, after) = (settings(&before, &listener.name), settings(&after, &listener.name));
-        // What was wrong before is not this change's fault.
+        // An existing problem must not block an unrelated change.
         if before == after {
             continue;
         }

@@ -1,4 +1,4 @@
-//! How many connections there may be, by the configuration.
+//! Derives the connection limits from the configuration.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::{IpAddr, ToSocketAddrs};
@@ -15,10 +15,10 @@ use crate::config::{Config, DynamicBrokerConfigs, Listener, Value, broker_value,
 use crate::net::creation_rates::CreationLimits;
 use crate::net::limits::ConnectionLimits;
 
-/// The quota that addresses have.
+/// Key of the per-IP connection rate quota.
 const IP_RATE: &str = "connection_creation_rate";
 
-/// The limits with what was set at run time.
+/// Returns the connection limits, including dynamic overrides.
 pub(crate) fn connection_limits(config: &Config, dynamic: &DynamicBrokerConfigs) -> ConnectionLimits {
     let value = |name: &str| keys::broker_key(name).map(|key| broker_value(config, dynamic, key));
     let count = |name: &str| match value(name) {
@@ -51,7 +51,7 @@ pub(crate) fn connection_limits(config: &Config, dynamic: &DynamicBrokerConfigs)
     }
 }
 
-/// Those of a name as they are now, as in Kafka.
+/// Resolves a host name to its current addresses, as Kafka does.
 fn addresses(host: &str) -> Vec<IpAddr> {
     if let Ok(ip) = host.trim_matches(['[', ']']).parse::<IpAddr>() {
         return vec![ip.to_canonical()];
@@ -60,7 +60,7 @@ fn addresses(host: &str) -> Vec<IpAddr> {
     found.map(|found| found.map(|address| address.ip().to_canonical()).collect()).unwrap_or_default()
 }
 
-/// Those of a name, which is looked up once: whoever publishes an image must not wait for a name server each time.
+/// Resolves a host name and caches the result, so that publishing an image does not wait for DNS every time.
 fn known_addresses(host: &str) -> Vec<IpAddr> {
     static KNOWN: Mutex<BTreeMap<String, Vec<IpAddr>>> = Mutex::new(BTreeMap::new());
     if let Some(known) = KNOWN.lock().get(host) {
@@ -73,7 +73,7 @@ fn known_addresses(host: &str) -> Vec<IpAddr> {
     found
 }
 
-/// How many connections a second there may be, by the configuration and by the quotas of addresses.
+/// Returns the connection rate limits from the configuration and the per-IP quotas.
 pub(crate) fn creation_limits(
     config: &Config,
     dynamic: &DynamicBrokerConfigs,
@@ -107,7 +107,7 @@ pub(crate) fn creation_limits(
     }
 }
 
-/// `listener.name.<listener>.<key>` of every listener that has it.
+/// Returns the value of `listener.name.<listener>.<key>` for each listener that sets it.
 fn per_listener(config: &Config, dynamic: &DynamicBrokerConfigs, key: &str) -> HashMap<String, usize> {
     let of = |listener: Listener| {
         let key = format!("listener.name.{}.{key}", listener.name.to_lowercase());

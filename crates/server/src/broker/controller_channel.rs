@@ -1,4 +1,4 @@
-//! The way from this node to the active controller: in this process, or another node.
+//! Sends requests to the active controller, in this process or on another node.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -22,29 +22,29 @@ use tokio::time::Instant;
 
 use crate::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 
-/// Between two looks for an active controller.
+/// Interval between attempts to reach an active controller.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// How long one attempt at a controller may take.
+/// Timeout of one attempt.
 const ATTEMPT_MAX: Duration = Duration::from_secs(30);
-/// How long a change that was made through another node is waited for here.
+/// Longest wait for this node to apply a change that it forwarded to another node.
 const CATCH_UP_MAX: Duration = Duration::from_secs(2);
-/// Connections to places where controllers are or were.
+/// Number of cached connections to current or former controller addresses.
 const CLIENTS_MAX: usize = 48;
 const CREATE_TOPICS_VERSION: i16 = 7;
-/// In the answer to an envelope: the offset up to which the controller had applied its metadata.
+/// Tagged field of an Envelope response: the metadata offset that the controller had applied.
 pub(crate) const METADATA_OFFSET_TAG: u32 = 20_000;
 
-/// On whose behalf this process asks itself.
+/// The client on whose behalf an in-process request is made.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
     pub(crate) host: IpAddr,
-    /// `None`: this node's own.
+    /// `None` for this node's own requests.
     pub(crate) principal: Option<Arc<Principal>>,
 }
 
-/// What answers requests of this process as a listener of the controller does.
+/// Serves in-process requests as a controller listener would.
 pub(crate) trait AnswerHere: fmt::Debug + Send + Sync {
-    /// Request and answer have no size. `None` where a connection would be closed.
+    /// Request and response have no size prefix. Returns `None` where a listener would close the connection.
     fn answer(&self, caller: Caller, request: Bytes) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>>;
 }
 
@@ -70,18 +70,18 @@ impl Purpose {
 /// Host and port of a controller, its id, and the connection's purpose.
 type Route = ((String, u16), BrokerId, Purpose);
 
-/// The way to the active controller, whichever node it is.
+/// The channel to whichever node is the active controller.
 #[derive(Debug)]
 pub struct ControllerChannel {
     node_id: BrokerId,
     controller: Arc<Controller>,
     clients: Mutex<HashMap<Route, Arc<PeerClient>>>,
-    /// What answers when the active controller is in this process.
+    /// Serves requests while the active controller is in this process.
     here: OnceLock<Box<dyn AnswerHere>>,
     security: PeerSecurity,
 }
 
-/// Why an attempt led to nothing; another may.
+/// Reason why an attempt failed. A retry may succeed.
 struct Failed(String);
 
 /// The outcome of one attempt to forward a request.
@@ -94,25 +94,25 @@ pub(crate) enum Forwarded {
 }
 
 impl ControllerChannel {
-    /// `security` is that of the controllers' listeners.
+    /// `security` holds the settings for connecting to controller listeners.
     pub(crate) fn new(node_id: BrokerId, controller: Arc<Controller>, security: PeerSecurity) -> Self {
         Self { node_id, controller, clients: Mutex::default(), here: OnceLock::new(), security }
     }
 
-    /// From now on requests can be answered in this process.
+    /// Enables in-process requests.
     pub(crate) fn attach(&self, here: Box<dyn AnswerHere>) {
         self.here.get_or_init(|| here);
     }
 
-    /// As [`AnswerHere::answer`]; `None` also before this node is in its place.
+    /// Calls [`AnswerHere::answer`]. Also returns `None` before `attach` has been called.
     pub(crate) async fn answer_here(&self, caller: Caller, request: Bytes) -> Option<Bytes> {
         self.here.get()?.answer(caller, request).await
     }
 
-    /// Asks the active controller, again and again until it answers or the time is over.
+    /// Sends a request to the active controller, and retries until it responds or `timeout` expires.
     ///
     /// # Errors
-    /// NOT_CONTROLLER when there was no active controller all the time.
+    /// NOT_CONTROLLER if no active controller responded in time.
     pub async fn send<Q: Request>(
         &self,
         timeout: Duration,
@@ -158,7 +158,7 @@ impl ControllerChannel {
         decode_response::<Q>(answer, version).map_err(unreadable)
     }
 
-    /// The client of the active controller, on another node.
+    /// Returns the client for the active controller on another node.
     fn client(&self, purpose: Purpose) -> Result<Arc<PeerClient>, Failed> {
         let Some((leader, _)) = self.controller.leader() else {
             return Err(Failed("no controller is active".to_owned()));
@@ -187,8 +187,9 @@ impl ControllerChannel {
         Ok(client)
     }
 
-    /// Has the active controller on another node answer a client's request. Gives the response, without its size. `None`
-    /// when there is no such controller now, or it gave no answer; it may have carried the request out all the same.
+    /// Forwards a client's request to the active controller on another node, and returns the response without
+    /// its size prefix. Returns `Failed` if there is no such controller or it did not respond; it may still
+    /// have executed the request.
     pub(crate) async fn forward(
         &self,
         frame: &Bytes,
@@ -217,7 +218,8 @@ impl ControllerChannel {
         let offset = response.unknown_tags.get(METADATA_OFFSET_TAG).and_then(|tag| tag.first_chunk::<8>());
         if let Some(offset) = offset {
             let applied = self.controller.applied(Offset(i64::from_be_bytes(*offset)));
-            // A client that asks this node next finds what it made; a node that is far behind says so otherwise.
+            // Wait so that the client's next request to this node sees its change. The timeout covers a node
+            // that lags far behind.
             drop(tokio::time::timeout(CATCH_UP_MAX, applied).await);
         }
         response.response_data.map_or(Forwarded::Failed, Forwarded::Answered)
@@ -272,7 +274,7 @@ fn creatable(topic: &NewTopic) -> CreatableTopic {
     }
 }
 
-/// The version stands before the data, as in Kafka.
+/// Serializes a principal with a version prefix, as Kafka does.
 pub(crate) fn principal_data(principal: &Principal) -> Option<Bytes> {
     let principal = DefaultPrincipalData {
         type_: (&*principal.kind).into(),

@@ -1,4 +1,4 @@
-//! What proves delegation tokens: it follows from their ids and the secret that all nodes have.
+//! Delegation token HMACs and credentials, derived from the token id and the secret that all nodes share.
 
 use std::sync::Arc;
 
@@ -11,19 +11,20 @@ use storage::fs::serving::elsewhere;
 
 use crate::config::{Config, keys};
 
-/// Credentials that are kept: to make one takes a millisecond or two, and clients that share a token come in crowds.
+/// Number of cached credentials. Deriving one takes a millisecond or two, and clients that share a token tend
+/// to connect together.
 const CREDENTIALS_MAX: usize = 10_000;
 
-/// `delegation.token.secret.key`, and what was made with it.
+/// `delegation.token.secret.key` and the credentials derived from it.
 #[derive(Debug)]
 pub struct DelegationTokens {
     secret: TokenSecret,
-    /// By the token's id, for both mechanisms.
+    /// Keyed by token id and SCRAM mechanism.
     credentials: Mutex<HashMap<(Box<str>, i8), Credential>>,
 }
 
 impl DelegationTokens {
-    /// `None`: the key is not set, and there are no tokens.
+    /// Returns `None` if the key is not set, which disables tokens.
     #[must_use]
     pub fn new(config: &Config) -> Option<Self> {
         let key = config.get_optional_str(keys::DELEGATION_TOKEN_SECRET_KEY);
@@ -36,17 +37,18 @@ impl DelegationTokens {
         self.secret.hmac(id)
     }
 
-    /// The id of the token that has this HMAC.
+    /// Returns the id of the token that has this HMAC.
     #[must_use]
     pub fn find(&self, image: &MetadataImage, hmac: &[u8]) -> Option<Arc<str>> {
-        // A microsecond for each token that there is.
+        // This takes about a microsecond per existing token.
         elsewhere(|| {
             let mut ids = image.delegation_tokens().map(|(id, _)| id);
             ids.find(|id| self.secret.is_hmac(hmac, id)).map(Arc::clone)
         })
     }
 
-    /// What a login with the token is checked with. The salt is always the same for a token and a mechanism.
+    /// Returns the SCRAM credential for authenticating with the token. `salt` is always the same for a given
+    /// token and mechanism.
     #[must_use]
     pub fn credential(&self, id: &str, mechanism: ScramMechanism, salt: Bytes) -> Credential {
         let key = (Box::from(id), mechanism.id());

@@ -1,15 +1,17 @@
-//! File descriptors: as many as the system allows, and one half of them for files, whoever connects.
+//! File descriptor budget: raises the limit to the system's maximum and reserves half for files, however many
+//! clients connect.
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-/// What is open besides files and connections of clients: listeners, connections to other nodes, those of HTTP. At most.
+/// Most descriptors reserved for other uses than files and client connections: listeners, peer connections
+/// and HTTP.
 const OTHERS_MAX: u64 = 64;
-/// The share of the descriptors that is kept for these where there are few.
+/// With a low limit, only the limit divided by this is reserved for those uses.
 const SHARE_OF_OTHERS: u64 = 8;
-/// With fewer the log says so.
+/// A warning is logged if the limit allows fewer connections than this.
 const CONNECTIONS_WISHED: usize = 1_000;
 
-/// Raises the soft limit of open files to the hard one. To be called before anything asks for the limit.
+/// Raises the soft limit on open files to the hard limit. Call this before anything reads the limit.
 pub(crate) fn raise_limit() {
     let mut limit = getrlimit(Resource::Nofile);
     if limit.current != limit.maximum {
@@ -28,7 +30,8 @@ pub(crate) fn raise_limit() {
     }
 }
 
-/// How many connections leave enough descriptors for files. More wait until one ends, as beyond `max.connections`.
+/// Returns the number of connections that leaves enough descriptors for files. Further connections wait until
+/// one closes, as with `max.connections`.
 pub(super) fn connections_max() -> usize {
     getrlimit(Resource::Nofile).current.map_or(usize::MAX, connections_of)
 }

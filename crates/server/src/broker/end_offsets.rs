@@ -1,4 +1,4 @@
-//! Where the committed records of partitions end, whoever leads them.
+//! Looks up the high watermarks of partitions, whichever broker leads them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,16 +17,16 @@ use crate::config::keys;
 use crate::peer::PeerPool;
 
 const LIST_OFFSETS_VERSION: i16 = 7;
-/// ListOffsets: the end.
+/// ListOffsets timestamp that requests the latest offset.
 const LATEST: i64 = -1;
-/// ListOffsets: asked by a consumer, who sees committed records alone.
+/// ListOffsets replica id of a consumer, which sees only committed records.
 const CONSUMER: i32 = -1;
 
 /// Connections to the leaders of partitions.
 #[derive(Debug)]
 pub struct EndOffsets(PeerPool);
 
-/// By partition. Partitions that nobody answers for are left out.
+/// End offsets by partition. Partitions without a response are omitted.
 pub(crate) type Ends = BTreeMap<TopicPartition, Result<Offset, ErrorCode>>;
 
 impl EndOffsets {
@@ -39,7 +39,7 @@ impl EndOffsets {
 }
 
 impl Broker {
-    /// Asks each leader once.
+    /// Returns the partitions' high watermarks, with one request per leader.
     pub(crate) async fn end_offsets(&self, partitions: Vec<TopicPartition>) -> Ends {
         let image = self.image();
         let mut ends = Ends::new();

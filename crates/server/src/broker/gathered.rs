@@ -1,5 +1,5 @@
-//! What goes to one other broker, gathered: what comes while a request is under way goes with the next one. So many small
-//! questions cost few requests, and one alone waits for nothing.
+//! Batches requests to one other broker. Items that arrive while a request is in flight go into the next one,
+//! so many small items need few requests and a single item is not delayed.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use network::task;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-/// As many go with one request.
+/// Most items per request.
 const BATCH_MAX: usize = 500;
 
 #[derive(Debug)]
@@ -18,9 +18,9 @@ pub(super) struct Gathered<Item, Answer> {
 
 #[derive(Debug)]
 struct State<Item, Answer> {
-    /// Bounded by those who wait: each has one item.
+    /// Bounded by the number of waiting callers, each of which has one item.
     waiting: Vec<(Item, oneshot::Sender<Answer>)>,
-    /// A task takes what waits.
+    /// Whether a task is draining `waiting`.
     is_sending: bool,
 }
 
@@ -31,8 +31,8 @@ impl<Item, Answer> Default for Gathered<Item, Answer> {
 }
 
 impl<Item: Send + 'static, Answer: Send + 'static> Gathered<Item, Answer> {
-    /// Has `item` sent, with others, by `send`, which gives one answer for each of what it is given, in its order. `None`:
-    /// it gave too few.
+    /// Sends `item` in a batch and returns its response. `send` must return one response per item, in order;
+    /// the result is `None` if it returned too few.
     pub(super) async fn ask<F>(
         self: &Arc<Self>,
         item: Item,
@@ -60,7 +60,7 @@ impl<Item: Send + 'static, Answer: Send + 'static> Gathered<Item, Answer> {
         while let Some(batch) = self.take() {
             let (items, senders): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
             for (sender, answer) in senders.into_iter().zip(send(items).await) {
-                // Whoever asked may have given up.
+                // The caller may have stopped waiting.
                 drop(sender.send(answer));
             }
         }
@@ -105,7 +105,7 @@ mod tests {
             })
         };
         let mut asked = vec![ask(1)];
-        // On one thread a task runs until it waits.
+        // On a single thread, a task runs until it awaits.
         tokio::task::yield_now().await;
         tokio::task::yield_now().await;
         asked.extend((2..=4).map(ask));

@@ -1,12 +1,13 @@
-//! Notices that the process of another broker is gone, long before its session ends.
+//! Detects that another broker's process has died, long before its session expires.
 //!
 //! ```text
-//! the connection of its heartbeats breaks, or this node has just become the active controller
-//!   ─▶ suspected, until a heartbeat comes ─▶ its host refuses a connection, twice ─▶ fenced: others lead what it led
+//! its heartbeat connection breaks, or this node has just become the active controller
+//!   ─▶ suspected until its next heartbeat ─▶ its host refuses two connections ─▶ fenced: its leaderships move
 //! ```
 //!
-//! A broken connection alone proves nothing: the broker may have opened another one. A host that does not answer at all is
-//! left to `broker.session.timeout.ms`. To fence a broker that lives does no harm: its next heartbeat ends that.
+//! A broken connection alone proves nothing: the broker may have opened another one. A host that does not
+//! respond at all is left to `broker.session.timeout.ms`. Fencing a live broker is harmless, because its next
+//! heartbeat unfences it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,17 +21,17 @@ use tokio::sync::Notify;
 use super::Broker;
 use crate::peer::is_refused;
 
-/// How soon a node sees that it has become the active controller, and how often it looks at those that are suspected.
+/// Interval at which a node checks whether it has become the active controller, and probes suspected brokers.
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
-/// The same where there is no other broker.
+/// The same interval when there is no other broker.
 const LOOK_INTERVAL_ALONE: Duration = Duration::from_secs(2);
-/// A process that is replaced at once has its port again by then.
+/// Delay between probes: long enough for a process that is restarted at once to bind its port again.
 const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(100);
 const ATTEMPTS: usize = 2;
-/// Brokers that are looked at together.
+/// Number of brokers that are probed concurrently.
 const LOOKS_MAX: usize = 64;
 
-/// The brokers that may be gone.
+/// Brokers that are suspected to be dead.
 #[derive(Debug, Default)]
 pub struct GoneBrokers {
     suspects: Mutex<BTreeMap<BrokerId, BrokerEpoch>>,
@@ -43,14 +44,14 @@ impl GoneBrokers {
         self.suspected.notify_one();
     }
 
-    /// A heartbeat came, whatever it says.
+    /// Clears the suspicion. Any heartbeat counts, whatever its contents.
     pub(crate) fn heard(&self, id: BrokerId) {
         self.suspects.lock().remove(&id);
     }
 }
 
 impl Broker {
-    /// Fences brokers that are gone, whenever this node is the active controller, until the broker stops.
+    /// Fences dead brokers whenever this node is the active controller. Runs until the broker stops.
     pub(crate) async fn fence_gone_brokers(self: Arc<Self>) {
         let mut was_active = false;
         loop {
@@ -62,7 +63,7 @@ impl Broker {
             }
             let is_active = self.controller.is_active();
             if is_active && !was_active {
-                // The heartbeats went to another node until now: perhaps to one that is gone itself.
+                // Heartbeats went to another node until now, and that node may itself be dead.
                 let image = self.controller.image();
                 let others = image.brokers().filter(|other| other.id != self.node_id && !other.fenced);
                 others.for_each(|other| self.gone_brokers.suspect(other.id, other.epoch));
@@ -77,7 +78,7 @@ impl Broker {
         }
     }
 
-    /// Those that are to be looked at; who is fenced or registered anew is forgotten.
+    /// Returns the brokers to probe. Drops suspects that are fenced or have registered again.
     fn suspects(&self) -> Vec<(BrokerId, BrokerEpoch)> {
         let image = self.controller.image();
         let mut suspects = self.gone_brokers.suspects.lock();
@@ -97,7 +98,7 @@ impl Broker {
         }
         match self.controller.fence_brokers(&gone).await {
             Ok(()) => tracing::warn!(brokers = ?gone, "fenced: their hosts refuse connections"),
-            // They are looked at again: this node may have become the active controller just now.
+            // They are probed again later: this node may only just have become the active controller.
             Err(error) => {
                 tracing::info!(brokers = ?gone, %error, "brokers that are gone were not fenced yet");
             }

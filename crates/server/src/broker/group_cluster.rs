@@ -1,4 +1,4 @@
-//! What groups are told of the cluster: their topics, and what is set for them.
+//! The group shards' view of the cluster: topics and group settings.
 
 use std::sync::Arc;
 
@@ -9,18 +9,18 @@ use model::BrokerId;
 use crate::config::keys::group_entity;
 use crate::config::{Config, DynamicBrokerConfigs, Value, broker_value, keys};
 
-/// Whether groups have to look at their topics or settings again. Leaders and replicas that are in sync do not matter to them.
+/// Returns whether groups must recheck their topics or settings. Leader and ISR changes do not affect them.
 pub(super) fn concerns_groups(delta: &MetadataDelta, known: &MetadataImage) -> bool {
     let are_placed_alike = |a: &TopicImage, b: &TopicImage| {
         a.partitions.len() == b.partitions.len()
             && a.partitions.iter().zip(&b.partitions).all(|(a, b)| a.replicas == b.replicas)
     };
     let is_config = |kind| matches!(kind, ConfigResourceKind::Group | ConfigResourceKind::Broker);
-    // Where replicas are in racks is part of what groups know of a topic.
+    // The racks of replicas are part of a group's topic metadata.
     let has_rack = |id| known.broker(id).is_none_or(|broker| broker.rack.is_some());
     !delta.topics_created.is_empty()
         || !delta.topics_deleted.is_empty()
-        // Patterns find what members may describe.
+        // Pattern subscriptions match only topics that the member may describe.
         || delta.acls_changed
         || delta.configs_changed.iter().any(|resource| is_config(resource.kind))
         || delta.brokers_changed.iter().any(|id| has_rack(*id))
@@ -29,7 +29,7 @@ pub(super) fn concerns_groups(delta: &MetadataDelta, known: &MetadataImage) -> b
         })
 }
 
-/// What shards are told of the cluster.
+/// Builds the cluster view for the shards.
 pub(super) fn cluster(config: &Config, image: &Arc<MetadataImage>) -> Cluster {
     let dynamic = &DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));
     let default = GroupSettings { config, dynamic, own: &ConfigImage::default() };
@@ -73,7 +73,7 @@ fn streams_config(set: &GroupSettings<'_>) -> StreamsGroupConfig {
     }
 }
 
-/// What is set for groups of one kind, by the broker and by each group.
+/// Builds the settings for one group type: the broker's defaults and the per-group overrides.
 fn configs<C>(
     default: &GroupSettings<'_>,
     groups: &[(&Arc<str>, GroupSettings<'_>)],
@@ -83,7 +83,8 @@ fn configs<C>(
     GroupConfigs { default: of(default), by_group: by_group.collect() }
 }
 
-/// What is set for one group: its own, within the bounds that the broker has now (KIP-1240); otherwise what the broker has.
+/// One group's effective settings: its overrides, clamped to the broker's current bounds (KIP-1240), or else
+/// the broker's values.
 #[derive(Clone, Copy)]
 pub(super) struct GroupSettings<'a> {
     pub(super) config: &'a Config,

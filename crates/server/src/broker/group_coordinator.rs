@@ -1,7 +1,7 @@
-//! The groups that this broker coordinates: the shards of `__consumer_offsets` whose partitions it leads.
+//! The group coordinator: one shard for each partition of `__consumer_offsets` that this broker leads.
 //!
-//! Follows the metadata image: with the leadership of a partition its shard is loaded in the background, and dropped
-//! when the leadership goes. A partition that has no file yet is ready at once.
+//! It follows the metadata image. A shard is loaded in the background when the broker becomes leader, and
+//! dropped when it loses leadership. A partition that has no file yet is ready at once.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -26,31 +26,30 @@ use super::topics::CONSUMER_OFFSETS;
 use crate::clock;
 use crate::config::{Config, keys};
 
-/// The group coordinator of a broker.
 #[derive(Debug)]
 pub struct GroupCoordinator {
     places: Places,
     runtime: Arc<Runtime<GroupShard>>,
     config: Arc<Config>,
     shard_config: GroupConfig,
-    /// What the shards were told last of the cluster.
+    /// The cluster view last sent to the shards.
     cluster: Arc<ArcSwap<Cluster>>,
     topic: OffsetsTopicConfig,
-    /// Partitions of the topic; before it exists, those that it will have.
+    /// Partition count of the topic, or the configured count before it exists.
     partition_count: AtomicI32,
     commit_timeout_ms: u64,
     deleted_while_loading: DeletedTopics,
     rebalances: Arc<Rebalances>,
 }
 
-/// Groups that a shard is asked about at a time.
+/// Number of groups per snapshot request to a shard.
 const SNAPSHOT_GROUPS: usize = 100;
 
-/// Topics that were deleted while a shard was loading, by its partition: it is told when it is loaded. Locked while shards
-/// are told.
+/// Topics that were deleted while a shard was loading, by shard partition. The shard receives them once it is
+/// loaded. The lock is held while shards are notified.
 type DeletedTopics = Arc<Mutex<HashMap<i32, Vec<(Arc<str>, Uuid)>>>>;
 
-/// How `__consumer_offsets` is created.
+/// Settings for creating `__consumer_offsets`.
 #[derive(Clone, Copy, Debug)]
 struct OffsetsTopicConfig {
     partitions: i32,
@@ -67,7 +66,7 @@ impl GroupCoordinator {
                 .unwrap_or(i16::MAX),
             segment_bytes: config.get_int(keys::OFFSETS_TOPIC_SEGMENT_BYTES),
         };
-        // The configuration was checked: it names a codec.
+        // Configuration validation guarantees a known codec.
         let codec = u8::try_from(config.get_int(keys::OFFSETS_TOPIC_COMPRESSION_CODEC)).ok();
         let codec = codec.and_then(Compression::from_id).unwrap_or_default();
         Self {
@@ -84,17 +83,17 @@ impl GroupCoordinator {
         }
     }
 
-    /// Asks the shard of a group.
+    /// Submits a request to the group's shard.
     #[must_use]
     pub fn submit(&self, group_id: &str, request: GroupRequest) -> Submitted<GroupResponse> {
         self.runtime.submit(self.partition_for(group_id), clock::read(), request)
     }
 
-    /// Ends a transaction in a partition of `__consumer_offsets`: what it committed counts from now on, or is forgotten.
-    /// `append` writes the marker and gives the offset behind it.
+    /// Ends a transaction in a partition of `__consumer_offsets`: its offset commits take effect or are
+    /// discarded. `append` writes the marker and returns the offset after it.
     ///
     /// # Errors
-    /// The shard is not here or not ready; or that of `append`.
+    /// The shard is not on this broker or not loaded, or `append` failed.
     pub fn end_transaction(
         &self,
         partition: i32,
@@ -105,7 +104,7 @@ impl GroupCoordinator {
         self.runtime.end_transaction((partition, clock::read()), producer, is_commit, append)
     }
 
-    /// Asks every shard of this broker, also those that are still loading.
+    /// Submits a request to every shard on this broker, including those that are still loading.
     #[must_use]
     pub fn submit_to_all(&self, request: &GroupRequest) -> Vec<Submitted<GroupResponse>> {
         let now = clock::read();
@@ -113,8 +112,8 @@ impl GroupCoordinator {
         partitions.map(|partition| self.runtime.submit(partition, now, request.clone())).collect()
     }
 
-    /// What metrics show of the groups of this broker. Shards that are still loading are left out. Each is asked in
-    /// pieces, between which its members are served.
+    /// Returns a snapshot of this broker's groups for metrics, skipping shards that are still loading. Each
+    /// shard is queried in chunks, so that it can serve members in between.
     #[must_use]
     pub fn snapshot(&self) -> Vec<GroupSnapshot> {
         let mut groups = Vec::new();
@@ -130,7 +129,7 @@ impl GroupCoordinator {
                         left.drain(..snapshot.answered);
                         groups.extend(snapshot.groups);
                     }
-                    // The leadership is gone.
+                    // Leadership was lost.
                     _ => break,
                 }
             }
@@ -143,23 +142,23 @@ impl GroupCoordinator {
         &self.rebalances
     }
 
-    /// The partition of `__consumer_offsets` that a group belongs to.
+    /// Returns the group's partition of `__consumer_offsets`.
     #[must_use]
     pub fn partition_for(&self, group_id: &str) -> i32 {
         partition_of(group_id, self.partition_count.load(Ordering::Relaxed))
     }
 
-    /// How long records wait for their replicas: `offsets.commit.timeout.ms`.
+    /// Returns `offsets.commit.timeout.ms`, the time for which a write waits for replication.
     #[must_use]
     pub fn commit_timeout_ms(&self) -> u64 {
         self.commit_timeout_ms
     }
 
-    /// Creates `__consumer_offsets`. When this returns, a broker alone is the coordinator of every group. That the topic
-    /// exists already is no error.
+    /// Creates `__consumer_offsets` unless it exists. In a single-broker cluster, the broker coordinates
+    /// every group once this returns.
     ///
     /// # Errors
-    /// The controller does not create it.
+    /// The controller failed to create the topic.
     pub async fn create_topic(
         &self,
         controller: &ControllerChannel,
@@ -187,14 +186,14 @@ impl GroupCoordinator {
         }
     }
 
-    /// Tries again what could not be loaded: the disk may have been full. To be called now and then.
+    /// Retries shard loads that failed, for example on a full disk. Call this periodically.
     pub fn retry_loads(&self, image: &Arc<MetadataImage>) {
         if self.runtime.has_failed_loads() {
             self.elect(image);
         }
     }
 
-    /// Follows a change of the metadata. The partitions have followed it before.
+    /// Applies a metadata change. The replica manager has already applied it.
     pub fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
         if cluster::concerns_groups(delta, &self.cluster.load().image) {
             self.cluster_changed(image);
@@ -210,12 +209,12 @@ impl GroupCoordinator {
         self.forget_topics(&delta.topics_gone);
     }
 
-    /// Calls the shards when something of theirs is due, for ever.
+    /// Runs the shards' timers. Never returns.
     pub async fn run_timers(self: Arc<Self>) {
         self.runtime.run_timers(clock::read).await;
     }
 
-    /// The broker stops: whoever waits is sent to the next coordinator.
+    /// Unloads all shards at shutdown. Waiting requests are redirected to the next coordinator.
     pub fn stop(&self) {
         self.runtime.unload_all();
     }
@@ -232,7 +231,7 @@ impl GroupCoordinator {
         let (runtime, deleted) = (Arc::clone(&self.runtime), Arc::clone(&self.deleted_while_loading));
         let cluster = Arc::clone(&self.cluster);
         self.places.follow(topic, &self.runtime, shard, move |partition| {
-            // It may have changed while the shard was loading.
+            // The cluster may have changed while the shard was loading.
             let changed = GroupRequest::ClusterChanged(Cluster::clone(&cluster.load()));
             drop(runtime.submit(partition, clock::read(), changed));
             if let Some(topics) = deleted.lock().remove(&partition) {
@@ -247,7 +246,7 @@ impl GroupCoordinator {
         self.submit_to_all(&GroupRequest::ClusterChanged(cluster)).into_iter().for_each(drop);
     }
 
-    /// Offsets in topics that were deleted go when they cannot come back. Nobody waits for that.
+    /// Deletes the committed offsets of topics that can no longer be undeleted. Does not wait for the result.
     fn forget_topics(&self, deleted: &[Arc<TopicImage>]) {
         let topics = deleted.iter().map(|topic| (Arc::clone(&topic.name), topic.id));
         let topics: Vec<_> = topics.filter(|(name, _)| &**name != CONSUMER_OFFSETS).collect();

@@ -1,5 +1,5 @@
-//! Which replicas are in sync, as this broker tells the controller: lagging ones are looked for, and what the partitions
-//! propose is sent, one request at a time with all that has come meanwhile.
+//! ISR maintenance: checks for lagging replicas and sends the partitions' ISR proposals to the controller.
+//! One request is in flight at a time; it carries all proposals made since the previous one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,15 +15,15 @@ use super::Broker;
 use crate::clock;
 use crate::config::keys;
 
-/// How long an active controller is looked for.
+/// Timeout for reaching an active controller.
 const ATTEMPT_MAX: Duration = Duration::from_secs(5);
-/// Of AlterPartition.
+/// AlterPartition version.
 const VERSION: i16 = 3;
-/// Before what could not be sent is tried again.
+/// Delay before unsent proposals are retried.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Broker {
-    /// Until the broker stops.
+    /// Maintains the ISRs until the broker stops.
     pub(crate) async fn keep_in_sync(self: Arc<Self>) {
         tokio::select! {
             () = self.look_for_lagging() => {}
@@ -33,7 +33,7 @@ impl Broker {
     }
 
     async fn look_for_lagging(&self) {
-        // Twice in the time, as Kafka does.
+        // Check twice per lag period, as Kafka does.
         let lag_time_max_ms = self.config.get_long(keys::REPLICA_LAG_TIME_MAX_MS).unsigned_abs();
         let interval = Duration::from_millis((lag_time_max_ms / 2).clamp(10, 60_000));
         loop {
@@ -113,7 +113,7 @@ impl Broker {
     }
 }
 
-/// Tells the partitions what the controller answered. Gives those of which nothing is known.
+/// Passes the controller's response to the partitions. Returns those whose outcome is unknown.
 fn deliver(
     proposals: Vec<(Arc<Partition>, IsrProposal)>,
     response: &AlterPartitionResponse,

@@ -1,4 +1,4 @@
-//! A partition of `__consumer_offsets` or `__transaction_state` as its shard sees it.
+//! Adapts a partition of `__consumer_offsets` or `__transaction_state` for its coordinator shard.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 pub(super) struct InternalPartition {
     partition: Arc<Partition>,
     topic: Arc<Topic>,
-    /// There was a log when the leadership began; without one it is not opened to be found empty.
+    /// Whether a log existed when leadership began. If not, loading does not open one just to find it empty.
     has_file: bool,
 }
 

@@ -1,7 +1,8 @@
-//! The broker's side of its life in the cluster: heartbeats to the active controller, and the controlled shutdown.
+//! The broker's side of cluster membership: heartbeats to the active controller, and controlled shutdown.
 //!
 //! ```text
-//! registered ── heartbeats: "caught up to offset n" ─▶ unfenced ── SIGTERM: "wants to stop" ─▶ others lead, may stop
+//! registered ── heartbeats: "caught up to offset n" ─▶ unfenced
+//!            ── SIGTERM: "wants to stop" ─▶ leadership handed over, may stop
 //! ```
 
 use std::time::Duration;
@@ -15,13 +16,13 @@ use tokio::sync::{Notify, watch};
 use super::Broker;
 use crate::config::keys;
 
-/// Between two heartbeats while the broker waits for what the controller says: that it is unfenced, or may stop.
+/// Heartbeat interval while the broker waits to be unfenced or for permission to stop.
 const EAGER_INTERVAL: Duration = Duration::from_millis(50);
-/// After a heartbeat that nobody answered; doubled with each one more, up to the interval of heartbeats.
+/// Delay after a failed heartbeat. It doubles with each further failure, up to the heartbeat interval.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// Between two looks whether the broker is unfenced.
+/// Interval between checks whether the broker is unfenced.
 const UNFENCED_LOOK: Duration = Duration::from_millis(5);
-/// How long a heartbeat may take, while there may be no active controller.
+/// Timeout of one heartbeat; there may be no active controller.
 const HEARTBEAT_MAX: Duration = Duration::from_secs(2);
 /// The first version of the request with cordoned directories.
 const HEARTBEAT_VERSION: i16 = 2;
@@ -29,18 +30,18 @@ const HEARTBEAT_VERSION: i16 = 2;
 const CORDON_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A broker that may not stop for this long stops all the same: what it leads is led by others once its session ends.
 const CONTROLLED_SHUTDOWN_MAX: Duration = Duration::from_secs(30);
-/// The same without any answer: there is no active controller.
+/// Shorter timeout that applies when no heartbeat is answered, because there is no active controller.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 
-/// What the broker and its heartbeats tell each other.
+/// State shared between the broker and its heartbeat task.
 #[derive(Debug)]
 pub struct Lifecycle {
     node_id: BrokerId,
     is_stopping: watch::Sender<bool>,
     may_stop: watch::Sender<bool>,
-    /// Heartbeats that were answered.
+    /// Number of heartbeats that were answered.
     answers: watch::Sender<u64>,
-    /// The controller waits for a heartbeat.
+    /// Triggers an immediate heartbeat that the controller is waiting for.
     is_asked: Notify,
 }
 
@@ -56,18 +57,19 @@ impl Lifecycle {
         }
     }
 
-    /// What the next heartbeat says is new: it is sent now.
+    /// Sends the next heartbeat now, because its contents have changed.
     pub fn ask(&self) {
         self.is_asked.notify_one();
     }
 
-    /// Returns when no heartbeat was answered for too long.
+    /// Returns once no heartbeat has been answered for `SILENCE_MAX`.
     async fn silence(&self) {
         let mut answers = self.answers.subscribe();
         while let Ok(Ok(())) = tokio::time::timeout(SILENCE_MAX, answers.changed()).await {}
     }
 
-    /// A broker that is about to stop waits until all others know who leads now: they say so at once.
+    /// Sends a heartbeat at once if another broker is in controlled shutdown: that broker waits until all
+    /// others have seen the new leaders.
     pub fn image_changed(&self, image: &MetadataImage, delta: &MetadataDelta) {
         let others = delta.brokers_changed.iter().filter(|id| **id != self.node_id);
         let mut changed = others.filter_map(|id| image.broker(*id));
@@ -188,19 +190,20 @@ impl Broker {
         }
     }
 
-    /// Whether another broker could take over what this one leads.
+    /// Returns whether another broker could take over this one's leaderships.
     fn has_successors(&self) -> bool {
         self.image().brokers().any(|other| other.id != self.node_id && other.is_active())
     }
 
-    /// Returns when all others are gone, or about to go as well: a whole cluster is stopped.
+    /// Waits until all other brokers are down or shutting down, as when the whole cluster is stopped.
     async fn without_successors(&self) {
         while self.has_successors() {
             tokio::time::sleep(EAGER_INTERVAL).await;
         }
     }
 
-    /// Has others lead what this broker leads. Returns when it may stop; at once if there are no others.
+    /// Performs a controlled shutdown: hands over this broker's leaderships and returns when it may stop.
+    /// Returns at once if there is no other broker.
     pub(crate) async fn leave(&self) {
         if !self.has_successors() {
             return;

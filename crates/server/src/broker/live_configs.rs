@@ -1,4 +1,4 @@
-//! What is set for this broker and for topics, as of the metadata that it knows now.
+//! Broker and topic configuration, including dynamic changes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,15 +28,15 @@ use crate::peer::PeerPool;
 pub struct LiveConfigs {
     pub(crate) config: Arc<Config>,
     pub(super) image: ArcSwap<MetadataImage>,
-    /// Told when something is set for this broker at run time.
+    /// Notified when this broker's dynamic configuration changes.
     pub(crate) listeners_changed: Notify,
-    /// TLS of all listeners that have it.
+    /// TLS state of each listener that uses TLS.
     pub(crate) listener_tls: Mutex<Vec<Arc<ServerTls>>>,
-    /// How other nodes are entered.
+    /// Security settings for connections to other nodes.
     pub(crate) peers: Peers,
-    /// `None`: there are none.
+    /// `None` if delegation tokens are disabled.
     pub(crate) delegation_tokens: Option<DelegationTokens>,
-    /// `None`: `ottla.audit` is off.
+    /// `None` if `ottla.audit` is off.
     pub(crate) audit: Option<Arc<AuditTrail>>,
     pub client_quotas: ClientQuotas,
     pub telemetry: ClientTelemetry,
@@ -69,23 +69,23 @@ impl LiveConfigs {
         self.image.load_full()
     }
 
-    /// The configuration, with what is set for listeners now.
+    /// Returns the configuration with the current dynamic listener settings applied.
     pub(crate) fn listeners_config(&self) -> Config {
         let dynamic = DynamicBrokerConfigs::of(&self.image.load(), BrokerId(self.config.node_id()));
         self.config.with_listeners_of(&dynamic)
     }
 
-    /// Connections to other brokers. `timeout`: how long they may take to answer.
+    /// Creates a pool of connections to other brokers. `timeout` is the request timeout.
     pub(crate) fn to_brokers(&self, client_id: &str, timeout: Duration) -> PeerPool {
         let mut listener_name = self.config.inter_broker_listener_name();
         if listener_name.is_empty() {
-            // A controller apart: without a name the listener is called as its protocol, as in Kafka.
+            // On a controller-only node. As in Kafka, the listener name defaults to the protocol name.
             self.config.get_str(keys::SECURITY_INTER_BROKER_PROTOCOL).clone_into(&mut listener_name);
         }
         PeerPool::new(&listener_name, client_id, timeout, self.peers.brokers.clone())
     }
 
-    /// A key of the broker that has a whole number, as it is set now.
+    /// Returns the current value of an integer broker setting.
     pub(crate) fn broker_number(&self, name: &str) -> Option<i64> {
         let dynamic = DynamicBrokerConfigs::of(&self.image.load(), BrokerId(self.config.node_id()));
         match keys::broker_key(name).map(|key| broker_value(&self.config, &dynamic, key)) {

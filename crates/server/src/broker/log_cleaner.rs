@@ -1,12 +1,12 @@
-//! The threads that compact logs: how many, how fast, with how much memory, as the configuration has it now.
+//! The log compaction threads. Their number, rate and memory follow the current configuration.
 //!
 //! ```text
 //! each thread: settings ─▶ the log that needs it most, if any ─▶ compact ─▶ the next one
 //!                                    └─ none ─▶ rest for log.cleaner.backoff.ms
 //! ```
 //!
-//! `log.cleaner.io.max.bytes.per.second` is shared by all threads. A change of a setting holds from the next log on, for
-//! speed at once.
+//! All threads share `log.cleaner.io.max.bytes.per.second`. A change of the rate applies at once; other
+//! settings apply from the next log on.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -28,11 +28,11 @@ use super::throttle::Throttle;
 use crate::clock;
 use crate::config::{Config, ConfigKey, DynamicBrokerConfigs, Value, broker_value, keys};
 
-/// At most so long until a change of the settings is noticed.
+/// Longest delay before a configuration change is noticed.
 const NAP: Duration = Duration::from_secs(1);
-/// How often logs that are not open are looked at: what is to become of them may be configured anew.
+/// Interval between scans of logs that are not open, whose cleanup settings may have changed.
 const CLOSED_LOGS_INTERVAL: Duration = Duration::from_secs(60);
-/// More would be a mistake.
+/// Sanity limit on the number of cleaner threads.
 const THREADS_MAX: usize = 256;
 
 /// The cleaner of this broker and its threads.
@@ -44,15 +44,15 @@ pub struct LogCleaning {
     replicas: Arc<ReplicaManager>,
     log_manager: Arc<LogManager>,
     throttle: Throttle,
-    /// Threads that have not ended.
+    /// Whether each thread is running, by thread index.
     running: Mutex<Vec<bool>>,
-    /// Wakes those that rest when the broker stops.
+    /// Wakes sleeping threads at shutdown.
     stopping: Condvar,
     figures: Mutex<Figures>,
     shutdown: CancellationToken,
 }
 
-/// What the threads did.
+/// Statistics of the cleaner threads.
 #[derive(Clone, Debug, Default)]
 pub struct Figures {
     /// The last run of each thread.
@@ -60,21 +60,21 @@ pub struct Figures {
     pub runs: u64,
     pub bytes_read: u64,
     pub bytes_written: u64,
-    /// Threads that ended though they should not have.
+    /// Number of threads that panicked.
     pub dead_threads: usize,
 }
 
-/// One run over one log.
+/// Statistics of one compaction of one log.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LastRun {
     pub seconds: f64,
-    /// Bytes written for bytes read.
+    /// Ratio of bytes written to bytes read.
     pub recopied: f64,
-    /// How full the map of keys was.
+    /// Fill ratio of the key map.
     pub buffer_utilization: f64,
 }
 
-/// The settings, read anew before each log.
+/// Cleaner settings, reloaded before each log.
 #[derive(Clone, Copy, Debug)]
 struct Settings {
     options: CleanerOptions,
@@ -121,7 +121,8 @@ impl LogCleaning {
         self.figures.lock().clone()
     }
 
-    /// Keeps as many threads as are asked for, until the broker stops. Nothing is compacted if `log.cleaner.enable` is off.
+    /// Keeps the configured number of threads running until the broker stops. Starts none if
+    /// `log.cleaner.enable` is false.
     pub async fn keep_threads(self: Arc<Self>) {
         if !self.config.get_bool(keys::LOG_CLEANER_ENABLE) {
             tracing::info!("logs are not compacted: {} is false", keys::LOG_CLEANER_ENABLE);
@@ -184,7 +185,7 @@ impl LogCleaning {
         }
     }
 
-    /// Until the back-off is over as it is set then.
+    /// Sleeps until the backoff expires, following changes to its setting.
     fn rest(&self, index: usize) {
         let began = Instant::now();
         let mut running = self.running.lock();
@@ -193,7 +194,7 @@ impl LogCleaning {
             let left = settings.backoff.saturating_sub(began.elapsed());
             if left.is_zero() || index >= settings.options.threads {
                 drop(running);
-                // A back-off of nothing is no reason to keep a processor busy.
+                // Do not spin if the backoff is zero.
                 thread::sleep(Duration::from_millis(u64::from(settings.backoff.is_zero())));
                 return;
             }
@@ -201,8 +202,8 @@ impl LogCleaning {
         }
     }
 
-    /// Logs are opened when they are first asked for. One that was left dirty by an earlier run of the broker must not
-    /// wait for that.
+    /// Opens logs that an earlier run left dirty. Logs are normally opened on first use, and compaction must
+    /// not wait for that.
     fn open_dirty_logs(&self) {
         for topic in self.replicas.topics() {
             let config = topic.config();
@@ -217,7 +218,7 @@ impl LogCleaning {
                 let ratio = self.log_manager.closed_dirty_ratio(partition.id(), &closed).unwrap_or(0.0);
                 let must_be_timely = config.max_compaction_lag_ms < i64::MAX && ratio > 0.0;
                 if ratio > config.min_cleanable_dirty_ratio || must_be_timely {
-                    // An error is reported where it happens; whoever needs the log meets it again.
+                    // The callee logs an error, and the next user of the log gets it again.
                     drop(partition.with_log(LeaderEpoch::NONE, clock::now(), |_, _| Ok(())));
                 }
             }
@@ -294,7 +295,7 @@ impl Pace for LogCleaning {
     }
 }
 
-/// Notes that a thread has ended, however it did: then it is started anew if it is still wanted.
+/// Marks a thread as ended, even on a panic, so that it is restarted if it is still needed.
 struct Ended {
     of: Arc<LogCleaning>,
     index: usize,

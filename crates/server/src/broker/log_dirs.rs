@@ -1,5 +1,6 @@
-//! The broker's log directories while it runs: one that fails takes its partitions offline and no others; the broker stops
-//! when the last one has failed, or that of the metadata log. A single log that cannot be opened takes its replica offline alone.
+//! Monitors the log directories. A failed directory takes only its own partitions offline; the broker stops
+//! when all directories have failed, or the one with the metadata log. A log that cannot be opened takes only
+//! that replica offline.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::PathBuf;
@@ -18,7 +19,7 @@ use super::log_life::known_log;
 use super::{ASK_MAX, Broker};
 use crate::clock;
 
-/// What the controller was told.
+/// Tracks the directory state reported to the controller.
 #[derive(Debug, Default)]
 pub(super) struct LogDirWatch {
     offline: BTreeSet<PathBuf>,
@@ -28,7 +29,7 @@ pub(super) struct LogDirWatch {
 }
 
 impl LogDirWatch {
-    /// Of several places of one log the last one counts.
+    /// Queues assignments. Only the latest one for each log is kept.
     fn note(&mut self, placed: &[Placed]) {
         let newer: HashSet<&TopicPartition> = placed.iter().map(|placed| &placed.partition).collect();
         self.placed.retain(|older| !newer.contains(&older.partition));
@@ -40,7 +41,8 @@ impl LogDirWatch {
 }
 
 impl Broker {
-    /// To be called now and then. What cannot be told now is told at the next call.
+    /// Checks the directories and reports changes to the controller. Call this periodically; a failed report
+    /// is retried by the next call.
     pub(super) async fn look_after_log_dirs(&self, watch: &mut LogDirWatch) {
         if let Some(reason) = self.cannot_go_on().or_else(|| self.replaced()) {
             self.fail(reason);
@@ -62,7 +64,7 @@ impl Broker {
             let (live, me) = (Arc::clone(&self.live), self.node_id);
             let retry = move || {
                 let known = |id: &TopicPartition| {
-                    // As it is now: a topic may have come back since the last look.
+                    // Use the current image: a topic may have been undeleted since the last check.
                     let image = live.image();
                     let partition = image.topic(&id.topic)?.partition(id.partition)?;
                     known_log(&replicas, id).filter(|_| partition.replicas.contains(&me))
@@ -73,7 +75,7 @@ impl Broker {
         }
         watch.note(&self.log_manager.take_placed());
         let image = self.image();
-        // With a single directory the controller knows it already, unless its disk was replaced.
+        // With a single directory, the controller already knows the assignment, unless the disk was replaced.
         watch.placed.retain(|placed| {
             let topic = image.topic_by_id(placed.topic_id);
             let partition = topic.and_then(|topic| topic.partition(placed.partition.partition));
@@ -84,8 +86,9 @@ impl Broker {
         }
     }
 
-    /// Another process was registered under this broker's id later. The controller listens to that one alone: it may be an
-    /// earlier run whose request came late, and a new start sets it right.
+    /// Returns a fatal error if another process has since registered with this broker's id. The controller
+    /// accepts only that registration. It may be a delayed request from an earlier run, which a restart
+    /// fixes.
     fn replaced(&self) -> Option<String> {
         let image = self.image();
         let registered = image.broker(self.node_id).filter(|_| self.is_broker())?;
@@ -111,7 +114,7 @@ impl Broker {
         self.controller.failure().map(|error| format!("the metadata log has failed: {error}"))
     }
 
-    /// Closes the partitions in directories that have failed, and has the controller take their leadership away.
+    /// Closes the partitions in failed directories and asks the controller to move their leadership.
     async fn tell_offline(&self) -> bool {
         let lost = self.replicas.close_offline();
         let lost: Vec<_> = lost.iter().map(|lost| (lost.topic_id(), lost.id().partition)).collect();
@@ -119,7 +122,7 @@ impl Broker {
         let online: Vec<_> = online.map(|dir| dir.id()).collect();
         let broker = (self.node_id, self.broker_epoch);
         if !self.controller.is_active() {
-            // Heartbeats say so from now on, and the controller finds the partitions by itself.
+            // Heartbeats now report the directory, and the controller works out the partitions itself.
             return true;
         }
         match self.controller.log_dirs_offline(broker, &online, &lost).await {

@@ -1,4 +1,4 @@
-//! What is done to logs from time to time: retention, flushes by `flush.ms`, removal of old files.
+//! Periodic log maintenance: retention, `flush.ms` flushes and removal of old files.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,12 +14,12 @@ use super::Broker;
 use crate::clock;
 use crate::config::keys;
 
-/// Between passes as long as there are logs that none has looked at.
+/// Interval between retention passes while some logs are still unchecked.
 const CUT_SHORT_INTERVAL: Duration = Duration::from_secs(1);
-/// How often files are looked after, at least.
+/// Longest interval between file maintenance runs.
 const FILES_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
-/// What the metadata says of a partition of this broker.
+/// Returns the topic id and log configuration of a partition on this broker.
 pub(crate) fn known_log(replicas: &ReplicaManager, id: &TopicPartition) -> Option<(model::Uuid, LogConfig)> {
     let topic = replicas.topic(&id.topic)?;
     topic.partition(id.partition)?;
@@ -49,7 +49,8 @@ impl Broker {
         }
     }
 
-    /// Flushes what has waited as long as `flush.ms` allows and removes files of deleted segments, until the broker stops.
+    /// Flushes logs whose `flush.ms` has expired and removes the files of deleted segments, until the broker
+    /// stops.
     pub(crate) async fn look_after_files(self: Arc<Self>) {
         let wait = self.duration(keys::LOG_FLUSH_SCHEDULER_INTERVAL_MS).min(FILES_INTERVAL_MAX);
         while self.sleep(wait).await {

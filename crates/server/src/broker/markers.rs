@@ -1,4 +1,4 @@
-//! The markers that end transactions, in the partitions that this broker leads.
+//! Appends transaction markers to the partitions that this broker leads.
 
 use std::sync::Arc;
 
@@ -10,28 +10,29 @@ use super::Broker;
 use super::topics::CONSUMER_OFFSETS;
 use crate::clock;
 
-/// How a producer's transaction ends, in all partitions alike.
+/// The outcome of a producer's transaction, identical for all its partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionEnd {
     pub producer: (ProducerId, ProducerEpoch),
     pub marker: EndTxnMarker,
-    /// Of the transaction: from 2 on the producer's epoch here is a later one than that of its records.
+    /// Transaction version. From 2 on, the marker's producer epoch is higher than that of the transaction's
+    /// records.
     pub transaction_version: i16,
 }
 
-/// A marker that was appended, and may still be lost.
+/// A marker that is appended but not yet committed.
 #[derive(Debug)]
 pub struct AppendedMarker {
     partition: Arc<Partition>,
-    /// The offset behind it.
+    /// Offset after the marker.
     end: Offset,
 }
 
 impl AppendedMarker {
-    /// Returns when the marker cannot be lost any more.
+    /// Waits until the marker is committed.
     ///
     /// # Errors
-    /// It took too long, or this broker does not lead any more.
+    /// The deadline passed, or this broker lost leadership.
     pub async fn committed(self, deadline: Instant) -> Result<(), ErrorCode> {
         let waited = self.partition.wait_for_high_watermark(self.end, deadline).await;
         waited.map_err(|error| error.error_code())
@@ -39,12 +40,13 @@ impl AppendedMarker {
 }
 
 impl Broker {
-    /// Writes the marker of a transaction in one partition. In a partition of `__consumer_offsets` the offsets that were
-    /// part of the transaction count from now on, or are forgotten.
+    /// Writes a transaction marker to one partition. In a partition of `__consumer_offsets`, the
+    /// transaction's offset commits also take effect or are discarded.
     ///
     /// # Errors
-    /// As a transaction coordinator expects them: UNKNOWN_TOPIC_OR_PARTITION or NOT_LEADER_OR_FOLLOWER if it is to look
-    /// for the leader again, INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED if it is not to.
+    /// The codes that a transaction coordinator expects: UNKNOWN_TOPIC_OR_PARTITION or NOT_LEADER_OR_FOLLOWER
+    /// if it should look up the leader again, INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED if it
+    /// should not.
     pub fn append_marker(
         &self,
         id: &TopicPartition,
@@ -75,7 +77,8 @@ impl Broker {
     }
 }
 
-/// A coordinator of transactions knows nothing of coordinators of groups: it shall ask again.
+/// Maps group coordinator errors, which a transaction coordinator does not expect, to one that makes it
+/// retry.
 fn group_error(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorNotAvailable

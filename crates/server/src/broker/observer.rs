@@ -1,5 +1,5 @@
-//! A broker that is no controller follows the metadata log from outside the quorum: it fetches what is committed, and first of
-//! all the snapshot that it is told of.
+//! Metadata replication for broker-only nodes, which observe the quorum. They fetch committed records,
+//! starting with a snapshot if the leader names one.
 
 use std::io;
 use std::sync::Arc;
@@ -22,10 +22,10 @@ use super::quorum::{alternatives, other_bootstrap_servers};
 use crate::config::{Config, keys};
 use crate::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 
-/// With topic ids.
+/// A Fetch version that has topic ids.
 const FETCH_VERSION: i16 = 17;
 const FETCH_SNAPSHOT_VERSION: i16 = 1;
-/// With the type of the endpoint.
+/// A DescribeCluster version that has the endpoint type.
 const DESCRIBE_CLUSTER_VERSION: i16 = 1;
 const CONTROLLERS: i8 = 2;
 const METADATA_TOPIC: &str = "__cluster_metadata";
@@ -35,14 +35,14 @@ const FETCH_BYTES_MAX: i32 = 8 << 20;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const NOTICE_AFTER_ROUNDS: u32 = 100;
 
-/// Which cluster the controllers are of, and where each of them is.
+/// The cluster id and the controllers' addresses.
 #[derive(Clone, Debug)]
 pub(crate) struct Discovered {
     pub(crate) cluster_id: String,
     pub(crate) controllers: Vec<(BrokerId, String, u16)>,
 }
 
-/// Asks the controllers that the configuration names until one of them answers.
+/// Queries the configured controllers until one responds.
 pub(crate) async fn discover(config: &Config, security: &PeerSecurity) -> Discovered {
     let client_id = format!("broker-{}", config.node_id());
     let voters: Vec<_> =
@@ -89,15 +89,15 @@ pub(crate) async fn discover(config: &Config, security: &PeerSecurity) -> Discov
 /// Fetches the metadata log from its leader.
 pub(crate) struct MetadataFetcher {
     node_id: BrokerId,
-    /// Of a log directory: that of the metadata log, if there were one.
+    /// Id of the log directory that would hold the metadata log.
     directory_id: Uuid,
     controller: Arc<Controller>,
-    /// Asked while it is not known who leads, or where; beside the voters.
+    /// Tried in addition to the voters while the leader or its address is unknown.
     bootstrap_servers: Vec<(String, u16)>,
     client: Option<((String, u16), PeerClient)>,
     peers: Peers,
     snapshot_bytes_max: i32,
-    /// Whom to ask next while no leader is known.
+    /// Index of the controller to try next while the leader is unknown.
     next: usize,
 }
 
@@ -183,8 +183,8 @@ impl MetadataFetcher {
         Ok(())
     }
 
-    /// Piece by piece, and from the beginning if one of them fails: the snapshot of the same entries may have other bytes on
-    /// another controller.
+    /// Fetches a snapshot in chunks. After a failure it starts over, because another controller's snapshot of
+    /// the same entries may have different bytes.
     async fn fetch_snapshot(&self, id: SnapshotId) -> io::Result<()> {
         let Some(((host, port), client)) = &self.client else { return Ok(()) };
         let mut snapshot = self.controller.begin_snapshot(id);
@@ -240,7 +240,8 @@ impl MetadataFetcher {
         }
     }
 
-    /// The leader may have become a voter in an entry that is not read yet.
+    /// Records unknown controller addresses. The leader may have become a voter in an entry that this node
+    /// has not read yet.
     fn note_leader(&self, endpoints: &[NodeEndpoint]) {
         let place = |endpoint: &NodeEndpoint| {
             let port = u16::try_from(endpoint.port).ok()?;

@@ -1,4 +1,4 @@
-//! How this node enters the listeners of the others of its cluster.
+//! TLS and SASL settings for connecting to the other nodes of the cluster.
 
 use std::sync::Arc;
 
@@ -7,17 +7,18 @@ use crate::net::counters::peers::PeerTraffic;
 use crate::net::tls::ClientTls;
 use crate::peer::{PeerLogin, PeerSecurity};
 
-/// By whose listener it is. Of use to a node that has others; one that is alone may have set nothing for it.
+/// Connection settings for broker and controller listeners. A single node does not need them and may leave
+/// them unconfigured.
 #[derive(Clone, Debug, Default)]
 pub struct Peers {
     pub brokers: PeerSecurity,
     pub controllers: PeerSecurity,
-    /// What is asked and answered to follow the metadata log.
+    /// Traffic counters for replication of the metadata log.
     pub quorum_traffic: Arc<PeerTraffic>,
 }
 
 impl Peers {
-    /// Reads certificates.
+    /// Builds the settings, which reads certificate files.
     #[must_use]
     pub fn new(config: &Config) -> Self {
         let controllers = config.get_list(keys::CONTROLLER_LISTENER_NAMES);
@@ -33,7 +34,7 @@ impl Peers {
         }
     }
 
-    /// Every TLS that there is, to be renewed when certificates change.
+    /// Returns all TLS clients, so that they can be reloaded when certificates change.
     pub(crate) fn tls(&self) -> impl Iterator<Item = &Arc<ClientTls>> {
         [&self.brokers, &self.controllers].into_iter().filter_map(|security| security.tls.as_ref())
     }

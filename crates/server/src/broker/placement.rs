@@ -1,7 +1,8 @@
-//! Which partition of `__consumer_offsets` a group belongs to, and of `__transaction_state` a transactional id. Tools and
-//! migrations rely on it.
+//! Maps a group id to its partition of `__consumer_offsets`, and a transactional id to its partition of
+//! `__transaction_state`. Tools and migrations rely on this mapping.
 
-/// The absolute value of Java's `String.hashCode`, modulo the partitions; 0 for the one that has none.
+/// Returns the absolute value of Java's `String.hashCode` modulo `partitions`. A hash of `i32::MIN` maps
+/// to 0.
 #[must_use]
 pub(super) fn partition_of(key: &str, partitions: i32) -> i32 {
     let hash =
@@ -21,7 +22,7 @@ mod tests {
         // Its hash is −1906497762.
         assert_eq!(partition_of("my-group", all), 1_906_497_762);
         assert_eq!(partition_of("test-consumer-group", 50), 31);
-        // Its hash is −2³¹. The last one is two units to Java.
+        // Its hash is −2³¹. The last string is two UTF-16 code units.
         assert_eq!(partition_of("polygenelubricants", all), 0);
         assert_eq!(partition_of("console-consumer-12345", 50), 6);
         assert_eq!(partition_of("𝄞", all), 0xd834 * 31 + 0xdd1e);

@@ -5,17 +5,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use metadata::PRODUCER_ID_BLOCK_SIZE;
 use parking_lot::Mutex;
 
-/// What is left of the current block.
+/// The unused part of the current block.
 #[derive(Debug, Default)]
 pub struct ProducerIds {
-    /// Next id, and the one behind the last.
+    /// Next id and the exclusive end of the block.
     block: Mutex<(i64, i64)>,
-    /// Somebody found no id who could not wait for one.
+    /// Set when a caller that could not wait found the block empty.
     is_wanted: AtomicBool,
 }
 
 impl ProducerIds {
-    /// The next id, or `None` when a new block is needed.
+    /// Returns the next id, or `None` if a new block is needed.
     pub fn next_of_block(&self) -> Option<i64> {
         let mut block = self.block.lock();
         let (next, end) = *block;
@@ -25,7 +25,8 @@ impl ProducerIds {
         })
     }
 
-    /// As [`Self::next_of_block`], for who cannot wait for a new block: the broker gets one soon.
+    /// Like [`Self::next_of_block`], for callers that cannot wait. If the block is empty, the broker refills
+    /// it soon.
     pub fn next_or_wanted(&self) -> Option<i64> {
         let next = self.next_of_block();
         if next.is_none() {
@@ -34,7 +35,7 @@ impl ProducerIds {
         next
     }
 
-    /// Whether somebody found no id since this was last asked.
+    /// Returns whether a caller has found the block empty since the last call.
     pub fn take_wanted(&self) -> bool {
         self.is_wanted.swap(false, Ordering::Relaxed)
     }
@@ -44,7 +45,7 @@ impl ProducerIds {
         next >= end
     }
 
-    /// Goes on with a new block; what was left of the old one is never used.
+    /// Switches to a new block. The rest of the old one is never used.
     pub fn refill(&self, first: i64) {
         *self.block.lock() = (first, first.saturating_add(PRODUCER_ID_BLOCK_SIZE));
     }

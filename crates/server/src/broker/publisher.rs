@@ -1,4 +1,4 @@
-//! Follows the metadata image: what changes there changes the broker.
+//! Applies metadata changes to the broker's components.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,7 +27,8 @@ use super::transaction_coordinator::TransactionCoordinator;
 use crate::config::{CordonedLogDirs, DynamicBrokerConfigs, keys};
 use crate::net::limits::ConnectionRegistry;
 
-/// Carries each new image to the configuration and to the partitions, before the command that made it is answered.
+/// Applies each new image to the configuration and the partitions before the command that produced it is
+/// answered.
 #[derive(Debug)]
 pub struct BrokerPublisher {
     pub live: Arc<LiveConfigs>,
@@ -41,7 +42,8 @@ pub struct BrokerPublisher {
     pub share_coordinator: Arc<ShareCoordinator>,
     pub share_partitions: Arc<SharePartitions>,
     pub is_loaded: AtomicBool,
-    /// The delay before files of a replica that moved away are removed. Those of a deleted topic stay as long as it can come back.
+    /// Delay before the files of a reassigned replica are removed. A deleted topic's files stay for as long
+    /// as it can be undeleted.
     pub delete_delay: Duration,
     /// The serving runtime, which runs the tasks that a change starts.
     pub runtime: Handle,
@@ -161,7 +163,7 @@ impl BrokerPublisher {
             let renaming = Arc::clone(&log_manager);
             drop(file_work::begin(move || renaming.finish_deletions()).await);
             tokio::time::sleep(delay).await;
-            // Its result is of no interest: what stays behind is found again at the next start.
+            // The result is ignored: the next start finds any leftovers.
             drop(file_work::begin(move || log_manager.remove_deleted()).await);
         });
     }

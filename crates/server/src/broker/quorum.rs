@@ -1,4 +1,4 @@
-//! How this node and the controllers of its cluster find each other, and the name of a cluster that is new.
+//! Controller quorum discovery and transport, and the id of a new cluster.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use crate::peer::{PeerClient, PeerOptions, PeerSecurity, is_refused};
 
 const VERSION: i16 = 0;
 
-/// Messages to controllers, each over a connection of its own.
+/// Sends quorum messages, over a separate connection for each controller.
 #[derive(Debug)]
 struct Transport {
     client_id: String,
@@ -67,7 +67,7 @@ impl QuorumConnection for Connection {
     }
 }
 
-/// `listeners` are those of the controller, as others reach them.
+/// `listeners` are the controller's listeners, with the addresses that other nodes use.
 pub(crate) fn quorum_options(config: &Config, listeners: &[Endpoint], peers: Peers) -> QuorumOptions {
     let millis = |key| Duration::from_millis(config.get_int(key).unsigned_abs().into());
     let me = BrokerId(config.node_id());
@@ -91,7 +91,8 @@ pub(crate) fn quorum_options(config: &Config, listeners: &[Endpoint], peers: Pee
     }
 }
 
-/// Of a controller whose listener names no host: as the configuration calls it, if it does.
+/// Returns this controller's host as the quorum configuration names it, if it does. Used for a listener
+/// without a host.
 pub(crate) fn own_host(config: &Config) -> Option<Arc<str>> {
     let me = BrokerId(config.node_id());
     let as_voter = config.quorum_voters().into_iter().find(|voter| voter.id == me).map(|voter| voter.host);
@@ -116,12 +117,12 @@ fn is_joiner(config: &Config) -> bool {
     config.metadata_log_dir().join(JOIN_MARKER).exists()
 }
 
-/// Whether this controller belongs to a quorum that others begin, or have begun: it waits for them.
+/// Returns whether this controller must wait for a quorum that other nodes bootstrap.
 pub(crate) fn follows_others(config: &Config) -> bool {
     config.has_role(CONTROLLER) && origin(config) == QuorumOrigin::Elsewhere
 }
 
-/// `controller.quorum.bootstrap.servers` without this node.
+/// Returns `controller.quorum.bootstrap.servers` without this node.
 pub(crate) fn other_bootstrap_servers(config: &Config) -> Vec<(String, u16)> {
     bootstrap_servers(config).into_iter().filter(|server| !is_this_node(config, server)).collect()
 }
@@ -143,8 +144,9 @@ pub(crate) async fn alternatives(host: &str, port: u16, security: &PeerSecurity)
     shared.map(|ip| (ip.to_string(), port)).collect()
 }
 
-/// The id that a new cluster of several voters gets, if none of the directories has one: every node makes the same of
-/// `controller.quorum.voters`, and so needs no formatting before its first start. `None`: whatever the directories say.
+/// Returns the id for a new cluster with several voters. Every node derives the same id from
+/// `controller.quorum.voters`, so none needs formatting before its first start. Returns `None` if the
+/// directories determine the id.
 pub(crate) fn new_cluster_id(config: &Config, fs: &dyn Fs) -> Option<String> {
     let voters = config.quorum_voters();
     if voters.len() < 2 {
@@ -153,10 +155,10 @@ pub(crate) fn new_cluster_id(config: &Config, fs: &dyn Fs) -> Option<String> {
     is_new(config, fs).then(|| cluster_id_of(&voters))
 }
 
-/// Whether no directory belongs to a cluster yet.
+/// Returns whether no directory belongs to a cluster yet.
 pub(crate) fn is_new(config: &Config, fs: &dyn Fs) -> bool {
     let mut dirs = config.log_dirs().into_iter().chain([config.metadata_log_dir()]);
-    // What cannot be read is found and told when the directories are opened.
+    // Read errors are reported later, when the directories are opened.
     let is_formatted =
         |dir: std::path::PathBuf| !matches!(MetaProperties::load(fs, &dir.join(META_PROPERTIES)), Ok(None));
     !dirs.any(is_formatted)
@@ -167,7 +169,7 @@ fn cluster_id_of(voters: &[Voter]) -> String {
         voters.iter().map(|voter| format!("{}@{}:{}", voter.id, voter.host, voter.port)).collect();
     let mut hash = fnv1a(named.join(",").as_bytes());
     loop {
-        // Not every number makes an id.
+        // Not every number is a valid id.
         if let Some(id) = Uuid::from_random(hash) {
             return id.to_string();
         }

@@ -1,4 +1,4 @@
-//! A broker that starts registers with the active controller, which may have to be elected first.
+//! Registers a starting broker with the active controller, which may have to be elected first.
 
 use std::time::Duration;
 

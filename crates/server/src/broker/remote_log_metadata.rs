@@ -1,7 +1,8 @@
-//! What nobody may do to `__remote_log_metadata`: without it nobody knows which records are in remote storage, and they are lost.
+//! Protects `__remote_log_metadata`. It is the only index of the records in remote storage, which are lost
+//! without it.
 //!
-//! Its records are kept for ever, whatever is configured: so one that Apache Kafka made with a limit, or that has one from a broker's
-//! defaults, is safe too.
+//! Its records are retained forever, whatever is configured. This also protects a topic that Apache Kafka
+//! created with a retention limit, or that inherits one from a broker's defaults.
 
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use storage::log::{CleanupPolicy, LogConfig};
 
 use super::topics::{REMOTE_LOG_METADATA, may_be_tiered};
 
-/// A topic that has records in remote storage, or may have.
+/// Returns a topic that may have records in remote storage, if there is one.
 pub(super) fn tiered_topic(image: &MetadataImage) -> Option<&Arc<TopicImage>> {
     image.topics().find(|topic| {
         let configs = image.configs(&ConfigResource::topic(&*topic.name));
@@ -28,17 +29,17 @@ fn is_tiered(name: &str, configs: &ConfigImage) -> bool {
     is_on && may_be_tiered(name)
 }
 
-/// What holds for the log, whatever is set.
+/// Forces the log settings that keep the topic's records, regardless of its configuration.
 pub(super) fn keep_for_ever(config: &mut LogConfig) {
     config.retention_ms = -1;
     config.retention_bytes = -1;
-    // A power cut must not take what says that a copy was finished: disks have let go of its records.
+    // A "copy finished" record must survive a power loss, because the local segments may be deleted by then.
     config.flush_messages = 1;
     config.cleanup_policy = CleanupPolicy { compact: false, delete: true };
 }
 
 /// # Errors
-/// Settings that would let go of records, or that have no effect: see [`keep_for_ever`].
+/// A setting would delete records, or would have no effect: see [`keep_for_ever`].
 pub(super) fn check_settings(settings: &TopicConfig<'_>) -> Result<(), ApiError> {
     let has_no = |key: &str| settings.value(key) == Value::Boolean(false);
     for (key, wanted, is_so) in [
@@ -61,7 +62,7 @@ pub(super) fn check_settings(settings: &TopicConfig<'_>) -> Result<(), ApiError>
 }
 
 /// # Errors
-/// There are records in remote storage that only this topic knows of.
+/// Remote storage holds records that only this topic describes.
 pub(super) fn check_deletion(image: &MetadataImage) -> Result<(), ApiError> {
     let refuse = |name: &str, remedy: &str| {
         let message = format!(
@@ -82,7 +83,7 @@ pub(super) fn check_deletion(image: &MetadataImage) -> Result<(), ApiError> {
 }
 
 /// # Errors
-/// Always: which partition has the records of a topic depends on how many there are.
+/// Always: the partition that holds a topic's metadata depends on the partition count.
 pub(super) fn check_growth() -> Result<(), ApiError> {
     let message = format!(
         "{REMOTE_LOG_METADATA} cannot have more partitions: what is in remote storage would be looked for in the wrong one."

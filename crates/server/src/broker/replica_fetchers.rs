@@ -1,7 +1,7 @@
-//! The replicas of this broker that follow: which fetcher keeps which of them in step.
+//! Assigns this broker's follower replicas to fetchers.
 //!
-//! One fetcher for each broker that leads something that this one follows, times `num.replica.fetchers`; a partition has
-//! the same one of them as long as its leader does. They follow the metadata image.
+//! There are `num.replica.fetchers` fetchers for each leader broker. A partition keeps its fetcher for as
+//! long as it keeps its leader. Assignments follow the metadata image.
 
 mod endpoint;
 
@@ -21,10 +21,9 @@ use crate::clock;
 use crate::config::{Config, keys};
 use endpoint::{FetchSettings, PeerEndpoint};
 
-/// In what a follower asks of a partition: what of its log is fsynced, as an INT64.
+/// Tagged field of a partition in a follower's fetch: the end of its fsynced log, as an INT64.
 pub(crate) const DURABLE_END_TAG: u32 = 20_001;
 
-/// The fetchers of a broker.
 #[derive(Debug)]
 pub struct ReplicaFetchers {
     replicas: Arc<ReplicaManager>,
@@ -37,7 +36,7 @@ pub struct ReplicaFetchers {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Of this broker; `None` before it is registered, and nothing is fetched then.
+    /// This broker's epoch. `None` until it is registered; nothing is fetched before that.
     broker_epoch: Option<BrokerEpoch>,
     fetchers: HashMap<FetcherId, Arc<Mailbox>>,
     followed: HashMap<PartitionKey, (FetcherId, LeaderEpoch)>,
@@ -62,7 +61,7 @@ impl ReplicaFetchers {
         }
     }
 
-    /// The broker is registered: from now on its replicas are kept in step.
+    /// Starts replication. Called once the broker is registered.
     pub fn start(&self, broker_epoch: BrokerEpoch) {
         let mut state = self.state.lock();
         state.broker_epoch = Some(broker_epoch);
@@ -71,7 +70,7 @@ impl ReplicaFetchers {
         }
     }
 
-    /// Follows a change of the metadata. The partitions have followed it before.
+    /// Applies a metadata change. The replica manager has already applied it.
     pub fn apply(&self, delta: &MetadataDelta) {
         let mut state = self.state.lock();
         if state.broker_epoch.is_none() {
@@ -93,7 +92,7 @@ impl ReplicaFetchers {
         }
     }
 
-    /// The broker stops.
+    /// Stops all fetchers at shutdown.
     pub fn stop(&self) {
         let mut state = self.state.lock();
         state.is_stopped = true;
@@ -101,13 +100,13 @@ impl ReplicaFetchers {
         state.followed.clear();
     }
 
-    /// Fetchers that run.
+    /// Returns the number of running fetchers.
     #[must_use]
     pub fn count(&self) -> usize {
         self.state.lock().fetchers.len()
     }
 
-    /// How many fetches of each fetcher were answered: the leader, the number among its fetchers, and the count.
+    /// Returns the number of fetch responses that each fetcher has received.
     #[must_use]
     pub fn answered(&self) -> Vec<(FetcherId, u64)> {
         let state = self.state.lock();

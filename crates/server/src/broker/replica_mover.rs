@@ -1,5 +1,6 @@
-//! Replicas that move to another log directory of this broker: copied in the background, a few at a time, no faster than
-//! `replica.alter.log.dirs.io.max.bytes.per.second`. What a stop cuts short is gone on with after the next start.
+//! Moves replicas between this broker's log directories. A few are copied at a time in the background,
+//! limited by `replica.alter.log.dirs.io.max.bytes.per.second`. A move interrupted by a shutdown resumes at
+//! the next start.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,27 +17,29 @@ use super::throttle::Throttle;
 use crate::clock;
 use crate::config::keys;
 
-/// How much is copied at a time.
+/// Bytes copied per round.
 const CHUNK_BYTES: usize = 1 << 20;
-/// A round that copied less has nearly caught up.
+/// A move has nearly caught up when a round copies less than this.
 const SMALL_BYTES: u64 = 64 << 10;
-/// So much may have been copied and not be durable.
+/// Most bytes that are copied between flushes.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
 
-/// What the moves of a broker share.
+/// State shared by all of a broker's moves.
 #[derive(Debug, Default)]
 pub(crate) struct ReplicaMover {
-    /// There is another move.
+    /// Signals a new move.
     wake: Notify,
     throttle: Throttle,
 }
 
 impl Broker {
-    /// Has the replica of a partition lie in `to`: its log is copied there in the background, if there is one.
+    /// Assigns the partition's replica to the directory `to`. An existing log is copied there in the
+    /// background.
     ///
     /// # Errors
-    /// `ReplicaNotAvailable` if there is no replica here; one that comes will lie in `to`. `KafkaStorageError` if the log's or
-    /// the other directory is offline, `InvalidTopic` if the topic's name is too long for the name of a copy.
+    /// `ReplicaNotAvailable` if this broker has no replica; a future one will be created in `to`.
+    /// `KafkaStorageError` if either directory is offline. `InvalidTopic` if the topic name is too long for
+    /// the copy's directory name.
     pub fn move_replica(&self, partition: &Partition, to: &Arc<LogDir>) -> Result<(), ErrorCode> {
         let id = partition.id();
         let is_new = self.log_manager.wish(id, to);
@@ -67,7 +70,7 @@ impl Broker {
         }
     }
 
-    /// Moves what is to be moved, until the broker stops.
+    /// Runs pending moves until the broker stops.
     pub(crate) async fn move_replicas(self: Arc<Self>) {
         let of_config = self.config.get_optional_long(keys::NUM_REPLICA_ALTER_LOG_DIRS_THREADS);
         let threads = of_config.and_then(|threads| usize::try_from(threads).ok());
@@ -88,7 +91,7 @@ impl Broker {
                 () = self.mover.wake.notified() => {}
                 Some(ended) = running.join_next() => match ended {
                     Ok(id) => drop(busy.remove(&id)),
-                    // One that panicked is not tried again.
+                    // A move that panicked is not retried.
                     Err(error) => tracing::error!(%error, "a move between log directories has ended"),
                 },
                 () = self.shutdown.cancelled() => return,
@@ -97,7 +100,7 @@ impl Broker {
     }
 
     fn move_one(&self, id: &TopicPartition) {
-        // Another copy than before: that move was given up for this one.
+        // Loop, because a move may be cancelled in favour of a new one.
         while let Some(future) = self.log_manager.future(id).filter(|_| !self.shutdown.is_cancelled()) {
             let error = match self.copy_and_finish(id, &future) {
                 Ok(true) => {
@@ -111,7 +114,7 @@ impl Broker {
             };
             tracing::error!(partition = %id, %error, "replica not moved to another log directory");
             if matches!(error, PartitionError::Offline) {
-                // What there is of the copy may be all that is left.
+                // Keep the partial copy: it may be all that is left of the log.
                 self.log_manager.abandon_future(id);
             } else {
                 self.log_manager.discard_future(id);
@@ -120,7 +123,7 @@ impl Broker {
         self.log_manager.remove_deleted();
     }
 
-    /// False: the broker stops, or this copy is given up.
+    /// Returns false if the broker is stopping or the move was cancelled.
     fn copy_and_finish(&self, id: &TopicPartition, future: &Arc<FutureLog>) -> Result<bool, PartitionError> {
         let mut unflushed = 0;
         while !self.shutdown.is_cancelled() && self.log_manager.is_moving(future) {
@@ -142,7 +145,7 @@ impl Broker {
         Ok(false)
     }
 
-    /// Waits as the limit says, as long as it stands and the move goes on.
+    /// Waits as the rate limit requires. Returns early if the limit changes or the move ends.
     fn pay_for(&self, bytes: u64, future: &Arc<FutureLog>) {
         let limit = self.move_bytes_per_second();
         let goes_on = || {

@@ -1,10 +1,12 @@
-//! The memory of records on their way to clients.
+//! Bounds the memory of records in responses that are being sent.
 //!
-//! What is on a disk is sent from there. Records that came from remote storage are in memory until their client has taken the last
-//! byte, and it may take its time. So they have a place here for as long, and there are only so many for all clients:
+//! Records on disk are sent from their files. Records from remote storage stay in memory until the client has
+//! read the last byte, which a slow client can delay. They hold a reservation for that time, from a limit
+//! shared by all clients:
 //!
-//! - A response gets at most an eighth of what is free, so that slow readers get less and less at a time, and others still something.
-//! - Where there is no place for a single batch, readers have their turn one after the other.
+//! - A response gets at most an eighth of the free memory, so slow readers get less and less, and some is
+//!   left for others.
+//! - If not even one batch fits, readers wait their turn.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -16,22 +18,22 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The limit, unless the share of the memory budget is smaller.
 const BYTES_MAX: usize = 64 << 20;
-/// Of what is free, for one response.
+/// One response gets at most the free memory divided by this.
 const SHARE: usize = 8;
 
 #[derive(Debug)]
 pub(crate) struct ResponseMemory {
-    /// In bytes.
+    /// One permit per byte.
     free: Arc<Semaphore>,
     bytes_max: usize,
     /// Reports the use to the memory budget.
     account: Arc<Account>,
 }
 
-/// Room that somebody has waited for.
+/// Reserved memory that a reader has waited for.
 pub(crate) type Room = OwnedSemaphorePermit;
 
-/// Records in a response; the room is free again when they are dropped.
+/// Records in a response. Dropping them releases the reservation.
 struct Held {
     bytes: Box<[u8]>,
     _room: Option<Room>,
@@ -50,11 +52,11 @@ impl ResponseMemory {
         Self { free: Arc::new(Semaphore::new(bytes_max)), bytes_max, account: Account::new(budget) }
     }
 
-    /// The first batches of `slice`, as many as a response may have that has `response_bytes` already; what is in a file stays there.
-    /// `room` is used up, or given back.
+    /// Returns as many leading batches of `slice` as a response may add when it already holds
+    /// `response_bytes`. A file-backed slice is returned unchanged. `room` is consumed or released.
     ///
     /// # Errors
-    /// There is no room: so much is needed for the first batch.
+    /// Not enough memory is free. The value is the number of bytes that the first batch needs.
     pub(crate) fn hold(
         &self,
         slice: &LogSlice,
@@ -66,7 +68,7 @@ impl ResponseMemory {
         let free = self.free.available_permits() + had_bytes + response_bytes;
         let share = (free / SHARE).saturating_sub(response_bytes);
         let len = whole_batches(slice, share);
-        // A batch that is larger than all of it goes alone.
+        // A batch larger than the whole limit is sent on its own.
         let needed = len.min(self.bytes_max);
         let had = room.take();
         if response_bytes > 0 && len > share {
@@ -80,7 +82,8 @@ impl ResponseMemory {
         Ok(self.held(bytes.get(..len).unwrap_or_default(), Some(room)))
     }
 
-    /// As [`Self::hold`], for records that their reader has by now, whether there is room or not: all of them, which others bound.
+    /// Like [`Self::hold`], for records that their reader has already acquired. Keeps all of them, even
+    /// beyond the limit; other limits bound their size.
     pub(crate) fn hold_all(&self, slice: LogSlice) -> LogSlice {
         match slice.in_memory() {
             Some(bytes) => self.held(&bytes, self.take(bytes.len().min(self.free.available_permits()))),
@@ -88,13 +91,13 @@ impl ResponseMemory {
         }
     }
 
-    /// So much room, when it is this one's turn.
+    /// Waits, in FIFO order, to reserve `bytes`.
     pub(crate) fn room(&self, bytes: usize) -> impl Future<Output = Room> + Send + use<> {
         let (free, bytes) = (Arc::clone(&self.free), u32::try_from(bytes).unwrap_or(u32::MAX));
         async move {
             match free.acquire_many_owned(bytes).await {
                 Ok(room) => room,
-                // It is never closed.
+                // The semaphore is never closed.
                 Err(_) => std::future::pending().await,
             }
         }
@@ -111,7 +114,7 @@ impl ResponseMemory {
     }
 }
 
-/// The length of as many whole batches as fit into `bytes_max`, one at least.
+/// Returns the length of the whole batches that fit into `bytes_max`, but at least that of the first.
 fn whole_batches(slice: &LogSlice, bytes_max: usize) -> usize {
     if slice.len() <= bytes_max {
         return slice.len();
@@ -140,7 +143,7 @@ mod tests {
         ResponseMemory::new(&MemoryBudget::new(1 << 30, None))
     }
 
-    /// Ten batches of a MiB and a little more each.
+    /// Returns ten batches of slightly more than 1 MiB each.
     fn ten() -> LogSlice {
         let value = vec![0; MIB];
         let batches = (0..10).map(|offset| {

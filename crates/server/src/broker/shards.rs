@@ -1,4 +1,4 @@
-//! How the shards of an internal topic follow its leadership.
+//! Loads and unloads coordinator shards as the leadership of an internal topic changes.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -17,10 +17,10 @@ use super::controller_channel::ControllerChannel;
 use super::internal_partition::InternalPartition;
 use crate::clock;
 
-/// Shards that are loaded at the same time.
+/// Number of shards that are loaded concurrently.
 const LOAD_THREADS: usize = 4;
 
-/// Where a broker has its partitions.
+/// Access to this broker's partitions and logs.
 #[derive(Clone, Debug)]
 pub struct Places {
     pub(crate) node_id: BrokerId,
@@ -29,8 +29,8 @@ pub struct Places {
 }
 
 impl Places {
-    /// Takes over the shards of `topic` that this broker leads, and drops the others. `shard` makes an empty one, for a
-    /// leadership; `loaded` is told of each that was loaded, or was not.
+    /// Loads the shards of `topic` that this broker leads and drops the others. `shard` creates an empty
+    /// shard for a leader epoch. `loaded` is called after each load, whether or not it succeeded.
     pub(super) fn follow<S: Shard>(
         &self,
         topic: &TopicImage,
@@ -66,13 +66,13 @@ impl Places {
     }
 }
 
-/// As many replicas as are wanted, and as there are brokers that are up.
+/// Returns `wanted`, capped at the number of unfenced brokers.
 pub(super) fn replication_factor(image: &MetadataImage, wanted: i16) -> i16 {
     let alive = image.brokers().filter(|broker| !broker.fenced).count();
     wanted.min(i16::try_from(alive.max(1)).unwrap_or(i16::MAX))
 }
 
-/// Creates an internal topic. That it exists already is no error.
+/// Creates an internal topic unless it already exists.
 pub(super) async fn create(controller: &ControllerChannel, topic: NewTopic) -> Result<(), ApiError> {
     match controller.create_topics(vec![topic]).await.pop() {
         Some(Err(error)) if error.code != ErrorCode::TopicAlreadyExists => Err(error),
@@ -80,7 +80,8 @@ pub(super) async fn create(controller: &ControllerChannel, topic: NewTopic) -> R
     }
 }
 
-/// Whether the topic of that name was deleted, and what it is if it was created or changed, perhaps after that.
+/// Returns whether the topic was deleted, and its new image if it was created or changed. One delta can do
+/// both.
 pub(super) fn change_of<'a>(delta: &'a MetadataDelta, name: &str) -> (bool, Option<&'a Arc<TopicImage>>) {
     let is_meant = |topic: &&Arc<TopicImage>| &*topic.name == name;
     let changed = delta.topics_changed.iter().map(|changed| &changed.topic);

@@ -1,7 +1,7 @@
-//! The share partitions that this broker coordinates: the shards of `__share_group_state` whose partitions it leads.
+//! The share coordinator: one shard for each partition of `__share_group_state` that this broker leads.
 //!
-//! Follows the metadata image as the other coordinators do. Who asks goes by `share_states.rs`, which finds the broker that
-//! coordinates a share partition.
+//! It follows the metadata image like the other coordinators. Callers go through `share_states.rs`, which
+//! finds the broker that coordinates a share partition.
 
 mod pruning;
 
@@ -26,7 +26,6 @@ use super::topics::SHARE_GROUP_STATE;
 use crate::clock;
 use crate::config::{Config, keys};
 
-/// The share coordinator of a broker.
 #[derive(Debug)]
 pub struct ShareCoordinator {
     places: Places,
@@ -34,15 +33,15 @@ pub struct ShareCoordinator {
     shard_config: ShareConfig,
     live: Arc<LiveConfigs>,
     topic: StateTopicConfig,
-    /// Partitions of the topic; before it exists, those that it will have.
+    /// Partition count of the topic, or the configured count before it exists.
     partition_count: AtomicI32,
     write_timeout_ms: u64,
     prune_interval: Duration,
-    /// Held while the topic is created: a group that begins asks for many partitions at once.
+    /// Held while the topic is created, because a new group initializes many partitions at once.
     creating: Semaphore,
 }
 
-/// How `__share_group_state` is created.
+/// Settings for creating `__share_group_state`.
 #[derive(Clone, Copy, Debug)]
 struct StateTopicConfig {
     partitions: i32,
@@ -51,7 +50,7 @@ struct StateTopicConfig {
     segment_bytes: i32,
 }
 
-/// What the shards ask of the topics that share groups read.
+/// Gives the shards access to the metadata of the topics that share groups read.
 #[derive(Debug)]
 struct Topics(Arc<LiveConfigs>);
 
@@ -73,7 +72,7 @@ impl ShareCoordinator {
             min_insync_replicas: config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR),
             segment_bytes: config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES),
         };
-        // The configuration was checked: it names a codec.
+        // Configuration validation guarantees a known codec.
         let codec = u8::try_from(config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC)).ok();
         let codec = codec.and_then(Compression::from_id).unwrap_or_default();
         let ms = |key: &'static str| u64::try_from(config.get_int(key)).unwrap_or(0);
@@ -90,35 +89,35 @@ impl ShareCoordinator {
         }
     }
 
-    /// Asks the shard of a share partition, which `request` is about.
+    /// Submits a request about the share partition `key` to its shard.
     #[must_use]
     pub fn submit(&self, key: &SharePartitionKey, request: ShareRequest) -> Submitted<ShareResponse> {
         self.runtime.submit(self.partition_for(key), clock::read(), request)
     }
 
-    /// The partition of `__share_group_state` that a share partition belongs to.
+    /// Returns the share partition's partition of `__share_group_state`.
     #[must_use]
     pub fn partition_for(&self, key: &SharePartitionKey) -> i32 {
         partition_of(&key.to_string(), self.partition_count.load(Ordering::Relaxed))
     }
 
-    /// The broker that coordinates a share partition. None: there is none now.
+    /// Returns the broker that coordinates a share partition, or `None` if there currently is none.
     #[must_use]
     pub fn leader_for(&self, image: &MetadataImage, key: &SharePartitionKey) -> Option<BrokerId> {
         image.topic(SHARE_GROUP_STATE)?.partition(self.partition_for(key))?.leader
     }
 
-    /// How long records wait for their replicas: `share.coordinator.write.timeout.ms`.
+    /// Returns `share.coordinator.write.timeout.ms`, the time for which a write waits for replication.
     #[must_use]
     pub fn write_timeout_ms(&self) -> u64 {
         self.write_timeout_ms
     }
 
-    /// Creates `__share_group_state`. When this returns, a broker alone is the coordinator of every share partition. That the
-    /// topic exists already is no error.
+    /// Creates `__share_group_state` unless it exists. In a single-broker cluster, the broker coordinates
+    /// every share partition once this returns.
     ///
     /// # Errors
-    /// The controller does not create it.
+    /// The controller failed to create the topic.
     pub async fn create_topic(&self, controller: &ControllerChannel) -> Result<(), ApiError> {
         let _one_at_a_time = self.creating.acquire().await;
         let image = self.live.image();
@@ -136,7 +135,7 @@ impl ShareCoordinator {
             partitions: self.topic.partitions,
             replication_factor,
             configs: vec![
-                // The shards say what can be deleted; time and size do not.
+                // The shards decide what is deleted, so time and size retention are off.
                 set(keys::topic::CLEANUP_POLICY, &"delete"),
                 set(keys::topic::RETENTION_MS, &-1),
                 set(keys::topic::RETENTION_BYTES, &-1),
@@ -155,14 +154,14 @@ impl ShareCoordinator {
         }
     }
 
-    /// Tries again what could not be loaded: the disk may have been full. To be called now and then.
+    /// Retries shard loads that failed, for example on a full disk. Call this periodically.
     pub fn retry_loads(&self, image: &MetadataImage) {
         if self.runtime.has_failed_loads() {
             self.elect(image);
         }
     }
 
-    /// Follows a change of the metadata. The partitions have followed it before.
+    /// Applies a metadata change. The replica manager has already applied it.
     pub fn apply(&self, delta: &MetadataDelta) {
         let (is_deleted, changed) = shards::change_of(delta, SHARE_GROUP_STATE);
         if is_deleted {
@@ -175,12 +174,12 @@ impl ShareCoordinator {
         self.forget_topics(&delta.topics_gone);
     }
 
-    /// Calls the shards when something of theirs is due, for ever.
+    /// Runs the shards' timers. Never returns.
     pub async fn run_timers(self: Arc<Self>) {
         self.runtime.run_timers(clock::read).await;
     }
 
-    /// The broker stops: whoever waits is sent to the next coordinator.
+    /// Unloads all shards at shutdown. Waiting requests are redirected to the next coordinator.
     pub fn stop(&self) {
         self.runtime.unload_all();
     }
@@ -191,8 +190,8 @@ impl ShareCoordinator {
         self.places.follow(topic, &self.runtime, shard, |_| ());
     }
 
-    /// The state of share groups in topics that were deleted goes when they cannot come back. Nobody waits for that. A shard that is still
-    /// loading looks by itself.
+    /// Deletes the share state of topics that can no longer be undeleted. Does not wait for the result. A
+    /// shard that is still loading checks for deleted topics itself.
     fn forget_topics(&self, deleted: &[Arc<TopicImage>]) {
         let topic_ids: Vec<Uuid> = deleted.iter().map(|topic| topic.id).collect();
         if topic_ids.is_empty() {

@@ -1,4 +1,5 @@
-//! What share groups want done with the states of their partitions: share coordinators are asked, and the group is told.
+//! Initializes and deletes share partition states for share groups: calls the share coordinators and reports
+//! the outcome to the group.
 
 mod initializing;
 
@@ -19,14 +20,15 @@ use super::Broker;
 use super::topics::CONSUMER_OFFSETS;
 pub(crate) use initializing::Initializing;
 
-/// So many states of one group are asked for at a time.
+/// Number of concurrent state requests for one group.
 const AT_ONCE: usize = 32;
 
-/// What has become of each state, by topic and partition.
+/// Outcome for each state, by topic id and partition.
 pub(crate) type Outcomes<T> = BTreeMap<(Uuid, i32), Result<T, ApiError>>;
 
 impl Broker {
-    /// Has states initialised that members wait for. Where somebody is at it already, that one tells the group.
+    /// Initializes the states that members are waiting for. Skips those that another task is initializing;
+    /// that task notifies the group.
     pub(crate) async fn initialize_missing_share_states(&self, mut states: InitializeStates) {
         let turn = self.initializing.begin(keys_of(&states));
         let is_free = |state: &StateToInitialize| {
@@ -36,13 +38,13 @@ impl Broker {
         self.initialize(states).await;
     }
 
-    /// Has states initialised where an administrator wants the group to begin.
+    /// Initializes states at the start offsets that an administrator chose.
     pub(crate) async fn initialize_share_states(&self, states: InitializeStates) -> Outcomes<()> {
         let _turn = self.initializing.begin_all(keys_of(&states).collect()).await;
         self.initialize(states).await
     }
 
-    /// Also tells the group, which then lets its members read them.
+    /// Initializes the states and notifies the group, which then assigns the partitions to its members.
     async fn initialize(&self, states: InitializeStates) -> Outcomes<()> {
         let InitializeStates { group_id, state_epoch, partitions } = states;
         let initialize = partitions.into_iter().map(|state| {
@@ -52,7 +54,7 @@ impl Broker {
                 let mut outcome = coordinators.initialize(&key, state_epoch, state.start_offset).await;
                 let is_fenced = |error: &ApiError| error.code == ErrorCode::FencedStateEpoch;
                 if outcome.as_ref().is_err_and(is_fenced) && self.coordinates(&key.group_id) {
-                    // It was left behind by a group of that name that is no more.
+                    // The state is left over from a deleted group of the same name.
                     outcome = match coordinators.delete(&key).await {
                         Ok(()) => coordinators.initialize(&key, state_epoch, state.start_offset).await,
                         error => error,
@@ -77,7 +79,8 @@ impl Broker {
         outcomes
     }
 
-    /// Has states deleted, and tells the group of which topics none are left. One outcome for each topic.
+    /// Deletes states and notifies the group of the topics that have none left. Returns one outcome per
+    /// topic.
     pub(crate) async fn delete_share_states(
         &self,
         states: DeleteStates,
@@ -88,7 +91,7 @@ impl Broker {
             let key = key(&group_id, topic_id, partition);
             async move {
                 let outcome = match coordinators.delete(&key).await {
-                    // The topic is gone, and its states with it.
+                    // The topic was deleted, and its states with it.
                     Err(error) if error.code == ErrorCode::UnknownTopicOrPartition => Ok(()),
                     outcome => outcome,
                 };
@@ -110,7 +113,7 @@ impl Broker {
         topics
     }
 
-    /// How far a group has come in these partitions.
+    /// Returns a summary of the group's progress in each of these partitions.
     pub(crate) async fn share_state_summaries(
         &self,
         group_id: &str,
@@ -132,7 +135,7 @@ impl Broker {
         partition.is_some_and(|partition| partition.leader == Some(self.node_id))
     }
 
-    /// A group that is coordinated elsewhere by now finds out by itself: it asks again after a while.
+    /// Notifies the group. If it has moved to another coordinator, it repeats its request after a while.
     async fn tell_share_group(&self, group_id: &str, request: ShareStatesRequest) {
         let request = GroupRequest::ShareStates { group_id: Str::from(group_id), request };
         let told = self.groups.submit(group_id, request).outcome(self.groups.commit_timeout_ms()).await;

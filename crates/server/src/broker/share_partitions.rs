@@ -1,8 +1,8 @@
-//! Share groups (KIP-932) on the partitions that this broker leads: who fetches, and what is in flight.
+//! Share groups (KIP-932) on the partitions that this broker leads: member sessions and in-flight records.
 //!
-//! A share partition is opened when a member first fetches it, and closed when the last session of its group ends, when the
-//! leadership goes, or when the share coordinator says that the group's state is another one by now. Lock order: a session, the
-//! groups, a share partition, the saved retry delays.
+//! A share partition is opened when a member first fetches it. It is closed when its group's last session
+//! ends, when leadership moves, or when the share coordinator reports that the group's state has been
+//! replaced. Lock order: a session, the groups, a share partition, the saved retry delays.
 
 mod alarm;
 mod group;
@@ -50,11 +50,11 @@ pub struct SharePartitions {
     pub acknowledgements: AcknowledgementCounters,
 }
 
-/// Who has something to do at a certain time.
+/// The target of a timer.
 #[derive(Debug)]
 enum Due {
     Partition(Weak<GroupPartition>),
-    /// Its last session has ended, but something was still to be written.
+    /// A group whose last session ended while writes were still pending.
     Group(Arc<str>),
 }
 
@@ -64,12 +64,12 @@ const CLOSE_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Debug, Default)]
 struct Groups {
     by_id: HashMap<Arc<str>, Known>,
-    /// Who has opened sessions on a connection.
+    /// The members that have a session on each connection.
     by_connection: HashMap<u64, Vec<MemberKey>>,
     session_count: usize,
 }
 
-/// Group and member.
+/// Group id and member id.
 type MemberKey = (Arc<str>, Arc<str>);
 
 #[derive(Debug)]
@@ -79,7 +79,7 @@ struct Known {
     partitions: HashMap<PartitionKey, Arc<GroupPartition>>,
 }
 
-/// What a request of a member is about.
+/// The group, member and session that a request belongs to.
 #[derive(Clone, Debug)]
 pub struct Membership {
     pub group: Arc<ShareGroup>,
@@ -102,7 +102,7 @@ impl SharePartitions {
         }
     }
 
-    /// A member opens a session on a connection.
+    /// Opens a session for a member on a connection.
     ///
     /// # Errors
     /// `SHARE_SESSION_LIMIT_REACHED`
@@ -143,7 +143,7 @@ impl SharePartitions {
         Ok(membership)
     }
 
-    /// A member's request within its session, or the last one, with epoch -1.
+    /// Looks up the session for a subsequent request, or for the final one (epoch -1).
     ///
     /// # Errors
     /// `SHARE_SESSION_NOT_FOUND`, `INVALID_SHARE_SESSION_EPOCH`
@@ -154,13 +154,13 @@ impl SharePartitions {
         Ok(known.membership(session))
     }
 
-    /// The member ends its session: what it has is for others.
+    /// Ends a member's session and releases its acquired records.
     pub fn end_session(&self, group_id: &str, member_id: &str) {
         let ended = self.groups.lock().end(group_id, member_id, None);
         self.release(group_id, member_id, ended);
     }
 
-    /// The connection is gone, and with it the sessions that were opened on it.
+    /// Ends the sessions that were opened on a connection that has closed.
     pub fn disconnected(&self, connection: u64) {
         let Some(members) = self.groups.lock().by_connection.remove(&connection) else { return };
         for (group_id, member_id) in members {
@@ -185,10 +185,10 @@ impl SharePartitions {
         }
     }
 
-    /// A partition as the group reads it; opened if it is not.
+    /// Returns the group's share partition, opening it if necessary.
     ///
     /// # Errors
-    /// There is no such topic or partition, or it is led by another broker.
+    /// The topic or partition does not exist, or another broker leads it.
     pub fn partition(
         &self,
         group: &Arc<ShareGroup>,
@@ -215,7 +215,7 @@ impl SharePartitions {
         let new = GroupPartition::new(Arc::clone(group), (partition, leader_epoch), host);
         let mut groups = self.groups.lock();
         let known = groups.by_id.get_mut(&group.id).filter(|known| Arc::ptr_eq(&known.group, group));
-        // The session may have ended meanwhile, and the group with it: another member opens another one.
+        // The last session may have ended meanwhile and closed the group; the next member creates a new one.
         let known = known.ok_or(ErrorCode::NotLeaderOrFollower)?;
         if let Some(other) = known.open_partition((topic_id, index)) {
             return Ok(other);
@@ -227,13 +227,13 @@ impl SharePartitions {
         Ok(new)
     }
 
-    /// A partition that some member of the group fetches. None: there is none.
+    /// Returns the group's share partition if it is already open.
     #[must_use]
     pub fn open_partition(&self, group_id: &str, key: PartitionKey) -> Option<Arc<GroupPartition>> {
         self.groups.lock().by_id.get(group_id)?.open_partition(key)
     }
 
-    /// Follows a change of the metadata. The partitions have followed it before.
+    /// Applies a metadata change. The replica manager has already applied it.
     pub fn apply(&self, delta: &MetadataDelta) {
         self.apply_to_groups(delta);
         // Last, because closing a share partition saves its delays.
@@ -253,7 +253,7 @@ impl SharePartitions {
         for changed in &delta.topics_changed {
             closed.extend(groups.take(changed.topic.id, |index, partition| {
                 let now = changed.topic.partition(index);
-                // One epoch further, nobody else has led it.
+                // If the epoch has advanced by at most one, no other broker can have led in between.
                 let goes_on = now.is_some_and(|now| {
                     now.leader == Some(node_id) && now.leader_epoch.0 <= partition.leader_epoch().0 + 1
                 });
@@ -271,7 +271,7 @@ impl SharePartitions {
         closed.into_iter().for_each(|(partition, told)| partition.close(Some(told)));
     }
 
-    /// Takes records back whose time is over, for ever.
+    /// Runs the timers, which release records whose locks have expired. Never returns.
     pub async fn run_timers(self: Arc<Self>) {
         loop {
             match self.alarm.next().await {
@@ -283,7 +283,7 @@ impl SharePartitions {
         }
     }
 
-    /// The groups with their open partitions.
+    /// Returns the groups with their open partitions.
     #[must_use]
     pub fn groups(&self) -> Vec<(Arc<ShareGroup>, Vec<Arc<GroupPartition>>)> {
         let groups = self.groups.lock();
@@ -291,7 +291,7 @@ impl SharePartitions {
         known.map(|known| (Arc::clone(&known.group), known.partitions.values().cloned().collect())).collect()
     }
 
-    /// How many sessions there are, and how many partitions they name.
+    /// Returns the number of sessions and the total number of partitions in them.
     #[must_use]
     pub fn session_counts(&self) -> (usize, usize) {
         let sessions: Vec<_> =
@@ -326,7 +326,7 @@ impl Groups {
         }
     }
 
-    /// Without sessions, nothing is kept of a group but what is still written: then its id comes back.
+    /// Removes a group that has no sessions. If writes are still pending, keeps it and returns its id.
     fn close_if_empty(&mut self, group_id: &str) -> Option<Arc<str>> {
         let known = self.by_id.get_mut(group_id).filter(|known| known.sessions.is_empty())?;
         known.partitions.retain(|_, partition| !partition.close_if_idle());
@@ -337,8 +337,8 @@ impl Groups {
         None
     }
 
-    /// Takes out the partitions of a topic that members are to be told something of. To be closed when the groups are no longer
-    /// locked: the log may have to be waited for.
+    /// Removes the share partitions of a topic for which `told` returns an error for members. Close them only
+    /// after unlocking the groups, because closing may wait for the log.
     fn take(
         &mut self,
         topic_id: Uuid,

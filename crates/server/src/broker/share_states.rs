@@ -1,4 +1,4 @@
-//! How far share groups have come, as the share coordinators know it: this broker or another one is asked.
+//! Client for share partition state, which is kept by the share coordinator on this or another broker.
 
 pub(crate) mod api;
 mod partitions;
@@ -25,15 +25,15 @@ use crate::config::Config;
 use api::{Answer, AskedPartition as _, Said};
 use remote::{Remote, RemoteApi};
 
-/// How long somebody is looked for who answers; the last attempt may take longer.
+/// Time for which attempts are retried. The last attempt may end later.
 const ASK_MAX: Duration = Duration::from_secs(15);
-/// The wait before the next attempt; it doubles.
+/// Initial backoff between attempts; it doubles.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
-/// What another broker may take to answer, beside the wait for its replicas.
+/// Time allowed for another broker's response, in addition to its replication timeout.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// Asks whoever coordinates a share partition. Finds out who that is, and asks again while it changes.
+/// Routes requests to a share partition's coordinator, and retries while the coordinator changes.
 #[derive(Debug)]
 pub struct ShareStates {
     node_id: BrokerId,
@@ -56,10 +56,11 @@ impl ShareStates {
         Self { node_id, coordinator, live, controller, remote }
     }
 
-    /// A group begins to read a partition. `start_offset` None: the leader of the partition finds out where.
+    /// Initializes a group's state for a partition. If `start_offset` is `None`, the partition's leader
+    /// determines it.
     ///
     /// # Errors
-    /// That of the share coordinator; or it cannot be reached.
+    /// The share coordinator returned an error or is unreachable.
     pub async fn initialize(
         &self,
         key: &SharePartitionKey,
@@ -75,11 +76,11 @@ impl ShareStates {
         self.ask::<initialize::InitializeShareGroupStateRequest>(key, asked).await.map(drop)
     }
 
-    /// For the leader of the partition. Whoever led it before can write no more. Of the state the epoch, the start offset and the
-    /// batches are known everywhere; the rest only if this broker is the coordinator.
+    /// Reads the state for the partition's leader, and fences writes by earlier leaders. The epoch, start
+    /// offset and batches are always returned; the other fields only if this broker is the coordinator.
     ///
     /// # Errors
-    /// As [`Self::initialize`].
+    /// See [`Self::initialize`].
     pub async fn read(
         &self,
         key: &SharePartitionKey,
@@ -94,25 +95,25 @@ impl ShareStates {
     }
 
     /// # Errors
-    /// As [`Self::initialize`]. After an error it is not known whether it was written.
+    /// See [`Self::initialize`]. After an error, the write may or may not have been applied.
     pub async fn write(&self, key: &SharePartitionKey, write: &WriteState) -> Result<(), ApiError> {
         let asked = partitions::write_of(key.partition, write);
         self.ask::<write::WriteShareGroupStateRequest>(key, asked).await.map(drop)
     }
 
     /// # Errors
-    /// As [`Self::initialize`].
+    /// See [`Self::initialize`].
     pub async fn delete(&self, key: &SharePartitionKey) -> Result<(), ApiError> {
         let asked = delete::PartitionData { partition: key.partition, unknown_tags: UnknownTags::default() };
         self.ask::<delete::DeleteShareGroupStateRequest>(key, asked).await.map(drop)
     }
 
-    /// Where the group is, without taking anything over.
+    /// Reads the group's position without fencing any leader.
     ///
     /// # Errors
-    /// As [`Self::initialize`].
+    /// See [`Self::initialize`].
     pub async fn read_summary(&self, key: &SharePartitionKey) -> Result<StateSummary, ApiError> {
-        // Kafka's coordinator does not look at the leader epoch either.
+        // Kafka's coordinator also ignores the leader epoch here.
         let (partition, unknown_tags) = (key.partition, UnknownTags::default());
         let asked = read_summary::PartitionData { partition, leader_epoch: 0, unknown_tags };
         match self.ask::<read_summary::ReadShareGroupStateSummaryRequest>(key, asked).await? {
@@ -121,8 +122,8 @@ impl ShareStates {
         }
     }
 
-    /// Asks again while the coordinator moves, loads or waits for its replicas: a request may be carried out twice, which changes
-    /// nothing.
+    /// Retries while the coordinator moves, loads or waits for its replicas. A request may be executed twice,
+    /// which is harmless.
     async fn ask<Q: RemoteApi>(&self, key: &SharePartitionKey, asked: Q::Partition) -> Answer {
         let deadline = Instant::now() + ASK_MAX;
         let mut backoff = BACKOFF_MIN;
@@ -159,14 +160,14 @@ impl ShareStates {
         Said::of(response).unwrap_or_else(|| Err(ErrorCode::UnknownServerError.into()))
     }
 
-    /// Whether another attempt may go better.
+    /// Returns whether a retry may succeed.
     fn is_transient(&self, key: &SharePartitionKey, error: ErrorCode) -> bool {
         match error {
             ErrorCode::CoordinatorNotAvailable
             | ErrorCode::CoordinatorLoadInProgress
             | ErrorCode::NotCoordinator
             | ErrorCode::NetworkException => true,
-            // The coordinator may not have heard yet of a topic that is new.
+            // The coordinator may not know a new topic yet.
             ErrorCode::UnknownTopicOrPartition => {
                 let image = self.live.image();
                 image.topic_by_id(key.topic_id).is_some_and(|topic| topic.partition(key.partition).is_some())

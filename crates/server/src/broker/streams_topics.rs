@@ -1,5 +1,5 @@
-//! The topics that streams groups need for themselves: repartition topics and changelogs. A heartbeat says which are missing, and is
-//! answered while they are made; what goes wrong, later heartbeats tell.
+//! Creates the internal topics of streams groups: repartition and changelog topics. A heartbeat reveals which
+//! are missing and is answered while they are being created; later heartbeats report any errors.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use timebase::Monotonic;
 use super::Broker;
 use crate::clock;
 
-/// Topics that are made, or could not be made, at a time. Others wait for a later heartbeat.
+/// Limit on topics being created, and on remembered failures. Further topics wait for a later heartbeat.
 const TOPICS_MAX: usize = 1_000;
 
 #[derive(Debug, Default)]
@@ -26,7 +26,7 @@ struct Topics {
     failed: HashMap<Arc<str>, Failure>,
 }
 
-/// The topic is not tried again before it is forgotten.
+/// A failed creation. The topic is not retried before `until`.
 #[derive(Debug)]
 struct Failure {
     message: String,
@@ -34,7 +34,7 @@ struct Failure {
 }
 
 impl Topics {
-    /// Those that are to be made now, and what went wrong with the others lately.
+    /// Returns the topics to create now, and the recent errors of the others.
     fn begin(
         &mut self,
         topics: Vec<InternalTopic>,
@@ -64,7 +64,8 @@ impl Topics {
 }
 
 impl Broker {
-    /// Has topics made, unless they are being made. Gives why some could not be made in the last `retry_ms`, by their names.
+    /// Starts creating the topics that are not already being created. Returns the errors of the last
+    /// `retry_ms`, by topic name.
     pub(crate) fn create_streams_topics(
         self: &Arc<Self>,
         topics: Vec<InternalTopic>,
@@ -89,7 +90,7 @@ impl Broker {
     }
 }
 
-/// The controller refuses a request for more partitions.
+/// Splits the topics into requests that stay within the controller's partition limit.
 fn in_requests(topics: Vec<InternalTopic>) -> Vec<Vec<InternalTopic>> {
     const PARTITIONS_MAX: i32 = 10_000;
     let (mut requests, mut partitions) = (vec![Vec::new()], 0_i32);

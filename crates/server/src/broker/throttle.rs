@@ -1,4 +1,4 @@
-//! A limit on bytes a second of background work.
+//! A rate limit for background I/O, in bytes per second.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
@@ -7,25 +7,25 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// A thread that waits looks this often whether the broker stops.
+/// Interval at which a waiting thread checks whether the broker is stopping.
 const NAP: Duration = Duration::from_millis(100);
 
-/// So many bytes a second, over all threads.
+/// A byte rate limit shared by several threads.
 #[derive(Debug, Default)]
 pub(super) struct Throttle {
     /// The bits of an `f64`.
     bytes_per_second: AtomicU64,
-    /// When all that was taken is paid for.
+    /// Time at which all bytes taken so far are within the limit.
     paid_at: Mutex<Option<Instant>>,
 }
 
-/// Nothing is that fast.
+/// Rates above this count as unlimited.
 const NO_LIMIT: f64 = 1e15;
-/// One read is not worth a longer wait than this.
+/// Longest wait charged for a single read.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 
 impl Throttle {
-    /// What was taken under another limit is forgotten.
+    /// Sets the limit. A change clears the debt accrued under the previous limit.
     pub(super) fn set_limit(&self, bytes_per_second: f64) {
         let bits = bytes_per_second.to_bits();
         if self.bytes_per_second.swap(bits, Ordering::Relaxed) != bits {
@@ -33,7 +33,7 @@ impl Throttle {
         }
     }
 
-    /// Takes so many bytes; gives how long to wait before going on.
+    /// Accounts for `bytes` and returns how long the caller must wait.
     pub(super) fn take(&self, bytes: u64) -> Duration {
         let limit = f64::from_bits(self.bytes_per_second.load(Ordering::Relaxed));
         if limit > NO_LIMIT || limit <= 0.0 {
@@ -47,7 +47,7 @@ impl Throttle {
         paid.saturating_duration_since(now)
     }
 
-    /// Takes so many bytes, and has this thread wait until they are paid for, or it need not `go_on` waiting.
+    /// Accounts for `bytes` and blocks this thread for the resulting delay, or until `go_on` returns false.
     pub(super) fn pay(&self, bytes: u64, go_on: impl Fn() -> bool) {
         let wait = self.take(bytes);
         let began = Instant::now();

@@ -1,18 +1,25 @@
-//! Tiered storage (KIP-405): sealed segments go to remote storage, and are read from there when they are on no disk any more.
+//! Tiered storage (KIP-405): sealed segments are copied to remote storage, and read from there once they are
+//! no longer on disk.
 //!
 //! ```text
-//! leader      sealed segment ─▶ CopyStarted ─▶ objects written ─▶ CopyFinished ─▶ may go from the disks of all replicas
+//! leader      sealed segment ─▶ CopyStarted ─▶ objects written ─▶ CopyFinished
+//!             ─▶ all replicas may delete the local segment
 //! retention   log start raised ─▶ DeleteStarted ─▶ objects removed ─▶ DeleteFinished
 //! ```
 //!
-//! What is in remote storage stands in `__remote_log_metadata` (`metadata_log.rs`), which every broker replays as far as it needs it
-//! (`known.rs`). One task for each partition that this broker leads copies and deletes (`leading.rs`); it alone waits for remote
-//! storage, and comes again with growing pauses where that fails. Readers get what has arrived (`arrivals.rs`), replicas that begin
-//! behind what is copied learn what was before (`replica_start.rs`), and what topics leave behind goes too (`deleting.rs`).
+//! `__remote_log_metadata` (`metadata_log.rs`) records the contents of remote storage, and each broker
+//! replays the parts that it needs (`known.rs`). For each partition that this broker leads, one task copies
+//! and deletes segments (`leading.rs`). Only that task waits for remote storage, and it retries failures with
+//! a growing backoff.
 //!
-//! A record leaves a disk only for a copy in the store that this broker has seen (`store_marker.rs`).
+//! Readers are served from a cache of fetched records (`arrivals.rs`). A replica that starts after the copied
+//! segments restores the earlier state from them (`replica_start.rs`). Segments that topics leave behind are
+//! deleted (`deleting.rs`).
 //!
-//! A broker without `remote.log.storage.system.enable` has nothing of this.
+//! A local segment is deleted in favour of a remote copy only if that copy is in the store that this broker
+//! has verified (`store_marker.rs`).
+//!
+//! None of this runs without `remote.log.storage.system.enable`.
 
 mod arrivals;
 mod asked_together;
@@ -65,18 +72,19 @@ use known::Known;
 pub(crate) use look_up::LookUpError;
 use position::Position;
 
-/// So many sessions after it was cut off, a broker is taken to know that it leads no more.
+/// Number of session timeouts after which an isolated broker is assumed to know that it has lost leadership.
 const SESSIONS: i64 = 7;
 
 /// A partition by topic id and index.
 type Key = (Uuid, i32);
 
-/// Partitions whose task begins at a time: all are looked at together, and readers wait for the same places at the disk.
+/// Number of partition tasks that may be starting at once. All partitions are scanned together, and their
+/// tasks compete with readers for disk work slots.
 const BEGINNING_MAX: usize = 16;
-/// Whoever takes longer copies, or waits for something, and has the next one begin.
+/// A task that runs longer than this is copying or waiting, and lets the next one start.
 const BEGINNING: Duration = Duration::from_millis(250);
 
-/// The remote storage of a broker.
+/// A broker's tiered storage state.
 #[derive(Debug)]
 pub struct Tiering {
     broker: Weak<Broker>,
@@ -86,14 +94,14 @@ pub struct Tiering {
     position: Position,
     asked_together: AskedTogether,
     arrivals: Arrivals,
-    /// Partitions that a task works for.
+    /// Partitions that have a running task.
     busy: Mutex<HashSet<Key>>,
-    /// [`BEGINNING_MAX`]
+    /// Limits starting tasks to [`BEGINNING_MAX`].
     looking: Arc<Semaphore>,
     behind: Mutex<Behind>,
-    /// Replicas that are about to begin behind what is in remote storage.
+    /// Replicas whose logs are being restarted after the segments in remote storage.
     beginning: Mutex<HashSet<Key>>,
-    /// Does not believe at once that the clock was set forwards.
+    /// Clock for retention, which delays the effect of a forward jump of the system clock.
     retention_clock: Mutex<RetentionClock>,
     /// `remote.log.manager.copier.thread.pool.size`
     copying: Semaphore,
@@ -102,15 +110,15 @@ pub struct Tiering {
     copy_quota: Arc<Throttle>,
     fetch_quota: Throttle,
     interval: Duration,
-    /// A copy that another broker began, which still lives, may be under way for so long: its leader may not know yet that it was
-    /// deposed.
+    /// Time for which a copy started by another live broker may still be in progress. That broker may not
+    /// know yet that it has lost leadership.
     of_others_ms: i64,
     /// The result of the last complete scan, see `orphans.rs`.
     unknown_objects: AtomicU64,
     pub counters: Counters,
 }
 
-/// What is done in remote storage.
+/// Counters of remote storage operations.
 #[derive(Debug, Default)]
 pub struct Counters {
     pub copy_bytes: Counter,
@@ -123,7 +131,7 @@ pub struct Counters {
     pub delete_errors: Counter,
 }
 
-/// Says why this node cannot do without remote storage, if it has none: topics have records there.
+/// Returns an error message if topics have records in remote storage but this node has it disabled.
 pub(crate) fn missed_by(config: &Config, image: &MetadataImage) -> Option<String> {
     if config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
         return None;
@@ -139,10 +147,10 @@ pub(crate) fn missed_by(config: &Config, image: &MetadataImage) -> Option<String
 }
 
 impl Tiering {
-    /// Opens the remote storage, if the configuration has one, and has it looked after until the broker stops.
+    /// Opens the remote storage, if configured, and starts the tasks that maintain it until the broker stops.
     ///
     /// # Errors
-    /// The address is not right; the text says what is.
+    /// The address is invalid. The message describes a valid one.
     pub(crate) fn start(broker: &Arc<Broker>) -> Result<(), String> {
         let config = &broker.config;
         if !config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
@@ -187,7 +195,7 @@ impl Tiering {
             counters: Counters::default(),
         });
         let reader = arrivals::Reader(Arc::clone(&tiering));
-        // Set once: there is one broker for these replicas.
+        // Set only once, because these replicas belong to a single broker.
         drop(broker.replicas.host().remote.set(Arc::new(reader)));
         drop(broker.tiering.set(Arc::clone(&tiering)));
         until_shutdown(broker, Arc::clone(&tiering).follow_metadata_log());
@@ -209,7 +217,8 @@ impl Tiering {
         loop {
             let Some(broker) = self.broker.upgrade() else { return };
             self.follow_quotas(&broker);
-            // One that is asked for the first time when a partition is to be led would believe whatever the clock says then.
+            // Keep the retention clock running. If it were first read on becoming leader, it could not detect
+            // an earlier jump.
             self.retention_clock.lock().now(clock::now(), clock::since_boot());
             self.arrivals.forget_old();
             self.store.trim();
@@ -223,12 +232,12 @@ impl Tiering {
         }
     }
 
-    /// Nothing is to be copied, and nothing is in remote storage.
+    /// Returns whether the partition has nothing to copy and nothing in remote storage.
     fn has_nothing_to_do(&self, partition: &Partition) -> bool {
         partition.is_one_segment() && self.known.with(key_of(partition), |known| known.segments().is_empty())
     }
 
-    /// Bytes and number of the closed segments that this broker is to copy.
+    /// Returns the bytes and the number of closed segments that this broker has yet to copy.
     pub(crate) fn copy_lag(&self) -> (u64, u64) {
         let Some(broker) = self.broker.upgrade() else { return (0, 0) };
         let led = tiered_partitions(&broker).into_iter();
@@ -243,14 +252,15 @@ impl Tiering {
         self.fetch_quota.set_limit(rate(keys::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND));
     }
 
-    /// Has one task work for the partition, as long as this broker leads it. Returns when there is a place for that: of thousands of
-    /// partitions only those have a task that begin, or have something to do.
+    /// Starts a task for the partition unless it has one. The task runs at most as long as this broker leads.
+    /// Waits for a start permit, so that of thousands of partitions only those that are starting or have work
+    /// have a task.
     async fn look_after(self: &Arc<Self>, broker: &Broker, partition: Arc<Partition>) {
         let key = key_of(&partition);
         if !self.busy.lock().insert(key) {
             return;
         }
-        // Never closed.
+        // The semaphore is never closed.
         let Ok(place) = Arc::clone(&self.looking).acquire_owned().await else { return };
         let (this, shutdown) = (Arc::clone(self), broker.shutdown.clone());
         task::spawn(async move {
@@ -264,7 +274,7 @@ impl Tiering {
         let mut work = pin!(async {
             match self.store.id() {
                 Some(_) => self.lead(partition).await,
-                // Who has not seen the store has nothing to do there.
+                // A broker that has not verified the store must not copy or delete there.
                 None => self.expire_without_store(partition).await,
             }
         });
@@ -280,7 +290,7 @@ fn until_shutdown(broker: &Broker, task: impl Future<Output = ()> + Send + 'stat
     task::spawn(async move { shutdown.run_until_cancelled(task).await });
 }
 
-/// Partitions of this broker whose segments go to remote storage.
+/// Returns this broker's partitions that use remote storage.
 fn tiered_partitions(broker: &Broker) -> Vec<Arc<Partition>> {
     let topics = broker.replicas.topics();
     let tiered = topics.iter().filter(|topic| topic.config().tiered.is_some());

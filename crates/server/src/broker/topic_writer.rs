@@ -1,4 +1,4 @@
-//! Records of a node's own go to the leader of their partition: into this broker's log, or with a Produce request to another one.
+//! Writes a node's own records to the leader of their partition, by a local append or a Produce request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,17 +19,17 @@ use super::shards;
 use crate::clock;
 use crate::peer::PeerPool;
 
-/// How long the replicas may take.
+/// Timeout for replication.
 const APPEND_MAX: Duration = Duration::from_secs(10);
-/// How long a leader is looked for who takes the records; the last attempt may take longer.
+/// Time for which attempts are retried. The last attempt may end later.
 const DELIVERY_MAX: Duration = Duration::from_secs(30);
-/// The wait before the next attempt; it doubles.
+/// Initial backoff between attempts; it doubles.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(2);
-/// Topics by id.
+/// The first Produce version with topic ids.
 const PRODUCE_VERSION: i16 = 13;
 
-/// Writes to topics, whoever leads them.
+/// Writes to topics, whichever broker leads their partitions.
 #[derive(Debug)]
 pub(crate) struct TopicWriter {
     node_id: BrokerId,
@@ -40,7 +40,7 @@ pub(crate) struct TopicWriter {
 }
 
 impl TopicWriter {
-    /// `client_id`: how other brokers know the requests.
+    /// `client_id` identifies the requests to other brokers.
     pub(crate) fn new(
         client_id: &str,
         live: Arc<LiveConfigs>,
@@ -51,11 +51,11 @@ impl TopicWriter {
         Self { node_id: BrokerId(live.config.node_id()), live, replicas, controller, clients }
     }
 
-    /// Returns when the batch is committed. `topic_of` is asked before each attempt; a topic that is missing is created. `index_of`
-    /// chooses among its partitions.
+    /// Writes a batch and waits until it is committed. `topic_of` is called before each attempt, and a
+    /// missing topic is created. `index_of` selects the partition.
     ///
     /// # Errors
-    /// The last attempt's. The batch may have been written all the same, also twice.
+    /// The last attempt's error. The batch may still have been written, even twice.
     pub(crate) async fn write(
         &self,
         topic_of: impl Fn(&MetadataImage) -> Result<NewTopic, ApiError>,
@@ -102,7 +102,7 @@ impl TopicWriter {
         }
     }
 
-    /// As a producer's batch with acks=all.
+    /// Appends locally, like a producer's batch with `acks=all`.
     async fn append(&self, topic_id: Uuid, index: i32, batch: &Bytes) -> Result<(), ApiError> {
         let topic = self.replicas.topic_by_id(topic_id).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let partition = topic.partition(index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
@@ -156,7 +156,7 @@ impl TopicWriter {
     }
 }
 
-/// Whether another attempt may go better. What timed out may well have been written.
+/// Returns whether to retry. Timeouts are excluded, because the batch may have been written.
 pub(super) fn is_transient(error: ErrorCode) -> bool {
     matches!(
         error,
@@ -165,7 +165,7 @@ pub(super) fn is_transient(error: ErrorCode) -> bool {
             | ErrorCode::UnknownTopicOrPartition
             | ErrorCode::UnknownTopicId
             | ErrorCode::NotEnoughReplicas
-            // Not all brokers are there yet.
+            // Not all brokers have joined yet.
             | ErrorCode::InvalidReplicationFactor
             | ErrorCode::NotController
             | ErrorCode::NetworkException

@@ -1,4 +1,4 @@
-//! Which topic names there may be, and which topics are the broker's own.
+//! Topic name validation, and the names of internal topics.
 
 /// Longest topic name, in bytes: with `-<partition>` and a suffix it must fit into a file name.
 const TOPIC_NAME_LEN_MAX: usize = 249;
@@ -7,13 +7,14 @@ const INTERNAL: [&str; 3] = [CONSUMER_OFFSETS, TRANSACTION_STATE, SHARE_GROUP_ST
 
 /// The topic of groups and their committed offsets.
 pub const CONSUMER_OFFSETS: &str = "__consumer_offsets";
-/// The topic of transactional ids.
+/// The topic of transaction state.
 pub const TRANSACTION_STATE: &str = "__transaction_state";
-/// The topic of how far share groups have come.
+/// The topic of share partition state.
 pub const SHARE_GROUP_STATE: &str = "__share_group_state";
-/// The topic of what is in remote storage. Clients may write to it, as brokers do where they are clients of each other.
+/// The topic that describes remote storage. Clients may write to it, since brokers may write to it as
+/// ordinary clients.
 pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
-/// The controllers' topic, which nobody else has a part in.
+/// The controllers' metadata log, which is not a regular topic.
 pub const CLUSTER_METADATA: &str = "__cluster_metadata";
 
 #[must_use]
@@ -21,14 +22,15 @@ pub fn is_internal(name: &str) -> bool {
     INTERNAL.contains(&name)
 }
 
-/// Whether a topic may have its segments in remote storage: never what says where they are, nor the coordinators' memory.
+/// Returns whether a topic may use remote storage. The remote log metadata and the coordinators' topics may
+/// not.
 #[must_use]
 pub fn may_be_tiered(name: &str) -> bool {
     name != REMOTE_LOG_METADATA && !is_internal(name)
 }
 
 /// # Errors
-/// What is wrong with the name, in Kafka's words.
+/// The name is invalid. The message matches Kafka's.
 pub fn validate_topic_name(name: &str) -> Result<(), String> {
     if name.is_empty() {
         return Err("Topic name is invalid: the empty string is not allowed".to_owned());

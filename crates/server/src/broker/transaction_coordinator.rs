@@ -1,7 +1,7 @@
-//! The transactional ids that this broker coordinates: the shards of `__transaction_state` whose partitions it leads.
+//! The transaction coordinator: one shard for each partition of `__transaction_state` that this broker leads.
 //!
-//! Follows the metadata image as the group coordinator does. For each shard that is loaded one task asks it for decided
-//! transactions and has their markers written (`markers.rs`).
+//! It follows the metadata image like the group coordinator. For each loaded shard, one task collects decided
+//! transactions and writes their markers (`markers.rs`).
 
 mod markers;
 mod remote;
@@ -29,7 +29,6 @@ use crate::config::{Config, keys};
 use markers::LoadedPartitions;
 use remote::Remote;
 
-/// The transaction coordinator of a broker.
 #[derive(Debug)]
 pub struct TransactionCoordinator {
     places: Places,
@@ -37,14 +36,14 @@ pub struct TransactionCoordinator {
     shard_config: TxnConfig,
     host: ShardHost,
     topic: StateTopicConfig,
-    /// Partitions of the topic; before it exists, those that it will have.
+    /// Partition count of the topic, or the configured count before it exists.
     partition_count: AtomicI32,
     commit_timeout_ms: u64,
     loaded: Arc<LoadedPartitions>,
     remote: Remote,
 }
 
-/// How `__transaction_state` is created.
+/// Settings for creating `__transaction_state`.
 #[derive(Clone, Copy, Debug)]
 struct StateTopicConfig {
     partitions: i32,
@@ -53,7 +52,7 @@ struct StateTopicConfig {
     segment_bytes: i32,
 }
 
-/// What the shards ask the broker for.
+/// Gives the shards access to producer ids and the transaction version.
 #[derive(Clone, Debug)]
 pub struct ShardHost {
     pub producer_ids: Arc<ProducerIds>,
@@ -94,13 +93,13 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Asks the shard of a transactional id.
+    /// Submits a request to the transactional id's shard.
     #[must_use]
     pub fn submit(&self, transactional_id: &str, request: TxnRequest) -> Submitted<TxnResponse> {
         self.runtime.submit(self.partition_for(transactional_id), clock::read(), request)
     }
 
-    /// Asks every shard of this broker, also those that are still loading.
+    /// Submits a request to every shard on this broker, including those that are still loading.
     #[must_use]
     pub fn submit_to_all(&self, request: &TxnRequest) -> Vec<Submitted<TxnResponse>> {
         let now = clock::read();
@@ -113,7 +112,7 @@ impl TransactionCoordinator {
         &self.runtime.load_times
     }
 
-    /// What metrics show of the transactions of this broker. Shards that are still loading are left out.
+    /// Returns a summary of this broker's transactions for metrics, skipping shards that are still loading.
     #[must_use]
     pub fn summary(&self) -> TxnSummary {
         let mut sum = TxnSummary::default();
@@ -126,23 +125,23 @@ impl TransactionCoordinator {
         sum
     }
 
-    /// The partition of `__transaction_state` that a transactional id belongs to.
+    /// Returns the transactional id's partition of `__transaction_state`.
     #[must_use]
     pub fn partition_for(&self, transactional_id: &str) -> i32 {
         partition_of(transactional_id, self.partition_count.load(Ordering::Relaxed))
     }
 
-    /// How long records wait for their replicas.
+    /// Returns the time for which a write waits for replication.
     #[must_use]
     pub fn commit_timeout_ms(&self) -> u64 {
         self.commit_timeout_ms
     }
 
-    /// Creates `__transaction_state`. When this returns, a broker alone is the coordinator of every transactional id. That
-    /// the topic exists already is no error.
+    /// Creates `__transaction_state` unless it exists. In a single-broker cluster, the broker coordinates
+    /// every transactional id once this returns.
     ///
     /// # Errors
-    /// The controller does not create it.
+    /// The controller failed to create the topic.
     pub async fn create_topic(
         &self,
         controller: &ControllerChannel,
@@ -173,14 +172,14 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Tries again what could not be loaded: the disk may have been full. To be called now and then.
+    /// Retries shard loads that failed, for example on a full disk. Call this periodically.
     pub fn retry_loads(&self, image: &MetadataImage) {
         if self.runtime.has_failed_loads() {
             self.elect(image);
         }
     }
 
-    /// Follows a change of the metadata. The partitions have followed it before.
+    /// Applies a metadata change. The replica manager has already applied it.
     pub fn apply(&self, delta: &MetadataDelta) {
         let (is_deleted, changed) = shards::change_of(delta, TRANSACTION_STATE);
         if is_deleted {
@@ -192,12 +191,12 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Calls the shards when something of theirs is due, for ever.
+    /// Runs the shards' timers. Never returns.
     pub async fn run_timers(self: Arc<Self>) {
         self.runtime.run_timers(clock::read).await;
     }
 
-    /// The broker stops: whoever waits is sent to the next coordinator.
+    /// Unloads all shards at shutdown. Waiting requests are redirected to the next coordinator.
     pub fn stop(&self) {
         self.runtime.unload_all();
     }

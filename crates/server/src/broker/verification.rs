@@ -1,5 +1,5 @@
-//! Whether a transaction coordinator knows that partitions of this broker are part of a transaction (KIP-890). It is asked
-//! before the first records of a transaction are appended there.
+//! Transaction verification (KIP-890). Before a transaction's first records are appended to a partition, the
+//! coordinator must confirm that the partition is part of it.
 
 use std::sync::Arc;
 
@@ -11,14 +11,14 @@ use storage::producer_state::VerificationGuard;
 use super::Broker;
 use crate::clock;
 
-/// What the version of a request says of its client.
+/// The client's transaction features, as implied by the request version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TransactionSupport {
-    /// It knows the errors of old.
+    /// Knows only the original error codes.
     Default,
-    /// It knows TRANSACTION_ABORTABLE.
+    /// Knows TRANSACTION_ABORTABLE.
     AbortableError,
-    /// It leaves adding partitions to the broker, and has a new epoch for each transaction.
+    /// Relies on the broker to add partitions, and gets a new epoch for each transaction.
     ImplicitAdd,
 }
 
@@ -39,7 +39,7 @@ pub struct Unverified {
 }
 
 impl Unverified {
-    /// `None` if nobody need be asked: the transaction has records there.
+    /// Returns `None` if no verification is needed, because the transaction already has records there.
     ///
     /// # Errors
     /// This broker does not lead the partition.
@@ -55,15 +55,16 @@ impl Unverified {
 }
 
 impl Broker {
-    /// Asks the coordinator, and tells the partitions. One outcome for each of them, with codes that clients of the
-    /// producing APIs know.
+    /// Verifies with the coordinator and passes the result to the partitions. Returns one code per partition,
+    /// mapped to those that producers know.
     pub async fn verify(&self, verification: &Verification) -> Vec<ErrorCode> {
         let partitions: Vec<TopicPartition> =
             verification.partitions.iter().map(|unverified| unverified.partition.id().clone()).collect();
         let codes = self.verify_or_add(verification, partitions).await;
         assert_eq!(codes.len(), verification.partitions.len(), "one code for each partition");
         for (unverified, code) in verification.partitions.iter().zip(&codes) {
-            // Where it may be asked again, it is remembered which batch was the first.
+            // After a retriable error the verification stays open, so the partition remembers which batch
+            // came first.
             if *code == ErrorCode::None || !is_retriable(*code) {
                 let (producer_id, _) = verification.producer;
                 let is_known = *code == ErrorCode::None;
@@ -73,7 +74,7 @@ impl Broker {
         codes.into_iter().map(|code| known_to_client(code, verification.support)).collect()
     }
 
-    /// One code for each partition, as the coordinator answers.
+    /// Returns the coordinator's error code for each partition.
     async fn verify_or_add(
         &self,
         verification: &Verification,
@@ -97,7 +98,7 @@ fn is_retriable(code: ErrorCode) -> bool {
     )
 }
 
-/// Producers do not expect every code that a coordinator gives.
+/// Maps coordinator errors that producers do not expect.
 fn known_to_client(code: ErrorCode, support: TransactionSupport) -> ErrorCode {
     match code {
         ErrorCode::ProducerFenced => ErrorCode::InvalidProducerEpoch,

@@ -1,5 +1,5 @@
-//! What a controller asks of the leader of its quorum: to write down where it is now, and, with
-//! `controller.quorum.auto.join.enable`, to make it a voter.
+//! A controller's requests to its quorum leader: to update its address and, with
+//! `controller.quorum.auto.join.enable`, to become a voter.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const ADD_VERSION: i16 = 1;
 
 impl Broker {
-    /// Looks again and again, since the voters may change at any time.
+    /// Checks periodically, because the voters may change at any time.
     pub(crate) async fn keep_place_in_quorum(&self) {
         let joins = self.config.get_bool(keys::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE);
         loop {

@@ -1,4 +1,4 @@
-//! What a broker keeps per group for its dead letters: concurrency limits and counters.
+//! Per-group dead-letter state on a broker: concurrency limits and counters.
 
 use std::collections::HashMap;
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! What a dead-letter queue is told of a record: headers that say where it was and why it is here.
+//! Builds dead letters, whose headers say where the record came from and why it was dead-lettered.
 
 use bytes::Bytes;
 use coordinator::share_partition::{DeadLetter, DeadLetterCause};
@@ -6,10 +6,10 @@ use model::{BatchBuilder, Millis, Offset, TopicPartition};
 
 use super::source::{Content, Contents};
 
-/// What a record takes beside its key, its value, and the names and values of its headers, at most.
+/// Largest size of a record apart from its key, its value, and its header names and values.
 const RECORD_OVERHEAD: usize = 64;
 
-/// Dead letters about records of one partition.
+/// Dead letters for records of one partition.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Letters<'a> {
     pub(super) group_id: &'a str,
@@ -18,8 +18,9 @@ pub(super) struct Letters<'a> {
 }
 
 impl Letters<'_> {
-    /// A batch about the records from `next` on, as many as fit into `bytes_max`, and the offset behind the last of them. One
-    /// whose contents do not fit alone has headers only.
+    /// Builds a batch of as many letters from `next` on as fit into `bytes_max`, and returns it with the
+    /// offset after the last record covered. A record too large for a batch of its own gets a letter with
+    /// headers only.
     pub(super) fn batch(
         &self,
         (next, contents): (Offset, &Contents),
@@ -74,7 +75,7 @@ mod tests {
 
     use super::*;
 
-    /// `offset=value` of each record, and the next offset.
+    /// Returns `offset=value length` for each letter, and the next offset.
     fn written(bytes_max: usize, contents: &Contents) -> (String, i64) {
         let source = TopicPartition { topic: "orders".into(), partition: 3 };
         let dead_letter = DeadLetter {

@@ -1,4 +1,4 @@
-//! Keys and values of records, read from the log of the partition where they lie.
+//! Reads the keys and values for dead letters from the source partition's log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,18 +13,18 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::clock;
 
-/// How much is read at a time; a batch that is larger is read whole.
+/// Size of one read. A larger batch is read whole.
 const READ_BYTES: usize = 64 << 10;
-/// The records of a compressed batch that is larger than this when it is not compressed are not copied.
+/// Records are not copied from a batch that decompresses to more than this.
 const DECOMPRESSED_BYTES_MAX: usize = 16 << 20;
-/// How long a call waits for remote storage. The queue of the group waits with it.
+/// Longest wait for remote storage per call. The group's queue is held up meanwhile.
 const REMOTE_MAX: Duration = Duration::from_secs(30);
 
-/// What was found of records, by their offset. Where nothing is, the record is gone or too large.
+/// Keys and values by offset. A record without an entry is deleted or too large.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Contents {
     pub(super) records: BTreeMap<Offset, Content>,
-    /// Inclusive: what comes later was not looked at.
+    /// Last offset that was scanned (inclusive).
     pub(super) last_offset: Offset,
 }
 
@@ -40,8 +40,8 @@ impl Contents {
     }
 }
 
-/// Reads records until there are `bytes_max` of them. Both offsets are inclusive. Those that are in remote storage alone are waited for,
-/// though not for ever.
+/// Reads up to `bytes_max` bytes of records between two inclusive offsets. Waits up to `REMOTE_MAX` for
+/// records that are only in remote storage.
 pub(super) async fn read(
     partition: Arc<Partition>,
     (from, last): (Offset, Offset),
@@ -71,16 +71,16 @@ pub(super) async fn read(
     source.reading.contents
 }
 
-/// Where the records are.
+/// The partition and offset range to read.
 struct Source {
-    /// Tells when records are here that were in remote storage alone.
+    /// Signals when records have arrived from remote storage.
     watching: Watching,
     next: Offset,
     last: Offset,
     reading: Reading,
 }
 
-/// What was read of them.
+/// The records read so far.
 struct Reading {
     contents: Contents,
     bytes_left: usize,
@@ -88,10 +88,10 @@ struct Reading {
 }
 
 impl Source {
-    /// Reads on as far as it can. True: more is on its way from remote storage.
+    /// Reads as far as possible. Returns true if more records are being fetched from remote storage.
     fn read(&mut self, now: Millis) -> bool {
         let partition = Arc::clone(self.watching.partition());
-        // Retention may have removed the first of them.
+        // Retention may have removed the first records.
         let offsets = partition.offsets(LeaderEpoch::NONE, now);
         self.next = offsets.map_or(self.next, |offsets| self.next.max(offsets.log_start_offset));
         let mut bytes = Vec::new();
@@ -124,7 +124,7 @@ impl Source {
         if !read.is_remote {
             return Ok(read);
         }
-        // Only who reads what is committed gets records from there.
+        // Only reads bounded by the high watermark are served from remote storage.
         let isolation = FetchIsolation::HighWatermark;
         self.watching.arm(self.next, isolation);
         partition.read(ReadRequest { isolation, ..request }, now)
@@ -132,7 +132,8 @@ impl Source {
 }
 
 impl Reading {
-    /// Adds records of whole batches. Gives the offset behind them; None: there is no room for more, or nothing more to read.
+    /// Adds the records of whole batches and returns the next offset. Returns `None` if the size limit or the
+    /// end of the range is reached.
     fn add(&mut self, bytes: &[u8], (from, last): (Offset, Offset)) -> Option<Offset> {
         let mut end = from;
         for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
@@ -147,7 +148,7 @@ impl Reading {
         Some(end)
     }
 
-    /// Whether there is room for more.
+    /// Adds one batch's records and returns whether there is room for more.
     fn add_batch(&mut self, header: &BatchHeader, batch: &[u8], (from, last): (Offset, Offset)) -> bool {
         if header.attributes.is_control() {
             return true;

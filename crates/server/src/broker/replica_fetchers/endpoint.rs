@@ -1,4 +1,4 @@
-//! A leader broker as a fetcher sees it: Fetch requests in a session of their own.
+//! A fetcher's connection to a leader broker. It sends Fetch requests in its own fetch session.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,9 +19,9 @@ use crate::config::{Config, keys};
 use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
 use crate::peer::{ExpectedNode, PeerClient, PeerOptions};
 
-/// The first version with the epoch of the follower's broker in it, and topics by id.
+/// The first Fetch version with both the follower's broker epoch and topic ids.
 const VERSION: i16 = 17;
-/// What a response has besides records, and a first batch that is larger than what was asked for.
+/// Allowance for response overhead and for a first batch that exceeds the requested size.
 const RESPONSE_SLACK_BYTES: usize = 128 << 20;
 
 #[derive(Clone, Debug)]
@@ -60,9 +60,10 @@ pub(super) struct PeerEndpoint {
     session_id: i32,
     /// Whether the next request waits for records.
     waits: bool,
-    /// That of the next request.
+    /// Session epoch of the next request.
     session_epoch: i32,
-    /// Everything that is asked for: what the session has, or, where the leader keeps none, what each request says.
+    /// All fetched partitions: the contents of the session, or of every request if the leader keeps no
+    /// session.
     asked: IndexMap<PartitionKey, PartitionFetch>,
 }
 
@@ -86,7 +87,7 @@ impl PeerEndpoint {
         }
     }
 
-    /// The client of the leader, at the address that it is registered with now.
+    /// Returns a client for the leader's currently registered address.
     fn client(&mut self) -> Result<&PeerClient, EndpointError> {
         let (leader, number) = self.leader;
         let image = self.live.image();
@@ -278,5 +279,5 @@ fn answer(data: PartitionData) -> Answer {
     Answer::Records { records, offsets }
 }
 
-// A session is closed by beginning another one, not by ending it.
+// A session is closed by opening a new one, not by sending the final epoch.
 const _: () = assert!(FINAL_EPOCH != INITIAL_EPOCH);

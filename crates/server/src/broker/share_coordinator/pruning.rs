@@ -1,4 +1,4 @@
-//! What the shards need no more is deleted from `__share_group_state`: everything before the oldest snapshot that counts.
+//! Prunes `__share_group_state`: deletes all records before the oldest snapshot that is still needed.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,7 +13,8 @@ use crate::broker::topics::SHARE_GROUP_STATE;
 use crate::clock;
 
 impl ShareCoordinator {
-    /// Every `share.coordinator.state.topic.prune.interval.ms`, for ever. The other replicas follow by themselves.
+    /// Prunes every `share.coordinator.state.topic.prune.interval.ms`, and never returns. Followers pick up
+    /// the new log start offset themselves.
     pub async fn run_pruning(self: Arc<Self>) {
         let mut pruned: HashMap<i32, Offset> = HashMap::new();
         loop {

@@ -1,5 +1,5 @@
-//! Of which share partitions the states are being initialised: one try at a time for each. A second one would take back what members
-//! have done since the first.
+//! Allows only one initialization at a time for each share partition. A second one would undo the progress
+//! that members have made since the first.
 
 use std::collections::BTreeSet;
 
@@ -10,11 +10,11 @@ use tokio::sync::Notify;
 #[derive(Debug, Default)]
 pub(crate) struct Initializing {
     keys: Mutex<BTreeSet<SharePartitionKey>>,
-    /// Some are free again.
+    /// Notified when keys are released.
     ended: Notify,
 }
 
-/// Nobody else initialises these before it is dropped.
+/// Guard that grants the exclusive right to initialize `keys`.
 #[derive(Debug)]
 pub(super) struct Turn<'a> {
     initializing: &'a Initializing,
@@ -22,13 +22,13 @@ pub(super) struct Turn<'a> {
 }
 
 impl Initializing {
-    /// Those of `keys` that nobody is at.
+    /// Claims those of `keys` that are free.
     pub(super) fn begin(&self, keys: impl Iterator<Item = SharePartitionKey>) -> Turn<'_> {
         let mut busy = self.keys.lock();
         Turn { initializing: self, keys: keys.filter(|key| busy.insert(key.clone())).collect() }
     }
 
-    /// All of `keys`, as soon as nobody is at any of them.
+    /// Waits until all of `keys` are free, then claims them.
     pub(super) async fn begin_all(&self, keys: BTreeSet<SharePartitionKey>) -> Turn<'_> {
         loop {
             let ended = self.ended.notified();

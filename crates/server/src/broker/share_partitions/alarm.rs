@@ -1,4 +1,4 @@
-//! When share partitions have something due: one task calls all of them.
+//! Timers of share partitions. One task serves all of them.
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
@@ -8,11 +8,11 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-/// Who is to be called, and when.
+/// A queue of timer targets, ordered by deadline.
 #[derive(Debug)]
 pub(super) struct Alarm<T> {
     calls: Mutex<BinaryHeap<Call<T>>>,
-    /// There is an earlier call than those before.
+    /// Notified when a new timer is the earliest.
     changed: Notify,
 }
 
@@ -57,7 +57,7 @@ impl<T> Alarm<T> {
     }
 }
 
-/// The earliest is the greatest, and so the first in the heap.
+/// Reverses the order, so that the max-heap yields the earliest deadline first.
 impl<T> Ord for Call<T> {
     fn cmp(&self, other: &Self) -> Ordering {
         other.at.cmp(&self.at)

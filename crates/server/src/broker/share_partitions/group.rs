@@ -1,4 +1,4 @@
-//! What the share partitions of one group have in common.
+//! State shared by the share partitions of one group.
 
 use std::sync::Arc;
 
@@ -15,21 +15,21 @@ pub struct ShareGroup {
     pub counters: ShareCounters,
 }
 
-/// Records, since this broker began to serve the group.
+/// Record counts since this broker began to serve the group.
 #[derive(Debug, Default)]
 pub struct ShareCounters {
-    /// Deliveries.
+    /// Deliveries, including redeliveries.
     pub acquired: Counter,
     /// Deliveries of records that had been delivered before.
     pub redelivered: Counter,
     pub acknowledged: Counter,
-    /// Rejected, delivered too often, or no records at all.
+    /// Records that were rejected or reached the delivery limit, and gaps.
     pub archived: Counter,
-    /// Back from members that kept them for too long.
+    /// Records whose acquisition lock expired.
     pub timed_out: Counter,
 }
 
-/// Records that members have acknowledged, of all groups, by type.
+/// Acknowledged records of all groups, by acknowledgement type.
 #[derive(Debug, Default)]
 pub struct AcknowledgementCounters([Counter; 5]);
 
@@ -46,7 +46,7 @@ impl AcknowledgementCounters {
         }
     }
 
-    /// With Kafka's names of the types.
+    /// Returns the counts with Kafka's names for the types.
     pub fn iter(&self) -> impl Iterator<Item = (&'static str, u64)> {
         Self::NAMES.into_iter().zip(self.0.iter().map(Counter::get))
     }

@@ -1,13 +1,15 @@
-//! A partition that this broker leads, as one share group reads it.
+//! A share partition: one share group's view of a partition that this broker leads.
 //!
 //! ```text
-//!            the share coordinator says where the group is
-//!  Loading ────────────────────────────────────────────────▶ Open
-//!     │ it does not                                            │ another broker leads, or the group's state is not this one's
-//!     └──────────────────────▶ Closed ◀────────────────────────┘      any more. Whoever wants it opens another.
+//!           state read from the share coordinator
+//! Loading ─────────────────────────────────────────▶ Open
+//!    │ read failed                                    │ leadership moved, or the
+//!    └──────────────────▶ Closed ◀────────────────────┘ group's state was replaced
 //! ```
-//! What is in flight is decided by `coordinator`'s [`SharePartition`], under one short lock. The log is read without it. Lock order:
-//! this lock, then that of the queue.
+//!
+//! A closed share partition stays closed; the next fetch opens a new one. `coordinator`'s [`SharePartition`]
+//! tracks the in-flight records under one short lock. The log is read without that lock. Lock order: this
+//! lock, then the queue's.
 
 mod delivery;
 mod fetching;
@@ -49,11 +51,11 @@ pub struct GroupPartition {
     pub group: Arc<ShareGroup>,
     pub partition: Arc<Partition>,
     key: SharePartitionKey,
-    /// In which this broker led when the group began to read here.
+    /// Leader epoch in which this share partition was opened.
     leader_epoch: LeaderEpoch,
     host: Host,
     queue: Arc<Queue>,
-    /// Tells the queue of new records.
+    /// Notifies the queue of new records.
     watching: Watching,
     /// Hashes keys of records.
     hasher: foldhash::fast::RandomState,
@@ -61,7 +63,7 @@ pub struct GroupPartition {
     state: Mutex<State>,
 }
 
-/// What all share partitions of a broker use.
+/// Services shared by all share partitions of a broker.
 #[derive(Clone, Debug)]
 pub(super) struct Host {
     pub(super) states: Arc<ShareStates>,
@@ -76,7 +78,7 @@ pub(super) struct Host {
 enum State {
     Loading,
     Open(Box<Open>),
-    /// With what members are told of it. None: nothing that they would understand.
+    /// Holds the error for members, or `None` if there is none that they would handle correctly.
     Closed(Option<ErrorCode>),
 }
 
@@ -85,25 +87,25 @@ struct Open {
     core: SharePartition,
     state_epoch: i32,
     writes: Writes,
-    /// Records on their way to the dead-letter queue, by run.
+    /// Number of record runs that are being written to the dead-letter queue.
     letters: u32,
-    /// Calls that are set are not before this one.
+    /// Deadline of the earliest alarm that is set.
     alarm: Option<Instant>,
 }
 
-/// What a fetch knew when it looked.
+/// The state that a fetch observed before it tried to acquire records.
 #[derive(Clone, Copy, Debug)]
 pub struct Seen {
     news: u64,
-    /// Of the records that the group may see.
+    /// End of the records that are visible to the group.
     end: Offset,
 }
 
-/// What became of an acknowledgement.
+/// The outcome of an acknowledgement.
 #[derive(Debug)]
 pub enum Acknowledged {
     Done(Result<(), ApiError>),
-    /// When the share coordinator has written it.
+    /// Resolves when the share coordinator has written it.
     Later(oneshot::Receiver<Result<(), ApiError>>),
 }
 
@@ -151,7 +153,7 @@ impl GroupPartition {
         self.leader_epoch
     }
 
-    /// A member says what became of records.
+    /// Applies a member's acknowledgements.
     pub fn acknowledge(&self, now: Instant, member_id: &str, batches: &[AcknowledgeBatch]) -> Acknowledged {
         let mut state = serving::lock(&self.state);
         let open = match &mut *state {
@@ -183,11 +185,11 @@ impl GroupPartition {
         }
     }
 
-    /// Does what is due by `now`.
+    /// Handles the timeouts that have expired by `now`.
     pub(super) fn expire(&self, now: Instant) {
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             if open.alarm.is_none_or(|alarm| alarm > now) {
-                // Another call was earlier, and has set the next one.
+                // An earlier alarm has already run and set the next one.
                 return;
             }
             open.alarm = None;
@@ -197,7 +199,7 @@ impl GroupPartition {
         }
     }
 
-    /// The settings of the group may have changed.
+    /// Reloads the group's settings, which may have changed.
     pub(super) fn configure(&self) {
         let config = self.config();
         if let State::Open(open) = &mut *serving::lock(&self.state) {
@@ -247,7 +249,7 @@ impl GroupPartition {
         matches!(&*serving::lock(&self.state), State::Closed(_))
     }
 
-    /// Records between the start and the end, and those of them that members have.
+    /// Returns the number of in-flight records, and how many of them are acquired.
     #[must_use]
     pub fn in_flight(&self) -> (u64, u64) {
         match &*serving::lock(&self.state) {
@@ -256,7 +258,7 @@ impl GroupPartition {
         }
     }
 
-    /// What there is now; to be asked before looking, for [`Self::wait`].
+    /// Captures the current state for [`Self::wait`]. Call this before trying to acquire records.
     #[must_use]
     pub fn seen(&self) -> Seen {
         let news = self.queue.news();
@@ -265,19 +267,21 @@ impl GroupPartition {
         Seen { news, end: offsets.map_or(Offset(i64::MAX), |offsets| offsets.upper_bound(isolation)) }
     }
 
-    /// A fetch that has looked in vain waits here until `signal`. False: there are news since; look again.
+    /// Queues a fetch that found nothing, to be woken through `signal`. Returns false if something has
+    /// changed since `seen`; the fetch must then try again.
     pub fn wait(&self, seen: &Seen, signal: &Arc<Notify>, now: Instant) -> bool {
         if !self.queue.join(seen.news, signal) {
             return false;
         }
         if self.is_full(now) {
-            // New records would not be given to anybody. Whatever changes that wakes the queue.
+            // No member could acquire new records now. Any event that changes this wakes the queue.
             return true;
         }
         !(self.listen(seen.end) && self.queue.leave(signal))
     }
 
-    /// The queue hears of records from `end` on. True: there are some already, which may have come before it listened.
+    /// Subscribes the queue to records from `end` on. Returns true if some exist already, since they may have
+    /// arrived before the subscription.
     fn listen(&self, end: Offset) -> bool {
         let isolation = self.group.settings().isolation;
         self.watching.arm(end, isolation);
@@ -292,7 +296,8 @@ impl GroupPartition {
         }
     }
 
-    /// A fetch does not wait any more. `has_looked` is false if it may have been woken in vain.
+    /// Removes a fetch from the queue. `has_looked` is false if it may have been woken without then trying to
+    /// acquire records.
     pub fn leave(&self, signal: &Arc<Notify>, has_looked: bool) {
         if self.queue.leave(signal) {
             return;
@@ -300,7 +305,7 @@ impl GroupPartition {
         if !has_looked {
             self.queue.wake_next();
         }
-        // Who was woken takes what there is now. Those behind hear of what comes next.
+        // The woken fetch takes the current records. Those queued behind it must be notified of later ones.
         if !self.queue.is_empty() {
             let seen = self.seen();
             if seen.end < Offset(i64::MAX) && self.listen(seen.end) {
@@ -309,12 +314,12 @@ impl GroupPartition {
         }
     }
 
-    /// For a fetch that has no use for what is here: others may have.
+    /// Wakes the next fetch. Called by a fetch that cannot use the available records.
     pub fn pass_on(&self) {
         self.queue.wake_next();
     }
 
-    /// `reply` hears when what is to be written is.
+    /// Executes the effects. `reply` receives the result of the state write.
     fn carry_out(
         &self,
         open: &mut Open,

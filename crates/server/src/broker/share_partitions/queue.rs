@@ -1,7 +1,7 @@
-//! Fetches that wait for records of one share partition.
+//! The queue of fetches that wait for records of one share partition.
 //!
-//! One is woken at a time, the one that has waited longest: it takes what there is, and wakes the next if something is left. So news
-//! cost the same however many members wait.
+//! Only the longest-waiting fetch is woken. It takes the available records and wakes the next fetch if any
+//! are left. A notification therefore costs the same however many members wait.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,15 +10,15 @@ use parking_lot::Mutex;
 use replication::OnNews;
 use tokio::sync::Notify;
 
-/// Its lock is the innermost of all: nothing is asked under it.
+/// Its lock is the innermost one: no other lock is taken while it is held.
 #[derive(Debug, Default)]
 pub(super) struct Queue(Mutex<Waiting>);
 
 #[derive(Debug, Default)]
 struct Waiting {
-    /// Counts the news.
+    /// Number of notifications so far.
     news: u64,
-    /// Who came first is in front, and has seen no more than those behind.
+    /// In arrival order, so `seen` never decreases from front to back.
     fetches: VecDeque<Fetch>,
 }
 
@@ -29,12 +29,14 @@ struct Fetch {
 }
 
 impl Queue {
-    /// To be asked before looking: what comes afterwards is new to who [`joins`](Self::join) with it.
+    /// Returns the notification count. Read it before checking for records and pass it to
+    /// [`join`](Self::join), which detects later notifications.
     pub(super) fn news(&self) -> u64 {
         self.0.lock().news
     }
 
-    /// False: there are news since; look again.
+    /// Queues a fetch. Returns false if there has been a notification since `seen`; the fetch must then check
+    /// again.
     pub(super) fn join(&self, seen: u64, signal: &Arc<Notify>) -> bool {
         let mut waiting = self.0.lock();
         if waiting.news != seen {
@@ -44,7 +46,7 @@ impl Queue {
         true
     }
 
-    /// False: it was woken meanwhile.
+    /// Removes a fetch. Returns false if it has already been woken.
     pub(super) fn leave(&self, signal: &Arc<Notify>) -> bool {
         let mut waiting = self.0.lock();
         let place = waiting.fetches.iter().position(|fetch| Arc::ptr_eq(&fetch.signal, signal));
@@ -55,7 +57,8 @@ impl Queue {
         self.0.lock().fetches.is_empty()
     }
 
-    /// For who has left something, or was woken and did not look.
+    /// Wakes the next fetch. Called by a fetch that left records behind, or was woken and did not check for
+    /// any.
     pub(super) fn wake_next(&self) {
         self.0.lock().wake_next();
     }
@@ -101,7 +104,7 @@ mod tests {
         assert!(is_woken(&a) && !is_woken(&b));
         assert!(!queue.join(seen, &a), "there were news");
 
-        // It took nothing, and waits again.
+        // Fetch `a` acquired nothing and waits again.
         assert!(queue.join(queue.news(), &a));
         queue.wake_next();
         assert!(is_woken(&b) && !is_woken(&a));

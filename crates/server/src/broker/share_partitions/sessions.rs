@@ -1,10 +1,11 @@
-//! Share sessions: what a member of a share group fetches from this broker. One for each member, bound to its connection.
+//! Share sessions: the partitions that a share group member fetches from this broker. Each member has one,
+//! bound to its connection.
 //!
 //! ```text
-//! epoch   ShareFetch                               ShareAcknowledge
-//!  0      opens a session, in place of an old one  refused
-//!  n      goes on; must be one more than the last  goes on, the same
-//! -1      ends it: what the member has is released ends it
+//! epoch   ShareFetch                                     ShareAcknowledge
+//!   0     opens a session, replacing any old one         rejected
+//!   n     continues it; must be the previous epoch + 1   the same
+//!  -1     ends it and releases the member's records      ends it
 //! ```
 
 use std::collections::{BTreeMap, HashMap};
@@ -19,20 +20,20 @@ use super::group_partition::GroupPartition;
 const INITIAL_EPOCH: i32 = 0;
 const FINAL_EPOCH: i32 = -1;
 
-/// Topic and number.
+/// Topic id and partition index.
 pub type PartitionKey = (Uuid, i32);
 
 #[derive(Debug, Default)]
 pub struct ShareSession {
-    /// What the member fetches; with those that are open.
+    /// The partitions that the member fetches, each with its share partition once that is open.
     partitions: BTreeMap<PartitionKey, Option<Arc<GroupPartition>>>,
-    /// Who was served last. The next fetch begins behind it.
+    /// The partition served last. The next fetch starts after it.
     served: Option<PartitionKey>,
-    /// What the member had was released.
+    /// Whether the session has ended and the member's records have been released.
     pub is_over: bool,
 }
 
-/// Where a request stands in its session.
+/// Whether a request opens, continues or ends its session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
     Opens,
@@ -65,7 +66,7 @@ impl ShareSession {
         }
     }
 
-    /// All partitions, the one behind that which was served last in front.
+    /// Returns all partitions in round-robin order, starting after the one served last.
     pub fn in_turn(&self) -> impl Iterator<Item = (PartitionKey, Option<Arc<GroupPartition>>)> {
         let behind = self.served.map_or(Unbounded, Excluded);
         let first = self.partitions.range((behind, Unbounded));
@@ -98,17 +99,18 @@ pub(super) struct GroupSessions(HashMap<Arc<str>, Known>);
 
 #[derive(Debug)]
 struct Known {
-    /// That the next request must have.
+    /// Epoch that the next request must have.
     epoch: i32,
     connection: u64,
     session: Arc<Mutex<ShareSession>>,
 }
 
-/// A session, and its member's id.
+/// A member id and its session.
 pub(super) type OfMember = (Arc<str>, Arc<Mutex<ShareSession>>);
 
 impl GroupSessions {
-    /// A new one in place of an old one, if `has_room`. Also the connection of the old one.
+    /// Opens a session, replacing the member's old one, if `has_room` allows it. Also returns the old
+    /// session's connection.
     pub(super) fn open(
         &mut self,
         member_id: &str,
@@ -127,7 +129,7 @@ impl GroupSessions {
         Ok(((member_id, session), old_connection))
     }
 
-    /// The session of a request that does not open one.
+    /// Validates the epoch of a request in an existing session, and returns the session.
     pub(super) fn go_on(&mut self, member_id: &str, epoch: i32) -> Result<OfMember, ErrorCode> {
         let member = self.0.get_key_value(member_id).map(|(member_id, _)| Arc::clone(member_id));
         let (Some(member_id), Some(known)) = (member, self.0.get_mut(member_id)) else {
@@ -142,7 +144,8 @@ impl GroupSessions {
         Ok((member_id, Arc::clone(&known.session)))
     }
 
-    /// Ends it, if it is bound to `connection`; None: to whichever, which comes back.
+    /// Ends the session if it is bound to `connection` (`None` matches any). Returns the session and its
+    /// connection.
     pub(super) fn end(
         &mut self,
         member_id: &str,

@@ -1,4 +1,5 @@
-//! What is set for a share group: its own values within the bounds that the broker has now, or the broker's.
+//! A share group's effective settings: its overrides, clamped to the broker's current bounds, or else the
+//! broker's values.
 
 use coordinator::share_partition::{RetryDelay, SharePartitionConfig};
 use metadata::{ConfigImage, ConfigResource, ConfigResourceKind};
@@ -19,12 +20,12 @@ pub struct ShareSettings {
     pub reset: OffsetReset,
 }
 
-/// Where a group begins in a partition that it does not know.
+/// Where a group starts in a partition for which it has no state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OffsetReset {
     Earliest,
     Latest,
-    /// With the first record that is not older.
+    /// At the first record that is at most `ms` old.
     ByDuration {
         ms: i64,
     },
@@ -66,7 +67,7 @@ impl ShareSettings {
 }
 
 impl OffsetReset {
-    /// The value was checked when it was set.
+    /// Parses the setting, which was validated when it was set.
     fn named(text: &str) -> Self {
         match text.strip_prefix("by_duration:").and_then(parse_duration_ms) {
             Some(ms) => Self::ByDuration { ms },

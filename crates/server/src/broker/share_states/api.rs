@@ -1,5 +1,5 @@
-//! The five requests about share partitions. They differ in what they ask and say of one partition (`partitions.rs`); what is
-//! around that is alike. Who asks another broker and who answers it both go by this.
+//! Common structure of the five share state APIs, used by both client and server. They differ only in the
+//! per-partition request and result (`partitions.rs`).
 
 use std::fmt::Debug;
 
@@ -12,7 +12,7 @@ use protocol::messages::{
 };
 use protocol::{Request, Str, UnknownTags};
 
-/// What a coordinator says of one share partition.
+/// A coordinator's result for one share partition.
 pub(crate) type Answer = Result<Said, ApiError>;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -23,7 +23,7 @@ pub(crate) enum Said {
 }
 
 impl Said {
-    /// None: it is no answer about one share partition.
+    /// Returns `None` if the response is not about a single share partition.
     pub(crate) fn of(response: ShareResponse) -> Option<Answer> {
         match response {
             ShareResponse::Done(done) => Some(done.map(|()| Self::Done)),
@@ -37,13 +37,13 @@ impl Said {
 /// By topic id, in the order of the request.
 pub(crate) type ByTopic<T> = Vec<(Uuid, Vec<T>)>;
 
-/// One of the five.
+/// One of the five share state APIs.
 pub(crate) trait StateApi: Request + Send + Sync {
     type Partition: AskedPartition;
     type Result: PartitionAnswer;
-    /// In which brokers ask each other.
+    /// The version used between brokers.
     const VERSION: i16;
-    /// What a message begins with that says why the coordinator was not asked.
+    /// Prefix of the error message when the request did not reach the coordinator.
     const FAILURE: &'static str;
 
     fn new(group_id: Str, topics: ByTopic<Self::Partition>) -> Self;
@@ -52,16 +52,16 @@ pub(crate) trait StateApi: Request + Send + Sync {
     fn results(response: Self::Response) -> ByTopic<Self::Result>;
 }
 
-/// What a request asks of one partition.
+/// The per-partition part of a request.
 pub(crate) trait AskedPartition: Clone + Debug + Send + Sync + 'static {
     fn index(&self) -> i32;
 
     /// # Errors
-    /// It makes no sense.
+    /// The partition data is invalid.
     fn request(self, key: SharePartitionKey) -> Result<ShareRequest, ApiError>;
 }
 
-/// What a response says of one partition.
+/// The per-partition part of a response.
 pub(crate) trait PartitionAnswer: Send + 'static {
     fn of(index: i32, answer: Answer) -> Self;
     fn index(&self) -> i32;

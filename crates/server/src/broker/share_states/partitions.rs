@@ -1,4 +1,4 @@
-//! What the five requests ask of one partition, and what their responses say of it.
+//! Conversions of the per-partition requests and results of the five share state APIs.
 
 use coordinator::share::{
     DeliveryState, SharePartitionKey, ShareRequest, ShareState, StateBatch, StateSummary, WriteState,
@@ -75,7 +75,7 @@ impl AskedPartition for read_summary::PartitionData {
     }
 }
 
-/// The question that [`AskedPartition::request`] makes this of.
+/// Builds the wire form of a write: the inverse of [`AskedPartition::request`].
 pub(super) fn write_of(index: i32, write: &WriteState) -> write::PartitionData {
     let batch = |batch: &StateBatch| write::StateBatch {
         first_offset: batch.first_offset.0,
@@ -95,7 +95,7 @@ pub(super) fn write_of(index: i32, write: &WriteState) -> write::PartitionData {
     }
 }
 
-/// A response that says only whether it went well.
+/// Implements `PartitionAnswer` for responses that carry only an error code and message.
 macro_rules! done_answers {
     ($($module:ident),*) => {$(
         impl PartitionAnswer for $module::PartitionResult {

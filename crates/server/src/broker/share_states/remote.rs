@@ -1,4 +1,4 @@
-//! Share coordinators on other brokers, and what goes to them.
+//! Sends share state requests to coordinators on other brokers.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::broker::gathered::Gathered;
 use crate::broker::live_configs::LiveConfigs;
 use crate::peer::{PeerClient, PeerPool};
 
-/// A request that goes to other brokers. What many ask at once goes together.
+/// A share state API that is sent to other brokers. Concurrent calls are batched.
 pub(super) trait RemoteApi: StateApi {
     fn outbox(remote: &Remote) -> &Outbox<Self>;
 }
@@ -35,7 +35,7 @@ macro_rules! outboxes {
         }
 
         impl Remote {
-            /// `timeout`: how long a coordinator may take to answer.
+            /// `timeout` is the request timeout.
             pub(super) fn new(live: &LiveConfigs, timeout: Duration) -> Self {
                 let clients = live.to_brokers("share-state", timeout);
                 Self { clients, $($field: Outbox::default(),)* }
@@ -62,7 +62,7 @@ type Question<Q> = (SharePartitionKey, <Q as StateApi>::Partition);
 
 type Questions<Q> = Arc<Gathered<Question<Q>, Answer>>;
 
-/// By the broker that it goes to.
+/// One request batcher per destination broker.
 #[derive(Debug)]
 pub(super) struct Outbox<Q: StateApi>(Mutex<HashMap<BrokerId, Questions<Q>>>);
 
@@ -86,9 +86,9 @@ impl Remote {
     }
 }
 
-/// One answer for each question, in their order.
+/// Sends a batch and returns one result per item, in order.
 async fn send<Q: StateApi>(client: Arc<PeerClient>, batch: Vec<Question<Q>>) -> Vec<Answer> {
-    // A request is of one group.
+    // A request can cover only one group.
     let mut groups: Vec<(Arc<str>, Vec<usize>)> = Vec::new();
     for (place, (key, _)) in batch.iter().enumerate() {
         match groups.iter_mut().find(|(group_id, _)| *group_id == key.group_id) {
@@ -110,10 +110,10 @@ async fn send<Q: StateApi>(client: Arc<PeerClient>, batch: Vec<Question<Q>>) -> 
     answers
 }
 
-/// As many answers as there are questions, or fewer.
+/// Sends one group's items. May return fewer results than there are items.
 async fn ask<Q: StateApi>(client: &PeerClient, group_id: &str, questions: Vec<Question<Q>>) -> Vec<Answer> {
     let asked: Vec<(Uuid, i32)> = questions.iter().map(|(key, _)| (key.topic_id, key.partition)).collect();
-    // A topic may come again: the answers are in the order of the request.
+    // A topic may be listed more than once: results come back in request order.
     let topics = questions.into_iter().map(|(key, partition)| (key.topic_id, vec![partition])).collect();
     match client.send(Q::VERSION, &Q::new(Str::from(group_id), topics)).await {
         Ok(response) => {
@@ -156,7 +156,7 @@ mod tests {
         SharePartitionKey { group_id: group_id.into(), topic_id: Uuid::from_u128(topic), partition }
     }
 
-    /// A coordinator that says of each partition in which group it was asked, as the state epoch. Partition 9 it leaves out.
+    /// A mock coordinator that returns each partition's group id as its state epoch. It omits partition 9.
     async fn coordinator(listener: TcpListener) -> Option<()> {
         type Api = ReadShareGroupStateSummaryRequest;
         let (mut stream, _) = listener.accept().await.ok()?;

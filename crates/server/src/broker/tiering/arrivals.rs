@@ -1,7 +1,8 @@
-//! Records that readers wait for, on their way from remote storage or here.
+//! Reads from remote storage on behalf of waiting readers.
 //!
-//! A reader asks, gets nothing and waits as for any other record; what has come is kept for some time, so that it finds it when it looks
-//! again (`places.rs`). What follows is asked for before the reader does.
+//! A reader's first attempt returns nothing, and it waits as it would for new records. The fetched records
+//! are cached for a while, so that its next attempt finds them (`places.rs`). The records that follow are
+//! prefetched.
 
 mod places;
 
@@ -25,22 +26,22 @@ use super::{Tiering, id_of, key_of};
 use crate::clock;
 use places::{Arrival, Failed, Found, Place, Places};
 
-/// After a failure remote storage is not asked for the same again before that.
+/// Delay before a failed read may be retried.
 const FAILED: Duration = Duration::from_secs(1);
-/// What is read at once, whatever a reader asks for.
+/// Bounds on the size of one remote read, whatever the reader requested.
 const READ_BYTES_MIN: usize = 64 << 10;
 const READ_BYTES_MAX: usize = 8 << 20;
 
 #[derive(Debug)]
 pub(super) struct Arrivals {
     places: Mutex<Places>,
-    /// Of those who want room, one at a time is next.
+    /// Lets one read at a time wait for cache space.
     turn: Semaphore,
-    /// There may be more room than before.
+    /// Notified when cache space may have been freed.
     freed: Notify,
 }
 
-/// Remote storage, as partitions ask it.
+/// The interface through which partitions read remote storage.
 #[derive(Debug)]
 pub(super) struct Reader(pub(super) Arc<Tiering>);
 
@@ -82,8 +83,8 @@ impl RemoteRecords for Reader {
     }
 }
 
-/// For a reader who has found nothing more in remote storage, though the log goes on at `next_offset`: compaction may have left the
-/// last offsets there without records.
+/// Reads from the local log at `next_offset`, for a reader that found no more remote records. Compaction may
+/// have left the last remote offsets empty.
 fn from_disk(
     partition: &Partition,
     next_offset: Offset,
@@ -99,7 +100,7 @@ fn from_disk(
     Ok(slice.map(|slice| RemoteBatches { slice, aborted_transactions }))
 }
 
-/// What a reader is told who would wait in vain.
+/// Returns the error for a reader whose records will not arrive.
 fn told(failed: Failed) -> PartitionError {
     match failed {
         Failed::Damaged => PartitionError::DamagedInRemoteStorage,
@@ -112,7 +113,7 @@ fn place_of(partition: &Partition, wish: RemoteWish) -> Place {
     (key_of(partition), wish.offset, wish.needs_aborted)
 }
 
-/// As many whole batches as fit into `max_bytes`, one at least.
+/// Truncates to the whole batches that fit into `max_bytes`, but keeps at least one.
 fn within(batches: RemoteBatches, max_bytes: usize) -> RemoteBatches {
     if batches.slice.len() <= max_bytes {
         return batches;
@@ -141,7 +142,7 @@ impl Arrivals {
         self.places.lock().forget_old(Instant::now());
     }
 
-    /// Returns when there is room for so much more.
+    /// Waits until `bytes` of cache space are reserved.
     async fn take_room(&self, bytes: usize) {
         let _turn = self.turn.acquire().await;
         loop {
@@ -153,7 +154,8 @@ impl Arrivals {
 }
 
 impl Tiering {
-    /// Has records brought from remote storage that are expected; who waits for them is woken when they are here.
+    /// Starts a remote read for a cache entry that is marked as expected. Waiting readers are woken when it
+    /// completes.
     fn bring(self: &Arc<Self>, partition: &Arc<Partition>, wish: RemoteWish) {
         let place = place_of(partition, wish);
         let Some(shutdown) = self.broker.upgrade().map(|broker| broker.shutdown.clone()) else { return };
@@ -167,7 +169,7 @@ impl Tiering {
             }
             let mut read = this.read(&partition, wish, room).await;
             if matches!(read, Err(RemoteError::Damaged { .. })) {
-                // It may have become so on its way, and consumers give up for it.
+                // Retry once: the corruption may have happened in transit, and consumers treat it as fatal.
                 read = this.read(&partition, wish, room).await;
             }
             drop(reading);
@@ -183,13 +185,13 @@ impl Tiering {
             });
             let has_failed = matches!(arrival, Arrival::Failed(_));
             this.arrivals.places.lock().arrived(place, room, arrival, Instant::now());
-            // It may have needed less than it had taken.
+            // The read may have used less space than it reserved.
             this.arrivals.freed.notify_one();
             partition.remote_records_came(wish.offset);
             if has_failed {
                 tokio::time::sleep(FAILED).await;
                 this.arrivals.places.lock().forget(&place);
-                // Whoever still waits has it tried again.
+                // Wake the remaining readers, which triggers a retry.
                 partition.remote_records_came(wish.offset);
             }
         };
@@ -217,19 +219,20 @@ impl Tiering {
                 Arrival::Failed(Failed::ForNow)
             });
         }
-        // A copy: these may be few of the many bytes that came with them, and hold them all in memory.
+        // Copy the records: they may be a small slice of a large download, and would keep all of it in
+        // memory.
         let mut slice = LogSlice::of_bytes(Bytes::copy_from_slice(&read.records));
         let mut next_offset = read.next_offset;
         if wish.needs_aborted && !read.is_aborted_complete {
             let local = partition.local_aborted_transactions(wish.offset, read.next_offset);
-            // What was copied and left the disk since is in neither.
+            // Segments that were copied and deleted locally since the read began are in neither index.
             let is_complete =
                 partition.local_start().is_some_and(|(start, _)| Some(start) <= log.end_offset());
             let Some((local, last_stable_offset)) = local.ok().filter(|_| is_complete) else {
                 return Ok(Arrival::Failed(Failed::ForNow));
             };
             read.add_aborted(local);
-            // A follower may not have the marker yet that says how a transaction of these records ended.
+            // A follower may not yet have the marker that decides a transaction in these records.
             (slice, next_offset) = before(&slice, last_stable_offset, next_offset);
             read.aborted.retain(|aborted| aborted.first_offset < next_offset);
         }
@@ -241,7 +244,7 @@ impl Tiering {
     }
 }
 
-/// The batches that end at or before `end`, and the offset behind them.
+/// Returns the batches that end at or before `end`, and the offset after them.
 fn before(slice: &LogSlice, end: Offset, next_offset: Offset) -> (LogSlice, Offset) {
     if next_offset <= end {
         return (slice.clone(), next_offset);

@@ -1,7 +1,8 @@
-//! Where partitions of `__remote_log_metadata` end, as their leaders say.
+//! Batches lookups of the end offsets of `__remote_log_metadata` partitions.
 //!
-//! Every partition that this broker leads wants to know it, all at the same time, and a leader takes only so many questions at once. So
-//! each leader is asked one question at a time, and whoever comes meanwhile has a part in the next one.
+//! All partitions that this broker leads need an end offset at the same time, and a leader accepts only a
+//! limited number of concurrent requests. So each leader gets one request at a time, and callers that arrive
+//! meanwhile share the next one.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
@@ -10,13 +11,13 @@ use model::{BrokerId, ErrorCode, Offset};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-/// By partition of the topic.
+/// End offsets by partition index.
 pub(super) type Ends = BTreeMap<i32, Result<Offset, ErrorCode>>;
 
 #[derive(Debug, Default)]
 pub(super) struct AskedTogether(Mutex<HashMap<Option<BrokerId>, Arc<Questions>>>);
 
-/// What one leader is asked.
+/// The pending lookups for one leader.
 #[derive(Debug)]
 struct Questions {
     turn: Semaphore,
@@ -30,7 +31,8 @@ struct Question {
 }
 
 impl AskedTogether {
-    /// The end of `index`, as it was when this was called or later. One of those who wait calls `ask`, for all of them.
+    /// Returns the end offset of partition `index`, as of this call or later. One of the waiting callers runs
+    /// `ask` for all of them.
     pub(super) async fn end<F: Future<Output = Ends>>(
         &self,
         leader: Option<BrokerId>,
@@ -39,7 +41,7 @@ impl AskedTogether {
     ) -> Result<Offset, ErrorCode> {
         let questions = Arc::clone(self.0.lock().entry(leader).or_default());
         let question = questions.join(index);
-        // Never closed.
+        // The semaphore is never closed.
         let _turn = questions.turn.acquire().await;
         let answer = match question.answer.get() {
             Some(answer) => answer,
@@ -65,7 +67,7 @@ impl Questions {
         Arc::clone(&next)
     }
 
-    /// What is asked for. Who comes from now on has a part in the next question.
+    /// Closes the request and returns its partitions. Later callers join the next request.
     fn close(&self, question: &Arc<Question>) -> BTreeSet<i32> {
         let mut next = self.next.lock();
         if Arc::ptr_eq(&next, question) {

@@ -1,4 +1,5 @@
-//! Partitions whose remote storage is behind, told of together: a store that is away fails thousands of them at once.
+//! Rate-limits the warning about partitions whose remote storage lags. An unreachable store fails thousands
+//! of them at once.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -7,7 +8,7 @@ use tokio::time::Instant;
 
 use super::Key;
 
-/// As long as some are behind.
+/// Interval between warnings while any partition lags.
 const BETWEEN: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default)]
@@ -17,7 +18,7 @@ pub(super) struct Behind {
 }
 
 impl Behind {
-    /// How many are behind with this one, if that is to be told now.
+    /// Records a failure. Returns the number of lagging partitions if a warning is due.
     pub(super) fn failed(&mut self, partition: Key, now: Instant) -> Option<usize> {
         self.partitions.insert(partition);
         if self.told.is_some_and(|told| now < told + BETWEEN) {

@@ -1,7 +1,8 @@
-//! Deleting from remote storage, also what topics leave there that were deleted or have none any more.
+//! Deletes segments from remote storage, including those of topics that were deleted or had remote storage
+//! disabled.
 //!
-//! Whoever leads the partition of `__remote_log_metadata` that has the records of a topic removes what they name: that broker knows of
-//! all of them, whichever broker led the topic, and whether or not that one is still there.
+//! The leader of a `__remote_log_metadata` partition deletes the leftovers that the partition describes. That
+//! broker knows all the segments, whichever broker led the topic and whether or not that one still exists.
 //!
 //! A deleted topic keeps its segments for as long as it can be undeleted. A topic that the cluster metadata merely lacks keeps them for
 //! good, because that metadata may be older than the topic: `orphans.rs` reports them.
@@ -30,7 +31,7 @@ impl Tiering {
         id: &TopicIdPartition,
         segments: &[Arc<RemoteSegment>],
     ) -> Result<(), Failure> {
-        // None of them counts as a copy any more before the first is gone.
+        // Mark all segments first, so that none still counts as a copy once objects are deleted.
         for segment in segments.iter().filter(|it| it.state != SegmentState::DeleteStarted) {
             self.update(broker, id, segment.id, SegmentState::DeleteStarted).await?;
         }
@@ -58,7 +59,7 @@ impl Tiering {
         Ok(deleted.inspect_err(|_| self.counters.delete_errors.add(1))?)
     }
 
-    /// Returns when the segment is known to be in that state here too.
+    /// Writes a segment's new state and waits until this broker has replayed it.
     pub(super) async fn update(
         &self,
         broker: &Broker,
@@ -85,7 +86,7 @@ impl Tiering {
         }
     }
 
-    /// For ever: it may take long, and others are not to wait for it.
+    /// Runs forever, in a separate task, because deletions can be slow and must not delay other work.
     pub(super) async fn look_after_deleted_topics(self: Arc<Self>) {
         loop {
             let Some(broker) = self.broker.upgrade() else { return };
@@ -115,10 +116,11 @@ impl Tiering {
 
     /// Of a topic that lives. Its leader may not count on anything that goes here:
     ///
-    /// - Remote storage cannot be switched on again before all segments that are known are deleted (`switching_on.rs`). The ones named
-    ///   here were written of before the topic was seen to be off, so they are of before.
-    /// - Should it be switched on all the same, past a controller that cannot ask, this ends before the next step. What has begun to be
-    ///   deleted is no copy any more, and its leader deletes the rest. After a crash too: no object goes before all are marked.
+    /// - Remote storage cannot be re-enabled until all known segments are deleted (`switching_on.rs`). The
+    ///   segments listed here were recorded before the topic was seen to be disabled, so they are old ones.
+    /// - If it is re-enabled anyway, through a controller that cannot check, this stops before its next step.
+    ///   A segment marked for deletion no longer counts as a copy, and the leader finishes deleting it. This
+    ///   also holds after a crash, because no object is deleted until all segments are marked.
     async fn delete_switched_off(&self, broker: &Broker, id: &TopicIdPartition) -> Result<(), Failure> {
         self.catch_up(broker, id).await?;
         let segments = self.known.with((id.topic_id, id.partition), |known| known.segments());
@@ -157,7 +159,7 @@ impl Tiering {
     }
 }
 
-/// It is tried again with the next look.
+/// Logs a failed deletion. The next scan retries it.
 fn told(id: &TopicIdPartition, deleted: Result<(), Failure>) {
     if let Err(error) = deleted {
         tracing::warn!(partition = %id, %error, "what a topic left in remote storage stays there for now");
@@ -169,14 +171,14 @@ pub(super) fn is_there(image: &MetadataImage, topic_id: Uuid) -> bool {
     image.topic_by_id(topic_id).is_some() || image.deleted_topic(topic_id).is_some()
 }
 
-/// Who leads the partition of the topic of records that is about `id`.
+/// Returns the leader of the `__remote_log_metadata` partition that describes `id`.
 pub(super) fn leader_of(image: &MetadataImage, id: &TopicIdPartition) -> Option<BrokerId> {
     let topic = image.topic(REMOTE_LOG_METADATA)?;
     let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
     topic.partition(id.metadata_partition(count))?.leader
 }
 
-/// Whether the topic lives, and was told to have nothing in remote storage any more.
+/// Returns whether the topic exists and has remote storage disabled with `remote.log.delete.on.disable`.
 fn is_switched_off(config: &Config, image: &MetadataImage, id: &TopicIdPartition) -> bool {
     let Some(topic) = image.topic_by_id(id.topic_id) else { return false };
     let none = ConfigImage::default();

@@ -1,4 +1,4 @@
-//! Why something was not done about remote storage. It is tried again.
+//! Errors of tiered storage operations. A failed operation is retried.
 
 use model::ApiError;
 use remote::RemoteError;

@@ -1,4 +1,4 @@
-//! What a follower may let go of from its disk, because it is in remote storage.
+//! Determines which local segments a follower may delete because they are in remote storage.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +15,8 @@ use crate::broker::topics::REMOTE_LOG_METADATA;
 use crate::clock;
 
 impl Tiering {
-    /// For ever: it waits for other brokers, and leaders are not to wait with it.
+    /// Runs forever, in a separate task, because it waits for other brokers and must not delay the leader
+    /// tasks.
     pub(super) async fn follow_copies(self: Arc<Self>) {
         loop {
             let Some(broker) = self.broker.upgrade() else { return };
@@ -26,7 +27,7 @@ impl Tiering {
     }
 
     async fn note_copies(&self, broker: &Broker) {
-        // What this broker has not seen may be a folder of its leader's own.
+        // A store that this broker has not verified may be a directory local to the leader.
         let Some(store_id) = self.store.id() else { return };
         let image = broker.image();
         let Some(topic) = image.topic(REMOTE_LOG_METADATA) else { return };
@@ -38,7 +39,7 @@ impl Tiering {
         if indexes.is_empty() {
             return;
         }
-        // A record that is not replayed yet may say that a copy was deleted.
+        // Catch up first: a record that is not yet replayed may say that a copy was deleted.
         let caught_up = self.catch_up_with(broker, topic, &indexes).await;
         for partition in followed {
             match caught_up.get(&index_of(&partition)) {
@@ -51,7 +52,8 @@ impl Tiering {
         }
     }
 
-    /// A copy counts a while after it was finished: until then another leader may take it for an unfinished one.
+    /// Updates the partition's copied offset. A copy counts only some time after it finished, because until
+    /// then another leader may treat it as unfinished.
     fn note_copied(&self, partition: &Partition, store_id: Uuid, replayed: Replayed) {
         let Some((start, epochs)) = partition.local_start() else { return };
         let log = self.known.log(key_of(partition), &epochs);

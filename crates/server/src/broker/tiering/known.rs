@@ -1,4 +1,4 @@
-//! What `__remote_log_metadata` says of partitions, as far as this broker has replayed it.
+//! The remote segments of each partition, as replayed by this broker from `__remote_log_metadata`.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use tokio::sync::watch;
 
 use super::Key;
 
-/// How long a record that was written may take to come back.
+/// Longest wait for a written record to be replayed.
 const REPLAY_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default)]
 pub(super) struct Known {
     partitions: Mutex<HashMap<Key, Entry>>,
-    /// Changes with each record.
+    /// Incremented for each replayed record.
     replayed: watch::Sender<u64>,
 }
 
@@ -25,7 +25,7 @@ pub(super) struct Known {
 struct Entry {
     id: TopicIdPartition,
     partition: RemotePartition,
-    /// Made with these epochs, and not changed since.
+    /// Cached remote log and the leader epochs that it was built for. Cleared on every change.
     log: Option<(LeaderEpochCache, Arc<RemoteLog>)>,
 }
 
@@ -46,17 +46,17 @@ impl Known {
         self.replayed.send_modify(|count| *count += 1);
     }
 
-    /// Begins anew: the topic was deleted and made again.
+    /// Clears all state, because `__remote_log_metadata` was deleted and recreated.
     pub(super) fn forget_all(&self) {
         self.partitions.lock().clear();
     }
 
-    /// Begins anew with the partitions that `is_forgotten` names.
+    /// Clears the state of the partitions that `is_forgotten` selects.
     pub(super) fn forget(&self, is_forgotten: impl Fn(&TopicIdPartition) -> bool) {
         self.partitions.lock().retain(|_, entry| !is_forgotten(&entry.id));
     }
 
-    /// Runs `look` on what is known of a partition; on nothing, if there was no record of it.
+    /// Calls `look` with a partition's state, which is empty if no record mentions the partition.
     pub(super) fn with<T>(&self, key: Key, look: impl FnOnce(&RemotePartition) -> T) -> T {
         match self.partitions.lock().get(&key) {
             Some(entry) => look(&entry.partition),
@@ -64,7 +64,7 @@ impl Known {
         }
     }
 
-    /// What can be read of a partition whose log has these leader epochs.
+    /// Returns the readable remote log of a partition whose local log has these leader epochs.
     pub(super) fn log(&self, key: Key, epochs: &LeaderEpochCache) -> Arc<RemoteLog> {
         let mut partitions = self.partitions.lock();
         let Some(entry) = partitions.get_mut(&key) else { return Arc::default() };
@@ -76,7 +76,7 @@ impl Known {
         log
     }
 
-    /// Returns when `is_so` holds of a partition; false if that takes too long.
+    /// Waits until `is_so` holds for a partition. Returns false on a timeout.
     pub(super) async fn wait_until(&self, key: Key, is_so: impl Fn(&RemotePartition) -> bool) -> bool {
         let mut replayed = self.replayed.subscribe();
         let waited = tokio::time::timeout(REPLAY_MAX, async {

@@ -1,4 +1,4 @@
-//! Offsets that the leader of a partition is asked for.
+//! Requests offsets from a partition's leader.
 
 use model::{ApiError, BrokerId, ErrorCode, LeaderEpoch, Offset, TopicPartition};
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
@@ -9,10 +9,10 @@ const LIST_OFFSETS_VERSION: i16 = 8;
 pub(super) const EARLIEST: i64 = -2;
 pub(super) const EARLIEST_LOCAL: i64 = -4;
 
-/// Where the leader's log begins, wherever its records are.
+/// Returns the leader's log start offset, including records in remote storage.
 ///
 /// # Errors
-/// As [`offset`].
+/// See [`offset`].
 pub(super) async fn earliest_offset(
     leader: &PeerClient,
     node_id: BrokerId,
@@ -28,7 +28,7 @@ pub(super) async fn earliest_offset(
 }
 
 /// # Errors
-/// What the leader says, or that it does not answer.
+/// The leader returned an error or did not respond.
 pub(super) async fn offset(
     leader: &PeerClient,
     node_id: BrokerId,

@@ -1,14 +1,15 @@
-//! What the leader of a partition does with its remote storage: segments are copied, and deleted when they are too old or too many.
+//! A partition leader's tiering task: copies segments to remote storage and deletes them according to
+//! retention.
 //!
 //! ```text
-//! caught up with the topic of records ─▶ what others left unfinished is deleted ─▶ new segments are copied ─▶ old ones go
-//!        ▲                                                                                   │ any failure
-//!        └──────────────────────────── a pause, longer each time ◀───────────────────────────┘
+//! catch up with the metadata topic ─▶ delete expired and unfinished segments ─▶ copy new segments
+//!        ▲                                                                        │ any failure
+//!        └────────────────────────── exponential backoff ◀────────────────────────┘
 //! ```
 //!
-//! The disk's guard: a segment goes from it only when it is copied, or when `retention.*` would have it go wherever it is. So as long
-//! as the store is away `local.retention.*` is not kept; if the disk is full before the store is back, producers are refused, and no
-//! record is lost.
+//! A local segment is deleted only once it is copied, or when `retention.*` would delete it from either tier.
+//! While the store is unreachable, `local.retention.*` is therefore not enforced. If the disk fills up before
+//! the store returns, produce requests are rejected and no record is lost.
 
 mod copying;
 mod epochs;
@@ -35,7 +36,7 @@ use crate::clock;
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 
-/// A leadership at work.
+/// The context of one tiering pass, within one leader epoch.
 struct Leading<'a> {
     tiering: &'a Tiering,
     broker: Arc<Broker>,
@@ -45,7 +46,7 @@ struct Leading<'a> {
     replayed: Replayed,
 }
 
-/// The log at one moment.
+/// A snapshot of the log's state.
 struct View {
     offsets: PartitionOffsets,
     epochs: LeaderEpochCache,
@@ -53,7 +54,7 @@ struct View {
 }
 
 impl Tiering {
-    /// Returns when there is nothing to do for now, or this broker does not lead any more.
+    /// Copies and deletes segments until there is no work left or this broker loses leadership.
     pub(super) async fn lead(&self, partition: &Arc<Partition>) {
         let mut pause = PAUSE_MIN;
         loop {
@@ -96,15 +97,15 @@ impl Tiering {
         Leading { tiering: self, broker, partition, id, epoch, replayed }.work().await
     }
 
-    /// The id of the store, if it has all that was copied of the partition. Elsewhere copies cannot be deleted, and new ones would part
-    /// the log between two stores.
+    /// Returns the store's id, if the store holds all of the partition's copies. In another store they could
+    /// not be deleted, and new copies would split the log between two stores.
     async fn store_of(&self, partition: &Partition) -> Result<Uuid, RemoteError> {
         self.store.check_has(&self.known.with(key_of(partition), |known| known.segments())).await?;
         self.store.check().await
     }
 }
 
-/// Up to where `log` has everything from `start` on; 0 for nothing.
+/// Returns the offset up to which `log` covers everything from `start` on, or 0 if `log` is empty.
 pub(super) fn copied_up_to(
     log: &RemoteLog,
     start: Offset,
@@ -138,7 +139,7 @@ impl Leading<'_> {
         expired.and(leftovers)
     }
 
-    /// Looks at the log, where that may wait for the disk.
+    /// Takes a snapshot of the log, on a thread that may block on the disk.
     async fn view(&self) -> Result<View, Failure> {
         let (partition, epoch) = (Arc::clone(self.partition), self.epoch);
         let look = move || {
@@ -153,8 +154,9 @@ impl Leading<'_> {
         self.tiering.known.log(key_of(self.partition), epochs)
     }
 
-    /// Tells the log what is copied, and gives where the next copy begins. Where there are other replicas a copy counts for the disk a
-    /// while after it was finished: until then a leader that was deposed may take it for an unfinished one, and delete it.
+    /// Updates the log's copied offset and returns the offset at which the next copy starts. If there are
+    /// other replicas, a copy allows local deletion only some time after it finished: until then, a deposed
+    /// leader may treat it as unfinished and delete it.
     async fn note_copied(&self) -> Result<Offset, Failure> {
         let view = self.view().await?;
         let start = view.offsets.local_log_start_offset;
@@ -177,8 +179,8 @@ impl Leading<'_> {
         topic.and_then(|topic| topic.partition(self.id.partition)).is_none_or(|it| it.replicas.len() > 1)
     }
 
-    /// To be called before each step that others are told of, or that cannot be taken back: whether this broker leads still, and what it
-    /// decides by is whole.
+    /// Checks that this broker still leads and that its replayed metadata is still complete. Call this before
+    /// each step that is irreversible or visible to other brokers.
     fn check(&self) -> Result<(), Failure> {
         let (leader_id, leader_epoch) = self.partition.leader();
         if (leader_id, leader_epoch) != (Some(self.broker.node_id), self.epoch) {

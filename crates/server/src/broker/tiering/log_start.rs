@@ -1,4 +1,4 @@
-//! Where a log begins is moved behind records that go for good, on whichever disk or store they are.
+//! Advances the log start offset past records that are deleted for good, whether local or remote.
 
 use std::sync::Arc;
 
@@ -14,8 +14,9 @@ use super::newest_image::newest_image;
 use crate::broker::Broker;
 use crate::clock;
 
-/// Whether this broker leads the partition in this epoch still, and the topic's `retention.*` are those of `config`. Asks the
-/// controller: who is cut off from it may not lead any more, or go by settings that were changed since.
+/// Returns whether this broker still leads the partition in this epoch, and the topic's `retention.*`
+/// settings still match `config`. Checks with the controller, because an isolated broker may have stale
+/// leadership or settings.
 pub(super) async fn may_expire(
     broker: &Broker,
     id: &TopicIdPartition,
@@ -27,7 +28,7 @@ pub(super) async fn may_expire(
     Ok(is_led_here && keeps_as_long(&broker.live.log_config(&id.topic), config))
 }
 
-/// Returns when that is durable: what comes before `to` can be deleted.
+/// Raises the log start offset to `to` and waits until that is durable. Earlier records can then be deleted.
 pub(super) async fn raise(partition: &Arc<Partition>, to: Offset) -> Result<(), Failure> {
     let partition = Arc::clone(partition);
     let raise = move || {
@@ -42,7 +43,7 @@ fn is_led_by(image: &MetadataImage, id: &TopicIdPartition, (leader, epoch): (Bro
     partition.is_some_and(|it| (it.leader, it.leader_epoch) == (Some(leader), epoch))
 }
 
-/// Whether the same records are too old or too many by both.
+/// Returns whether both configurations have the same retention.
 fn keeps_as_long(one: &LogConfig, other: &LogConfig) -> bool {
     let limits = |config: &LogConfig| {
         let LogConfig { retention_ms, retention_bytes, cleanup_policy, .. } = config;

@@ -1,4 +1,4 @@
-//! Looking up an offset by time, in remote storage and on the disk.
+//! Looks up offsets by timestamp across remote storage and the local log.
 
 use std::sync::Arc;
 
@@ -30,12 +30,13 @@ impl LookUpError {
 }
 
 impl Tiering {
-    /// The first record whose timestamp is at least `timestamp`, wherever it is.
+    /// Returns the first record, local or remote, whose timestamp is at least `timestamp`.
     ///
-    /// The disk is asked first: a record that leaves it meanwhile was found there, and one that was gone is in remote storage.
+    /// The local log is searched first. A record that is deleted locally meanwhile has then been found, and
+    /// one that was already deleted is in remote storage.
     ///
     /// # Errors
-    /// This broker does not lead, or remote storage cannot be asked.
+    /// This broker is not the leader, or remote storage is unavailable.
     pub(crate) async fn find_by_timestamp(
         &self,
         partition: &Arc<Partition>,
@@ -61,7 +62,7 @@ impl Tiering {
         let epochs = partition.local_start().map(|(_, epochs)| epochs).unwrap_or_default();
         let log = self.known.log(key_of(partition), &epochs);
         if log.holding(start).is_none() {
-            // An answer from the disk alone would have a reader pass over what comes before.
+            // An answer from the local log alone would make the reader skip earlier records.
             let unknown = RemoteError::Unavailable {
                 action: "tell the times of",
                 object: partition.id().to_string(),

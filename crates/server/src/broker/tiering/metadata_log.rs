@@ -1,8 +1,8 @@
-//! `__remote_log_metadata`, which says what is in remote storage: written by the leaders of the partitions that it is about, and read
-//! by every broker that has a replica of them.
+//! Reads and writes `__remote_log_metadata`, which records the contents of remote storage. A partition's
+//! leader writes its records, and every broker with a replica reads them.
 //!
-//! It is read from the leaders of its partitions, every second or when something is waited for, and always compared: a log that has lost
-//! records in an unclean election is replayed anew.
+//! The topic is read from its partitions' leaders, every second or on demand. Each read checks for
+//! divergence: a partition that has lost records in an unclean election is replayed from the start.
 
 mod catching_up;
 
@@ -30,11 +30,11 @@ use crate::broker::topics::REMOTE_LOG_METADATA;
 use crate::clock;
 use crate::config::Config;
 
-/// Before the next look, unless something came.
+/// Longest interval between polls.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 const READ_BYTES: usize = 1 << 20;
 pub(super) const FETCH_BYTES: i32 = 4 << 20;
-/// The first version with topics by id.
+/// The first Fetch version with topic ids.
 pub(super) const FETCH_VERSION: i16 = 13;
 
 /// The partitions of the topic that this broker leads.
@@ -45,7 +45,7 @@ struct Led {
 }
 
 impl Tiering {
-    /// Replays what this broker needs of the topic, for ever.
+    /// Replays the partitions of the topic that this broker needs. Never returns.
     pub(super) async fn follow_metadata_log(self: Arc<Self>) {
         let mut topic_id = None;
         let mut led = Led::default();
@@ -64,12 +64,13 @@ impl Tiering {
                 led = Led::default();
                 needed_until = Instant::now();
             }
-            // Not with each record: it may be about thousands of partitions, all of which are looked at.
+            // Do not recompute this for every record: it scans all tiered partitions, and there may be
+            // thousands.
             if needed_until <= Instant::now() {
                 needed = needed_by(&broker, topic);
                 needed_until = Instant::now() + WAIT_MAX;
             }
-            // What was needed once stays known.
+            // A partition that was needed once continues to be replayed.
             needed.extend(self.position.followed());
             let is_led = |index: &i32| leader_of(topic, *index).0 == Some(broker.node_id);
             let (here, elsewhere): (Vec<i32>, Vec<i32>) = needed.iter().copied().partition(is_led);
@@ -96,7 +97,7 @@ impl Tiering {
         }
     }
 
-    /// Whether there was something.
+    /// Replays a partition that this broker leads. Returns whether there were new records.
     fn replay_led(&self, broker: &Broker, topic: &TopicImage, led: &mut Led, index: i32) -> bool {
         let local = broker.replicas.topic(REMOTE_LOG_METADATA);
         let Some(partition) = local.and_then(|topic| topic.partition(index)) else { return false };
@@ -216,7 +217,7 @@ impl Tiering {
         has_news
     }
 
-    /// A leader's log does not have what was to be read next.
+    /// Handles a replay position that is outside the leader's log.
     fn find_again(&self, topic: &TopicImage, index: i32, log_start_offset: Offset) {
         let place = self.position.of(index);
         if place.next >= log_start_offset {
@@ -226,19 +227,20 @@ impl Tiering {
         self.position.set(index, log_start_offset, LeaderEpoch::NONE);
     }
 
-    /// An unclean election gave the partition another history: its records are replayed from the first on.
+    /// Restarts a partition's replay from the beginning, after an unclean election changed its history.
     fn forget(&self, topic: &TopicImage, index: i32) {
         tracing::warn!(
             topic = REMOTE_LOG_METADATA,
             partition = index,
             "records were lost in an unclean election: those that are left are read again"
         );
-        // First: who looks meanwhile must not take the half for the whole.
+        // Reset the position first, so that concurrent readers do not mistake partial state for complete
+        // state.
         self.position.begin_anew(index);
         self.known.forget(|id| id.metadata_partition(count_of(topic)) == index);
     }
 
-    /// Replays whole batches of one partition. False: there was none.
+    /// Replays whole batches of one partition. Returns false if there were none.
     fn replay(&self, index: i32, bytes: &[u8]) -> bool {
         let mut last = None;
         for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
@@ -252,7 +254,7 @@ impl Tiering {
         true
     }
 
-    /// What is no record of Kafka's is somebody's mistake, and no reason to know nothing of all others.
+    /// Skips records that are not in Kafka's format, so that one stray record does not hide all the others.
     fn replay_batch(&self, index: i32, header: &BatchHeader, batch: &[u8]) {
         let mut plain = Vec::new();
         let stored = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
@@ -272,7 +274,7 @@ impl Tiering {
         }
     }
 
-    /// Returns when the record is committed. It may have been written twice, which does no harm.
+    /// Writes a record and waits until it is committed. It may be written twice, which is harmless.
     pub(super) async fn write(
         &self,
         config: &Config,
@@ -291,7 +293,8 @@ impl Tiering {
     }
 }
 
-/// The partitions of the topic that say something of this broker's, or that it leads: then it sees to what deleted topics left.
+/// Returns the topic's partitions that describe this broker's replicas, plus those that it leads, for which
+/// it cleans up after deleted topics.
 fn needed_by(broker: &Broker, topic: &TopicImage) -> BTreeSet<i32> {
     let of_tiered = tiered_partitions(broker);
     let of_tiered =

@@ -1,4 +1,5 @@
-//! The metadata as the active controller has it: before something is deleted that a change may have made dear again.
+//! Synchronizes with the active controller's metadata before deleting data that a recent change may have made
+//! necessary again.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,13 +12,13 @@ use crate::broker::Broker;
 use crate::broker::topics::CLUSTER_METADATA;
 
 const VERSION: i16 = 0;
-/// How long the controller may take to answer, and the metadata to come here.
+/// Timeout for the controller's response, and for the metadata to reach this broker.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// An image that is no older than this call.
+/// Returns an image that is at least as recent as this call.
 ///
 /// # Errors
-/// No controller answers, or this broker is behind.
+/// No controller responded, or this broker did not catch up in time.
 pub(super) async fn newest_image(broker: &Broker) -> Result<Arc<MetadataImage>, ApiError> {
     let partition = RequestPartitionData::default();
     let topic = RequestTopicData {

@@ -1,4 +1,5 @@
-//! How far `__remote_log_metadata` is replayed, and whether its leaders have the same records still.
+//! Tracks the replay position in `__remote_log_metadata`, and whether its leaders still have the replayed
+//! records.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,33 +14,34 @@ use tokio::time::{Instant, timeout_at};
 use crate::broker::live_configs::LiveConfigs;
 use crate::peer::{PeerClient, PeerPool};
 
-/// How long a leader may take to answer.
+/// Timeout of a request to a leader.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
-/// Up to where each partition of the topic was replayed.
+/// The replay position of each partition of the topic.
 #[derive(Debug)]
 pub(super) struct Position {
     places: Mutex<HashMap<i32, Place>>,
     moved: watch::Sender<u64>,
-    /// Somebody waits for news.
+    /// Notified when a caller is waiting for new records.
     wanted: Notify,
     leaders: PeerPool,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Place {
-    /// Of the next record.
+    /// Offset of the next record to replay.
     pub(super) next: Offset,
-    /// Of the last one.
+    /// Leader epoch of the last replayed record.
     pub(super) last_epoch: LeaderEpoch,
-    /// The last leader whose log was seen to have what was replayed. An unclean election may have lost some of it.
+    /// Latest epoch whose leader was confirmed to have the replayed records. An unclean election may lose
+    /// some of them.
     agreed: LeaderEpoch,
-    /// How often the replay began anew, because a leader's log did not have it.
+    /// Number of times that the replay restarted because a leader's log had diverged.
     beginnings: u32,
 }
 
-/// Everything that a partition of the topic said at one moment was replayed. As long as [`Position::has_still`] is true, what is known
-/// from it is whole.
+/// Proof that a partition of the topic was replayed to its end at some moment. The replayed state is complete
+/// for as long as [`Position::has_still`] returns true.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Replayed {
     index: i32,
@@ -47,7 +49,7 @@ pub(super) struct Replayed {
 }
 
 impl Replayed {
-    /// There is no such topic: nothing is known, and nothing can be forgotten.
+    /// The topic does not exist, so there is no state that could be invalidated.
     pub(super) const NOTHING: Self = Self { index: -1, beginnings: 0 };
 }
 
@@ -67,12 +69,12 @@ impl Position {
         }
     }
 
-    /// The way to another broker.
+    /// Returns a client for another broker.
     pub(super) fn leader(&self, image: &MetadataImage, id: BrokerId) -> Option<Arc<PeerClient>> {
         self.leaders.broker(image, id)
     }
 
-    /// False: what was known is being replayed anew, and half of it may say what the whole does not.
+    /// Returns false if the replay has restarted since. Partial state may contradict the complete state.
     pub(super) fn has_still(&self, replayed: Replayed) -> bool {
         self.of(replayed.index).beginnings == replayed.beginnings
     }
@@ -81,24 +83,24 @@ impl Position {
         self.places.lock().get(&index).copied().unwrap_or_default()
     }
 
-    /// From now on this partition is replayed too: it says something that is asked here.
+    /// Adds a partition to those that are replayed, because a caller needs its records.
     pub(super) fn follow(&self, index: i32) {
         if !self.places.lock().contains_key(&index) {
             self.change(index, |_| ());
         }
     }
 
-    /// The partitions that are replayed, or were.
+    /// Returns the partitions that are or were replayed.
     pub(super) fn followed(&self) -> Vec<i32> {
         self.places.lock().keys().copied().collect()
     }
 
-    /// Everything before `next` is replayed, the last record being of `last_epoch`.
+    /// Records that everything before `next` is replayed, and that the last record had `last_epoch`.
     pub(super) fn set(&self, index: i32, next: Offset, last_epoch: LeaderEpoch) {
         self.change(index, |place| (place.next, place.last_epoch) = (next, last_epoch));
     }
 
-    /// The log of the leader of `epoch` has what was replayed.
+    /// Records that the leader of `epoch` has all replayed records.
     pub(super) fn agrees(&self, index: i32, epoch: LeaderEpoch) {
         if self.of(index).agreed != epoch {
             self.change(index, |place| place.agreed = epoch);
@@ -119,20 +121,21 @@ impl Position {
         self.moved.send_modify(|count| *count += 1);
     }
 
-    /// Has the topic looked at without delay.
+    /// Requests an immediate poll of the topic.
     pub(super) fn want_news(&self) {
         self.wanted.notify_one();
     }
 
-    /// Returns when somebody wants news.
+    /// Waits until a poll is requested.
     pub(super) async fn wanted(&self) {
         self.wanted.notified().await;
     }
 
-    /// Waits until what the leader of that epoch, or a later one, has before `end` was replayed.
+    /// Waits until the records before `end` have been replayed and confirmed by the leader of `epoch` or a
+    /// later one.
     ///
     /// # Errors
-    /// It takes too long.
+    /// The deadline passed.
     pub(super) async fn reached(
         &self,
         index: i32,

@@ -1,8 +1,10 @@
-//! A replica whose leader has the first records in remote storage alone begins where the leader's disk does.
+//! Restarts a follower's log at the leader's local log start offset, when the earlier records are only in
+//! remote storage.
 //!
 //! ```text
-//! fetch ─▶ OFFSET_MOVED_TO_TIERED_STORAGE ─▶ where does the leader's disk begin? ─▶ the segment before that in remote storage
-//!                                               ─▶ its leader epochs and producers ─▶ log begun there ─▶ fetch
+//! fetch ─▶ OFFSET_MOVED_TO_TIERED_STORAGE ─▶ get the leader's local log start offset
+//!       ─▶ find the remote segment before it ─▶ load its leader epochs and producer state
+//!       ─▶ restart the log there ─▶ fetch
 //! ```
 
 use std::sync::Arc;
@@ -28,11 +30,11 @@ use crate::clock;
 use crate::peer::PeerClient;
 
 const EPOCH_VERSION: i16 = 4;
-/// Before the next attempt; meanwhile the replica fetches in vain.
+/// Delay before a retry. The replica's fetches keep failing meanwhile.
 const PAUSE: Duration = Duration::from_secs(1);
 
 impl Tiering {
-    /// Has the replica begin behind what is in remote storage, unless that is under way.
+    /// Restarts the replica's log after the remote segments, unless that is already in progress.
     pub(super) fn begin_replica(self: &Arc<Self>, partition: &Arc<Partition>) {
         let key = key_of(partition);
         let Some(broker) = self.broker.upgrade() else { return };
@@ -64,10 +66,11 @@ impl Tiering {
                 for entry in &state.leader_epochs {
                     epochs.assign(entry.epoch, entry.start_offset);
                 }
-                // The state is that of the segment's end, which may lie behind the start of the leader's disk.
+                // The state is as of the segment's end, which may be after the leader's local log start
+                // offset.
                 (segment.end_offset(), epochs, producers(&segment, &state.producer_snapshot)?)
             }
-            // The leader's log begins on its disk again: nothing comes before.
+            // The leader's log is entirely local again, so there is no earlier state.
             None if local <= log_start_offset => {
                 (local, LeaderEpochCache::default(), ProducerState::default())
             }
@@ -84,7 +87,7 @@ impl Tiering {
     }
 }
 
-/// None are known where the copy has no snapshot of them.
+/// Decodes a segment's producer snapshot. A segment without one yields empty state.
 fn producers(segment: &RemoteSegment, snapshot: &[u8]) -> Result<ProducerState, RemoteError> {
     if snapshot.is_empty() {
         return Ok(ProducerState::default());
@@ -95,7 +98,7 @@ fn producers(segment: &RemoteSegment, snapshot: &[u8]) -> Result<ProducerState, 
     })
 }
 
-/// What is asked of the leader.
+/// Sends requests to the partition's leader.
 struct Ask<'a> {
     tiering: &'a Tiering,
     broker: &'a Broker,
@@ -121,7 +124,8 @@ impl Ask<'_> {
         offset(&leader, self.broker.node_id, &self.partition.id().topic, asked).await
     }
 
-    /// The segment in remote storage with the record before `at`, if all of it is of the leader's history.
+    /// Returns the remote segment that holds the record before `at`, if the whole segment is part of the
+    /// leader's history.
     async fn segment_before(&self, at: Offset) -> Result<Option<Arc<RemoteSegment>>, ApiError> {
         let last = Offset(at.0 - 1);
         let epoch_of = |segment: &RemoteSegment| {
@@ -136,7 +140,8 @@ impl Ask<'_> {
         segments.sort_by_key(|segment| std::cmp::Reverse(epoch_of(segment)));
         for segment in segments {
             let epoch = epoch_of(&segment);
-            // An epoch that the leader has, and that goes on to the segment's end, is shared up to there.
+            // If the leader has this epoch and it extends to the segment's end, the histories match up to
+            // there.
             if self.end_of_epoch(epoch).await? >= (epoch, segment.end_offset()) {
                 return Ok(Some(segment));
             }
@@ -144,7 +149,7 @@ impl Ask<'_> {
         Ok(None)
     }
 
-    /// The largest epoch that the leader has at or below `epoch`, and where it ends.
+    /// Returns the leader's largest epoch at or below `epoch`, and its end offset.
     async fn end_of_epoch(&self, epoch: LeaderEpoch) -> Result<(LeaderEpoch, Offset), ApiError> {
         let id = self.partition.id();
         let asked = OffsetForLeaderPartition {

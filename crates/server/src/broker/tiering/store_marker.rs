@@ -1,9 +1,9 @@
-//! Which store this broker has, and the marker of a new one.
+//! Verifies the store's identity by its marker, and writes the marker of a new store.
 //!
 //! ```text
-//! there is a marker ──────────────────────▶ the store is known: copies are made, and count
-//! none, and something was copied before ──▶ not the store: nothing is copied or deleted, and no disk lets go of a record
-//! none, and nothing was ever copied ──────▶ whoever leads partition 0 of `__remote_log_metadata` puts it there
+//! marker present ─────────────────────────▶ verified: segments are copied, and copies count
+//! no marker, but copies were made before ─▶ wrong store: no copying, no deletion, local segments are kept
+//! no marker, and nothing was ever copied ─▶ the leader of __remote_log_metadata-0 writes the marker
 //! ```
 
 use std::sync::Arc;
@@ -20,15 +20,16 @@ use crate::broker::remote_log_metadata::tiered_topic;
 use crate::broker::topics::REMOTE_LOG_METADATA;
 use crate::broker::{Broker, shards};
 
-/// Between two looks at a store that is known, so that one that goes away is told of.
+/// Interval between checks of a verified store, so that its disappearance is logged.
 const BETWEEN_LOOKS: Duration = Duration::from_secs(60);
-/// Between two looks for one that is not.
+/// Interval between checks while the store is not verified.
 const BETWEEN_LOOKS_AT_FIRST: Duration = Duration::from_secs(1);
-/// What is wrong so many times in turn is told; a topic that was made a moment ago has no leaders yet.
+/// An error is logged once it has occurred this many times in a row. A topic that was just created has no
+/// leaders yet.
 const TOLD_AFTER: u32 = 3;
 
 impl Tiering {
-    /// Looks for the store, for ever.
+    /// Checks the store periodically. Never returns.
     pub(super) async fn look_after_store(self: Arc<Self>) {
         let (mut last, mut times, mut last_id) = (String::new(), 0, None);
         loop {
@@ -37,7 +38,7 @@ impl Tiering {
                 self.see_store(&broker).await.err().map(|error| error.to_string()).unwrap_or_default();
             let id = self.store.id();
             if id.is_none() || last_id.replace(id) != Some(id) {
-                // What was copied may be gone, or in another store: until that is known, no disk lets go of anything.
+                // The copies may be gone or in another store. Keep all local segments until that is known.
                 tiered_partitions(&broker).iter().for_each(|it| it.set_copied_up_to(Offset::ZERO));
             }
             drop(broker);
@@ -63,7 +64,7 @@ impl Tiering {
         };
         let image = broker.image();
         if tiered_topic(&image).is_none() {
-            // Nobody needs one yet.
+            // No topic needs a store yet.
             return Ok(());
         }
         let Some(topic) = image.topic(REMOTE_LOG_METADATA) else {
@@ -81,7 +82,7 @@ impl Tiering {
     }
 }
 
-/// Whether the topic never had a record: then nothing was ever copied.
+/// Returns whether the topic never had a record, which means that nothing was ever copied.
 async fn is_empty(broker: &Broker, topic: &TopicImage) -> Result<bool, ApiError> {
     let partitions = (0..).zip(&topic.partitions);
     let partitions =

@@ -1,11 +1,11 @@
-//! Remote storage of a topic is switched on again when nothing is left of what it had there before.
+//! Allows re-enabling a topic's remote storage only after all its earlier segments have been deleted.
 //!
 //! ```text
-//! switched off ─▶ all its segments DeleteStarted ─▶ objects removed ─▶ all DeleteFinished ─▶ may be switched on
+//! disabled ─▶ all segments DeleteStarted ─▶ objects removed ─▶ all DeleteFinished ─▶ may be enabled
 //! ```
 //!
-//! Who deletes (`deleting.rs`) and who copies are two brokers. If both were at work, a leader could take for a copy what the other is
-//! about to remove, and have the records go from the disks.
+//! Deleting (`deleting.rs`) and copying run on different brokers. If both ran at once, a leader could count a
+//! segment as copied just before the other broker removes it, and delete the local records.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,19 +18,19 @@ use super::Tiering;
 use crate::broker::Broker;
 use crate::broker::topics::REMOTE_LOG_METADATA;
 
-/// How long the records about the topic may take to be read. Clients wait for 30 s.
+/// Timeout for replaying the topic's metadata records. Clients wait for 30 s.
 const LOOK_MAX: Duration = Duration::from_secs(15);
 
 impl Tiering {
     /// # Errors
-    /// Something is left, or nobody can tell.
+    /// Segments remain, or their state cannot be determined.
     pub(crate) async fn check_nothing_is_left(
         &self,
         broker: &Broker,
         topic: &TopicImage,
     ) -> Result<(), ApiError> {
         let image = broker.image();
-        // Without it nothing was ever copied.
+        // If the metadata topic does not exist, nothing was ever copied.
         let Some(records) = image.topic(REMOTE_LOG_METADATA) else { return Ok(()) };
         let count = i32::try_from(records.partitions.len()).unwrap_or(i32::MAX);
         let partitions = (0..).zip(&topic.partitions);

@@ -1,7 +1,8 @@
-//! `retention.ms` as long as this broker has not seen the store since its start, and neither copies nor deletes there.
+//! Enforces `retention.ms` while this broker has not verified the store since startup, and so neither copies
+//! nor deletes there.
 //!
-//! `__remote_log_metadata` says how old the copies are. Where the log begins behind them, the disk's own retention sees to the rest
-//! of it. The objects are deleted when the store is back.
+//! `__remote_log_metadata` records the age of the copies. Once the log start offset is past them, local
+//! retention handles the rest of the log. The objects are deleted when the store is back.
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use super::{Tiering, id_of, key_of, log_start};
 use crate::clock;
 
 impl Tiering {
-    /// Has a log that this broker leads begin behind the copies that are too old.
+    /// Advances the start offset of a log that this broker leads past its expired copies.
     pub(super) async fn expire_without_store(&self, partition: &Arc<Partition>) {
         if let Err(error) = self.begin_behind_old_copies(partition).await {
             tracing::debug!(partition = %partition.id(), %error, "records that are too old stay for now");
@@ -39,7 +40,7 @@ impl Tiering {
         let id = id_of(partition);
         let replayed = self.catch_up(&broker, &id).await?;
         let log = self.known.log(key_of(partition), &epochs);
-        // What is not known of may be younger.
+        // Segments that are not known may be too recent to expire.
         if log.holding(start).is_none() {
             return Ok(());
         }

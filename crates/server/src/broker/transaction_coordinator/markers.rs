@@ -1,9 +1,9 @@
-//! From a decided transaction to one that is complete: its markers are written to every partition, however long it takes.
+//! Completes decided transactions by writing their markers to every partition, however long that takes.
 //!
-//! One task for each shard asks for decided transactions; each of these is a task of its own, so that one whose partition
-//! has no leader holds up no other. Markers for partitions that other brokers lead go to those brokers; partitions that
-//! are gone are left out. When all markers are committed, the shard is told. Everything ends with the leadership: who
-//! leads the shard next begins anew.
+//! One task per shard collects decided transactions. Each transaction gets its own task, so that a leaderless
+//! partition does not delay the others. Markers for partitions on other brokers are sent there, and deleted
+//! partitions are skipped. The shard is notified once all markers are committed. All tasks end when
+//! leadership is lost; the next leader starts over.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,13 +24,14 @@ use crate::broker::Broker;
 use crate::broker::markers::TransactionEnd;
 use crate::clock;
 
-/// The wait before markers are tried again; it doubles.
+/// Initial backoff before markers are retried; it doubles.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
-/// A decision may wait for its replicas as long as the leadership lasts: until then nobody else may act on it.
+/// In effect no timeout. A decision may wait for replication for as long as leadership lasts, and must not be
+/// acted on before then.
 const FOR_EVER_MS: u64 = 1 << 40;
 
-/// Partitions whose shards were loaded, and for which nobody asks yet.
+/// Partitions whose shards are loaded but have no marker task yet.
 #[derive(Debug, Default)]
 pub(super) struct LoadedPartitions {
     partitions: Mutex<Vec<i32>>,
@@ -45,7 +46,7 @@ impl LoadedPartitions {
 }
 
 impl TransactionCoordinator {
-    /// Has the markers of all shards written, for ever.
+    /// Starts a marker task for each loaded shard. Never returns.
     pub async fn run_markers(self: Arc<Self>, broker: Arc<Broker>) {
         loop {
             let loaded = std::mem::take(&mut *self.loaded.partitions.lock());
@@ -56,7 +57,7 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Until the leadership is over.
+    /// Collects one shard's decided transactions until leadership is lost.
     async fn run_partition(self: Arc<Self>, partition: i32, broker: Arc<Broker>) {
         let over = CancellationToken::new();
         let _at_the_end = over.clone().drop_guard();
@@ -71,7 +72,7 @@ impl TransactionCoordinator {
                 return;
             }
             match asked.outcome(FOR_EVER_MS).await {
-                // Another task asks from now on.
+                // Another task has taken over.
                 Ok(TxnResponse::NextMarkers(all)) if all.is_empty() => return,
                 Ok(TxnResponse::NextMarkers(all)) => {
                     for markers in all {
@@ -88,25 +89,25 @@ impl TransactionCoordinator {
                     tracing::error!(?other, "a transaction shard answered another question");
                     sleep(BACKOFF_MAX).await;
                 }
-                // The decision that the markers were for was not written, or the shard was dropped.
+                // The decision could not be written, or the shard was dropped.
                 Err(_) => sleep(BACKOFF_MIN).await,
             }
         }
     }
 }
 
-/// A transaction that is being ended.
+/// A transaction whose markers are being written.
 #[derive(Debug)]
 struct Ending {
     coordinator: Arc<TransactionCoordinator>,
     broker: Arc<Broker>,
-    /// Of `__transaction_state`.
+    /// Partition of `__transaction_state`.
     partition: i32,
-    /// The leadership is.
+    /// Cancelled when leadership is lost.
     over: CancellationToken,
 }
 
-/// What came of the marker of one partition.
+/// The result of writing a marker to one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Outcome {
     Done,
@@ -154,9 +155,9 @@ impl Ending {
             let written = TxnRequest::MarkersWritten(markers.id.clone());
             let told = self.coordinator.runtime.submit(self.partition, clock::read(), written);
             match told {
-                // Whether the record is committed is of no interest: without it everything is done once more.
+                // No need to wait for the commit: if the record is lost, the markers are written again.
                 Submitted::Done(Ok(_)) | Submitted::Later(_) => return,
-                // The disk may be full, say. That the leadership is over ends this by itself.
+                // The disk may be full, for example. Losing leadership cancels this loop.
                 Submitted::Done(Err(_)) => self.wait(&mut backoff).await,
             }
         }
@@ -167,7 +168,7 @@ impl Ending {
         *backoff = (*backoff * 2).min(BACKOFF_MAX);
     }
 
-    /// Writes the markers of all partitions once; one outcome for each.
+    /// Makes one attempt to write the markers, and returns one outcome per partition.
     async fn write(&self, partitions: &[TopicPartition], end: TransactionEnd) -> Vec<Outcome> {
         let image = self.broker.image();
         let mut outcomes = vec![Outcome::Again; partitions.len()];
@@ -176,7 +177,7 @@ impl Ending {
         for (place, id) in partitions.iter().enumerate() {
             let partition = image.topic(&id.topic).and_then(|topic| topic.partition(id.partition));
             let Some(partition) = partition else {
-                // It was deleted: nobody is left who could see the transaction.
+                // The partition was deleted, so no reader can see the transaction there.
                 outcomes[place] = Outcome::Done;
                 continue;
             };
@@ -210,7 +211,7 @@ fn outcome(id: &TopicPartition, error: ErrorCode) -> Outcome {
     match error {
         ErrorCode::None => Outcome::Done,
         ErrorCode::TransactionCoordinatorFenced => Outcome::Fenced,
-        // The partition has heard of a later epoch of the producer, and so of the end of this transaction.
+        // The partition has seen a later producer epoch, so this transaction has already ended there.
         ErrorCode::InvalidProducerEpoch => {
             tracing::warn!(partition = %id, "a marker comes after a later epoch of its producer");
             Outcome::Done

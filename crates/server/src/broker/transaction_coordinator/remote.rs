@@ -1,5 +1,5 @@
-//! What transactions need of other brokers: markers in partitions that they lead, and an answer from a coordinator that is
-//! there.
+//! Transaction requests to other brokers: markers for the partitions that they lead, and verification by the
+//! coordinators that they host.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -25,26 +25,26 @@ use crate::config::{Config, keys};
 use crate::peer::{PeerClient, PeerPool, PeerSecurity};
 
 const WRITE_TXN_MARKERS_VERSION: i16 = 2;
-/// Partitions are looked for, and added.
+/// AddPartitionsToTxn versions for verifying and for adding partitions.
 const VERIFY_VERSION: i16 = 4;
 const ADD_VERSION: i16 = 5;
 
-/// One code for each partition that was asked for.
+/// One error code per requested partition.
 type Codes = Vec<ErrorCode>;
 type ByKey<Key, Item> = Mutex<HashMap<Key, Arc<Gathered<Item, Codes>>>>;
 
-/// Other brokers, and what goes to them.
+/// Connections to other brokers, and the request batchers for them.
 #[derive(Debug)]
 pub(super) struct Remote {
-    /// A connection for each purpose: the answers of one wait for replicas.
+    /// Separate connections for each purpose, because marker responses wait for replication.
     marker_clients: PeerPool,
     coordinator_clients: PeerPool,
     markers: ByKey<BrokerId, (TransactionEnd, Vec<TopicPartition>)>,
-    /// By whether partitions are added.
+    /// Keyed by broker and by whether partitions are added.
     questions: ByKey<(BrokerId, bool), Question>,
 }
 
-/// Whether partitions are part of a transaction, or that they shall be.
+/// A request to verify that partitions are part of a transaction, or to add them.
 #[derive(Clone, Debug)]
 pub(super) struct Question {
     pub(super) transactional_id: Str,
@@ -67,7 +67,7 @@ impl Remote {
         }
     }
 
-    /// Has the leader of the partitions write the markers.
+    /// Sends the markers to the partitions' leader.
     pub(super) async fn write_markers(
         &self,
         image: &MetadataImage,
@@ -81,7 +81,7 @@ impl Remote {
         gathered(&self.markers, leader).ask((end, partitions), send).await.unwrap_or(unreachable)
     }
 
-    /// Asks the broker that coordinates the transactional id.
+    /// Sends the request to the broker that coordinates the transactional id.
     pub(super) async fn ask(
         &self,
         image: &MetadataImage,
@@ -132,7 +132,7 @@ async fn write_markers(
             Vec::new()
         }
     };
-    // In the order of the request.
+    // The results are in request order.
     let mut results = results.into_iter();
     batch.iter().map(|(end, partitions)| marker_codes(*end, partitions, results.next())).collect()
 }
@@ -183,7 +183,7 @@ async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<Question>) -> Vec<C
     };
     let error = ErrorCode::from_code(error);
     let otherwise = if error == ErrorCode::None { ErrorCode::NetworkException } else { error };
-    // In the order of the request.
+    // The results are in request order.
     let mut results = results.into_iter();
     let codes = |question: &Question| {
         let result = results.next().filter(|result| result.transactional_id == question.transactional_id);

@@ -1,5 +1,5 @@
-//! The question that leaders of partitions have (KIP-890): are these partitions part of the transaction? Asked of the
-//! coordinator, wherever it is.
+//! Lets partition leaders verify that partitions are part of a transaction (KIP-890), with the coordinator on
+//! this or another broker.
 
 use coordinator::txn::{Producer, TransactionVersion, TxnRequest, TxnResponse};
 use metadata::MetadataImage;
@@ -11,8 +11,8 @@ use super::remote::Question;
 use crate::broker::topics::TRANSACTION_STATE;
 
 impl TransactionCoordinator {
-    /// Whether the partitions are part of the transaction; with `adds` they become it. One code for each of them, as the
-    /// coordinator answers.
+    /// Verifies that the partitions are part of the transaction or, with `adds`, adds them. Returns the
+    /// coordinator's error code for each.
     pub async fn verify_or_add(
         &self,
         image: &MetadataImage,

@@ -1,4 +1,5 @@
-//! A member gets records: the log is read where the group is, and what is found is the member's as far as nobody else has it.
+//! Acquires records for a member: reads the log at the group's position and locks the records that no other
+//! member holds.
 
 use std::io;
 use std::ops::Range;
@@ -16,17 +17,17 @@ use super::log_read::Found;
 use super::{GroupPartition, State};
 use crate::clock;
 
-/// The log is read so often at most before others have their turn: another member may have been quicker, or there was nothing to
-/// deliver in what was read.
+/// Most log reads before a fetch yields to others. A read can be fruitless because another member was faster,
+/// or because it held nothing deliverable.
 const READS_MAX: u32 = 4;
 
-/// What a fetch asks of one partition.
+/// A fetch's request for one partition.
 #[derive(Clone, Copy, Debug)]
 pub struct Asked<'a> {
     pub member_id: &'a Arc<str>,
     pub wish: Wish,
     pub bytes_max: usize,
-    /// The first batch is read even if it is larger.
+    /// Whether the first batch is read even if it exceeds `bytes_max`.
     pub needs_one_batch: bool,
 }
 
@@ -34,14 +35,14 @@ pub struct Asked<'a> {
 pub enum Acquired {
     Records(Records),
     Nothing,
-    /// The disk would have to be waited for.
+    /// The read would block on the disk.
     Cold,
-    /// None: it is to be opened anew.
+    /// The share partition is closed. With `None`, the caller should reopen it.
     Closed(Option<ErrorCode>),
     Failed(ErrorCode),
 }
 
-/// Records that the member has from now on.
+/// Records that the member has acquired.
 #[derive(Debug)]
 pub struct Records {
     pub slice: LogSlice,
@@ -72,25 +73,25 @@ impl GroupPartition {
                 }
                 Ok(Ok(None)) => return Acquired::Nothing,
                 Err(failed) if self.is_behind(range.start, &failed) => {}
-                // Behind the end there may be records one day.
+                // The offset is beyond the log end; records may arrive there later.
                 Err(PartitionError::OffsetOutOfRange { .. }) => return Acquired::Nothing,
                 Err(failed) => return Acquired::Failed(self.read_failed(&failed)),
             }
             last = Some(range);
         }
-        // There may be something behind.
+        // There may be more records further on.
         replication::OnNews::has_news(&*self.queue);
         Acquired::Nothing
     }
 
-    /// Bytes that a fetch would read here, up to `asked.bytes_max`. None: they are to be taken, however many there are, or the disk
-    /// would have to be waited for.
+    /// Returns the number of bytes that a fetch would read here, up to `asked.bytes_max`. Returns `None` if
+    /// the records should be acquired now regardless of their size, or if the read would block on the disk.
     #[must_use]
     pub fn available_bytes(&self, now: Instant, asked: &Asked<'_>) -> Option<usize> {
         let Ok(Some(range)) = self.next_read(now, asked.wish.records_max) else { return Some(0) };
         let read = without_waiting(|| self.read_log(self.request(range.start, asked)))?;
         match read {
-            // They are not kept for long.
+            // Records from remote storage are cached only briefly.
             Ok(PartitionRead { is_remote: true, slice: Some(_), .. }) => None,
             read => Some(read.ok().and_then(|read| read.slice).map_or(0, |slice| slice.len())),
         }
@@ -115,18 +116,19 @@ impl GroupPartition {
         }
     }
 
-    /// Records that are in remote storage alone may be on their way. Then the queue hears when they are here.
+    /// Reads the log. If the records are still being fetched from remote storage, the queue is notified when
+    /// they arrive.
     fn read_log(&self, request: ReadRequest) -> Result<PartitionRead, PartitionError> {
         let read = self.partition.read(request, clock::now())?;
         if !read.is_remote || read.slice.is_some() {
             return Ok(read);
         }
         self.watching.arm(request.offset, request.isolation);
-        // They may have come before it listened.
+        // They may have arrived before the watch was armed.
         self.partition.read(request, clock::now())
     }
 
-    /// None: there is nothing yet.
+    /// Reads and scans the batches in `range`. Returns `None` if there are none yet.
     fn read(
         &self,
         range: &Range<Offset>,
@@ -161,7 +163,7 @@ impl GroupPartition {
         Some(Records { slice, delivery, count })
     }
 
-    /// Whether the front of the log is gone, and reading goes on behind it.
+    /// Returns whether `offset` is below the log start offset, and if so advances the share partition to it.
     fn is_behind(&self, offset: Offset, failed: &PartitionError) -> bool {
         let PartitionError::OffsetOutOfRange { log_start_offset, .. } = failed else { return false };
         if offset < *log_start_offset
@@ -173,7 +175,8 @@ impl GroupPartition {
         false
     }
 
-    /// What the member is told.
+    /// Returns the error code for the member, and closes the share partition if this broker no longer leads
+    /// the partition.
     fn read_failed(&self, failed: &PartitionError) -> ErrorCode {
         let error = failed.error_code();
         if matches!(error, ErrorCode::NotLeaderOrFollower | ErrorCode::UnknownTopicOrPartition) {

@@ -1,4 +1,4 @@
-//! Where the group is when it begins to read here.
+//! Loads a share partition's state and determines its start offset.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::broker::share_partitions::settings::OffsetReset;
 use crate::broker::tiering::LookUpError;
 use crate::clock;
 
-/// So long at the most records are waited for that are to be on the disk.
+/// Longest wait for written records to be flushed and committed.
 const DISK_MAX: Duration = Duration::from_secs(1);
 
 impl GroupPartition {
@@ -57,7 +57,8 @@ impl GroupPartition {
             Some(start_offset) => start_offset,
             None => {
                 let start_offset = self.first_offset(self.group.settings().reset).await?;
-                // So that the next leader does not begin later than this one, if nothing is acknowledged until then.
+                // Persist the start offset, so that the next leader does not start later if nothing has been
+                // acknowledged by then.
                 let write = WriteState {
                     state_epoch: state.state_epoch,
                     leader_epoch: self.leader_epoch,
@@ -74,17 +75,17 @@ impl GroupPartition {
     }
 
     async fn first_offset(&self, reset: OffsetReset) -> Result<Offset, ApiError> {
-        // What `acks=1` acknowledged before counts, though it may not be on the disk yet.
+        // Include records that were acknowledged with `acks=1` but may not be on disk yet.
         if let Some(end) = self.partition.commit_written() {
             drop(self.partition.wait_for_high_watermark(end, Instant::now() + DISK_MAX).await);
         }
         if let (OffsetReset::ByDuration { ms }, Some(tiering)) = (reset, &self.host.tiering) {
-            // The first such record may be on no disk any more.
+            // The first matching record may exist only in remote storage.
             let (isolation, epoch) = (FetchIsolation::HighWatermark, LeaderEpoch::NONE);
             let timestamp = timestamp_before(ms);
             match tiering.find_by_timestamp(&self.partition, timestamp, isolation, epoch).await {
                 Ok(Some(found)) => return Ok(found.offset),
-                // There may be one since.
+                // A matching record may have been appended since.
                 Ok(None) => {}
                 Err(LookUpError::Partition(error)) => return Err(error.error_code().into()),
                 // The next fetch tries again.

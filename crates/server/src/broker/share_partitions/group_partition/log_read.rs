@@ -1,4 +1,4 @@
-//! What a fetch finds in the log: batches, and where in the slice of the file they are.
+//! Scans the batches that a share fetch has read, and records their positions in the file slice.
 
 use std::hash::BuildHasher;
 use std::io;
@@ -12,12 +12,12 @@ use storage::AbortedTxn;
 use storage::log::LogSlice;
 use storage::stored_records::with_records;
 
-/// Batches of the log that were looked at.
+/// The batches that were scanned.
 #[derive(Debug)]
 pub(super) struct Found {
     slice: LogSlice,
     pub(super) batches: Vec<FetchedBatch>,
-    /// Of the records that the group may see.
+    /// End of the records that are visible to the group.
     pub(super) end: Offset,
     /// Where each batch begins in the slice, and where the last one ends.
     positions: Vec<usize>,
@@ -64,7 +64,7 @@ impl Found {
         let batches = self.batches.iter_mut().zip(self.positions.windows(2)).skip(skipped);
         for ((batch, bounds), header) in batches.zip(headers) {
             if header.attributes.is_control() {
-                // A marker has no key that a client would know.
+                // A marker has no key that is visible to clients.
                 batch.keys = Some(vec![(header.base_offset, None)]);
                 continue;
             }
@@ -75,7 +75,7 @@ impl Found {
         Ok(())
     }
 
-    /// The bytes with the records that a member has acquired.
+    /// Returns the part of the slice that holds the acquired records.
     pub(super) fn slice_of(&self, acquired: &[AcquiredRecords]) -> LogSlice {
         let (Some(first), Some(last)) = (acquired.first(), acquired.last()) else {
             return self.slice.part(0..0);
@@ -97,7 +97,7 @@ fn is_aborted(header: &BatchHeader, aborted: &[AbortedTxn]) -> bool {
         })
 }
 
-/// Each record's offset, and a hash of its key if it has one.
+/// Returns each record's offset, and a hash of its key if it has one.
 fn keys(
     header: &BatchHeader,
     batch: &[u8],

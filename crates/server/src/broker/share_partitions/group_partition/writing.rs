@@ -1,4 +1,5 @@
-//! What is written to the share coordinator: one write at a time, in order. What comes up during a write goes into the next one.
+//! Writes state to the share coordinator, one write at a time and in order. Changes made during a write go
+//! into the next one.
 
 use std::sync::Arc;
 
@@ -12,9 +13,9 @@ use super::{GroupPartition, Open, State};
 
 #[derive(Debug, Default)]
 pub(super) struct Writes {
-    /// Bounded by the records in flight: each write is about some that were acquired before.
+    /// Bounded by the in-flight records, because each write covers records that were acquired earlier.
     next: Vec<Queued>,
-    /// A task writes, and looks here again afterwards.
+    /// Whether a task is writing. It checks `next` again afterwards.
     is_writing: bool,
 }
 
@@ -84,7 +85,7 @@ impl GroupPartition {
         Some((queued, write))
     }
 
-    /// Members hear of it even if the partition was closed meanwhile.
+    /// Applies the result of a write. Members receive it even if the partition has been closed meanwhile.
     fn written(&self, mut queued: Vec<Queued>, written: &Result<(), ApiError>) {
         let replies: Vec<_> = queued.iter_mut().filter_map(|queued| queued.reply.take()).collect();
         if let State::Open(open) = &mut *serving::lock(&self.state) {
@@ -97,7 +98,7 @@ impl GroupPartition {
             }
         }
         for reply in replies {
-            // Whoever asked may have gone.
+            // The requester may have gone.
             drop(reply.send(written.clone()));
         }
     }
@@ -125,7 +126,7 @@ impl GroupPartition {
     }
 }
 
-/// What a member is told when the share coordinator refuses.
+/// Maps a share coordinator's error to the one that the member receives.
 pub(super) fn as_told(error: ApiError) -> ApiError {
     let code = match error.code {
         ErrorCode::NotCoordinator
@@ -138,7 +139,7 @@ pub(super) fn as_told(error: ApiError) -> ApiError {
     ApiError { code, ..error }
 }
 
-/// The state is another's, or no more.
+/// Returns whether the error means that the state has another owner or was deleted.
 fn is_fenced(told: ErrorCode) -> bool {
     matches!(
         told,

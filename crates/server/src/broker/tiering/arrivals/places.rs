@@ -1,15 +1,15 @@
-//! What is kept of records that came from remote storage, and who has room next. Pure.
+//! The cache of records read from remote storage, and its eviction policy. Pure.
 //!
 //! ```text
-//!          expect            arrived         taken, or had its time
-//! nothing ───────▶ Awaited ──────────▶ Here ───────────────────────▶ makes room for others when they need it
-//!                     ▲                                                          │
-//!                     └──────── asked for again: has twice the time ◀── Missed ──┘
+//!          expect            arrived         taken, or protection expired
+//! nothing ───────▶ Awaited ──────────▶ Here ─────────────────────────────▶ evicted when space is needed
+//!                     ▲                                                           │
+//!                     └──── requested again: protected twice as long ◀── Missed ──┘
 //! ```
 //!
-//! Records that their reader has had no time to take are not thrown away: whoever reads next waits for room. So readers that went
-//! away cost the others a second at most, and a reader that is slow to come back, while many others read, has its records kept for
-//! longer each time, until it finds them.
+//! Records are not evicted before their reader has had time to take them; the next read waits for space
+//! instead. A reader that has gone away therefore delays others by at most a second. A reader that is slow to
+//! return, while many others read, has its records kept longer each time, until it finds them.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -22,40 +22,40 @@ use tokio::time::Instant;
 
 use crate::broker::tiering::Key;
 
-/// What is here of all readers' records, with what is being read.
+/// Limit on the cached records of all readers, including reads in progress.
 pub(super) const BYTES_MAX: usize = 64 << 20;
-/// Places that are read, waited for or remembered at a time; further readers come again.
+/// Limit on entries that are cached, awaited or remembered. Further readers must retry.
 const PLACES_MAX: usize = 4_000;
-/// So long records are here for nobody else's sake but their reader's.
+/// Time for which records are protected from eviction, so that their reader can take them.
 const OWN: Duration = Duration::from_secs(1);
-/// For so long they are found again if nobody needs the room.
+/// Time for which records stay cached if their space is not needed.
 const KEPT: Duration = Duration::from_secs(10);
-/// For so long it is known that a reader came too late. Consumers may take five minutes between two polls.
+/// Time for which a miss is remembered. Consumers may take five minutes between polls.
 const REMEMBERED: Duration = Duration::from_secs(300);
-/// The times double so often at most: to half a minute, and to five.
+/// Most doublings of `OWN` and `KEPT`, which gives about half a minute and five minutes.
 const MISSED_MAX: u32 = 5;
 
-/// A place in a partition, and whether aborted transactions are wanted with it.
+/// Cache key: a partition, an offset, and whether aborted transactions are needed.
 pub(super) type Place = (Key, Offset, bool);
 
 #[derive(Debug, Default)]
 pub(super) struct Places {
     places: HashMap<Place, Kept>,
-    /// Of records that are here, and the room that reads have taken.
+    /// Bytes of cached records, plus the space reserved by reads in progress.
     bytes: usize,
-    /// All places are taken, and none comes free before then unless it is given back.
+    /// Set while all entries are in use: none can be evicted before this time, unless one is released.
     full_until: Option<Instant>,
 }
 
 #[derive(Debug)]
 struct Kept {
     state: State,
-    /// Others may have its room from then on.
+    /// Time from which the entry may be evicted.
     own_until: Instant,
-    /// It is forgotten then.
+    /// Time at which the entry expires.
     until: Instant,
     is_taken: bool,
-    /// How often it went before its reader came.
+    /// Number of times that the entry was evicted before its reader returned.
     missed: u32,
 }
 
@@ -69,19 +69,19 @@ enum State {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Failed {
-    /// It may be there later.
+    /// A transient failure.
     ForNow,
-    /// The place is not the store, or cannot be used.
+    /// The configured location is not the cluster's store, or is unusable.
     NoStore,
     Damaged,
-    /// It is gone, or the store does not give it out.
+    /// The object is gone, or the store denies access to it.
     Missing,
 }
 
-/// What came of a read.
+/// The result of a remote read.
 #[derive(Debug)]
 pub(super) enum Arrival {
-    /// Without batches: the log goes on at `next_offset`, on the disk.
+    /// If there are no batches, the log continues on disk at `next_offset`.
     Here {
         batches: RemoteBatches,
         next_offset: Offset,
@@ -89,7 +89,7 @@ pub(super) enum Arrival {
     Failed(Failed),
 }
 
-/// What a reader finds.
+/// The result of a cache lookup.
 #[derive(Debug)]
 pub(super) enum Found {
     Nothing,
@@ -135,7 +135,8 @@ impl Places {
             State::Awaited | State::Failed(Failed::ForNow) => Found::OnTheWay,
             State::Failed(failed) => Found::Failed(*failed),
             State::Here { batches, next_offset } => {
-                // Where it was missed before, others read here too, or the same look is taken twice.
+                // An entry that was missed before stays protected: other readers use it too, or the same
+                // lookup is repeated.
                 if kept.missed == 0 && !kept.is_taken {
                     kept.own_until = now;
                     self.full_until = None;
@@ -146,7 +147,8 @@ impl Places {
         }
     }
 
-    /// Whether the place is to be read now. False: it is known, or there are too many.
+    /// Marks an entry as awaited and returns whether the caller should read it. Returns false if the entry
+    /// exists or the cache is full.
     pub(super) fn expect(&mut self, place: Place, now: Instant) -> bool {
         let missed = match self.places.get(&place) {
             Some(Kept { state: State::Missed, missed, .. }) => *missed,
@@ -160,8 +162,8 @@ impl Places {
         true
     }
 
-    /// Whether there is a place for another one now. That takes several looks at all of them: after one in vain there is none before
-    /// something may have changed.
+    /// Tries to free an entry and returns whether there is space for another. This takes several full scans,
+    /// so after a failure it is skipped until something may have changed.
     fn make_place(&mut self, now: Instant) -> bool {
         if self.full_until.is_some_and(|until| now < until) {
             return false;
@@ -190,15 +192,15 @@ impl Places {
         }
     }
 
-    /// As [`Places::expect`], for records that nobody has asked for yet: only where there is plenty of room.
+    /// Like [`Places::expect`], for prefetching. Succeeds only while the cache is less than half full.
     pub(super) fn expect_ahead(&mut self, place: Place, now: Instant) -> bool {
         self.bytes < BYTES_MAX / 2 && self.places.len() < PLACES_MAX / 2 && self.expect(place, now)
     }
 
-    /// Takes room for a read of `bytes`, which [`Places::arrived`] gives back.
+    /// Reserves space for a read of `bytes`. [`Places::arrived`] releases it.
     ///
     /// # Errors
-    /// There is none; when there may be some, unless some reader takes its records before.
+    /// There is no space. The value is the time to retry, unless a reader takes its records earlier.
     pub(super) fn take_room(&mut self, bytes: usize, now: Instant) -> Result<(), Instant> {
         while self.bytes > 0 && self.bytes + bytes > BYTES_MAX {
             match self.oldest() {
@@ -211,7 +213,7 @@ impl Places {
         Ok(())
     }
 
-    /// `room` is what the read had taken.
+    /// Stores the result of a read. `room` is the space that the read had reserved.
     pub(super) fn arrived(&mut self, place: Place, room: usize, arrival: Arrival, now: Instant) {
         let missed = self.remove(&place).map_or(0, |kept| kept.missed);
         let state = match arrival {
@@ -223,7 +225,7 @@ impl Places {
         self.places.insert(place, kept);
     }
 
-    /// Of a failure, once its time has come.
+    /// Removes a failed entry once its retry delay has passed.
     pub(super) fn forget(&mut self, place: &Place) {
         self.remove(place);
     }
@@ -235,13 +237,13 @@ impl Places {
         }
     }
 
-    /// The records that may go first.
+    /// Returns the cached entry that can be evicted first.
     fn oldest(&self) -> Option<(Place, Instant)> {
         let here = self.places.iter().filter(|(_, kept)| matches!(kept.state, State::Here { .. }));
         here.map(|(place, kept)| (*place, kept.own_until)).min_by_key(|(_, own_until)| *own_until)
     }
 
-    /// Forgets what was there, but not that its reader never came for it.
+    /// Evicts an entry's records, but remembers if their reader missed them.
     fn give_up(&mut self, place: Place, now: Instant) {
         let Some(kept) = self.remove(&place) else { return };
         if kept.len() > 0 && (!kept.is_taken || kept.missed > 0) {
@@ -282,7 +284,7 @@ mod tests {
         matches!(places.look(&place(reader), now), Found::Here { .. })
     }
 
-    /// Has one reader's MiB read, if there is room.
+    /// Caches 1 MiB for a reader, if there is space.
     fn bring(places: &mut Places, reader: i64, now: Instant) -> bool {
         if places.take_room(MIB, now).is_err() {
             return false;
@@ -327,7 +329,7 @@ mod tests {
                     now += Duration::from_millis(100);
                 }
             }
-            // It takes five seconds over what it got elsewhere; others read all that there is room for.
+            // The slow reader spends five seconds on other records, while the other readers fill the cache.
             for _ in 0..50 {
                 now += Duration::from_millis(100);
                 for other in others.by_ref().take(100) {

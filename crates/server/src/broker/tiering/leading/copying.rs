@@ -1,4 +1,4 @@
-//! Sealed segments of a log that this broker leads go to remote storage.
+//! Copies the sealed segments of a log that this broker leads to remote storage.
 //!
 //! ```text
 //! found ─▶ CopyStarted ─▶ objects written ─▶ CopyFinished ─▶ the next one
@@ -17,14 +17,15 @@ use crate::broker::tiering::key_of;
 use crate::clock;
 
 impl Leading<'_> {
-    /// All that are due.
+    /// Copies all segments that are due.
     pub(super) async fn copy_all(&self) -> Result<(), Failure> {
         loop {
             self.note_copied().await?;
             if self.partition.copy_lag() == (0, 0) {
                 return Ok(());
             }
-            // Closed only when the broker stops, and with it this task. Who waits here holds no file and no producers.
+            // The semaphore is closed only when the broker stops, which ends this task. No file or producer
+            // state is held while waiting.
             let Ok(_place) = self.tiering.copying.acquire().await else { return Ok(()) };
             let from = self.note_copied().await?;
             let (partition, epoch) = (Arc::clone(self.partition), self.epoch);
@@ -83,8 +84,8 @@ impl Leading<'_> {
         Ok(())
     }
 
-    /// The id of the same copy, if this broker has begun it and failed: a store that takes nothing would have each attempt be written
-    /// down for ever.
+    /// Returns the id of an identical copy that this broker started but failed to finish. Without reusing it,
+    /// a store that rejects all writes would add a permanent metadata record for every attempt.
     fn begun_before(&self, copy: &RemoteSegment) -> Option<Uuid> {
         self.tiering.known.with(key_of(self.partition), |known| {
             let is_same = |begun: &RemoteSegment| {

@@ -1,4 +1,5 @@
-//! Leader epochs of a log that a crash has destroyed. Without them nobody knows which copies belong to it.
+//! Restores leader epochs that a crash has destroyed. They are needed to tell which remote segments belong to
+//! the log.
 
 use std::sync::Arc;
 
@@ -13,8 +14,8 @@ use crate::broker::tiering::key_of;
 use crate::clock;
 
 impl Leading<'_> {
-    /// Where the log does not know the leader epochs of what is in remote storage alone, the last copy of it does. Returns whether
-    /// there was something to restore.
+    /// Restores missing leader epochs of remote-only records from the last copied segment. Returns whether
+    /// anything was restored.
     pub(super) async fn restore_epochs(&self, view: &View) -> Result<bool, Failure> {
         let PartitionOffsets { log_start_offset, local_log_start_offset, .. } = view.offsets;
         let first = view.epochs.entries().first().copied();
@@ -25,7 +26,8 @@ impl Leading<'_> {
         if log_start_offset >= local_log_start_offset {
             return self.extend_first_epoch(view).await;
         }
-        // What is known may begin within what is in remote storage: a crash has brought back what was deleted, but not its epochs.
+        // The known epochs may start inside the remote range, if a crash brought back deleted records but not
+        // their epochs.
         let known_from =
             first.map_or(local_log_start_offset, |it| it.start_offset.min(local_log_start_offset));
         let before = Offset(known_from.0 - 1);
@@ -40,7 +42,7 @@ impl Leading<'_> {
             return Ok(false);
         };
         let mut state = self.tiering.store.log_state(&self.id, copy).await?;
-        // The copy may have been made when more was deleted: see `extend_first_epoch`.
+        // The copy may date from a time when the log start offset was higher: see `extend_first_epoch`.
         if let Some(first) = state.leader_epochs.first_mut() {
             first.start_offset = first.start_offset.min(log_start_offset);
         }
@@ -53,8 +55,9 @@ impl Leading<'_> {
         Ok(true)
     }
 
-    /// A crash soon after DeleteRecords brings back what was deleted, but not its epochs. What lies before the first of them would never
-    /// count as copied, and would be copied again and again. Nobody wants those records: they may as well be of the first epoch.
+    /// Extends the first epoch back to the log start offset. A crash soon after DeleteRecords brings back the
+    /// deleted records, but not their epochs. Records before the first epoch would never count as copied, and
+    /// would be copied endlessly. They are unwanted anyway, so their epoch does not matter.
     async fn extend_first_epoch(&self, view: &View) -> Result<bool, Failure> {
         let Some(first) = view.epochs.entries().first().copied() else { return Ok(false) };
         let (partition, epoch) = (Arc::clone(self.partition), self.epoch);

@@ -1,4 +1,4 @@
-//! Where a log begins whose first records are in remote storage, and what goes from there.
+//! Retention in remote storage: advances the log start offset and deletes the segments below it.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::broker::tiering::{key_of, log_start};
 use crate::clock;
 
 impl Leading<'_> {
-    /// Deletes what `retention.*` and DeleteRecords have left of no use.
+    /// Deletes the segments made obsolete by `retention.*` or DeleteRecords.
     pub(super) async fn delete_expired(&self, view: &View) -> Result<(), Failure> {
         let log = self.remote_log(&view.epochs);
         self.repair_start(view.offsets, &log).await?;
@@ -33,11 +33,11 @@ impl Leading<'_> {
             local_only_bytes,
         });
         match expired.log_start_offset {
-            // A new leader does not know yet that so much is committed, and could not let its log begin there.
+            // A new leader's high watermark may still be too low, and the log cannot start above it.
             Some(start) if start > offsets.high_watermark => Ok(()),
             Some(start) => {
                 if !log_start::may_expire(&self.broker, &self.id, self.epoch, config).await? {
-                    // The next look goes by what holds now.
+                    // The next pass uses the current leadership and settings.
                     return Ok(());
                 }
                 self.raise_start(start).await?;
@@ -47,15 +47,15 @@ impl Leading<'_> {
         }
     }
 
-    /// Another broker deleted, and this one had not heard of it when it came to lead: its log believes in records that are nowhere, and
-    /// who reads them waits for ever.
+    /// Repairs a stale log start offset. If this broker became leader without learning of another broker's
+    /// deletions, its log claims records that no longer exist, and their readers would wait forever.
     async fn repair_start(&self, offsets: PartitionOffsets, log: &RemoteLog) -> Result<(), Failure> {
         let (from, local_start) = (offsets.log_start_offset, offsets.local_log_start_offset);
         let first = log.start_offset().map_or(local_start, |start| start.min(local_start));
         if from >= first {
             return Ok(());
         }
-        // No further than something was deleted: other copies may be there, and what said so be lost.
+        // Advance only over recorded deletions: further copies may exist whose metadata was lost.
         let deleted_up_to = self.tiering.known.with(key_of(self.partition), RemotePartition::deleted_up_to);
         let start = first.min(deleted_up_to);
         if from < start && !self.has_copies_between(from, start) {
@@ -67,7 +67,7 @@ impl Leading<'_> {
         Ok(())
     }
 
-    /// Also of another history than the log's, as far as that is known.
+    /// Returns whether any known copy overlaps the range, even one from a divergent history.
     fn has_copies_between(&self, from: Offset, to: Offset) -> bool {
         self.tiering.known.with(key_of(self.partition), |known| {
             let copies = known.segments().into_iter().filter(|it| it.state == SegmentState::CopyFinished);
@@ -83,7 +83,7 @@ impl Leading<'_> {
         Ok(file_work::run(sum).await?)
     }
 
-    /// Has the log begin there. Returns when that is durable.
+    /// Raises the log start offset and waits until that is durable.
     pub(super) async fn raise_start(&self, offset: Offset) -> Result<(), Failure> {
         self.check()?;
         log_start::raise(self.partition, offset).await

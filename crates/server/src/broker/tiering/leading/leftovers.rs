@@ -1,4 +1,4 @@
-//! What copies and deletions left in remote storage that did not come to their end.
+//! Cleans up after interrupted copies and deletions in remote storage.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::broker::tiering::{key_of, ms_ago};
 use crate::clock;
 
 impl Leading<'_> {
-    /// What copies and deletions left that did not come to their end, and what another leader copied as well.
+    /// Deletes the remains of interrupted copies and deletions, and duplicates of another leader's copies.
     pub(super) async fn delete_leftovers(&self, view: &View) -> Result<(), Failure> {
         let (image, now) = (self.broker.image(), clock::now());
         let is_abandoned = |segment: &RemoteSegment| {
@@ -20,13 +20,14 @@ impl Leading<'_> {
                 || ms_ago(now, segment.event_timestamp) > self.tiering.of_others_ms
         };
         let log = self.remote_log(&view.epochs);
-        // What says that a copy was finished may be lost, after disks have let go of its records.
+        // A copy that looks unfinished may be the only one: its CopyFinished record may have been lost after
+        // the local segment was deleted.
         let can_spare = |segment: &RemoteSegment| {
             segment.state != SegmentState::CopyStarted
                 || segment.start_offset >= view.offsets.local_log_start_offset
                 || is_elsewhere(segment, &log, view.offsets)
         };
-        // It is tried again under its id.
+        // This broker's unfinished copy of the next segment is kept, because it is retried under the same id.
         let next = copied_up_to(&log, view.offsets.local_log_start_offset, |_| true);
         let next = next.max(view.offsets.local_log_start_offset);
         let is_next = |segment: &RemoteSegment| {
@@ -43,13 +44,15 @@ impl Leading<'_> {
             found
         });
         if !leftovers.is_empty() {
-            // Some may be of no use because the log begins behind them: after a crash it must not begin before them again.
+            // Some may be obsolete only because of the log start offset. Make it durable, so that a crash
+            // cannot move it back.
             self.raise_start(view.offsets.log_start_offset).await?;
         }
         self.delete(&leftovers).await
     }
 
-    /// One after the other: it may take long, and others may lead or delete meanwhile.
+    /// Deletes segments one by one, rechecking each. This can be slow, and another broker may take over or
+    /// delete them meanwhile.
     pub(super) async fn delete(&self, segments: &[Arc<RemoteSegment>]) -> Result<(), Failure> {
         for segment in segments {
             self.check()?;
@@ -64,8 +67,8 @@ impl Leading<'_> {
     }
 }
 
-/// Whether other copies have all records of a segment. What the disk of this leader has does not count: its log may be one that has
-/// lost what was copied.
+/// Returns whether other copies hold all records of a segment. This leader's local log does not count,
+/// because it may have lost records that were copied.
 fn is_elsewhere(segment: &RemoteSegment, log: &RemoteLog, offsets: PartitionOffsets) -> bool {
     let mut at = segment.start_offset.max(offsets.log_start_offset);
     while at < segment.end_offset() {

@@ -1,4 +1,4 @@
-//! Whoever decides by what the topic says waits until this broker has read all of it.
+//! Waits for this broker to replay `__remote_log_metadata` to its end, before a decision is based on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,11 +16,11 @@ use crate::broker::tiering::asked_together::Ends;
 use crate::broker::tiering::position::Replayed;
 use crate::broker::topics::REMOTE_LOG_METADATA;
 
-/// How long the end of the topic may take to be read.
+/// Timeout for reaching the end of the topic.
 const CATCH_UP_MAX: Duration = Duration::from_secs(60);
 
 impl Tiering {
-    /// Returns when everything that was written of the partition by now has been replayed here.
+    /// Waits until all records written so far about the partition have been replayed here.
     pub(in crate::broker::tiering) async fn catch_up(
         &self,
         broker: &Broker,
@@ -37,7 +37,7 @@ impl Tiering {
         self.position.reached(index, (end, epoch), Instant::now() + CATCH_UP_MAX).await
     }
 
-    /// As [`Tiering::catch_up`], for several partitions of the topic of records.
+    /// Like [`Tiering::catch_up`], for several partitions of the metadata topic.
     pub(in crate::broker::tiering) async fn catch_up_with(
         &self,
         broker: &Broker,
