@@ -1,4 +1,5 @@
-//! One file per API. This table is what the broker serves, and so what ApiVersions advertises.
+//! Request handlers, one file per API. The table here defines what the broker serves, and so what ApiVersions
+//! advertises.
 #![allow(clippy::needless_pass_by_value, reason = "every handler has the shape that dispatch calls")]
 
 mod add_offsets_to_txn;
@@ -112,13 +113,14 @@ use protocol::{ApiKey, Decoder};
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
-/// The versions of `api` that are served on a listener of the broker, or of the controller.
+/// Returns the versions of `api` that are served on a broker listener or, with `on_controller`, on a
+/// controller listener.
 #[must_use]
 pub fn versions_served(api: ApiKey, on_controller: bool) -> Option<RangeInclusive<i16>> {
     served_versions(api).filter(|_| on_controller::is_served(api, on_controller))
 }
 
-/// The versions of `api` that are served on any listener.
+/// Returns the versions of `api` that are served on any listener.
 #[must_use]
 #[expect(clippy::too_many_lines, reason = "a table with a line for each API")]
 pub fn served_versions(api: ApiKey) -> Option<RangeInclusive<i16>> {
@@ -214,7 +216,7 @@ pub fn served_versions(api: ApiKey) -> Option<RangeInclusive<i16>> {
     })
 }
 
-/// Stage 1 of a request whose version is served.
+/// Runs stage 1 of a request whose version is supported.
 ///
 /// # Errors
 /// When the request cannot be decoded.
@@ -317,7 +319,7 @@ pub fn route(context: RequestContext, input: Decoder) -> protocol::wire::Result<
         ApiKey::RemoveRaftVoter => raft_voters::remove(context, input),
         ApiKey::UpdateRaftVoter => raft_voters::update(context, input),
         ApiKey::GetTelemetrySubscriptions => context.answer(input, get_telemetry_subscriptions::handle),
-        // Reading a large one takes its time.
+        // Decoding a large push is slow.
         ApiKey::PushTelemetry => context.answer_from_disk(input, push_telemetry::handle),
         other => Ok(Reply::Close(format!("{} is not served", other.name()))),
     }

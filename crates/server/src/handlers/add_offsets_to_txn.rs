@@ -1,7 +1,7 @@
-//! AddOffsetsToTxn, versions 0 to 4: the partition of `__consumer_offsets` that a group belongs to joins a transaction.
-//! With `transaction.version` 2 clients leave it out: TxnOffsetCommit adds the partition by itself.
+//! AddOffsetsToTxn, versions 0 to 4: adds a group's partition of `__consumer_offsets` to a transaction. With
+//! `transaction.version` 2, clients skip it, because TxnOffsetCommit adds the partition itself.
 //!
-//! 2: PRODUCER_FENCED.
+//! Version 2 adds PRODUCER_FENCED.
 
 use std::ops::RangeInclusive;
 

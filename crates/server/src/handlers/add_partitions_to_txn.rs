@@ -1,10 +1,10 @@
-//! AddPartitionsToTxn, versions 0 to 5: partitions join a transaction, before anything is written to them.
+//! AddPartitionsToTxn, versions 0 to 5: adds partitions to a transaction before anything is written to them.
 //!
-//! - 0 to 3 come from producers and are about one transaction. 2: PRODUCER_FENCED.
-//! - 4 and 5 (KIP-890) come from the leaders of partitions: many transactions, whose partitions are added or only looked
-//!   for. 5 is for producers with `transaction.version` 2.
+//! - Versions 0 to 3 come from producers and cover one transaction. Version 2 adds PRODUCER_FENCED.
+//! - Versions 4 and 5 (KIP-890) come from partition leaders and cover many transactions, whose partitions are
+//!   added or only verified. Version 5 is for producers with `transaction.version` 2.
 //!
-//! One partition that does not exist fails all of its transaction: the others are OPERATION_NOT_ATTEMPTED.
+//! If one partition does not exist, the transaction's other partitions fail with OPERATION_NOT_ATTEMPTED.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -62,7 +62,7 @@ async fn add(
     let partitions = partitions(&transaction.topics);
     let image = broker.image();
     let code = |id: &TopicPartition| {
-        // Brokers ask for what producers were allowed.
+        // Later versions come from brokers, which have already authorized the producer.
         if version < MANY_SINCE && !context.may(ResourceType::Topic, &id.topic) {
             return ErrorCode::TopicAuthorizationFailed;
         }
@@ -79,7 +79,7 @@ async fn add(
     AddPartitionsToTxnResult { transactional_id: transaction.transactional_id, topic_results, unknown_tags }
 }
 
-/// One code for each partition.
+/// Submits one transaction to its coordinator, and returns one code per partition.
 async fn ask(
     broker: &Broker,
     version: i16,
@@ -117,7 +117,7 @@ fn exists(image: &MetadataImage, id: &TopicPartition) -> bool {
     image.topic(&id.topic).is_some_and(|topic| topic.partition(id.partition).is_some())
 }
 
-/// `codes`: of all partitions, in their order.
+/// `codes` has one entry per partition, in request order.
 fn results(
     topics: Vec<AddPartitionsToTxnTopic>,
     codes: Vec<ErrorCode>,

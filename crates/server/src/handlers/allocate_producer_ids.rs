@@ -1,4 +1,5 @@
-//! AllocateProducerIds, version 0 (KIP-730): a block of producer ids for a broker. Served on the controller's listeners.
+//! AllocateProducerIds, version 0 (KIP-730): allocates a block of producer ids to a broker. Served on
+//! controller listeners.
 
 use std::ops::RangeInclusive;
 

@@ -1,6 +1,6 @@
-//! AlterClientQuotas, versions 0 and 1 (KIP-546; addresses: KIP-612).
+//! AlterClientQuotas, versions 0 and 1 (KIP-546; IP quotas: KIP-612).
 //!
-//! Every broker holds its clients to what is stored here as soon as it knows of it (`broker/client_quotas.rs`).
+//! Each broker enforces the stored quotas as soon as it sees them (`broker/client_quotas.rs`).
 
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
@@ -51,7 +51,7 @@ async fn alteration(entry: &RequestEntryData, resolves_hosts: bool) -> QuotaAlte
     QuotaAlteration { entity, values, is_ip_known }
 }
 
-/// An address, or the name of a host that has one.
+/// Returns whether `name` is an IP address or a resolvable host name.
 async fn is_known(name: &str) -> bool {
     if name.parse::<IpAddr>().is_ok() {
         return true;

@@ -30,7 +30,7 @@ async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterCo
         request.resources.iter().map(|it| (it.resource_type, it.resource_name.clone())).collect();
     let counts = occurrences(&keys);
     let wanted = request.resources.iter().zip(&keys).map(|(resource, key)| {
-        // Log levels are changed one by one only.
+        // Log levels can only be changed with IncrementalAlterConfigs.
         if resource.resource_type == ConfigResourceKind::BrokerLogger.id() {
             let message = format!("Unknown resource type {}", resource.resource_type);
             return Err(ApiError::new(ErrorCode::InvalidRequest, message));
@@ -58,7 +58,7 @@ async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterCo
     AlterConfigsResponse { responses: responses.collect(), ..AlterConfigsResponse::default() }
 }
 
-/// As of IncrementalAlterConfigs.
+/// Validates broker settings on this broker, as IncrementalAlterConfigs does.
 fn judge(
     context: &RequestContext,
     target: &ConfigResource,
@@ -70,7 +70,7 @@ fn judge(
     context.broker.controller.judge_settings(target, settings)
 }
 
-/// Whether this broker refuses its own settings or those of all brokers.
+/// Returns whether this broker rejects the new settings, which are its own or the cluster-wide defaults.
 pub(crate) fn is_refused(context: &RequestContext, resource: &AlterConfigsResource) -> bool {
     let target = ConfigResource::new(ConfigResourceKind::Broker, &*resource.resource_name);
     settings(resource).is_ok_and(|settings| judge(context, &target, &settings).is_err())

@@ -1,8 +1,8 @@
-//! AlterPartition, versions 2 and 3 (KIP-497): the leader of a partition asks for another ISR. Served on the controller's
-//! listeners.
+//! AlterPartition, versions 2 and 3 (KIP-497): a partition leader requests an ISR change. Served on
+//! controller listeners.
 //!
-//! - 2 (KIP-841): topics by id; INELIGIBLE_REPLICA for brokers that are fenced or about to stop.
-//! - 3 (KIP-903): with the epochs of the brokers, so that one that has started again since does not get in.
+//! - Version 2 (KIP-841): topic ids; INELIGIBLE_REPLICA for brokers that are fenced or shutting down.
+//! - Version 3 (KIP-903): broker epochs, which keep a broker that has since restarted out of the ISR.
 
 use std::ops::RangeInclusive;
 
@@ -26,7 +26,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     })
 }
 
-/// Asks the controller of this process.
+/// Applies the request on this process's controller.
 async fn alter(controller: &Controller, request: &AlterPartitionRequest) -> AlterPartitionResponse {
     let broker = (BrokerId(request.broker_id), BrokerEpoch(request.broker_epoch));
     let changes: Vec<IsrChange> = request.topics.iter().flat_map(changes).collect();

@@ -1,6 +1,7 @@
-//! AlterPartitionReassignments, versions 0 and 1 (KIP-455): moves partitions to other brokers, or takes moves back.
+//! AlterPartitionReassignments, versions 0 and 1 (KIP-455): moves partitions to other brokers, or cancels
+//! such moves.
 //!
-//! Version 1 (KIP-860) can refuse a change of the replication factor.
+//! Version 1 (KIP-860) can forbid a change of the replication factor.
 
 use std::ops::RangeInclusive;
 
@@ -62,7 +63,7 @@ async fn alter(
         .collect();
     AlterPartitionReassignmentsResponse {
         allow_replication_factor_change,
-        // Kafka's answer to nothing.
+        // Kafka returns an empty message, not null, for an empty request.
         error_message: responses.is_empty().then(Str::default),
         responses,
         ..AlterPartitionReassignmentsResponse::default()

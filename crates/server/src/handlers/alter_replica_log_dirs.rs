@@ -1,4 +1,4 @@
-//! AlterReplicaLogDirs, versions 1 and 2 (KIP-113): where on this broker a partition lies.
+//! AlterReplicaLogDirs, versions 1 and 2 (KIP-113): moves replicas between this broker's log directories.
 //!
 //! The answer says that a move has begun; DescribeLogDirs shows how far it is. A cordoned directory is refused as a target.
 

@@ -1,5 +1,5 @@
-//! AlterShareGroupOffsets, version 0 (KIP-932): a share group in which nobody is begins at other offsets. There need not be such a
-//! group before.
+//! AlterShareGroupOffsets, version 0 (KIP-932): sets the start offsets of a share group that has no members.
+//! The group need not exist yet.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -61,7 +61,7 @@ pub(super) async fn handle(
     }
 }
 
-/// Those of partitions that there are.
+/// Returns the requested offsets of the partitions that exist.
 fn offsets(
     image: &MetadataImage,
     topics: &[AlterShareGroupOffsetsRequestTopic],

@@ -1,6 +1,6 @@
-//! AlterUserScramCredentials, version 0 (KIP-554): sets and removes SCRAM credentials of users.
+//! AlterUserScramCredentials, version 0 (KIP-554): sets and removes users' SCRAM credentials.
 //!
-//! The client salts the password; what is kept of it are the keys that prove it.
+//! The client sends a salted password. Only the keys derived from it are stored.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -74,10 +74,10 @@ fn credential(upsertion: &ScramCredentialUpsertion) -> Result<ScramCredential, A
     if iterations > ITERATIONS_MAX {
         return unacceptable("Too many iterations");
     }
-    // Kafka's answer to a password that is empty.
+    // Kafka returns this error for an empty password.
     let keys = mechanism.keys(&upsertion.salted_password).ok_or(ErrorCode::UnknownServerError)?;
     Ok(ScramCredential {
-        // Not a slice of the request: the credential outlives it.
+        // Copy the salt instead of slicing the request, because the credential outlives it.
         salt: upsertion.salt.to_vec().into(),
         stored_key: keys.stored_key,
         server_key: keys.server_key,

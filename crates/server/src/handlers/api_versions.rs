@@ -8,7 +8,7 @@
 //!   other nodes.
 //! - An unknown version is answered in version 0 with UNSUPPORTED_VERSION and the range of ApiVersions alone.
 //!
-//! The response header has version 0 always.
+//! The response header is always version 0.
 
 use std::ops::RangeInclusive;
 
@@ -25,12 +25,13 @@ use crate::net::connection::Reply;
 use crate::peer::NODE_SOFTWARE_NAME;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
-/// Old librdkafka switches features off where Produce does not begin at 0 (KAFKA-18659), though 0 to 2 are refused.
+/// Old librdkafka disables features unless Produce is advertised from version 0 (KAFKA-18659). Versions 0 to
+/// 2 are still rejected.
 const PRODUCE_ADVERTISED_MIN: i16 = 0;
 const SOFTWARE_NAMES_SINCE: i16 = 3;
 /// Not advertised to every client, see `ClientTelemetry::is_offered_to`.
 const TELEMETRY: [ApiKey; 2] = [ApiKey::GetTelemetrySubscriptions, ApiKey::PushTelemetry];
-/// The id of a client that does not know which broker it talks to: it has a bootstrap address only.
+/// Node id sent by a client that has only a bootstrap address and does not know which broker it has reached.
 const NO_NODE: i32 = -1;
 
 pub(super) fn handle(context: &RequestContext, input: Decoder) -> Reply {
@@ -59,7 +60,7 @@ fn respond(context: &RequestContext, request: &ApiVersionsRequest) -> ApiVersion
     if context.api_version >= SOFTWARE_NAMES_SINCE && !is_node {
         let (name, version) = (&request.client_software_name, &request.client_software_version);
         let software = &context.broker.metrics.software;
-        // Whatever it says the next time, it is the same client.
+        // A connection keeps the first name that it sends.
         context.origin.software.get_or_init(|| software.enter(&context.listener_name, name, version));
     }
     let telemetry = &context.broker.live.telemetry;
@@ -79,9 +80,9 @@ fn respond(context: &RequestContext, request: &ApiVersionsRequest) -> ApiVersion
     }
 }
 
-/// Whether the client names itself properly and means this node.
+/// Checks that the software name and version are valid, and that the client meant to reach this node.
 ///
-/// `here` is the cluster and the node that are asked, where that is to be checked.
+/// `here` is this cluster's and node's id, or `None` to skip the second check.
 fn check(request: &ApiVersionsRequest, api_version: i16, here: Option<(&str, i32)>) -> Result<(), ErrorCode> {
     let names = [&request.client_software_name, &request.client_software_version];
     if api_version >= SOFTWARE_NAMES_SINCE && !names.into_iter().all(|name| is_software_name(name)) {

@@ -1,5 +1,5 @@
-//! AssignReplicasToDirs, version 0 (KIP-858): a broker says in which of its log directories its replicas are. Served on the
-//! controller's listeners.
+//! AssignReplicasToDirs, version 0 (KIP-858): a broker reports the log directories of its replicas. Served on
+//! controller listeners.
 
 use std::ops::RangeInclusive;
 
@@ -61,7 +61,7 @@ fn assignments(directory: &RequestDirectoryData) -> Vec<DirectoryAssignment> {
     directory.topics.iter().flat_map(of_topic).collect()
 }
 
-/// What the controller knows of it now.
+/// Builds a directory's results, according to which partitions the controller currently knows.
 fn known(context: &RequestContext, directory: &RequestDirectoryData) -> ResponseDirectoryData {
     let image = context.broker.controller.image();
     let topics = directory.topics.iter().map(|asked| {

@@ -1,5 +1,5 @@
-//! BrokerHeartbeat, versions 0 to 2 (KIP-631): a broker lives, has caught up, wants to stop. Served on the controller's
-//! listeners.
+//! BrokerHeartbeat, versions 0 to 2 (KIP-631): a broker reports that it is alive, how far it has caught up,
+//! and whether it wants to stop. Served on controller listeners.
 //!
 //! - 1 (KIP-858): log directories that have failed; their partitions get other leaders.
 //! - 2 (KIP-1066): cordoned log directories, which get no new partitions.

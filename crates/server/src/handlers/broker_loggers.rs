@@ -1,4 +1,5 @@
-//! Log levels by IncrementalAlterConfigs (KIP-412): they belong to this process and never reach the controller.
+//! Changes log levels through IncrementalAlterConfigs (KIP-412). They are local to this process and never
+//! reach the controller.
 
 use model::{ApiError, ErrorCode};
 use protocol::messages::incremental_alter_configs::AlterConfigsResource;
@@ -10,7 +11,7 @@ const SET: i8 = 0;
 const DELETE: i8 = 1;
 const ROOT: &str = "root";
 
-/// All changes of the resource, or none if one cannot be made.
+/// Applies all of the resource's changes, or none if any is invalid.
 pub(super) fn alter(resource: &AlterConfigsResource, validate_only: bool) -> Result<(), ApiError> {
     let levels = log_levels();
     let refused = |code, message: String| Err(ApiError::new(code, message));

@@ -1,9 +1,12 @@
-//! BrokerRegistration, versions 0 to 4 (KIP-631): a broker that starts asks the active controller for an epoch. Served on the
-//! controller's listeners.
+//! BrokerRegistration, versions 0 to 4 (KIP-631): a starting broker requests an epoch from the active
+//! controller. Served on controller listeners.
 //!
-//! - 2 (KIP-858): the broker's log directories. 3 (KIP-966): its epoch before a clean stop. 4: features whose lowest level
-//!   is 0. 1 is for migrations from ZooKeeper, which are refused.
-//! - A broker with a new incarnation takes the place of the old one at once if it has the same log directories.
+//! - Version 1: migration from ZooKeeper, which is rejected.
+//! - Version 2 (KIP-858): the broker's log directories.
+//! - Version 3 (KIP-966): its epoch before a clean shutdown.
+//! - Version 4: features whose lowest level is 0.
+//!
+//! A new incarnation replaces the old one at once if it has the same log directories.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -21,7 +24,7 @@ use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=4;
-/// From here on a broker names its log directories.
+/// First version in which a broker lists its log directories.
 const LOG_DIRS_SINCE: i16 = 2;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
@@ -40,7 +43,8 @@ async fn register(context: RequestContext, request: BrokerRegistrationRequest) -
             BrokerRegistrationResponse { broker_epoch: epoch.0, ..BrokerRegistrationResponse::default() }
         }
         Err(error) => {
-            // The response has no room for the message. Who asks the wrong controller asks another one.
+            // Log the message, because the response cannot carry it. NOT_CONTROLLER is routine: the broker
+            // tries another controller.
             if error.code != ErrorCode::NotController {
                 tracing::warn!(broker = id, %incarnation, %error, "broker not registered");
             }

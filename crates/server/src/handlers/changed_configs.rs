@@ -1,5 +1,5 @@
-//! What AlterConfigs and IncrementalAlterConfigs have in common: which resource is meant, who changes it, and an answer
-//! for each.
+//! Code shared by AlterConfigs and IncrementalAlterConfigs: resolves resources, applies changes and builds
+//! the per-resource results.
 
 use std::collections::{HashMap, HashSet};
 
@@ -12,19 +12,19 @@ use crate::broker::topics::validate_topic_name;
 use crate::config::keys;
 use crate::context::RequestContext;
 
-/// A type of resources and a name, as on the wire.
+/// Resource type and name, as on the wire.
 pub(super) type Key = (i8, Str);
 
-/// What the controller is to change.
+/// A change for the controller to apply.
 pub(super) type Change = (ConfigResource, Vec<ConfigChange>);
 
-/// One of these for each resource of the request: nothing for the controller where this process did it itself.
+/// The validated form of one resource in the request. `None` if this process has applied the change itself.
 pub(super) type Wanted = Result<Option<Change>, ApiError>;
 
-/// An error code, and what is wrong.
+/// An error code and message.
 pub(super) type Answer = (i16, Option<Str>);
 
-/// Lets `alter` change what can be changed; the answers are in the order of `wanted`.
+/// Passes the valid changes to `alter`, and returns the results in the order of `wanted`.
 pub(super) async fn carry_out(
     wanted: Vec<Wanted>,
     alter: impl AsyncFnOnce(Vec<Change>) -> Vec<Result<(), ApiError>>,
@@ -44,8 +44,8 @@ pub(super) async fn carry_out(
     answers.collect()
 }
 
-/// What is to be changed, if it can be and is named once. A broker is asked for its own settings alone; a controller for those of
-/// any broker, and for its own loggers.
+/// Resolves a resource, which must be valid and listed only once. A broker accepts changes only for itself. A
+/// controller accepts them for any broker, but only for its own loggers.
 pub(super) fn target(
     context: &RequestContext,
     counts: &HashMap<&Key, usize>,
@@ -106,7 +106,7 @@ fn check_broker(own: BrokerId, name: &str, expected: &str) -> Result<(), ApiErro
     Err(ApiError::new(ErrorCode::InvalidRequest, message))
 }
 
-/// No key may be given twice.
+/// Rejects duplicate keys.
 pub(super) fn check_names<'a>(names: impl Iterator<Item = &'a Str>) -> Result<(), ApiError> {
     let mut seen = HashSet::new();
     if names.into_iter().all(|name| seen.insert(name)) {

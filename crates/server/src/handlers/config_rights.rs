@@ -1,4 +1,5 @@
-//! Who may see or change a configuration: that of a topic or group by itself, all others with the cluster.
+//! Authorizes access to configurations. Topics and groups have their own ACLs; all other resources use the
+//! cluster's.
 
 use metadata::ConfigResourceKind;
 use model::{ApiError, ErrorCode};
@@ -7,7 +8,7 @@ use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use crate::context::{RequestContext, denial};
 
 /// # Errors
-/// When the client may not do with the configuration what the API does.
+/// The client may not perform this API's operation on the configuration.
 pub(super) fn check(context: &RequestContext, kind: i8, name: &str) -> Result<(), ApiError> {
     let (resource_type, name) = match ConfigResourceKind::from_id(kind) {
         Some(ConfigResourceKind::Topic) => (ResourceType::Topic, name),
@@ -17,7 +18,7 @@ pub(super) fn check(context: &RequestContext, kind: i8, name: &str) -> Result<()
     if context.may(resource_type, name) { Ok(()) } else { Err(denial(resource_type)) }
 }
 
-/// As [`check`], for changes: the loggers of a controller are the business of brokers.
+/// Like [`check`], for changes. Changing a controller's loggers requires ClusterAction, which brokers have.
 pub(super) fn check_change(context: &RequestContext, kind: i8, name: &str) -> Result<(), ApiError> {
     let is_logger = kind == ConfigResourceKind::BrokerLogger.id();
     if !is_logger && kind != ConfigResourceKind::Broker.id() {
@@ -26,6 +27,6 @@ pub(super) fn check_change(context: &RequestContext, kind: i8, name: &str) -> Re
     let operation =
         if is_logger && context.on_controller { Operation::ClusterAction } else { Operation::AlterConfigs };
     let is_allowed = context.may_also(operation, ResourceType::Cluster, CLUSTER_NAME);
-    // Without a message, as from Kafka.
+    // No message, as in Kafka.
     if is_allowed { Ok(()) } else { Err(ErrorCode::ClusterAuthorizationFailed.into()) }
 }

@@ -1,7 +1,8 @@
-//! ConsumerGroupDescribe, versions 0 and 1 (KIP-848): groups of the newer protocol with their epochs, members and assignments.
-//! Groups of other kinds are GROUP_ID_NOT_FOUND, by which clients know to ask otherwise.
+//! ConsumerGroupDescribe, versions 0 and 1 (KIP-848): describes groups that use the consumer protocol, with
+//! their epochs, members and assignments. Other group types get GROUP_ID_NOT_FOUND, which makes clients fall
+//! back to another API.
 //!
-//! 1 (KIP-1099): which protocol a member speaks.
+//! Version 1 (KIP-1099) adds each member's protocol type.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

@@ -1,7 +1,8 @@
-//! ConsumerGroupHeartbeat, versions 0 and 1 (KIP-848): a member joins, stays or leaves, says what it wants and has, and learns
-//! what it may read. Needs `group.version` 1.
+//! ConsumerGroupHeartbeat, versions 0 and 1 (KIP-848): a member joins, stays or leaves, reports its
+//! subscription and owned partitions, and receives its assignment. Needs `group.version` 1.
 //!
-//! 1 (KIP-1082): the member chooses its id; it may subscribe to a pattern, which finds topics that it may describe.
+//! Version 1 (KIP-1082): the member chooses its id. It may subscribe to a pattern, which matches only topics
+//! that it may describe.
 
 use std::ops::RangeInclusive;
 
@@ -36,7 +37,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     Ok(groups::answer(context, submitted, respond))
 }
 
-/// Whether the cluster and this broker have the protocol on.
+/// Returns whether both the cluster and this broker have the protocol enabled.
 fn is_served(context: &RequestContext) -> bool {
     let protocols = context.broker.config.get_list(keys::GROUP_COORDINATOR_REBALANCE_PROTOCOLS);
     let is_listed = protocols.iter().any(|protocol| protocol.eq_ignore_ascii_case("consumer"));

@@ -1,6 +1,6 @@
-//! CreateAcls, versions 1 to 3. Without an authorizer there are no ACLs, which is the answer.
+//! CreateAcls, versions 1 to 3. Without an authorizer, the response says that ACLs are disabled.
 //!
-//! Version 1 added prefixed patterns (KIP-290), 3 user resources (KIP-373).
+//! Version 1 added prefixed patterns (KIP-290), and version 3 user resources (KIP-373).
 
 use std::ops::RangeInclusive;
 
@@ -49,7 +49,7 @@ async fn create(context: RequestContext, creations: Vec<AclCreation>) -> CreateA
     response(results.collect())
 }
 
-/// What Kafka looks at before it asks the controller.
+/// The checks that Kafka makes before it calls the controller.
 fn check(creation: &AclCreation) -> Result<(), ApiError> {
     let refuse = |message: &str| Err(ApiError::new(ErrorCode::InvalidRequest, message));
     let is_cluster = creation.resource_type == ResourceType::Cluster.code();
@@ -74,7 +74,7 @@ fn record(creation: &AclCreation) -> AccessControlEntryRecord {
 
 fn response(results: Vec<Result<(), ApiError>>) -> CreateAclsResponse {
     let results = results.into_iter().map(|result| match result {
-        // With an empty message rather than none.
+        // The message is empty rather than null.
         Ok(()) => AclCreationResult::default(),
         Err(error) => AclCreationResult {
             error_code: error.code.code(),

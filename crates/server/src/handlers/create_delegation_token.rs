@@ -1,6 +1,7 @@
-//! CreateDelegationToken, versions 1 to 3 (KIP-48; 3: KIP-373, tokens for other owners).
+//! CreateDelegationToken, versions 1 to 3 (KIP-48). Version 3 (KIP-373) adds tokens for other owners.
 //!
-//! Whoever has not proved who he is, or has done so with a token, gets none: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
+//! A client that is unauthenticated, or authenticated with a token, gets
+//! DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
 
 use std::ops::RangeInclusive;
 
@@ -64,7 +65,7 @@ fn answer_about(wanted: &NewDelegationToken, version: i16) -> CreateDelegationTo
     }
 }
 
-/// What Kafka's brokers look at before they ask the controller.
+/// The checks that Kafka's brokers make before they call the controller.
 fn check(context: &RequestContext, wanted: &NewDelegationToken) -> Result<(), ApiError> {
     if !may_ask(context) {
         return Err(ErrorCode::DelegationTokenRequestNotAllowed.into());

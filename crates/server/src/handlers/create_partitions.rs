@@ -1,4 +1,5 @@
-//! CreatePartitions, versions 0 to 3: topics can only grow. Version 3 refuses beyond the client's quota (KIP-599).
+//! CreatePartitions, versions 0 to 3: topics can only grow. Version 3 rejects requests that exceed the
+//! client's quota (KIP-599).
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
@@ -47,7 +48,7 @@ async fn create(context: RequestContext, request: CreatePartitionsRequest) -> Cr
     CreatePartitionsResponse { results, throttle_time_ms, ..CreatePartitionsResponse::default() }
 }
 
-/// Only partitions that could be created count for the quota.
+/// Creates the partitions that the quota allows. Only valid requests count against it.
 async fn create_within(
     quota: &mut MutationQuota<'_>,
     context: &RequestContext,

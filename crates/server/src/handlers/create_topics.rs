@@ -1,8 +1,12 @@
 //! CreateTopics, versions 2 to 7.
 //!
-//! Version 4 (KIP-464): −1 partitions or replicas stand for the broker's defaults. 5 (KIP-525): the response says what
-//! was made, configuration included. 6 (KIP-599): refused beyond the client's quota. 7 (KIP-516): topic ids. Returns when the topics are committed and this broker
-//! serves them. Deleted topics come back by tagged fields of ours (`undelete.rs`).
+//! - Version 4 (KIP-464): −1 partitions or replicas selects the broker's default.
+//! - Version 5 (KIP-525): the response describes the new topic, including its configuration.
+//! - Version 6 (KIP-599): requests that exceed the client's quota are rejected.
+//! - Version 7 (KIP-516): topic ids.
+//!
+//! Responds once the topics are committed and this broker serves them. Ottla's own tagged fields restore
+//! deleted topics (`undelete.rs`).
 
 mod undelete;
 
@@ -74,7 +78,7 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
     CreateTopicsResponse { topics, throttle_time_ms, ..CreateTopicsResponse::default() }
 }
 
-/// Only topics that could be created count for the quota.
+/// Creates the topics that the quota allows. Only valid topics count against it.
 async fn create_within(
     quota: &mut MutationQuota<'_>,
     context: &RequestContext,
@@ -104,7 +108,8 @@ async fn create_within(
         .collect()
 }
 
-/// Brokers create topics for clients, whom they have asked for their rights.
+/// Returns whether a broker sent the request. Brokers create topics for clients that they have already
+/// authorized.
 fn is_from_a_broker(context: &RequestContext) -> bool {
     context.on_controller && context.may_on_cluster(Operation::ClusterAction)
 }
@@ -189,7 +194,7 @@ fn answer(
     }
 }
 
-/// The configuration that the topic has, or would have.
+/// Returns the configuration that the topic has, or would have.
 fn configs(context: &RequestContext, topic: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
     let broker = &context.broker;
     let dynamic = DynamicBrokerConfigs::of(&broker.image(), broker.node_id);
@@ -197,7 +202,7 @@ fn configs(context: &RequestContext, topic: &CreatableTopic) -> Vec<CreatableTop
     let described = describe_topic(&broker.config, &dynamic, &overrides).into_iter();
     described
         .map(|config| CreatableTopicConfigs {
-            // As it was given, though `TRUE` and ` 1 ` count as `true` and `1`.
+            // Echo the value as it was given, although `TRUE` and ` 1 ` are parsed as `true` and `1`.
             value: overrides.get(&config.name).map(Into::into).or(config.value.map(Into::into)),
             name: config.name.into(),
             read_only: config.is_read_only,

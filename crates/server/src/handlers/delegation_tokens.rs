@@ -1,4 +1,4 @@
-//! Who may ask for delegation tokens, and how requests name principals.
+//! Helpers shared by the delegation token APIs: access checks and the wire form of principals.
 
 use controller::TokenChange;
 use model::{ApiError, ErrorCode};
@@ -9,10 +9,11 @@ use crate::broker::delegation_tokens::DelegationTokens;
 use crate::config::SecurityProtocol;
 use crate::context::RequestContext;
 
-/// From this version on CreateDelegationToken and DescribeDelegationToken say who has asked for a token.
+/// First version in which CreateDelegationToken and DescribeDelegationToken report a token's requester.
 pub(super) const REQUESTER_SINCE: i16 = 3;
 
-/// Whether the client has proved who it is, by something else than a token. What a broker forwards it has looked at itself.
+/// Returns whether the client has authenticated by some means other than a token. For a forwarded request,
+/// the broker has already checked the listener.
 pub(crate) fn may_ask(context: &RequestContext) -> bool {
     if context.principal.token_authenticated {
         return false;
@@ -25,10 +26,10 @@ pub(crate) fn may_ask(context: &RequestContext) -> bool {
         }
 }
 
-/// The tokens of this cluster.
+/// Returns the cluster's delegation tokens.
 ///
 /// # Errors
-/// The client may not ask for them, or there are none.
+/// The client may not make token requests, or tokens are disabled.
 pub(super) fn tokens(context: &RequestContext) -> Result<&DelegationTokens, ApiError> {
     if !may_ask(context) {
         return Err(ErrorCode::DelegationTokenRequestNotAllowed.into());
@@ -37,12 +38,12 @@ pub(super) fn tokens(context: &RequestContext) -> Result<&DelegationTokens, ApiE
     tokens.ok_or_else(|| ErrorCode::DelegationTokenAuthDisabled.into())
 }
 
-/// Type and name, as responses have them.
+/// Returns a principal's type and name, as responses carry them.
 pub(super) fn parts(principal: &Principal) -> (Str, Str) {
     ((&*principal.kind).into(), (&*principal.name).into())
 }
 
-/// The error code of the answer, and when the token ends.
+/// Renews or expires a token. Returns the error code and the token's expiry time.
 pub(super) async fn change(context: &RequestContext, hmac: &[u8], change: TokenChange) -> (i16, i64) {
     if !may_ask(context) {
         return (ErrorCode::DelegationTokenRequestNotAllowed.code(), -1);

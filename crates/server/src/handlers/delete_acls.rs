@@ -1,6 +1,6 @@
-//! DeleteAcls, versions 1 to 3. Without an authorizer there are no ACLs, which is the answer.
+//! DeleteAcls, versions 1 to 3. Without an authorizer, the response says that ACLs are disabled.
 //!
-//! Version 1 added prefixed patterns (KIP-290), 3 user resources (KIP-373).
+//! Version 1 added prefixed patterns (KIP-290), and version 3 user resources (KIP-373).
 
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,7 @@
-//! DeleteGroups, versions 0 to 3: groups without members go, with their offsets. Of a share group, the states of its partitions go
-//! first.
+//! DeleteGroups, versions 0 to 3: deletes groups that have no members, with their offsets. A share group's
+//! partition states are deleted first.
 //!
-//! Version 3 has room for a message, which Kafka too fills in for streams groups only.
+//! Version 3 adds an error message, which is set only for streams groups, as in Kafka.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=3;
-/// Groups of one request that are waited for at a time.
+/// Number of a request's groups that are awaited concurrently.
 const AT_ONCE: usize = 100;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
@@ -65,7 +65,7 @@ async fn deleted(
     }
     let error = match outcome {
         Ok(GroupResponse::DeleteGroup(error)) | Err(error) => error,
-        // The group does not know yet that its states are gone.
+        // The group has not yet learned that its states are deleted.
         Ok(GroupResponse::DeleteShareStatesFirst(_)) => ErrorCode::CoordinatorNotAvailable,
         Ok(other) => groups::unexpected(&other),
     };

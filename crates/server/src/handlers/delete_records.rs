@@ -1,8 +1,8 @@
 //! DeleteRecords, versions 0 to 2: raises a partition's log start offset.
 //!
-//! Offset −1 stands for the high watermark. What an `acks=1` producer was told is written counts, and is waited for.
-//! Answered when all replicas that live have followed, so that none of them can bring the records back as leader. Topics
-//! that are compacted and not deleted do not allow it, nor does `__remote_log_metadata`.
+//! Offset −1 means the high watermark. Records already acknowledged to an `acks=1` producer are included, and
+//! their commit is awaited. The response is sent once all live replicas have followed, so that none of them
+//! can bring the records back as leader. Compact-only topics and `__remote_log_metadata` do not allow it.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use crate::context::RequestContext;
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 const HIGH_WATERMARK: i64 = -1;
 
-/// What is to be deleted in a partition: everything before the offset; `None`: before the high watermark.
+/// A partition and the offset before which its records are deleted. `None` means the high watermark.
 type Wish = (Arc<Partition>, Option<Offset>);
 
 pub(super) async fn handle(context: RequestContext, request: DeleteRecordsRequest) -> DeleteRecordsResponse {
@@ -52,10 +52,10 @@ pub(super) async fn handle(context: RequestContext, request: DeleteRecordsReques
         found.into_iter().filter_map(end).collect::<Vec<_>>()
     });
     for (partition, end) in written.await {
-        // Whatever comes of it: what is committed can be deleted.
+        // Ignore the result: whatever is committed by then can be deleted.
         drop(partition.wait_for_high_watermark(end, deadline).await);
     }
-    // All of them first, so that the other replicas follow together.
+    // Delete in all partitions before waiting, so that the followers catch up in parallel.
     let deleted = file_work::run(move || {
         let delete = |(index, wish): (i32, Result<Wish, ErrorCode>)| (index, wish.and_then(delete));
         let of_topic =
@@ -89,20 +89,20 @@ fn find(topic: Option<&Topic>, asked: &DeleteRecordsPartition) -> Result<Wish, E
     }
     let partition = topic.partition(asked.partition_index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let policy = topic.config().cleanup_policy;
-    // Without its records nobody knows what is in remote storage.
+    // The records of `__remote_log_metadata` are the only index of remote storage.
     if policy.compact && !policy.delete || *topic.name == *REMOTE_LOG_METADATA {
         return Err(ErrorCode::PolicyViolation);
     }
     Ok((partition, Some(Offset(asked.offset)).filter(|offset| offset.0 != HIGH_WATERMARK)))
 }
 
-/// The partition and where its log begins then.
+/// Deletes the records, and returns the partition with its new log start offset.
 fn delete((partition, before): Wish) -> Result<(Arc<Partition>, Offset), ErrorCode> {
     let start = partition.delete_records(before, clock::now()).map_err(|error| error.error_code())?;
     Ok((partition, start))
 }
 
-/// The low watermark once all replicas have followed, or how far they are at the deadline.
+/// Returns the low watermark once all replicas have followed, or its value at the deadline.
 async fn followed(partition: &Partition, start: Offset, deadline: Instant) -> (Offset, ErrorCode) {
     match partition.wait_for_low_watermark(start, deadline).await {
         Ok(low_watermark) => (low_watermark, ErrorCode::None),

@@ -1,4 +1,5 @@
-//! DeleteShareGroupOffsets, version 0 (KIP-932): a share group in which nobody is forgets how far it has come in some topics.
+//! DeleteShareGroupOffsets, version 0 (KIP-932): deletes the progress in some topics of a share group that
+//! has no members.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

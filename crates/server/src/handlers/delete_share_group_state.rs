@@ -1,4 +1,5 @@
-//! DeleteShareGroupState, version 0 (KIP-932): a group coordinator forgets a share group, or its offsets.
+//! DeleteShareGroupState, version 0 (KIP-932): sent by a group coordinator that is deleting a share group or
+//! its offsets.
 
 use std::ops::RangeInclusive;
 

@@ -21,7 +21,7 @@ use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=6;
-/// Topics may be named by id from here on.
+/// First version with topic ids.
 const TOPIC_IDS_SINCE: i16 = 6;
 const STRICT_QUOTA_SINCE: i16 = 5;
 
@@ -74,7 +74,7 @@ async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> Delete
 
 const DENIED: &str = "Topic authorization failed.";
 
-/// Name and id of a topic to delete; or what is answered instead, if anything is.
+/// The name and id of a topic to delete, or else its error result, if it gets one.
 type Found = Result<(Str, Uuid), Option<(Option<Str>, Uuid, ApiError)>>;
 
 struct Asked<'a> {
@@ -134,7 +134,7 @@ impl Asked<'_> {
         self.context.may_or(self.deletes_any, Operation::Delete, ResourceType::Topic, name)
     }
 
-    /// Who may not know of a topic does not learn whether there is one.
+    /// Returns whether the client may learn that the topic exists.
     fn is_seen(&self, name: &str) -> bool {
         self.deletes_any || self.context.may_also(Operation::Describe, ResourceType::Topic, name)
     }

@@ -1,7 +1,7 @@
-//! DescribeAcls, versions 1 to 3. Without an authorizer there are no ACLs, which is the answer.
+//! DescribeAcls, versions 1 to 3. Without an authorizer, the response says that ACLs are disabled.
 //!
-//! Version 1 added prefixed patterns (KIP-290), 3 user resources (KIP-373). Who asks by a tagged field of ours also learns what
-//! decides beside the ACLs: `ottla acl check` does.
+//! Version 1 added prefixed patterns (KIP-290), and version 3 user resources (KIP-373). With an Ottla tagged
+//! field, the response also has the authorizer's other settings; `ottla acl check` uses this.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -18,7 +18,8 @@ use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
-/// In the request it has no value; in the answer that of `allow.everyone.if.no.acl.found` as one byte, and `super.users`.
+/// Empty in the request. In the response, `allow.everyone.if.no.acl.found` as one byte, followed by
+/// `super.users`.
 pub const SETTINGS_TAG: u32 = 20_000;
 
 pub(super) fn handle(context: &RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
@@ -40,7 +41,7 @@ pub(super) fn handle(context: &RequestContext, input: Decoder) -> protocol::wire
         }));
     };
     let image = context.broker.image();
-    // Nothing is of a kind that nobody knows.
+    // A filter with an unknown code matches nothing.
     let found = filter(&request).ok().into_iter().flat_map(|filter| {
         let matching = image.acls().iter().filter(move |(_, acl)| filter.matches(acl));
         matching.map(|(_, acl)| &**acl)
@@ -62,7 +63,7 @@ fn filter(request: &DescribeAclsRequest) -> Result<AclFilter, security::acl::Unk
     AclFilter::new(resource, (principal, host, request.operation, request.permission_type))
 }
 
-/// The ACLs of a pattern stand together.
+/// Groups the ACLs by resource pattern.
 fn resources<'a>(acls: impl Iterator<Item = &'a Acl>) -> Vec<DescribeAclsResource> {
     let mut by_pattern: BTreeMap<_, Vec<AclDescription>> = BTreeMap::new();
     for acl in acls {

@@ -1,5 +1,5 @@
-//! DescribeClientQuotas, versions 0 and 1 (KIP-546; addresses: KIP-612): the quotas of the entities that a filter lets
-//! through. A filter that is strict leaves out entities with more parts than it has.
+//! DescribeClientQuotas, versions 0 and 1 (KIP-546; IP quotas: KIP-612): returns the quotas of the entities
+//! that match a filter. A strict filter excludes entities that have additional components.
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
@@ -17,7 +17,7 @@ use crate::context::RequestContext;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
-/// What one part of an entity has to be.
+/// The condition on one component of an entity.
 enum Match<'a> {
     Name(&'a str),
     Default,

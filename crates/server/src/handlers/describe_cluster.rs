@@ -1,8 +1,7 @@
 //! DescribeCluster, versions 0 to 2.
 //!
-//! Version 1 (KIP-919) asks for brokers or for controllers: on a broker's listener only brokers are described, on a
-//! controller's only controllers.
-//! Version 2 (KIP-1073) can include fenced brokers.
+//! Version 1 (KIP-919) requests either brokers or controllers. A broker listener describes only brokers, and
+//! a controller listener only controllers. Version 2 (KIP-1073) can include fenced brokers.
 
 use std::ops::RangeInclusive;
 
@@ -75,7 +74,8 @@ fn type_name(endpoint_type: i8) -> &'static str {
     if endpoint_type == CONTROLLERS { "CONTROLLER" } else { "BROKER" }
 }
 
-/// The controllers that vote; a single one as clients of its listener reach it.
+/// Describes the voters. A sole controller is listed with the address of the listener that received the
+/// request.
 fn controllers(context: &RequestContext) -> DescribeClusterResponse {
     let broker = &context.broker;
     let voters = broker.controller.voters();
@@ -99,7 +99,7 @@ fn controllers(context: &RequestContext) -> DescribeClusterResponse {
     }
 }
 
-/// The listener that was asked, if the voter is this node.
+/// Returns the address of the listener that received the request, if the voter is this node.
 fn own(context: &RequestContext, voter: &Voter) -> Option<(String, u16)> {
     let listeners = context.broker.config.controller_listeners();
     let asked = listeners.into_iter().find(|listener| *listener.name == *context.listener_name)?;

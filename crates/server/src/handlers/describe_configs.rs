@@ -1,7 +1,7 @@
-//! DescribeConfigs, versions 1 to 4, of topics, brokers, groups and client-metrics subscriptions.
+//! DescribeConfigs, versions 1 to 4, for topics, brokers, groups and client-metrics subscriptions.
 //!
-//! Version 1 (KIP-226): sources and synonyms. 3 (KIP-569): types and documentation. Broker loggers are `root` and one
-//! for each crate.
+//! Version 1 (KIP-226) adds sources and synonyms, and version 3 (KIP-569) types and documentation. The broker
+//! loggers are `root` and one per crate.
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
@@ -187,7 +187,7 @@ fn logger_row(logger: String, level: &'static str) -> DescribedConfig {
 
 fn row(request: &DescribeConfigsRequest, config: DescribedConfig) -> DescribeConfigsResourceResult {
     let synonyms = config.synonyms.into_iter().filter(|_| request.include_synonyms);
-    // Loggers have an empty one, asked for or not.
+    // Loggers always have empty documentation, whether or not it was requested.
     let documentation =
         config.doc.filter(|doc| request.include_documentation || doc.is_empty()).map(Str::from_static);
     DescribeConfigsResourceResult {

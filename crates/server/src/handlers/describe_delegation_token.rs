@@ -1,7 +1,7 @@
-//! DescribeDelegationToken, versions 1 to 3 (KIP-48; 3: KIP-373, who has asked for a token).
+//! DescribeDelegationToken, versions 1 to 3 (KIP-48). Version 3 (KIP-373) adds a token's requester.
 //!
-//! Everybody sees the tokens that he owns, has asked for or may renew; others with Describe on the token, or DescribeTokens on its
-//! owner.
+//! A principal sees the tokens that it owns, requested or may renew. Other tokens require Describe on the
+//! token, or DescribeTokens on its owner.
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
@@ -36,7 +36,7 @@ pub(super) fn handle(
     DescribeDelegationTokenResponse { error_code, tokens, ..DescribeDelegationTokenResponse::default() }
 }
 
-/// `owners`: `None` for the tokens of all.
+/// Describes the visible tokens of `owners`, or of all owners if it is `None`.
 fn described(
     context: &RequestContext,
     owners: Option<HashSet<Principal>>,
@@ -53,7 +53,7 @@ fn described(
         let may = token.concerns(&context.principal)
             || context.may_quietly(Operation::Describe, ResourceType::DelegationToken, id)
             || sees_tokens_of(&token.owner);
-        // To see a token is to have it.
+        // Audit the access: the description includes the HMAC, so seeing a token is as good as owning it.
         may && context.may_or(true, Operation::Describe, ResourceType::DelegationToken, id)
     };
     let image = context.broker.image();

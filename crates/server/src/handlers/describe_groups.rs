@@ -1,7 +1,9 @@
-//! DescribeGroups, versions 0 to 6: classic groups. A group that does not exist is a dead one, without an error.
+//! DescribeGroups, versions 0 to 6: describes classic groups. A nonexistent group is reported as dead,
+//! without an error.
 //!
-//! 3 (KIP-430): authorised operations. 4 (KIP-345): static members. 6 (KIP-1043): an unknown group is
-//! GROUP_ID_NOT_FOUND, with a message.
+//! - Version 3 (KIP-430): authorised operations.
+//! - Version 4 (KIP-345): static members.
+//! - Version 6 (KIP-1043): an unknown group gets GROUP_ID_NOT_FOUND, with a message.
 
 use std::ops::RangeInclusive;
 
@@ -39,7 +41,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     Ok(groups::answer_all(context, submitted, move |outcomes| {
         let groups = request.groups.into_iter().zip(outcomes).map(|(group_id, outcome)| {
             let mut group = described(group_id, outcome);
-            // Kafka does not say what may be done with a group that it cannot describe.
+            // Kafka omits the authorized operations of a group that it cannot describe.
             let is_asked = includes_operations && group.error_code == 0;
             group.authorized_operations = operations::group(&client, is_asked, &group.group_id);
             if version < UNKNOWN_GROUP_SINCE {

@@ -1,4 +1,4 @@
-//! DescribeLogDirs, versions 1 to 5: the log directories of this broker and what lies in them.
+//! DescribeLogDirs, versions 1 to 5: describes this broker's log directories and the replicas in them.
 //!
 //! Version 3 added a top-level error, 4 (KIP-827) total and usable bytes of the volume, 5 (KIP-1066) whether the
 //! directory is cordoned. The copy of a log that moves is marked, with how far it is behind. A directory that failed is reported with KAFKA_STORAGE_ERROR.
@@ -67,7 +67,7 @@ fn wanted(requested: Option<&Requested<'_>>, topic: &Topic) -> Vec<std::sync::Ar
 }
 
 fn place(context: &RequestContext, partition: &Partition, now: Millis, placed: &mut Placed) {
-    // Opens the log, and so finds its directory.
+    // This opens the log, which determines its directory.
     let partition_size = i64::try_from(partition.size_bytes(now)).unwrap_or(i64::MAX);
     let id = partition.id();
     let Some(log) = context.broker.log_manager.get(id) else { return };
@@ -125,7 +125,7 @@ fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
-/// Total and usable bytes of the volume that `path` lies on.
+/// Returns the total and usable bytes of the volume that holds `path`.
 fn volume(path: &Path) -> Option<(i64, i64)> {
     let stat = rustix::fs::statvfs(path).ok()?;
     let bytes = |blocks: u64| i64::try_from(blocks.saturating_mul(stat.f_frsize)).unwrap_or(i64::MAX);

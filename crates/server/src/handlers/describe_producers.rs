@@ -1,4 +1,4 @@
-//! DescribeProducers, version 0 (KIP-664): the producers that a partition remembers, whether this broker leads it or follows.
+//! DescribeProducers, version 0 (KIP-664): returns a partition's producer state, on the leader or a follower.
 
 use std::collections::HashMap;
 use std::ops::RangeInclusive;

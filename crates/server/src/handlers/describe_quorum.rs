@@ -1,9 +1,11 @@
-//! DescribeQuorum, versions 0 to 2: the leader of the metadata log and its voters.
+//! DescribeQuorum, versions 0 to 2: describes the leader and voters of the metadata log.
 //!
-//! - 1 (KIP-836): when each replica last fetched and was last caught up; for the leader, that is now.
-//! - 2 (KIP-853): directory ids, of voters only from `kraft.version` 1 on, and the addresses of the voters.
+//! - Version 1 (KIP-836): when each replica last fetched and was last caught up. For the leader, both are the
+//!   current time.
+//! - Version 2 (KIP-853): the voters' addresses, and directory ids (for voters, only from `kraft.version` 1
+//!   on).
 //!
-//! Any other topic or partition than `__cluster_metadata-0`, or more than it, is UNKNOWN_TOPIC_OR_PARTITION.
+//! A request for anything but exactly `__cluster_metadata-0` gets UNKNOWN_TOPIC_OR_PARTITION.
 
 use std::ops::RangeInclusive;
 
@@ -68,7 +70,8 @@ fn unknown(topics: Vec<RequestTopicData>) -> DescribeQuorumResponse {
     }
 }
 
-/// Whose directory ids are told. With `kraft.version` 0 the voters are those of the configuration, by their ids.
+/// Selects the replicas whose directory ids are reported. With `kraft.version` 0, the voters come from the
+/// configuration and have only node ids.
 #[derive(Clone, Copy)]
 struct Directories {
     of_voters: bool,
@@ -103,8 +106,8 @@ fn replica(progress: &ReplicaProgress) -> ReplicaState {
     }
 }
 
-/// The addresses of the voters: those of the log; with `kraft.version` 0 those of the configuration, or the own ones of a node
-/// that is alone.
+/// Returns the voters' addresses from the log. With `kraft.version` 0 they come from the configuration, or
+/// from the node's own listeners if it is alone.
 fn nodes(context: &RequestContext, quorum: &QuorumDescription) -> Vec<Node> {
     let controller = &context.broker.controller;
     let own = context.broker.config.controller_listeners();

@@ -1,6 +1,8 @@
-//! DescribeShareGroupOffsets, versions 0 and 1 (KIP-932): where share groups are in the partitions that they read.
+//! DescribeShareGroupOffsets, versions 0 and 1 (KIP-932): returns the start offsets of share groups in their
+//! partitions.
 //!
-//! 1 (KIP-1226): how many records are not done with yet. A partition without a state has start offset −1, and no error.
+//! Version 1 (KIP-1226) adds the lag: the number of records whose delivery is not complete. A partition
+//! without state has start offset −1 and no error.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -25,7 +27,7 @@ use crate::context::RequestContext;
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
 const UNKNOWN: i64 = -1;
-/// Groups of one request that are asked about at a time.
+/// Number of a request's groups that are described concurrently.
 const AT_ONCE: usize = 16;
 
 type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
@@ -107,7 +109,7 @@ async fn describe(
     let ends = broker.end_offsets(with_lag.collect()).await;
     let mut described: BTreeMap<Uuid, DescribeShareGroupOffsetsResponseTopic> = BTreeMap::new();
     for ((topic_id, partition), summary) in summaries {
-        // It was deleted.
+        // Skip deleted topics.
         let Some(topic) = name(topic_id) else { continue };
         let of_topic = described.entry(topic_id).or_insert_with(|| DescribeShareGroupOffsetsResponseTopic {
             topic_name: Str::from(&*topic),
@@ -125,7 +127,7 @@ async fn describe(
     }
 }
 
-/// The partitions of which the group has a state.
+/// Returns the partitions for which the group has state.
 async fn initialized(broker: &Broker, group_id: &Str) -> Result<Partitions, ErrorCode> {
     let request = GroupRequest::ShareStates { group_id: group_id.clone(), request: ShareStatesRequest::List };
     let submitted = broker.groups.submit(group_id, request);

@@ -1,7 +1,7 @@
-//! DescribeTopicPartitions, version 0 (KIP-966): topics page by page, in the order of their names.
+//! DescribeTopicPartitions, version 0 (KIP-966): describes topics in pages, ordered by name.
 //!
-//! An empty list of topics asks for all. A page ends after the smaller of the client's limit and
-//! `max.request.partition.size.limit` partitions; the cursor says where the next one begins.
+//! An empty topic list requests all topics. A page has at most as many partitions as the client's limit and
+//! `max.request.partition.size.limit` allow. The cursor marks the start of the next page.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

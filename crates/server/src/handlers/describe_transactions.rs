@@ -1,4 +1,5 @@
-//! DescribeTransactions, version 0 (KIP-664): the transactions of some transactional ids that this broker coordinates.
+//! DescribeTransactions, version 0 (KIP-664): describes the transactions of transactional ids that this
+//! broker coordinates.
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,5 @@
-//! DescribeUserScramCredentials, version 0 (KIP-554): mechanisms and iterations of users, never their keys.
+//! DescribeUserScramCredentials, version 0 (KIP-554): returns users' mechanisms and iteration counts, never
+//! their keys.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -1,7 +1,7 @@
 //! ElectLeaders, versions 0 to 2.
 //!
-//! Version 1 (KIP-460) adds unclean elections. Without a list every partition is meant, and those that need no election
-//! are left out of the answer.
+//! Version 1 (KIP-460) adds unclean elections. A null partition list means all partitions; those that need no
+//! election are then omitted from the response.
 
 use std::ops::RangeInclusive;
 

@@ -1,6 +1,6 @@
-//! EndTxn, versions 0 to 5. Answered when the decision is committed; the partitions learn of it afterwards.
+//! EndTxn, versions 0 to 5. Responds once the decision is committed; the markers are written afterwards.
 //!
-//! 2: PRODUCER_FENCED. 5 (KIP-890): the producer is told who it is from now on.
+//! Version 2 adds PRODUCER_FENCED. Version 5 (KIP-890) returns the producer's new id and epoch.
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,4 @@
-//! Where the brokers are, as a client of a listener must be told.
+//! Broker addresses as advertised to the clients of a listener.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ pub(super) struct Address {
     pub(super) rack: Option<Str>,
 }
 
-/// `None` for a broker without that listener.
+/// Returns a broker's address, or `None` if it lacks that listener.
 pub(super) fn address(broker: &BrokerImage, listener_name: &str) -> Option<Address> {
     let endpoint = broker.endpoint(listener_name)?;
     Some(Address {
@@ -28,7 +28,7 @@ pub(super) fn address(broker: &BrokerImage, listener_name: &str) -> Option<Addre
     })
 }
 
-/// The brokers that are up and have the listener.
+/// Returns the addresses of the unfenced brokers that have the listener.
 pub(super) fn alive(image: &MetadataImage, listener_name: &str) -> Vec<Address> {
     image
         .brokers()
@@ -37,7 +37,7 @@ pub(super) fn alive(image: &MetadataImage, listener_name: &str) -> Vec<Address> 
         .collect()
 }
 
-/// The addresses of the leaders that a response names (KIP-951), each once. Negative ids stand for none.
+/// Returns the distinct addresses of the leaders that a response names (KIP-951). Negative ids are ignored.
 pub(super) fn of_leaders(context: &RequestContext, ids: impl Iterator<Item = i32>) -> Vec<Address> {
     let ids: BTreeSet<i32> = ids.filter(|id| *id >= 0).collect();
     if ids.is_empty() {
@@ -47,7 +47,7 @@ pub(super) fn of_leaders(context: &RequestContext, ids: impl Iterator<Item = i32
     ids.into_iter().filter_map(|id| of(&image, BrokerId(id), &context.listener_name)).collect()
 }
 
-/// Replicas on brokers that are not there, and those whose log directory has failed.
+/// Returns the replicas whose broker is down or whose log directory has failed.
 pub(super) fn offline_replicas(
     image: &MetadataImage,
     partition: &PartitionImage,
@@ -62,7 +62,7 @@ pub(super) fn offline_replicas(
     offline.map(|id| id.0).collect()
 }
 
-/// The address of one broker, if it is up.
+/// Returns a broker's address, if it is unfenced.
 pub(super) fn of(image: &MetadataImage, id: BrokerId, listener_name: &str) -> Option<Address> {
     image.broker(id).filter(|broker| !broker.fenced).and_then(|broker| address(broker, listener_name))
 }

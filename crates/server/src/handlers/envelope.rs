@@ -1,7 +1,9 @@
-//! Envelope, version 0 (KIP-590): a request that a broker forwards for its client. Served on the controller's listeners.
+//! Envelope, version 0 (KIP-590): carries a request that a broker forwards for its client. Served on
+//! controller listeners.
 //!
-//! The principal is Kafka's DefaultPrincipalData, and what it may do counts, not what the broker may. The answer says in a
-//! tagged field of ours how far the controller has applied its metadata, so that the broker can wait for the same.
+//! The principal is encoded as Kafka's DefaultPrincipalData, and the request is authorized for that
+//! principal, not for the broker. An Ottla tagged field in the response has the controller's applied metadata
+//! offset, so that the broker can wait until it has caught up.
 
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
@@ -46,8 +48,8 @@ async fn open(context: RequestContext, request: EnvelopeRequest) -> EnvelopeResp
     let caller = Caller { host, principal: Some(Arc::new(principal)) };
     let answer = context.broker.controller_channel.answer_here(caller, request.request_data).await;
     let Some(answer) = answer else { return refused(ErrorCode::UnsupportedVersion) };
-    // An answer of a controller that is not active any more says so, and another one may give a better one. Who had to go as a
-    // voter has that from the next one already.
+    // If this controller is no longer active, let the broker retry with the new one. RemoveRaftVoter is
+    // exempt: a leader that had to step down already has its response from its successor.
     if !controller.is_active() && api_key != Some(ApiKey::RemoveRaftVoter) {
         return refused(ErrorCode::NotController);
     }

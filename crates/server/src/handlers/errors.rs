@@ -3,7 +3,7 @@
 use model::ApiError;
 use protocol::Str;
 
-/// Code and message as most responses carry them: 0 and null for success.
+/// Returns the error code and message as most responses carry them: 0 and null for success.
 pub(super) fn code_and_message(result: Result<(), ApiError>) -> (i16, Option<Str>) {
     match result {
         Ok(()) => (0, None),

@@ -1,4 +1,5 @@
-//! ExpireDelegationToken, versions 1 and 2 (KIP-48): by its owner, or a renewer. A period below 0 removes the token at once.
+//! ExpireDelegationToken, versions 1 and 2 (KIP-48): allowed for the token's owner and renewers. A negative
+//! period removes the token at once.
 
 use std::ops::RangeInclusive;
 

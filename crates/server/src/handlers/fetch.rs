@@ -1,24 +1,28 @@
-//! Fetch, versions 4 to 18, of consumers and of followers.
+//! Fetch, versions 4 to 18, for consumers and followers.
 //!
-//! - 7 (KIP-227): incremental sessions. 9: leader epochs are checked. 12 (KIP-595): a diverging log is told.
-//!   13 (KIP-516): topics by id. 16 (KIP-951): the current leader with NOT_LEADER_OR_FOLLOWER.
-//! - The first partition with records gives at least one batch, however large; after it the limits are strict.
-//! - A request waits for `min.bytes` up to `max.wait.ms`, unless there is an error, or nothing to wait for.
-//! - Record bytes are not touched here: the response names slices of segment files.
-//! - Partitions of a session are looked at when they have news (`look.rs`): idle ones cost nothing.
+//! - Version 7 (KIP-227): incremental sessions.
+//! - Version 9: leader epochs are checked.
+//! - Version 11 (KIP-392): a consumer sends its rack. With `replica.selector.class`, the leader redirects it
+//!   to a replica in that rack. Every replica serves consumers the records that it knows to be committed.
+//! - Version 12 (KIP-595): log divergence is reported.
+//! - Version 13 (KIP-516): topic ids.
+//! - Version 15 (KIP-903): a follower sends its broker epoch.
+//! - Version 16 (KIP-951): NOT_LEADER_OR_FOLLOWER comes with the current leader.
 //!
-//! - Followers fetch as consumers do, up to the log's end, and with what is theirs: 15 (KIP-903): the epoch of their
-//!   broker. A private tagged field says what of their log is fsynced (docs/formats.md). Their offset is an
-//!   acknowledgement, noted before the partition is read.
+//! The first partition with records returns at least one batch, however large; after that the limits are
+//! strict. A request waits up to `max.wait.ms` for `min.bytes`, unless there is an error or nothing to wait
+//! for. Record bytes are not touched here: the response refers to slices of segment files. A session's
+//! partitions are checked only when they change (`look.rs`), so idle ones cost nothing.
 //!
-//! - 11 (KIP-392): a consumer says in which rack it is. With `replica.selector.class` the leader sends it to a replica there;
-//!   every replica serves consumers what it knows to be committed.
+//! Followers fetch like consumers, but up to the log end offset. A private tagged field carries the end of
+//! their fsynced log (docs/formats.md). Their fetch offset is an acknowledgement, and is recorded before the
+//! partition is read.
 //!
-//! - Records that are in remote storage alone are on their way when they are asked for: the request waits for them as for new
-//!   ones, `remote.fetch.max.wait.ms` at least (`broker/tiering.rs`). They have their part of a memory that all responses share
-//!   (`broker/response_memory.rs`) until the client has taken them.
+//! Requesting records that are only in remote storage starts their download. The request waits for them as
+//! for new records, for at least `remote.fetch.max.wait.ms` (`broker/tiering.rs`). Until the client has read
+//! them, they count against a memory limit that all responses share (`broker/response_memory.rs`).
 //!
-//! - A consumer that has read more than its quota gets no records, and is told how long to wait (KIP-219).
+//! A consumer that has exceeded its quota gets a throttle time and no records (KIP-219).
 
 mod look;
 mod read;
@@ -55,9 +59,9 @@ use read::{Found, Limits};
 use room::Turn;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 4..=18;
-/// From here on topics are named by id.
+/// First version with topic ids.
 const TOPIC_IDS_SINCE: i16 = 13;
-/// From here on consumers know that a follower may answer.
+/// First version in which consumers can fetch from followers.
 const FOLLOWERS_SINCE: i16 = 11;
 /// A small request that makes its session check more partitions than this continues in the compute pool.
 const INLINE_PARTITIONS_MAX: usize = 1000;
@@ -102,7 +106,8 @@ fn start(mut fetch: Fetch, wait: Duration) -> Reply {
     }))
 }
 
-/// Kafka's answer to an isolation level that it does not know: since topics have ids, of the request as a whole.
+/// Builds Kafka's response to an unknown isolation level. In versions with topic ids, it has only the
+/// top-level error.
 fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
     let error_code = ErrorCode::UnknownServerError.code();
     let mut responses = Vec::new();
@@ -159,12 +164,13 @@ fn begin_session(context: &RequestContext, request: &FetchRequest) -> Result<Fet
     context.broker.fetch_sessions.begin(metadata, wishes, &forgotten, clock::monotonic(), next_id)
 }
 
-/// Read uncommitted and read committed.
+/// Returns whether `level` is read uncommitted or read committed.
 pub(super) fn is_isolation_level(level: i8) -> bool {
     matches!(level, 0 | 1)
 }
 
-/// How far the reader sees: a consumer what is committed; other brokers, and debugging consumers (−2), everything.
+/// Returns how far the reader may read. Consumers see committed records; other brokers and debugging
+/// consumers (replica id −2) see everything.
 fn isolation(request: &FetchRequest) -> FetchIsolation {
     let is_consumer =
         request.replica_id < 0 && request.replica_state.replica_id < 0 && request.replica_id != -2;
@@ -175,13 +181,13 @@ fn isolation(request: &FetchRequest) -> FetchIsolation {
     }
 }
 
-/// A follower that does not say so has fsynced nothing.
+/// Returns the end of a follower's fsynced log. Without the tagged field, nothing counts as fsynced.
 fn durable_end(asked: &FetchPartition) -> Offset {
     let tag = asked.unknown_tags.get(DURABLE_END_TAG).and_then(|bytes| bytes.first_chunk::<8>());
     tag.map_or(Offset::NONE, |bytes| Offset(i64::from_be_bytes(*bytes)))
 }
 
-/// The broker that fetches for its replicas, if it is one that does.
+/// Returns the follower's broker id and epoch, or `None` for a consumer.
 fn replica(request: &FetchRequest) -> Option<(BrokerId, BrokerEpoch)> {
     let state = &request.replica_state;
     if state.replica_id >= 0 {
@@ -190,16 +196,17 @@ fn replica(request: &FetchRequest) -> Option<(BrokerId, BrokerEpoch)> {
     (request.replica_id >= 0).then_some((BrokerId(request.replica_id), BrokerEpoch(-1)))
 }
 
-/// A fetch request under way.
+/// A fetch request in progress.
 struct Fetch {
     context: RequestContext,
     session: FetchContext,
     limits: Limits,
-    /// Of a consumer that is to read where it is near.
+    /// The consumer's rack, if it may be redirected to a nearby replica.
     rack: Option<Str>,
     min_bytes: usize,
     may_wait: bool,
-    /// Partitions tell of their news. For a request without a session that is worth it once it waits.
+    /// Whether the request subscribes to partition changes. Without a session, that only pays off once it has
+    /// to wait.
     is_watching: bool,
     round: Round,
     turn: Turn,
@@ -226,7 +233,7 @@ impl Fetch {
         Self { context, session, limits, rack, min_bytes, may_wait, is_watching, round, turn }
     }
 
-    /// What the leader says to a consumer that is nearer to another replica.
+    /// Returns a redirect if another replica is in the consumer's rack.
     fn elsewhere(&self, partition: &Partition, offset: Offset) -> Option<PartitionRead> {
         let rack = self.rack.as_deref()?;
         let image = self.context.broker.image();
@@ -240,7 +247,8 @@ impl Fetch {
         partition.read_elsewhere(offset, is_near)
     }
 
-    /// How long records may take that are on their way from remote storage; `None` if there are none.
+    /// Returns the wait time for records that are being fetched from remote storage, or `None` if there are
+    /// none.
     fn remote_wait(&self) -> Option<Duration> {
         let is_awaited =
             |found: &Found| matches!(found, Found::Read(read) if read.is_remote && read.slice.is_none());
@@ -250,20 +258,21 @@ impl Fetch {
         Some(Duration::from_millis(u64::try_from(wait_ms).unwrap_or(0)))
     }
 
-    /// Whether the response need not wait any longer.
+    /// Returns whether the response can be sent now.
     fn is_done(&self) -> bool {
         !self.round.is_cut_short
             && (!self.may_wait || self.round.bytes >= self.min_bytes || self.round.is_urgent)
     }
 
-    /// Looks again whenever a partition has more, until there is enough or the deadline has come.
+    /// Rechecks the partitions whenever one changes, until there is enough data or the deadline passes.
     async fn wait(mut self, deadline: Instant) -> Self {
         self = self.finish_look().await;
         if self.is_done() {
             return self;
         }
         if !self.is_watching {
-            // What came since the first look would wake nobody.
+            // Subscribe and check again: records that arrived since the first check triggered no
+            // notification.
             self.is_watching = true;
             self.look_at_all();
             self = self.finish_look().await;
@@ -283,7 +292,7 @@ impl Fetch {
         self.finish_look().await
     }
 
-    /// Looks on, where it may wait for a disk, if the last look came to where it would have waited.
+    /// Finishes the last check on a blocking thread, if it stopped to avoid waiting for the disk.
     async fn finish_look(mut self) -> Self {
         if !self.round.is_cut_short {
             return self;
@@ -300,7 +309,7 @@ impl Fetch {
         self.context.api_version >= TOPIC_IDS_SINCE
     }
 
-    /// A fetch, and what is given. Requests count that are a consumer's.
+    /// Updates the partitions' byte counters and, for consumers only, their request counters.
     fn count(&self) {
         if self.limits.replica.is_some() {
             for finding in &self.round.findings {
@@ -358,10 +367,11 @@ impl Fetch {
         self.context.encode_and_charge(&response, slices, &|_| wait)
     }
 
-    /// The session stays as it was: what was found is found again.
+    /// Responds with only a throttle time. The session is left unchanged, so the next request finds the same
+    /// records.
     fn respond_without_records(self, wait: Duration) -> Option<Response> {
         let session_id = if self.session.is_full {
-            // The reader begins anew, and would not know of it.
+            // Close the new session: the reader starts over and never learns its id.
             self.context.broker.fetch_sessions.close(self.session.session_id);
             0
         } else {
@@ -373,7 +383,7 @@ impl Fetch {
     }
 }
 
-/// Adds a partition to its topic, which is the last one in most cases.
+/// Adds a partition to the response, reusing the last topic entry if it matches, as it usually does.
 fn push(responses: &mut Vec<FetchableTopicResponse>, key: &FetchKey, data: PartitionData) {
     let is_same =
         |topic: &FetchableTopicResponse| topic.topic_id == key.topic_id && *topic.topic == *key.topic;

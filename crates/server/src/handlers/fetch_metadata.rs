@@ -1,8 +1,9 @@
-//! Fetch of `__cluster_metadata-0`, on the controller's listeners: brokers that are no controllers follow it from there.
+//! Fetch of `__cluster_metadata-0` on controller listeners, with which broker-only nodes follow the metadata
+//! log.
 //!
-//! Only what is committed is given, so that nobody ever has to take something back. A controller that is not active
-//! answers NOT_LEADER_OR_FOLLOWER with the one that is. Whoever begins, or asks for what is no longer in the log, is told of a
-//! snapshot, see `fetch_snapshot.rs`.
+//! Only committed records are returned, so observers never have to truncate. A controller that is not active
+//! returns NOT_LEADER_OR_FOLLOWER and names the active one. An observer that starts from scratch, or requests
+//! records that are no longer in the log, is referred to a snapshot: see `fetch_snapshot.rs`.
 
 use std::time::Duration;
 
@@ -17,10 +18,10 @@ use protocol::messages::fetch::{
 use crate::context::RequestContext;
 
 const TOPIC: &str = "__cluster_metadata";
-/// Topics are named by id since 13, and the replica has its own field since 15.
+/// Version 13 adds topic ids, and version 15 moves the replica id into its own structure.
 const TOPIC_IDS_SINCE: i16 = 13;
 const REPLICA_STATE_SINCE: i16 = 15;
-/// The most that one answer holds.
+/// Size limit of one response.
 const BYTES_MAX: usize = 8 << 20;
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
@@ -40,7 +41,7 @@ pub(super) async fn handle(context: RequestContext, request: FetchRequest) -> Fe
         let observer = (id, asked.replica_directory_id);
         let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)).min(WAIT_MAX);
         let from = Offset(asked.fetch_offset);
-        // Whoever has everything waits for the next entry.
+        // An observer that is caught up waits for the next entry.
         drop(tokio::time::timeout(wait, controller.applied(from)).await);
         let bytes_max = usize::try_from(asked.partition_max_bytes).unwrap_or(0).min(BYTES_MAX);
         read(controller, observer, from, bytes_max)
@@ -105,7 +106,7 @@ fn leader(known: Option<(BrokerId, LeaderEpoch)>) -> LeaderIdAndEpoch {
     })
 }
 
-/// Where the leader is: it may be a controller that the observer has not read of yet.
+/// Returns the leader's address, which the observer may not have read from the log yet.
 fn leader_endpoint(controller: &Controller) -> Option<NodeEndpoint> {
     let (leader, _) = controller.leader()?;
     let (host, port) = controller.address_of(leader)?;

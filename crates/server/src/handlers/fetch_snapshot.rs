@@ -1,8 +1,8 @@
-//! FetchSnapshot, versions 0 and 1 (KIP-630), on the controller's listeners: a snapshot of the metadata, piece by piece, for
-//! those whom Fetch told of it.
+//! FetchSnapshot, versions 0 and 1 (KIP-630), on controller listeners: returns a metadata snapshot in chunks,
+//! to observers that Fetch has referred to it.
 //!
-//! As in Kafka only the active controller answers, and the pieces need not end where a batch does. A leader epoch of −1 is
-//! taken for one that is not known; Kafka refuses it.
+//! As in Kafka, only the active controller responds, and chunks need not end at batch boundaries. A leader
+//! epoch of −1 is accepted as unknown, whereas Kafka rejects it.
 
 use std::ops::RangeInclusive;
 
@@ -19,7 +19,7 @@ use crate::context::RequestContext;
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
 const TOPIC: &str = "__cluster_metadata";
-/// The most that one answer holds.
+/// Size limit of one response.
 const BYTES_MAX: usize = 8 << 20;
 
 pub(super) fn handle(context: &RequestContext, request: FetchSnapshotRequest) -> FetchSnapshotResponse {

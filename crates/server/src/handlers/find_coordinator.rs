@@ -1,10 +1,12 @@
 //! FindCoordinator, versions 0 to 6.
 //!
-//! - Groups (key type 0): the leader of the group's partition of `__consumer_offsets`. The topic is created when the
-//!   first one asks, and is there when the response leaves: the client need not ask again.
-//! - Transactional ids (key type 1): likewise, of `__transaction_state`.
-//! - Share partitions (key type 2, `group:topic id:partition`): likewise, of `__share_group_state`.
-//! - 1: the type of the key. 4 (KIP-699): many keys, each with an error of its own. 6 (KIP-932): share partitions.
+//! - Groups (key type 0): the leader of the group's partition of `__consumer_offsets`. The first request
+//!   creates the topic before it is answered, so the client need not retry.
+//! - Transactional ids (key type 1): the same, with `__transaction_state`.
+//! - Share partitions (key type 2, `group:topic id:partition`): the same, with `__share_group_state`.
+//!
+//! Version 1 adds the key type, version 4 (KIP-699) multiple keys with separate errors, and version 6
+//! (KIP-932) share partitions.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -48,7 +50,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }))
 }
 
-/// The topic whose partitions the keys belong to.
+/// Returns the internal topic for a key type.
 fn topic(key_type: i8) -> Option<&'static str> {
     match key_type {
         GROUP => Some(CONSUMER_OFFSETS),
@@ -136,7 +138,7 @@ fn coordinator(found: Result<Address, ErrorCode>, key: Str) -> Coordinator {
             Coordinator { key, node_id, host, port, ..Coordinator::default() }
         }
         Err(error) => {
-            // Kafka says in words only what is wrong with the request as a whole.
+            // Kafka sets a message only for errors that concern the whole request.
             let text = if error == ErrorCode::InvalidRequest { message(error) } else { "" };
             let error_message = Some(Str::from_static(text));
             let error_code = error.code();
@@ -145,7 +147,7 @@ fn coordinator(found: Result<Address, ErrorCode>, key: Str) -> Coordinator {
     }
 }
 
-/// Kafka's sentence for an error.
+/// Returns Kafka's message for an error.
 fn message(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::CoordinatorNotAvailable => "The coordinator is not available.",

@@ -1,6 +1,6 @@
-//! What a request needs as a whole is asked before its handler sees it: authorised first, then looked at.
+//! Authorizes a request as a whole before its handler runs, so that authorization precedes validation.
 //!
-//! What it needs for each topic, group or other resource is asked by the handler, with [`RequestContext::may`].
+//! The handler checks the permissions on each topic, group or other resource with [`RequestContext::may`].
 
 mod refusals;
 
@@ -47,7 +47,7 @@ use refusals::{Denied, Refusable};
 
 macro_rules! gate {
     ($($api:ident => $request:ident;)*) => {
-        /// The APIs that are looked at here.
+        /// The APIs that are checked here.
         #[cfg(test)]
         const APIS: &[ApiKey] = &[$(ApiKey::$api,)*];
 
@@ -117,7 +117,7 @@ gate! {
     WriteTxnMarkers => WriteTxnMarkersRequest;
 }
 
-/// The answer to a client that lacks what the whole request needs.
+/// Returns the error response if the client lacks a permission that the whole request needs.
 ///
 /// # Errors
 /// When the request cannot be decoded.
@@ -126,7 +126,8 @@ pub(super) fn refuse(context: &RequestContext, input: &Decoder) -> protocol::wir
         return Ok(None);
     }
     match context.api_key {
-        // Brokers answer these to everybody, and consider each topic, or what they show of the cluster.
+        // Brokers serve these to any client, and authorize each topic or piece of cluster information
+        // separately.
         ApiKey::Fetch | ApiKey::DescribeCluster if !context.on_controller => Ok(None),
         _ => ask_for(context, input),
     }
@@ -144,7 +145,7 @@ fn ask<Q: Refusable>(context: &RequestContext, input: &Decoder) -> protocol::wir
     }))
 }
 
-/// What the table has for whole requests and resources of the type: any of it will do.
+/// Returns the request-level permissions for a resource type. Any one of them suffices.
 fn needed(api: ApiKey, kind: ResourceType) -> impl DoubleEndedIterator<Item = &'static Right> {
     rights(api).iter().filter(move |right| right.resource_type == kind && right.without == Without::Refused)
 }
@@ -152,7 +153,7 @@ fn needed(api: ApiKey, kind: ResourceType) -> impl DoubleEndedIterator<Item = &'
 fn has_right(context: &RequestContext, kind: ResourceType, name: &str) -> bool {
     let mut needed = needed(context.api_key, kind);
     let Some(last) = needed.next_back() else { return false };
-    // Whoever writes to some topic may be an idempotent producer.
+    // Write permission on any topic implies IdempotentWrite.
     let may_write = || last.operation == Operation::IdempotentWrite && context.may_write_somewhere();
     needed.any(|right| context.may_quietly(right.operation, kind, name))
         || may_write()
@@ -166,7 +167,7 @@ mod tests {
     use super::*;
     use crate::handlers::served_versions;
 
-    /// What handlers look at themselves, because they alone know whether it is needed.
+    /// APIs whose handlers make the check, because only they know whether the permission is needed.
     const IN_HANDLERS: [ApiKey; 3] =
         [ApiKey::Produce, ApiKey::FindCoordinator, ApiKey::CreateDelegationToken];
 

@@ -1,7 +1,7 @@
-//! GetTelemetrySubscriptions, version 0 (KIP-714): which of its metrics a client is to push, and how often.
+//! GetTelemetrySubscriptions, version 0 (KIP-714): tells a client which metrics to push, and how often.
 //!
-//! A client without an id gets one. Counters are asked for as they stand, not what was added to them: who missed a push has lost
-//! nothing.
+//! A client without an instance id is assigned one. Counters are requested as cumulative values, not deltas,
+//! so a missed push loses nothing.
 
 use std::ops::RangeInclusive;
 
@@ -16,7 +16,7 @@ use crate::context::RequestContext;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
 
-/// The first is what clients take that have it.
+/// In order of preference: clients use the first one that they support.
 const COMPRESSIONS: [Compression; 4] =
     [Compression::Zstd, Compression::Lz4, Compression::Gzip, Compression::Snappy];
 
@@ -42,20 +42,20 @@ pub(super) fn handle(
 
 fn new_id() -> Uuid {
     loop {
-        // Not every number makes an id.
+        // Not every number is a valid id.
         if let Some(id) = Uuid::from_random(rand::random()) {
             return id;
         }
     }
 }
 
-/// Who asks, as conditions of subscriptions see it.
+/// Returns the client attributes that subscriptions are matched against.
 pub(super) fn caller(context: &RequestContext) -> Caller {
     let software = context.origin.software.get();
     Caller {
         connection: context.connection,
         details: Details {
-            // It is kept for each client, and told with each of its numbers.
+            // Truncated, because it is stored per client and repeated in each of its samples.
             client_id: context.client_id.chars().take(256).collect(),
             software_name: software.map_or_else(String::new, |software| software.name.clone()),
             software_version: software.map_or_else(String::new, |software| software.version.clone()),

@@ -1,4 +1,4 @@
-//! What the handlers of groups have in common: waiting for the coordinator.
+//! Helpers shared by the group handlers, mainly for waiting for the coordinator.
 
 use std::sync::Arc;
 
@@ -13,10 +13,10 @@ use security::acl::ResourceType;
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
-/// What a shard, or the coordinator in its place, says.
+/// A shard's response, or the coordinator's error if the shard gave none.
 pub(super) type Outcome = Result<GroupResponse, ErrorCode>;
 
-/// What is said in place of a group whose topics the client may not see.
+/// Error message for a group that has topics which the client may not describe.
 pub(super) const HIDDEN_TOPICS: &str =
     "The group has described topic(s) that the client is not authorized to describe.";
 
@@ -24,12 +24,14 @@ pub(super) fn client(context: &RequestContext) -> ClientContext {
     ClientContext { client_id: context.client_id.clone(), client_host: Arc::clone(&context.origin.host) }
 }
 
-/// Whether the cluster has share groups on. `group.coordinator.rebalance.protocols` has no say in it.
+/// Returns whether the cluster has share groups enabled. `group.coordinator.rebalance.protocols` has no
+/// effect on this.
 pub(super) fn serves_share_groups(context: &RequestContext) -> bool {
     context.broker.image().feature_level(SHARE_VERSION) > 0
 }
 
-/// The topic that offsets are committed for: named by its id from version `ids_since` on.
+/// Resolves and authorizes the topic of an offset commit. From version `ids_since` on, it is identified by
+/// id.
 pub(super) fn find_to_commit<'a>(
     context: &RequestContext,
     image: &'a MetadataImage,
@@ -47,7 +49,7 @@ pub(super) fn find_to_commit<'a>(
     found.ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
-/// Answers when the coordinator does.
+/// Replies once the coordinator has responded.
 pub(super) fn answer<S: Message>(
     context: RequestContext,
     submitted: Submitted<GroupResponse>,
@@ -62,7 +64,8 @@ pub(super) fn answer<S: Message>(
     }
 }
 
-/// As [`answer`], for a request that is about several groups or shards; the outcomes are in the order of `submitted`.
+/// Like [`answer`], for a request that covers several groups or shards. The outcomes are in the order of
+/// `submitted`.
 pub(super) fn answer_all<S: Message>(
     context: RequestContext,
     submitted: Vec<Submitted<GroupResponse>>,
@@ -81,7 +84,7 @@ pub(super) fn answer_all<S: Message>(
     })
 }
 
-/// The shard answered another question: a fault of ours, which the client sees as such.
+/// Handles a shard response of the wrong type. This is a bug, which the client sees as UNKNOWN_SERVER_ERROR.
 pub(super) fn unexpected(response: &GroupResponse) -> ErrorCode {
     tracing::error!(?response, "a group shard answered another question");
     ErrorCode::UnknownServerError

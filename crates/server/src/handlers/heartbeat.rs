@@ -1,6 +1,6 @@
-//! Heartbeat, versions 0 to 4. 3 (KIP-345): static members.
+//! Heartbeat, versions 0 to 4. Version 3 (KIP-345) adds static members.
 //!
-//! While a group is loaded its members are told that all is well: they have nothing to do but to go on.
+//! While a group is loading, heartbeats succeed, because its members only need to carry on.
 
 use std::ops::RangeInclusive;
 

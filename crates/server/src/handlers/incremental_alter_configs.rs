@@ -1,6 +1,8 @@
-//! IncrementalAlterConfigs, versions 0 and 1 (KIP-339): single settings of topics, brokers, groups and client metrics.
+//! IncrementalAlterConfigs, versions 0 and 1 (KIP-339): changes individual settings of topics, brokers,
+//! groups and client metrics.
 //!
-//! Changes take effect when the response leaves. Broker loggers (KIP-412) are this process's own.
+//! Changes are in effect by the time the response is sent. Broker loggers (KIP-412) are local to this
+//! process.
 
 use std::ops::RangeInclusive;
 
@@ -66,7 +68,8 @@ async fn alter(
     IncrementalAlterConfigsResponse { responses: responses.collect(), ..Default::default() }
 }
 
-/// A broker knows best whether it can take a setting of brokers, and says so before the controller is asked.
+/// Validates broker settings before they go to the controller, because the broker knows best whether it can
+/// apply them.
 fn judge(
     context: &RequestContext,
     target: &ConfigResource,
@@ -78,7 +81,7 @@ fn judge(
     context.broker.controller.judge_incremental_changes(target, changes)
 }
 
-/// Whether this broker refuses a change of its own settings or of those of all brokers.
+/// Returns whether this broker rejects a change of its own settings or of the cluster-wide defaults.
 pub(crate) fn is_refused(context: &RequestContext, resource: &AlterConfigsResource) -> bool {
     let target = ConfigResource::new(ConfigResourceKind::Broker, &*resource.resource_name);
     changes(resource).is_ok_and(|changes| judge(context, &target, &changes).is_err())

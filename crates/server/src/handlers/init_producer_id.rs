@@ -1,8 +1,11 @@
 //! InitProducerId, versions 0 to 5.
 //!
-//! - Without a transactional id: a fresh producer id with epoch 0, for an idempotent producer.
-//! - With one: its producer id, with the next epoch. Whoever had it before is fenced, and its transaction aborted.
-//! - 3 (KIP-360): the id and epoch that the producer had, to go on after an error. 4: PRODUCER_FENCED.
+//! - Without a transactional id, returns a new producer id with epoch 0, for an idempotent producer.
+//! - With one, returns its producer id with the next epoch. The previous producer is fenced and its
+//!   transaction aborted.
+//!
+//! Version 3 (KIP-360) adds the producer's previous id and epoch, for recovering from an error. Version 4
+//! adds PRODUCER_FENCED.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;

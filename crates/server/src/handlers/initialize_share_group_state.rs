@@ -1,5 +1,5 @@
-//! InitializeShareGroupState, version 0 (KIP-932): a group coordinator says where a share group begins in a partition, or that it
-//! begins anew.
+//! InitializeShareGroupState, version 0 (KIP-932): a group coordinator sets or resets a share group's start
+//! offset in a partition.
 
 use std::ops::RangeInclusive;
 

@@ -1,9 +1,11 @@
-//! JoinGroup, versions 0 to 9. Answered when the group has rebalanced.
+//! JoinGroup, versions 0 to 9. Responds once the group has rebalanced.
 //!
-//! - 1: the rebalance timeout, which was the session timeout before.
-//! - 4 (KIP-394): a new dynamic member is given an id first, and joins again with it.
-//! - 5 (KIP-345): static members. 7 (KIP-559): the protocol type. 8 (KIP-800): the reason, which is only logged.
-//! - 9 (KIP-814): a restarted static leader may be told to skip the assignment.
+//! - Version 1: the rebalance timeout. Earlier versions use the session timeout.
+//! - Version 4 (KIP-394): a new dynamic member is first assigned an id, and joins again with it.
+//! - Version 5 (KIP-345): static members.
+//! - Version 7 (KIP-559): the protocol type.
+//! - Version 8 (KIP-800): a reason, which is only logged.
+//! - Version 9 (KIP-814): a restarted static leader may be told to skip the assignment.
 
 use std::ops::RangeInclusive;
 

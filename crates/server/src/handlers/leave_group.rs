@@ -1,5 +1,5 @@
-//! LeaveGroup, versions 0 to 5. 3 (KIP-345): many members, each with a result. 5 (KIP-800): the reason, which is only
-//! logged.
+//! LeaveGroup, versions 0 to 5. Version 3 (KIP-345) adds multiple members, each with its own result. Version
+//! 5 (KIP-800) adds a reason, which is only logged.
 
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,8 @@
-//! ListConfigResources, versions 0 and 1: what has, or can have, a configuration.
+//! ListConfigResources, versions 0 and 1: lists the resources that have, or can have, a configuration.
 //!
-//! Version 0 (KIP-1000) lists client-metrics subscriptions. 1 (KIP-1142): every kind, or those that are asked for; topics
-//! and brokers all, groups and subscriptions only if something is set for them.
+//! Version 0 (KIP-1000) lists client-metrics subscriptions. Version 1 (KIP-1142) lists all resource types, or
+//! the requested ones. All topics and brokers are listed, but groups and subscriptions only if they have
+//! settings.
 
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,8 @@
-//! ListGroups, versions 0 to 5: the groups that this broker coordinates.
+//! ListGroups, versions 0 to 5: lists the groups that this broker coordinates.
 //!
-//! 4 (KIP-518): only groups in some states. 5 (KIP-848): only groups of some types. Both go by names in any case.
-//! While a shard is loading there is an error and no group: a part of them would be taken for all.
+//! Version 4 (KIP-518) filters by state, and version 5 (KIP-848) by type; both ignore case. While a shard is
+//! loading, the response has an error and no groups, because a partial list would be mistaken for a complete
+//! one.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -36,7 +37,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }))
 }
 
-/// Lower case, without what Kafka's own constants have between their words.
+/// Normalizes filter names: lower case, without the underscores of Kafka's constants.
 fn names(filter: &[Str]) -> Arc<BTreeSet<String>> {
     Arc::new(filter.iter().map(|name| name.to_lowercase().replace('_', "")).collect())
 }
@@ -47,7 +48,7 @@ fn respond(outcomes: Vec<Outcome>) -> ListGroupsResponse {
         match outcome {
             Ok(GroupResponse::ListGroups(listed)) => groups.extend(listed),
             Ok(other) => return failed(groups::unexpected(&other)),
-            // The leadership went while we asked: another broker lists those groups.
+            // Leadership moved during the request, so another broker lists those groups.
             Err(ErrorCode::NotCoordinator) => {}
             Err(error) => return failed(error),
         }

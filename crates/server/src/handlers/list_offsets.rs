@@ -1,10 +1,12 @@
 //! ListOffsets, versions 1 to 11.
 //!
-//! By timestamp, or one of the special values −1 latest, −2 earliest, −3 maximum timestamp (since 7), −4 earliest local
-//! (8), −5 latest tiered (9), −6 earliest pending upload (11). Version 2 added the isolation level, 4 the leader epoch,
-//! 5 an error of its own for a leader too new to know the end, 10 a time-out for what is looked up in remote storage.
+//! Looks up an offset by timestamp, or by one of the special values: −1 latest, −2 earliest, −3 maximum
+//! timestamp (since version 7), −4 earliest local (8), −5 latest tiered (9), −6 earliest pending upload (11).
 //!
-//! The maximum timestamp is that of the records on the broker's disk, as in Apache Kafka.
+//! Version 2 added the isolation level, version 4 the leader epoch, version 5 a distinct error for a new
+//! leader that does not know its end offset yet, and version 10 a timeout for lookups in remote storage.
+//!
+//! The maximum timestamp covers only the records on the broker's disk, as in Apache Kafka.
 
 use std::collections::{BTreeSet, HashMap};
 use std::ops::RangeInclusive;
@@ -42,26 +44,26 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// A record that `acks=1` acknowledged counts, as in Kafka, though it is not on the disk yet: a single replica is waited for. So
-/// long at the most.
+/// Longest wait for a single replica to flush. As in Kafka, a record acknowledged with `acks=1` counts even
+/// if it is not on disk yet.
 const DISK_MAX: Duration = Duration::from_secs(1);
 
-/// Partitions that are looked up in remote storage at a time, for one request.
+/// Number of concurrent remote storage lookups per request.
 const LOOK_UPS_MAX: usize = 10;
-/// So long before the client gives up it is answered, at most.
+/// Largest margin by which the response precedes the client's timeout.
 const ANSWER_MS_MAX: i64 = 1_000;
 
 pub(super) async fn handle(context: RequestContext, request: ListOffsetsRequest) -> ListOffsetsResponse {
     let begun = Instant::now();
     for (partition, end) in written(&context, &request) {
-        // Whatever comes of it, the answer tells what is committed.
+        // Ignore the result: the response reports whatever is committed by then.
         drop(partition.wait_for_high_watermark(end, begun + DISK_MAX).await);
     }
     let remote = in_remote_storage(&context, &request, begun).await;
     file_work::run(move || answer(&context, request, &remote)).await
 }
 
-/// What was found by time where there is remote storage, by topic and partition.
+/// Results of timestamp lookups in tiered partitions, by topic and partition.
 type InRemoteStorage = HashMap<(Str, i32), Result<Option<TimestampOffset>, ErrorCode>>;
 
 async fn in_remote_storage(
@@ -96,7 +98,7 @@ async fn in_remote_storage(
 
 type ByTime = ((Str, i32), Arc<Partition>, (i64, LeaderEpoch));
 
-/// The partitions with remote storage for which a time is given.
+/// Returns the tiered partitions for which the request has a timestamp.
 fn by_time(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<ByTime> {
     let mut found = Vec::new();
     for topic in &request.topics {
@@ -167,7 +169,7 @@ fn answer(
                 None => refused(asked, ErrorCode::UnknownTopicOrPartition),
             }
         };
-        // Of a partition that was asked for twice there is one answer.
+        // A partition that is listed twice gets one result.
         let mut answered = BTreeSet::new();
         let once = topic.partitions.iter().filter(|asked| answered.insert(asked.partition_index));
         let partitions = once.map(answer).collect();
@@ -178,14 +180,14 @@ fn answer(
 
 fn isolation(request: &ListOffsetsRequest) -> FetchIsolation {
     match (request.replica_id, request.isolation_level) {
-        // Consumers say −1; anything else is a replica or a debugging consumer.
+        // Consumers send −1; anything else is a replica or a debugging consumer.
         (replica, _) if replica != -1 => FetchIsolation::LogEnd,
         (_, 1) => FetchIsolation::TxnCommitted,
         _ => FetchIsolation::HighWatermark,
     }
 }
 
-/// Kafka's answer to an isolation level that it does not know.
+/// Builds Kafka's response to an unknown isolation level.
 fn refused_all(request: ListOffsetsRequest) -> ListOffsetsResponse {
     let topics = request.topics.into_iter().map(|topic| {
         let refuse = |asked| refused(asked, ErrorCode::UnknownServerError);
@@ -195,7 +197,7 @@ fn refused_all(request: ListOffsetsRequest) -> ListOffsetsResponse {
     ListOffsetsResponse { topics: topics.collect(), ..ListOffsetsResponse::default() }
 }
 
-/// The first version in which a special timestamp may be asked for.
+/// Returns the first version that allows this timestamp value.
 fn version_of(timestamp: i64) -> Option<i16> {
     Some(match timestamp {
         EARLIEST_PENDING_UPLOAD => 11,
@@ -217,7 +219,7 @@ fn look_up(
         Some(version) if version <= context.api_version => {}
         _ => return refused(asked, ErrorCode::UnsupportedVersion),
     }
-    // Who leads, and in which epoch, is checked for both tiers.
+    // This checks leadership and the leader epoch for both tiers.
     let found = find(partition, asked, isolation);
     let found = match (found, by_time) {
         (Ok(_), Some(Ok(Some(first)))) => Ok(*first),
@@ -229,7 +231,7 @@ fn look_up(
             partition_index: asked.partition_index,
             timestamp: found.timestamp,
             offset: found.offset.0,
-            // Cannot be sent before.
+            // Earlier versions cannot encode it.
             leader_epoch: if context.api_version >= LEADER_EPOCH_SINCE { found.leader_epoch.0 } else { -1 },
             ..Default::default()
         },
@@ -268,12 +270,12 @@ fn find(
             let offset = match log.copied_up_to() {
                 None => return Ok(nothing),
                 Some(end) if end > Offset::ZERO && asked.timestamp == LATEST_TIERED => {
-                    // It may be deleted since, and with it what is known of its epoch.
+                    // The record may have been deleted since, along with its epoch.
                     let last = Offset(end.0 - 1);
                     return Ok(at(last, log.epoch_for_offset(last).unwrap_or(LeaderEpoch::NONE)));
                 }
                 Some(end) if end > Offset::ZERO => end.max(offsets.log_start_offset),
-                // Nothing is copied, or it is not known yet.
+                // Nothing has been copied, or the copied offset is not known yet.
                 Some(_) if asked.timestamp == LATEST_TIERED => return Ok(nothing),
                 Some(_) if offsets.log_start_offset < offsets.local_log_start_offset => return Ok(nothing),
                 Some(_) => offsets.log_start_offset,

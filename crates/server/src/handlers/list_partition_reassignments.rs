@@ -1,4 +1,4 @@
-//! ListPartitionReassignments, version 0 (KIP-455): the moves that are not over yet.
+//! ListPartitionReassignments, version 0 (KIP-455): lists the reassignments in progress.
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;

@@ -1,7 +1,8 @@
-//! ListTransactions, versions 0 to 2 (KIP-664): the transactional ids that this broker coordinates.
+//! ListTransactions, versions 0 to 2 (KIP-664): lists the transactional ids that this broker coordinates.
 //!
-//! 1 (KIP-994): only transactions that run longer than a time. 2 (KIP-1152): only ids that a pattern matches as a whole.
-//! While a shard is loading there is an error and no transaction: a part of them would be taken for all.
+//! Version 1 (KIP-994) filters by minimum duration, and version 2 (KIP-1152) by a pattern that must match the
+//! whole id. While a shard is loading, the response has an error and no transactions, because a partial list
+//! would be mistaken for a complete one.
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
@@ -22,7 +23,7 @@ use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
-/// What a pattern may grow to when it is compiled.
+/// Size limit of a compiled pattern.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
@@ -31,7 +32,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
         return Ok(context.reply(&failed(ErrorCode::InvalidRegularExpression)));
     };
     let mut unknown_state_filters = request.state_filters.clone();
-    // Each is named once.
+    // Report each unknown state only once.
     let mut named = HashSet::new();
     unknown_state_filters
         .retain(|name| TransactionState::from_name(name).is_none() && named.insert(name.clone()));
@@ -64,12 +65,12 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }))
 }
 
-/// None: every id. A pattern matches an id as a whole.
+/// Compiles a pattern that must match a whole id. An empty pattern gives `None`, which matches all ids.
 fn compile(pattern: &str) -> Result<Option<Regex>, regex::Error> {
     if pattern.is_empty() {
         return Ok(None);
     }
-    // By itself first: it may not reach beyond the group that is put around it.
+    // Compile it on its own first, so that it cannot break out of the enclosing group.
     RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build()?;
     RegexBuilder::new(&format!("^(?:{pattern})$")).size_limit(PATTERN_BYTES_MAX).build().map(Some)
 }
@@ -80,7 +81,7 @@ fn collect(outcomes: Vec<Outcome>, pattern: Option<&Regex>) -> Result<Vec<State>
         match outcome {
             Ok(TxnResponse::List(listed)) => all.extend(listed),
             Ok(other) => return Err(transactions::unexpected(&other)),
-            // The leadership went while we asked: another broker lists those.
+            // Leadership moved during the request, so another broker lists those transactions.
             Err(ErrorCode::NotCoordinator) => {}
             Err(error) => return Err(error),
         }

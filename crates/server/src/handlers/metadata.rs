@@ -1,11 +1,13 @@
 //! Metadata, versions 0 to 13.
 //!
-//! - 0: an empty list asks for all topics; from 1 on null does, and an empty list asks for none.
-//! - 4: the client says whether asking may create a topic; before, it may. A topic that is to be created is there when
-//!   the response leaves: a client waits some milliseconds instead of asking twice.
-//! - 8 to 10: authorised operations of the cluster; 8: of topics.
-//! - 10 and 12: topic ids, in the response and in the request.
-//! - 13: a top-level error.
+//! - Version 0: an empty list requests all topics. From version 1 on, null does, and an empty list requests
+//!   none.
+//! - Version 4: the client says whether missing topics may be auto-created; in earlier versions they always
+//!   may. The response waits until such a topic exists, which takes a few milliseconds and saves the client a
+//!   retry.
+//! - Version 8: authorised operations of topics and, up to version 10, of the cluster.
+//! - Versions 10 and 12: topic ids in the response and in the request, respectively.
+//! - Version 13: a top-level error.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -26,7 +28,7 @@ use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=13;
-/// Topics may be named by id from here on; versions 10 and 11 have the field, and may not use it.
+/// First version that can request topics by id. Versions 10 and 11 have the field but may not use it.
 const TOPIC_IDS_SINCE: i16 = 12;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
@@ -53,14 +55,14 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }))
 }
 
-/// Why a request is refused as a whole.
+/// Returns the error if the request as a whole is invalid.
 fn invalid(version: i16, request: &MetadataRequest) -> Option<ErrorCode> {
     let mut topics = request.topics.iter().flatten();
     if version < TOPIC_IDS_SINCE {
         let is_by_id = |topic: &MetadataRequestTopic| topic.name.is_none() || !topic.topic_id.is_zero();
         return topics.any(is_by_id).then_some(ErrorCode::InvalidRequest);
     }
-    // Neither name nor id: Kafka's answer, too.
+    // Kafka returns the same error for a topic with neither name nor id.
     let is_nothing = |topic: &MetadataRequestTopic| topic.name.is_none() && topic.topic_id.is_zero();
     topics.any(is_nothing).then_some(ErrorCode::UnknownServerError)
 }
@@ -87,7 +89,7 @@ fn topics_to_create(
         topics.iter().filter(|topic| topic.topic_id.is_zero()).filter_map(|topic| topic.name.as_deref());
     names
         .filter(|name| image.topic(name).is_none() && validate_topic_name(name).is_ok())
-        // Brokers make these, with settings of their own.
+        // Brokers create these topics themselves, with special settings.
         .filter(|name| !is_internal(name) && *name != REMOTE_LOG_METADATA)
         .filter(|name| context.may_quietly(Operation::Describe, ResourceType::Topic, name))
         .filter(|name| may_create(context, name))
@@ -95,7 +97,7 @@ fn topics_to_create(
         .collect()
 }
 
-/// Whether asking for a topic creates it.
+/// Returns whether this request may auto-create topics.
 fn creates_topics(context: &RequestContext, request: &MetadataRequest) -> bool {
     let is_wanted = request.allow_auto_topic_creation || context.api_version < 4;
     is_wanted && context.broker.settings.auto_create_topics
@@ -126,7 +128,7 @@ fn respond(context: &RequestContext, request: &MetadataRequest, image: &Metadata
     };
     let brokers = endpoints::alive(image, &context.listener_name);
     MetadataResponse {
-        // Any broker takes admin requests and hands them to the controller.
+        // Any broker will do, because all of them forward admin requests to the controller.
         controller_id: brokers.first().map_or(-1, |broker| broker.node_id),
         brokers: brokers
             .into_iter()
@@ -157,7 +159,7 @@ struct View<'a> {
 
 impl View<'_> {
     fn named(&self, topics: &[MetadataRequestTopic]) -> Vec<MetadataResponseTopic> {
-        // A topic that is asked for twice is answered once.
+        // A topic that is listed twice gets one result.
         let mut seen = BTreeSet::new();
         let mut answers = Vec::with_capacity(topics.len());
         for topic in topics {

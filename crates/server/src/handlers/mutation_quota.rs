@@ -1,7 +1,8 @@
-//! How many partitions a client may create and delete a second (KIP-599).
+//! The controller mutation quota: the number of partitions that a client may create or delete per second
+//! (KIP-599).
 //!
-//! While a client owes tokens it is refused in versions that know THROTTLING_QUOTA_EXCEEDED. What it asks for in older ones is
-//! done, and it waits afterwards.
+//! While a client's bucket is overdrawn, versions that know THROTTLING_QUOTA_EXCEEDED are rejected. Older
+//! versions are executed, and the client is throttled afterwards.
 
 use std::time::Duration;
 
@@ -10,9 +11,9 @@ use model::{ApiError, ErrorCode};
 use crate::broker::client_quotas::QuotaKind;
 use crate::context::RequestContext;
 
-/// What is left of its quota to the client of one request.
+/// Applies the client's mutation quota to one request.
 pub(super) struct MutationQuota<'a> {
-    /// `None`: nobody has a quota.
+    /// `None` if no quota applies.
     context: Option<&'a RequestContext>,
     is_strict: bool,
     wait: Duration,
@@ -20,7 +21,8 @@ pub(super) struct MutationQuota<'a> {
 
 impl<'a> MutationQuota<'a> {
     pub(super) fn new(context: &'a RequestContext, strict_since: i16) -> Self {
-        // What brokers ask for themselves is for no client's account, and who asks a controller itself is an administrator.
+        // Exempt are brokers' own requests, which belong to no client, and direct requests to a controller,
+        // which come from administrators.
         let is_for_client = context.is_forwarded || !context.on_controller;
         let is_set =
             is_for_client && context.broker.live.client_quotas.is_any_set(&[QuotaKind::ControllerMutation]);
@@ -28,12 +30,12 @@ impl<'a> MutationQuota<'a> {
         Self { context: is_set.then_some(context), is_strict, wait: Duration::ZERO }
     }
 
-    /// Whether it is to be asked at all.
+    /// Returns whether the quota needs to be checked.
     pub(super) fn is_set(&self) -> bool {
         self.context.is_some()
     }
 
-    /// Takes as many tokens as partitions.
+    /// Takes one token per partition.
     ///
     /// # Errors
     /// THROTTLING_QUOTA_EXCEEDED: the client has to wait first.
@@ -50,7 +52,7 @@ impl<'a> MutationQuota<'a> {
         })
     }
 
-    /// What the response says.
+    /// Records and returns the throttle time for the response.
     pub(super) fn throttle_time_ms(self) -> i32 {
         if let Some(context) = self.context.filter(|_| !self.wait.is_zero()) {
             let quotas = &context.broker.live.client_quotas;

@@ -1,10 +1,13 @@
-//! OffsetCommit, versions 2 to 10. Answered when the offsets are committed.
+//! OffsetCommit, versions 2 to 10. Responds once the offsets are committed.
 //!
-//! - 2 to 4: how long the offsets are to be kept. 6 (KIP-320): the leader epoch. 7 (KIP-345): static members.
-//! - 9 (KIP-848): member epochs, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. 10 (KIP-848): topics by id.
+//! - Versions 2 to 4: a retention time for the offsets.
+//! - Version 6 (KIP-320): the leader epoch.
+//! - Version 7 (KIP-345): static members.
+//! - Version 9 (KIP-848): member epochs, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
+//! - Version 10 (KIP-848): topic ids.
 //!
-//! Partitions that do not exist are refused without asking the group, and stand first in the answer. An empty group id
-//! is a group like others.
+//! Nonexistent partitions are rejected without consulting the group, and come first in the response. An empty
+//! group id is valid.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -88,7 +91,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }))
 }
 
-/// One code for each partition that the group was asked about.
+/// Returns one code for each partition that was submitted to the group.
 fn errors(outcome: Outcome, count: usize) -> Vec<ErrorCode> {
     match outcome {
         Ok(GroupResponse::CommitOffsets(errors)) => errors,
@@ -97,7 +100,7 @@ fn errors(outcome: Outcome, count: usize) -> Vec<ErrorCode> {
     }
 }
 
-/// The answer, as it grows. Topics stand in the order in which something is known of them.
+/// The response under construction. Topics are ordered by their first result.
 #[derive(Debug, Default)]
 struct Answers {
     topics: IndexMap<(Str, Uuid), Vec<OffsetCommitResponsePartition>>,

@@ -1,7 +1,8 @@
-//! OffsetDelete, version 0 (KIP-496): committed offsets of topics that the group is not subscribed to.
+//! OffsetDelete, version 0 (KIP-496): deletes a group's committed offsets for topics that it is not
+//! subscribed to.
 //!
-//! Partitions that do not exist are refused without asking the group, and stand first in the answer; an error of the whole
-//! group counts even where there is no other partition.
+//! Nonexistent partitions are rejected without consulting the group, and come first in the response. A
+//! group-level error is returned even if no other partition remains.
 
 use std::ops::RangeInclusive;
 
@@ -78,7 +79,7 @@ fn response(answers: Answers) -> OffsetDeleteResponse {
     OffsetDeleteResponse { topics: answers.into_iter().map(topic).collect(), ..Default::default() }
 }
 
-/// An error of the whole request stands alone.
+/// Builds a response with only a top-level error.
 fn failed(error: ErrorCode) -> OffsetDeleteResponse {
     OffsetDeleteResponse { error_code: error.code(), ..OffsetDeleteResponse::default() }
 }

@@ -1,11 +1,15 @@
 //! OffsetFetch, versions 1 to 10.
 //!
-//! - 2: without topics, everything that the group has committed; an error of the whole group. 5 (KIP-320): leader epochs.
-//! - 7 (KIP-447): offsets of transactions that have not ended can be waited for.
-//! - 8 (KIP-709): many groups. 9 (KIP-848): the member says who it is. 10 (KIP-848): topics by id.
+//! - Version 2: a null topic list requests all of the group's offsets; a group-level error.
+//! - Version 5 (KIP-320): leader epochs.
+//! - Version 7 (KIP-447): the client can require stable offsets, and so wait for open transactions.
+//! - Version 8 (KIP-709): multiple groups.
+//! - Version 9 (KIP-848): the member id and epoch.
+//! - Version 10 (KIP-848): topic ids.
 //!
-//! Topics that do not exist have no offset, which is no error; an unknown id is one, and stands behind the others. Who asks
-//! by id does not get what was committed for an earlier topic of the same name. An empty group id is a group like others.
+//! A nonexistent topic has no offset, which is not an error. An unknown topic id is an error, and comes last
+//! in the response. A request by id does not get the offsets of an earlier topic with the same name. An empty
+//! group id is valid.
 
 mod versions;
 
@@ -80,13 +84,13 @@ fn limit_repeats(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchReq
 /// Names of the deleted topics that can still be restored, collected on first use.
 type DeletedNames<'a> = OnceCell<HashSet<&'a str>>;
 
-/// What is asked of one group.
+/// The request for one group.
 struct Asked {
     group_id: Str,
     member: Option<(Str, i32)>,
-    /// None: everything. With their names, where they have one.
+    /// `None` means all topics. Names are filled in for topics requested by id.
     topics: Option<Vec<OffsetFetchRequestTopics>>,
-    /// Their ids are unknown, or they are not for this client.
+    /// Topics with an unknown id, or that the client is not authorized for.
     refused: Vec<(OffsetFetchRequestTopics, ErrorCode)>,
     has_ids: bool,
 }
@@ -158,7 +162,8 @@ impl Asked {
         }
     }
 
-    /// The error of the group; the oldest version finds it at the partitions.
+    /// Builds the result for a group error. It is also set on each partition, where the oldest version
+    /// expects it.
     fn failed(self, error: ErrorCode) -> OffsetFetchResponseGroup {
         let topics = self.topics.unwrap_or_default();
         OffsetFetchResponseGroup {
@@ -170,7 +175,7 @@ impl Asked {
     }
 }
 
-/// Topic by topic as the request has them: the group answers in that order.
+/// Groups the offsets by the request's topics. The coordinator returns them in request order.
 fn as_asked(
     asked: &[OffsetFetchRequestTopics],
     fetched: Vec<FetchedOffset>,
@@ -189,7 +194,7 @@ fn as_asked(
     topics.collect()
 }
 
-/// What is kept for a topic that was deleted and may come back is nobody's until it does.
+/// Hides the offsets of a deleted topic, which are kept in case it is undeleted.
 fn without_deleted<'a>(
     mut topic: OffsetFetchResponseTopics,
     image: &'a MetadataImage,
@@ -207,12 +212,13 @@ fn without_deleted<'a>(
     topic
 }
 
-/// Whether the offset may be that of the topic with this id, which is zero where the request has names.
+/// Returns whether the offset may belong to the topic with this id. `topic_id` is zero if the request uses
+/// names.
 fn is_of(fetched: &FetchedOffset, topic_id: Uuid) -> bool {
     fetched.topic_id.is_zero() || topic_id.is_zero() || fetched.topic_id == topic_id
 }
 
-/// The answer where nothing was committed.
+/// Returns the result for a partition without a committed offset.
 fn none(fetched: FetchedOffset) -> FetchedOffset {
     FetchedOffset {
         offset: Offset::NONE,
@@ -222,8 +228,7 @@ fn none(fetched: FetchedOffset) -> FetchedOffset {
     }
 }
 
-/// Everything that a group has, which comes in the order of topics. Where they go by id, topics that are gone are left
-/// out.
+/// Groups all of a group's offsets, which arrive sorted by topic. With topic ids, deleted topics are omitted.
 fn by_topic(
     fetched: Vec<FetchedOffset>,
     has_ids: bool,

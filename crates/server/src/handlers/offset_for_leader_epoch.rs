@@ -1,6 +1,7 @@
-//! OffsetForLeaderEpoch, versions 2 to 4 (KIP-320): where an epoch ends in the leader's log.
+//! OffsetForLeaderEpoch, versions 2 to 4 (KIP-320): returns the end offset of an epoch in the leader's log.
 //!
-//! Unknown or future epoch: (−1, −1). An epoch older than all known ones: itself and the start of the first known one.
+//! An unknown or future epoch gets (−1, −1). An epoch older than all known ones is returned with the start
+//! offset of the first known epoch.
 
 use std::ops::RangeInclusive;
 

@@ -1,11 +1,9 @@
-//! What a listener of the controller serves: what administrators ask a controller (KIP-919), answered by the handlers that
-//! answer a broker's clients.
-//!
-//! And what brokers say to the controller alone.
+//! The APIs that controller listeners serve: administrative requests (KIP-919), which use the same handlers
+//! as on a broker, and the requests that nodes send only to the controller.
 
 use protocol::ApiKey;
 
-/// The APIs whose listeners include the controller's, of those that Ottla has.
+/// The client APIs that are also served on controller listeners.
 const APIS: &[ApiKey] = &[
     ApiKey::Fetch,
     ApiKey::SaslHandshake,
@@ -39,7 +37,7 @@ const APIS: &[ApiKey] = &[
     ApiKey::UnregisterController,
 ];
 
-/// What a broker, or another controller, says to the active controller; no broker's listener serves it.
+/// APIs that brokers and other controllers send to the active controller. Broker listeners do not serve them.
 const OF_BROKERS: &[ApiKey] = &[
     ApiKey::FetchSnapshot,
     ApiKey::Envelope,
@@ -51,7 +49,7 @@ const OF_BROKERS: &[ApiKey] = &[
     ApiKey::UpdateRaftVoter,
 ];
 
-/// What a broker has the active controller answer for its clients, when that is another node.
+/// APIs that a broker forwards when the active controller is another node.
 const FORWARDED: &[ApiKey] = &[
     ApiKey::CreateTopics,
     ApiKey::DeleteTopics,
@@ -76,12 +74,12 @@ const FORWARDED: &[ApiKey] = &[
     ApiKey::UnregisterController,
 ];
 
-/// Whether the active controller answers the API.
+/// Returns whether the active controller serves the API.
 pub(crate) fn is_forwarded(api: ApiKey) -> bool {
     FORWARDED.contains(&api)
 }
 
-/// Whether a listener serves the API: one of the controller's, or one of the broker's.
+/// Returns whether the API is served on a controller listener (`on_controller`) or on a broker listener.
 pub(super) fn is_served(api: ApiKey, on_controller: bool) -> bool {
     let is_for_controllers = OF_BROKERS.contains(&api);
     if on_controller { is_for_controllers || APIS.contains(&api) } else { !is_for_controllers }

@@ -10,14 +10,14 @@ const TOPIC: i32 = 0b1101_1111_1000;
 const CLUSTER: i32 = 0b1_1111_1010_0000;
 /// Read, Delete, Describe, DescribeConfigs, AlterConfigs.
 const GROUP: i32 = 0b1101_0100_1000;
-/// The client did not ask.
+/// Value returned when the client did not request the operations.
 const NOT_ASKED: i32 = i32::MIN;
 
 pub(super) fn topic(context: &RequestContext, is_asked: bool, name: &str) -> i32 {
     allowed(context, is_asked, (ResourceType::Topic, name), TOPIC)
 }
 
-/// None of them to who may not describe the cluster.
+/// Returns the allowed cluster operations, or none if the client may not describe the cluster.
 pub(super) fn cluster(context: &RequestContext, is_asked: bool) -> i32 {
     if is_asked && !context.may_also(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME) {
         return 0;

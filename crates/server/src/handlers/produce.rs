@@ -1,14 +1,20 @@
 //! Produce, versions 3 to 13.
 //!
-//! - Stage 1, in the connection's order: each partition's batch is validated and appended. Stage 2, for acks=all: wait
-//!   until the high watermark has passed the records; later requests of the connection may start meanwhile.
-//! - acks=0 has no response; an error closes the connection, which is how such a producer learns of it.
-//! - 7: zstd is allowed. 8 (KIP-467): which records of a batch were refused, and why. 10 (KIP-951): the current leader
-//!   and its address with NOT_LEADER_OR_FOLLOWER. 13 (KIP-516): topics by id.
-//! - Stage 1 moves to the compute pool if its batches take long to decompress (`validation.rs`).
-//! - Of our own: copies of another cluster's batches, which keep their offsets (`copies.rs`).
-//! - 11, 12 (KIP-890): the coordinator is asked before the first batch of a transaction in a partition is appended; from
-//!   12 on it adds the partition to the transaction then. The connection's next request waits meanwhile.
+//! Stage 1 validates and appends each partition's batch, in connection order. It moves to the compute pool if
+//! decompression is slow (`validation.rs`). With `acks=all`, stage 2 waits until the high watermark has
+//! passed the records; the connection's later requests may start meanwhile. With `acks=0` there is no
+//! response, so an error is signalled by closing the connection.
+//!
+//! - Version 7: zstd is allowed.
+//! - Version 8 (KIP-467): which records of a batch were rejected, and why.
+//! - Version 10 (KIP-951): NOT_LEADER_OR_FOLLOWER comes with the current leader and its address.
+//! - Versions 11 and 12 (KIP-890): the coordinator verifies a transaction before its first batch in a
+//!   partition is appended. From version 12 on, this also adds the partition to the transaction. The
+//!   connection's next request waits meanwhile.
+//! - Version 13 (KIP-516): topic ids.
+//!
+//! As an Ottla extension, a request may carry copies of another cluster's batches, which keep their offsets
+//! (`copies.rs`).
 
 mod copies;
 mod transactions;
@@ -45,7 +51,7 @@ use transactions::{Refusal, Refused, ToVerify};
 pub(super) const VERSIONS: RangeInclusive<i16> = 3..=13;
 /// The first version in which zstd may be used (KIP-110).
 const ZSTD_SINCE: i16 = 7;
-/// The one client that may write to internal topics.
+/// The only client id that may write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
 /// Memory per topic or partition of a request, until it is answered.
 const ENTRY_BYTES: usize = 384;
@@ -118,7 +124,7 @@ async fn first_stage(
     Reply::Overlapping(Box::pin(async move { job.await.flatten() }))
 }
 
-/// Stage 2: waits until what was appended is committed.
+/// Stage 2: waits until the appended records are committed.
 async fn wait(
     context: RequestContext,
     mut response: ProduceResponse,
@@ -139,16 +145,16 @@ async fn wait(
     context.encode(&response, Vec::new())
 }
 
-/// Records that were appended and are to be waited for.
+/// Appended records that are waiting to be committed.
 struct Pending {
     topic: usize,
     index: usize,
     partition: Arc<Partition>,
-    /// The leadership in which they were appended, and the offset behind them.
+    /// The leader epoch in which they were appended, and the offset after them.
     end: (LeaderEpoch, Offset),
 }
 
-/// Appends what can be appended. The response is complete but for what is pending.
+/// Appends all acceptable batches. The response is final except for the pending partitions.
 async fn append_all(
     context: &RequestContext,
     request: ProduceRequest,
@@ -156,7 +162,7 @@ async fn append_all(
 ) -> (ProduceResponse, Vec<Pending>) {
     let (mut pending, mut allowance) = (Vec::new(), validation::TURN);
     let mut responses = Vec::with_capacity(request.topic_data.len());
-    // Kafka has no answer for a topic of which nothing is sent.
+    // Like Kafka, omit topics without partitions from the response.
     let asked = request.topic_data.into_iter().filter(|topic| !topic.partition_data.is_empty());
     for (topic_index, data) in asked.enumerate() {
         let found = refused.and_then(|_| find_topic(context, &data.name, data.topic_id));
@@ -200,7 +206,7 @@ async fn append_all(
     (ProduceResponse { responses, ..ProduceResponse::default() }, pending)
 }
 
-/// Why nothing of the request is looked at.
+/// Returns the error if the whole request is rejected.
 fn refuse_all(context: &RequestContext, request: &ProduceRequest) -> Option<ErrorCode> {
     if copies::are_in(request) {
         return copies::refuse_all(context, request);
@@ -314,7 +320,7 @@ impl<'a> Appender<'a> {
         if let InvalidBatch::TooLarge { size, .. } | InvalidBatch::LargerThanSegment { size, .. } = invalid {
             partition.counters.bytes_rejected.add(*size as u64);
         }
-        // The others are found before Kafka looks at the partition.
+        // Kafka detects the other errors before it accesses the partition.
         let is_of_log = matches!(
             invalid,
             InvalidBatch::BaseOffset(_) | InvalidBatch::InvalidRecord(_) | InvalidBatch::Records { .. }
@@ -365,7 +371,7 @@ fn not_appended(
     response
 }
 
-/// What the producer is told where the log was looked at and the records are to blame.
+/// Returns the log start offset for an error that the records caused after the log was accessed.
 fn log_start_offset(partition: &Partition, now: Millis) -> i64 {
     partition.offsets(LeaderEpoch::NONE, now).map_or(-1, |offsets| offsets.log_start_offset.0)
 }
@@ -374,7 +380,7 @@ fn failed(index: i32, error: ErrorCode) -> PartitionProduceResponse {
     PartitionProduceResponse { index, error_code: error.code(), base_offset: -1, ..Default::default() }
 }
 
-/// The addresses of the leaders that the response names.
+/// Adds the addresses of the leaders that the response names.
 fn fill_endpoints(context: &RequestContext, response: &mut ProduceResponse) {
     let leaders = response.responses.iter().flat_map(|topic| &topic.partition_responses);
     let leaders = leaders.map(|partition| partition.current_leader.leader_id);

@@ -1,4 +1,4 @@
-//! PushTelemetry, version 0 (KIP-714): what a client has measured of itself. `/metrics/clients` tells it on.
+//! PushTelemetry, version 0 (KIP-714): receives a client's own metrics, which `/metrics/clients` exposes.
 
 use std::ops::RangeInclusive;
 

@@ -1,9 +1,10 @@
-//! AddRaftVoter, versions 0 and 1, RemoveRaftVoter and UpdateRaftVoter, version 0 (KIP-853): changes of the metadata quorum.
+//! AddRaftVoter (versions 0 and 1), RemoveRaftVoter and UpdateRaftVoter (version 0): change the metadata
+//! quorum (KIP-853).
 //!
-//! With `kraft.version` 0 all are refused. A controller that is to be added may follow the log already, or is taken in first;
-//! it votes once it has everything, and is waited for until then, within the request's time-out. Kafka's answer to that is
-//! REQUEST_TIMED_OUT at once.
-//! AddRaftVoter 1 (KIP-1186): who does not want to wait for the commit is answered when the change is begun.
+//! All are rejected with `kraft.version` 0. A controller that is to be added first starts to follow the log,
+//! unless it does already, and becomes a voter once it has caught up. The request waits for that within its
+//! timeout, whereas Kafka returns REQUEST_TIMED_OUT at once. With AddRaftVoter version 1 (KIP-1186), a caller
+//! can get the response when the change has started instead of when it is committed.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use crate::net::connection::Reply;
 pub(super) const ADD_VERSIONS: RangeInclusive<i16> = 0..=1;
 pub(super) const REMOVE_VERSIONS: RangeInclusive<i16> = 0..=0;
 pub(super) const UPDATE_VERSIONS: RangeInclusive<i16> = 0..=0;
-/// Whoever asked waits no longer than this, since clients give up after 30 s by default.
+/// Longest wait, kept below the clients' default timeout of 30 s.
 const TIMEOUT_MAX: Duration = Duration::from_secs(25);
 const TIMEOUT_MIN: Duration = Duration::from_secs(1);
 
@@ -61,7 +62,7 @@ async fn begin_adding(context: &RequestContext, request: AddRaftVoterRequest) ->
     let broker = std::sync::Arc::clone(&context.broker);
     let adding = task::spawn(async move { broker.controller.add_voter(voter, timeout).await });
     if !request.ack_when_committed {
-        // What is refused is refused at once.
+        // Wait only briefly, because a rejection comes at once.
         return tokio::time::timeout(TIMEOUT_MIN, adding).await.map_or(Ok(()), ended);
     }
     ended(adding.await)
@@ -80,7 +81,7 @@ async fn remove_voter(context: RequestContext, request: RemoveRaftVoterRequest) 
         Err(refused) => Err(refused),
     };
     if removed == Err(ErrorCode::NotController.into()) && request.voter_id == context.broker.node_id.0 {
-        // This one led, and has handed over so that it can go.
+        // This node was the leader and has stepped down so that it can be removed. Ask its successor.
         let next = context.broker.controller_channel.send(TIMEOUT_MAX, context.api_version, &request).await;
         if let Ok(answer) = next {
             return answer;

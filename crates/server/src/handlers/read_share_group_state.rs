@@ -1,4 +1,4 @@
-//! ReadShareGroupState, version 0 (KIP-932): the new leader of a partition takes over what a share group has done with its records.
+//! ReadShareGroupState, version 0 (KIP-932): a partition's new leader loads a share group's delivery state.
 //! Older leaders are fenced.
 
 use std::ops::RangeInclusive;

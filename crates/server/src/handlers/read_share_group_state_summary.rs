@@ -1,6 +1,7 @@
-//! ReadShareGroupStateSummary, versions 0 to 1 (KIP-932): how far a share group has come in a partition, for who describes it.
+//! ReadShareGroupStateSummary, versions 0 to 1 (KIP-932): returns a share group's progress in a partition,
+//! for describing the group.
 //!
-//! 1 (KIP-1226): how many records from the start offset on are done with.
+//! Version 1 (KIP-1226) adds the number of completed records from the start offset on.
 
 use std::ops::RangeInclusive;
 

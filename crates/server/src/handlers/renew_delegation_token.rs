@@ -1,4 +1,4 @@
-//! RenewDelegationToken, versions 1 and 2 (KIP-48): by its owner, or a renewer.
+//! RenewDelegationToken, versions 1 and 2 (KIP-48): allowed for the token's owner and renewers.
 
 use std::ops::RangeInclusive;
 

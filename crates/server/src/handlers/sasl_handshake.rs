@@ -1,6 +1,7 @@
-//! SaslHandshake, versions 0 and 1, of a client that is logged in or need not be: ILLEGAL_SASL_STATE.
+//! SaslHandshake, versions 0 and 1, from a client that is already authenticated or need not be. Returns
+//! ILLEGAL_SASL_STATE.
 //!
-//! `login` answers those who must log in.
+//! `login` handles the clients that must authenticate.
 
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,7 @@
-//! ShareAcknowledge, versions 1 and 2 (KIP-932): a member says what became of records that it has, without fetching more.
+//! ShareAcknowledge, versions 1 and 2 (KIP-932): a member acknowledges records without fetching more.
 //!
-//! 2 (KIP-1222): it may renew the time that it has them. Answered when the share coordinator has written it. With the final
-//! epoch the session ends, and what the member still has is for others.
+//! Version 2 (KIP-1222) can renew acquisition locks. Responds once the share coordinator has written the
+//! acknowledgements. The final epoch ends the session and releases the member's remaining records.
 
 use std::ops::RangeInclusive;
 

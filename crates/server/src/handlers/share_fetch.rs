@@ -1,15 +1,15 @@
-//! ShareFetch, versions 1 and 2 (KIP-932): a member of a share group gets records that nobody else has, and says what became of
-//! those that it had.
+//! ShareFetch, versions 1 and 2 (KIP-932): a share group member acquires available records and acknowledges
+//! earlier ones.
 //!
-//! - Sessions (KIP-932): a member names its partitions once, then what changed. Each fetch begins behind the partition that was
-//!   served last.
-//! - 2 (KIP-1206): the member may insist on the number of records. (KIP-1222): it may renew the time that it has them; then it gets
-//!   no others.
-//! - A request waits for `min.bytes` up to `max.wait.ms`, unless something is wrong with a partition.
-//! - Record bytes are not touched here: the response names slices of segment files. Batches in them that are not the member's are
-//!   sent along, and named nowhere.
+//! - Sessions (KIP-932): a member lists its partitions once, and afterwards only the changes. Each fetch
+//!   starts after the partition that was served last.
+//! - Version 2: the member may make the record count a strict limit (KIP-1206). It may also renew its
+//!   acquisition locks (KIP-1222), and then gets no new records.
+//! - A request waits up to `max.wait.ms` for `min.bytes`, unless a partition has an error.
+//! - Record bytes are not touched here: the response refers to slices of segment files. Batches within a
+//!   slice that the member has not acquired are sent too, but are not listed as acquired.
 //!
-//! Missing: quotas.
+//! Response bytes count against the client's fetch quota.
 
 mod look;
 mod respond;
@@ -45,7 +45,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
         Ok(member) => member,
         Err(ErrorCode::ShareSessionLimitReached) => {
             let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
-            // So that the client does not ask again at once.
+            // Delay the error, so that the client does not retry at once.
             return Ok(context.reply_later(async move {
                 tokio::time::sleep(wait).await;
                 failed(ErrorCode::ShareSessionLimitReached)
@@ -85,7 +85,7 @@ fn failed(error: ErrorCode) -> ShareFetchResponse {
     ShareFetchResponse { error_code: error.code(), ..ShareFetchResponse::default() }
 }
 
-/// Finds the session, and has it know what the request changes.
+/// Opens or finds the session, and applies the request's changes to it.
 fn begin(
     context: &RequestContext,
     request: &ShareFetchRequest,

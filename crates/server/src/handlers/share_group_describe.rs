@@ -1,5 +1,5 @@
-//! ShareGroupDescribe, version 1 (KIP-932): share groups with their epochs, members and assignments. Groups of other kinds are
-//! GROUP_ID_NOT_FOUND.
+//! ShareGroupDescribe, version 1 (KIP-932): describes share groups with their epochs, members and
+//! assignments. Other group types get GROUP_ID_NOT_FOUND.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -60,7 +60,7 @@ fn response(groups: impl Iterator<Item = DescribedGroup>) -> ShareGroupDescribeR
     ShareGroupDescribeResponse { groups: groups.collect(), ..ShareGroupDescribeResponse::default() }
 }
 
-/// What members have.
+/// Returns the topics that are assigned to the group's members.
 fn topics(group: &DescribedGroup) -> BTreeSet<&Str> {
     let assigned = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
     assigned.map(|topic| &topic.topic_name).collect()

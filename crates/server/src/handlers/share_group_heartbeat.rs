@@ -1,7 +1,7 @@
-//! ShareGroupHeartbeat, version 1 (KIP-932): a member of a share group joins, stays or leaves, and learns what it may read. Needs
-//! `share.version` 1.
+//! ShareGroupHeartbeat, version 1 (KIP-932): a share group member joins, stays or leaves, and receives its
+//! assignment. Needs `share.version` 1.
 //!
-//! After the answer, the states of partitions that the group comes to are initialised.
+//! State for partitions that are new to the group is initialised after the response.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What ShareFetch and ShareAcknowledge have in common: who asks, and what a member says of its records.
+//! Code shared by ShareFetch and ShareAcknowledge: identifies the member and applies its acknowledgements.
 
 use coordinator::share_partition::{AcknowledgeBatch, AcknowledgeType};
 use metadata::PartitionImage;
@@ -14,7 +14,7 @@ use crate::context::RequestContext;
 const MEMBER_ID_LEN_MAX: usize = 36;
 const RENEWALS_SINCE: i16 = 2;
 
-/// Group and member.
+/// Validates and returns the group id and member id.
 pub(super) fn ids<'a>(
     context: &RequestContext,
     group_id: Option<&'a Str>,
@@ -30,10 +30,10 @@ pub(super) fn ids<'a>(
         .ok_or(ErrorCode::InvalidRequest)
 }
 
-/// A batch of acknowledgements as it comes: first and last offset, and types.
+/// An acknowledgement batch as on the wire: first offset, last offset and types.
 pub(super) type Told = (i64, i64, Vec<i8>);
 
-/// What became of the acknowledgements of a request.
+/// The outcomes of a request's acknowledgements.
 #[derive(Debug, Default)]
 pub(super) struct Acknowledgements(Vec<(PartitionKey, Acknowledged)>);
 
@@ -42,7 +42,7 @@ impl Acknowledgements {
         self.0.iter().all(|(_, acknowledged)| matches!(acknowledged, Acknowledged::Done(_)))
     }
 
-    /// In the order in which they were added. All are under way already.
+    /// Waits for the outcomes, in the order in which they were added. All writes are already in progress.
     pub(super) async fn outcomes(self) -> Vec<(PartitionKey, Result<(), ApiError>)> {
         let mut outcomes = Vec::with_capacity(self.0.len());
         for (key, acknowledged) in self.0 {
@@ -95,7 +95,8 @@ fn acknowledge(
     acknowledged
 }
 
-/// None: they contradict themselves. `renewals`: whether the request says that it has some; None: it cannot have any.
+/// Parses acknowledgement batches, or returns `None` if they are inconsistent. `renewals` is the request's
+/// renewal flag, or `None` if it cannot have renewals.
 fn batches(told: Vec<Told>, renewals: Option<bool>) -> Option<Vec<AcknowledgeBatch>> {
     let mut previous = -1;
     let batch = |(first, last, types): Told| {
@@ -115,7 +116,7 @@ fn batches(told: Vec<Told>, renewals: Option<bool>) -> Option<Vec<AcknowledgeBat
     told.into_iter().map(batch).collect()
 }
 
-/// Who leads a partition, for a member that has asked the wrong broker: leader and epoch.
+/// Returns the partition's leader id and epoch, if `error` means that the member asked the wrong broker.
 pub(super) fn current_leader(context: &RequestContext, key: PartitionKey, error: i16) -> Option<(i32, i32)> {
     let is_of_leader = [ErrorCode::NotLeaderOrFollower, ErrorCode::FencedLeaderEpoch]
         .into_iter()

@@ -1,6 +1,6 @@
-//! What the five requests about share partitions have in common: other brokers send them, and the shards of this one answer.
+//! Code shared by the five share state APIs, which other brokers send to this broker's shards.
 //!
-//! Kafka has no answer for a request that is about nothing.
+//! As in Kafka, an empty request gets an empty response.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub(super) fn handle<Q: StateApi>(context: RequestContext, input: Decoder) -> pr
     }
     let group_id: Arc<str> = Arc::from(&*group_id);
     let coordinator = Arc::clone(&context.broker.share_coordinator);
-    // All are handed over here, in the connection's order, before any is waited for.
+    // Submit all partitions in connection order before waiting for any of them.
     let mut counts: HashMap<_, usize> = HashMap::new();
     let mut total = 0;
     let mut submit = |topic_id, partition: Q::Partition| {
@@ -70,7 +70,7 @@ async fn answer<Q: StateApi>(
     }
 }
 
-/// Kafka's sentence for why a shard does not answer.
+/// Returns Kafka's message for a coordinator error.
 fn reason(error: ErrorCode) -> &'static str {
     match error {
         ErrorCode::CoordinatorNotAvailable => "The coordinator is not available.",

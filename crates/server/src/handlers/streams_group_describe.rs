@@ -1,7 +1,8 @@
-//! StreamsGroupDescribe, versions 0 and 1 (KIP-1071): streams groups with their epochs, topology, members and tasks.
-//! Groups of other kinds are GROUP_ID_NOT_FOUND, by which clients know to ask otherwise.
+//! StreamsGroupDescribe, versions 0 and 1 (KIP-1071): describes streams groups with their epochs, topology,
+//! members and tasks. Other group types get GROUP_ID_NOT_FOUND, which makes clients fall back to another API.
 //!
-//! 1: the assignor; the description of the topology (KIP-1331), of which none is ever stored: Kafka leaves that to a Java plugin.
+//! Version 1 adds the assignor and the topology description (KIP-1331). No description is ever stored,
+//! because Kafka leaves that to a Java plugin.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -65,7 +66,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }))
 }
 
-/// What the application reads, and what it has for itself.
+/// Returns the application's source topics and internal topics.
 fn topics(group: &DescribedGroup) -> BTreeSet<&Str> {
     let subtopologies = group.topology.iter().flat_map(|topology| topology.subtopologies.iter().flatten());
     let names = subtopologies.flat_map(|of| {

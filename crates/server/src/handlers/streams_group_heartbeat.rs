@@ -1,9 +1,9 @@
-//! StreamsGroupHeartbeat, versions 0 and 1 (KIP-1071): a thread of a Kafka Streams application joins, stays or leaves, says what its
-//! topology is and which tasks it runs, and learns which it may run. Topics that the topology needs are made after the answer. Needs
-//! `streams.version` 1.
+//! StreamsGroupHeartbeat, versions 0 and 1 (KIP-1071): a thread of a Kafka Streams application joins, stays
+//! or leaves, reports its topology and running tasks, and receives its assignment. Topics that the topology
+//! needs are created after the response. Needs `streams.version` 1.
 //!
-//! 1: an acceptable lag of more than 32 bits; the status that client tags are missing. As there is no plugin for topology descriptions
-//! (KIP-1331), they are not asked for.
+//! Version 1 adds an acceptable lag wider than 32 bits, and a status for missing client tags. Topology
+//! descriptions (KIP-1331) are never requested, because there is no plugin for them.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -26,9 +26,9 @@ use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 const MISSING_TAGS_ARE_TOLD_SINCE: i16 = 1;
-/// The status by which members learn that topics are missing.
+/// Status code that tells members about missing internal topics.
 const MISSING_INTERNAL_TOPICS: i8 = 3;
-/// Errors that a status names.
+/// Number of errors that a status message lists.
 const ERRORS_SHOWN: usize = 3;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
@@ -48,14 +48,14 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     Ok(groups::answer(context, submitted, move |outcome| respond(&client, outcome)))
 }
 
-/// Whether the cluster and this broker have the protocol on.
+/// Returns whether both the cluster and this broker have the protocol enabled.
 pub(super) fn is_served(context: &RequestContext) -> bool {
     let protocols = context.broker.config.get_list(keys::GROUP_COORDINATOR_REBALANCE_PROTOCOLS);
     let is_listed = protocols.iter().any(|protocol| protocol.eq_ignore_ascii_case("streams"));
     is_listed && context.broker.image().feature_level(STREAMS_VERSION) > 0
 }
 
-/// Whether an application may have these topics.
+/// Rejects a topology that uses Kafka's internal topics or invalid topic names.
 fn check_topics(topology: &Topology) -> Result<(), ApiError> {
     let mut seen = BTreeSet::new();
     let topics = topology.subtopologies.iter().flat_map(|subtopology| {
@@ -87,7 +87,7 @@ fn respond(context: &RequestContext, outcome: Outcome) -> StreamsGroupHeartbeatR
     }
 }
 
-/// Has the missing topics made, and tells what went wrong when that was tried last.
+/// Starts creating the missing topics, and adds the errors of the last attempt to the status.
 fn with_topics(context: &RequestContext, heartbeat: StreamsHeartbeat) -> StreamsGroupHeartbeatResponse {
     let StreamsHeartbeat { mut response, missing_topics } = heartbeat;
     if missing_topics.is_empty() {

@@ -1,5 +1,6 @@
-//! StreamsGroupTopologyDescriptionUpdate, version 0 (KIP-1331): a member sends the description of its topology, when a heartbeat asks
-//! for it. Kafka hands it to a Java plugin; without one it answers as here, and heartbeats never ask.
+//! StreamsGroupTopologyDescriptionUpdate, version 0 (KIP-1331): a member sends its topology description when
+//! a heartbeat requests it. Kafka passes it to a Java plugin. This handler responds as Kafka does without a
+//! plugin, and heartbeats never request a description.
 
 use std::ops::RangeInclusive;
 

@@ -1,6 +1,7 @@
-//! Changes of topics' settings that switch remote storage on, which had it before: not while something is left of that.
+//! Rejects configuration changes that re-enable a topic's remote storage while its old segments remain.
 //!
-//! Brokers know, and a controller may be none. So the broker that a client asks looks first, also where another node answers.
+//! Only brokers know about those segments, and the controller may not be a broker. So the broker that
+//! receives the request checks first, even if it then forwards it.
 
 use std::collections::HashMap;
 
@@ -17,7 +18,7 @@ use crate::context::RequestContext;
 
 const SET: i8 = 0;
 
-/// Topics whose remote storage a request switches on, as far as it says.
+/// Lists the topics for which a request sets `remote.storage.enable` to true.
 pub(super) trait SwitchesOn {
     fn topics(&self) -> Vec<&Str>;
 }
@@ -48,7 +49,7 @@ fn is_on(name: &str, value: Option<&Str>) -> bool {
     name == REMOTE_STORAGE_ENABLE && value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
 }
 
-/// Why remote storage of some of the topics cannot be switched on yet.
+/// Returns an error for each topic whose remote storage cannot be enabled yet.
 pub(super) async fn refused(
     context: &RequestContext,
     request: &impl SwitchesOn,
@@ -72,7 +73,7 @@ pub(super) async fn refused(
     refused
 }
 
-/// Whether this broker refuses such a change, which another node would make.
+/// Returns whether this broker rejects such a change in a request that it would otherwise forward.
 pub(crate) async fn is_refused(context: &RequestContext, mut input: Decoder) -> bool {
     let version = context.api_version;
     let refused = match context.api_key {

@@ -1,7 +1,7 @@
-//! SyncGroup, versions 0 to 5. Answered when the leader's assignment is committed.
+//! SyncGroup, versions 0 to 5. Responds once the leader's assignment is committed.
 //!
-//! 3 (KIP-345): static members. 5 (KIP-559): a member says which protocol it believes in; both of its parts are
-//! mandatory then.
+//! Version 3 (KIP-345) adds static members. From version 5 (KIP-559) on, a member must send both the protocol
+//! type and the protocol name.
 
 use std::ops::RangeInclusive;
 

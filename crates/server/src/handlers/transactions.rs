@@ -1,4 +1,5 @@
-//! What the handlers of transactions have in common: waiting for the coordinator, and what old clients are told.
+//! Helpers shared by the transaction handlers: waiting for the coordinator, and mapping errors for old
+//! clients.
 
 use std::sync::Arc;
 
@@ -11,10 +12,10 @@ use crate::broker::Broker;
 use crate::context::RequestContext;
 use crate::net::connection::Reply;
 
-/// What a shard, or the coordinator in its place, says.
+/// A shard's response, or the coordinator's error if the shard gave none.
 pub(super) type Outcome = Result<TxnResponse, ErrorCode>;
 
-/// Answers when the coordinator of the transactional id does.
+/// Replies once the transactional id's coordinator has responded.
 pub(super) fn answer<S: Message>(
     context: RequestContext,
     transactional_id: Str,
@@ -38,7 +39,7 @@ pub(super) fn answer<S: Message>(
     }
 }
 
-/// Asks the coordinator of the transactional id, and sees to it that it has producer ids.
+/// Submits a request to the coordinator. If it has run out of producer ids, refills them and retries.
 pub(super) async fn ask(broker: &Broker, transactional_id: &str, request: TxnRequest) -> Outcome {
     loop {
         let submitted = broker.transactions.submit(transactional_id, request.clone());
@@ -57,7 +58,7 @@ fn is_out_of_ids(outcome: &Outcome) -> bool {
     matches!(outcome, Ok(TxnResponse::OutOfProducerIds))
 }
 
-/// Clients of before `since` do not know PRODUCER_FENCED.
+/// Replaces PRODUCER_FENCED for versions before `since`, which do not know it.
 pub(super) fn known_to(version: i16, since: i16, error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced if version < since => ErrorCode::InvalidProducerEpoch,
@@ -65,7 +66,7 @@ pub(super) fn known_to(version: i16, since: i16, error: ErrorCode) -> ErrorCode 
     }
 }
 
-/// The shard answered another question: a fault of ours, which the client sees as such.
+/// Handles a shard response of the wrong type. This is a bug, which the client sees as UNKNOWN_SERVER_ERROR.
 pub(super) fn unexpected(response: &TxnResponse) -> ErrorCode {
     tracing::error!(?response, "a transaction shard answered another question");
     ErrorCode::UnknownServerError

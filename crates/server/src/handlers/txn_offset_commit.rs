@@ -1,11 +1,13 @@
-//! TxnOffsetCommit, versions 0 to 6: offsets that count when the producer's transaction commits. Answered when they are
-//! committed to the log.
+//! TxnOffsetCommit, versions 0 to 6: writes offsets that take effect when the producer's transaction commits.
+//! Responds once they are committed to the log.
 //!
-//! - 2 (KIP-320): the leader epoch. 3 (KIP-447): who the member is. 4, 5 (KIP-890): the coordinator of the transaction is
-//!   asked before its first offsets are written; from 5 on it adds the group to the transaction then.
-//! - 6 (KIP-1319): topics by id, and GROUP_ID_NOT_FOUND.
+//! - Version 2 (KIP-320): the leader epoch.
+//! - Version 3 (KIP-447): the member's identity.
+//! - Versions 4 and 5 (KIP-890): the transaction coordinator verifies the transaction before its first
+//!   offsets are written. From version 5 on, this also adds the group to the transaction.
+//! - Version 6 (KIP-1319): topic ids and GROUP_ID_NOT_FOUND.
 //!
-//! Partitions that do not exist are refused without asking the group, and stand first in the answer.
+//! Nonexistent partitions are rejected without consulting the group, and come first in the response.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -32,7 +34,7 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 0..=6;
 const LOADING_SINCE: i16 = 2;
 /// The first version whose clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_ERROR_SINCE: i16 = 4;
-/// The first version whose clients add no groups to their transactions.
+/// The first version whose clients rely on the broker to add groups to their transactions.
 const IMPLICIT_ADD_SINCE: i16 = 5;
 const UNKNOWN_GROUP_SINCE: i16 = 6;
 const TOPIC_IDS_SINCE: i16 = 6;
@@ -125,7 +127,8 @@ fn commit(
     GroupRequest::CommitTransactionalOffsets { producer, commit }
 }
 
-/// `None` if the transaction has offsets in the group's partition already, or this broker is not the coordinator.
+/// Returns `None` if the transaction already has offsets in the group's partition, or this broker is not the
+/// coordinator.
 fn to_verify(context: &RequestContext, request: &TxnOffsetCommitRequest) -> Option<Verification> {
     let support = match context.api_version {
         IMPLICIT_ADD_SINCE.. => TransactionSupport::ImplicitAdd,
@@ -148,7 +151,8 @@ fn to_verify(context: &RequestContext, request: &TxnOffsetCommitRequest) -> Opti
     })
 }
 
-/// What the group's coordinator writes in the name of the producer: it has no sequence.
+/// Returns a header like those that the group coordinator writes on the producer's behalf. It has no sequence
+/// number.
 fn first_batch((producer_id, producer_epoch): (ProducerId, ProducerEpoch)) -> BatchHeader {
     BatchHeader {
         base_offset: Offset(0),
@@ -167,7 +171,7 @@ fn first_batch((producer_id, producer_epoch): (ProducerId, ProducerEpoch)) -> Ba
     }
 }
 
-/// One code for each partition that the group was asked about.
+/// Returns one code for each partition that was submitted to the group.
 fn errors(outcome: Outcome, count: usize, api_version: i16) -> Vec<ErrorCode> {
     match outcome {
         Ok(GroupResponse::CommitOffsets(errors)) => errors,
@@ -179,7 +183,7 @@ fn errors(outcome: Outcome, count: usize, api_version: i16) -> Vec<ErrorCode> {
     }
 }
 
-/// The answer, as it grows. Topics stand in the order in which something is known of them.
+/// The response under construction. Topics are ordered by their first result.
 #[derive(Debug, Default)]
 struct Answers {
     topics: IndexMap<(Str, Uuid), Vec<TxnOffsetCommitResponsePartition>>,

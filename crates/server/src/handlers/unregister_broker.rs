@@ -1,7 +1,7 @@
-//! UnregisterBroker, version 0 (KIP-588): forgets a broker that is gone for good.
+//! UnregisterBroker, version 0 (KIP-588): removes the registration of a broker that is permanently gone.
 //!
-//! A broker that is not fenced is not gone: it is not forgotten. Apache Kafka forgets it, after which the cluster is without
-//! it until it is restarted.
+//! The request is rejected for an unfenced broker, which is still running. Apache Kafka accepts it, and the
+//! cluster then loses that broker until it is restarted.
 
 use std::ops::RangeInclusive;
 

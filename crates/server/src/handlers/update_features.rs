@@ -1,6 +1,7 @@
-//! UpdateFeatures, versions 0 to 2 (KIP-584): raises and lowers the levels of the cluster's features.
+//! UpdateFeatures, versions 0 to 2 (KIP-584): raises and lowers the cluster's feature levels.
 //!
-//! Version 1 (KIP-778): kinds of downgrades, and a check without change. 2 (KIP-1022): one answer for all features.
+//! Version 1 (KIP-778) adds downgrade types and validate-only requests. Version 2 (KIP-1022) returns one
+//! result for all features.
 
 use std::ops::RangeInclusive;
 
@@ -29,7 +30,7 @@ async fn update(context: RequestContext, request: UpdateFeaturesRequest) -> Upda
     let (error_code, error_message) = code_and_message(updated);
     let results = updates.iter().filter(|_| has_results).map(|update| UpdatableFeatureResult {
         feature: update.name.as_str().into(),
-        // Kafka's message of success.
+        // Kafka's message for success.
         error_message: Some("NONE".into()),
         ..UpdatableFeatureResult::default()
     });

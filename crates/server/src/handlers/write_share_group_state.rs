@@ -1,6 +1,7 @@
-//! WriteShareGroupState, versions 0 to 1 (KIP-932): the leader of a partition says what a share group has done with its records.
+//! WriteShareGroupState, versions 0 to 1 (KIP-932): a partition leader persists a share group's delivery
+//! state.
 //!
-//! 1 (KIP-1226): how many records from the start offset on are done with.
+//! Version 1 (KIP-1226) adds the number of completed records from the start offset on.
 
 use std::ops::RangeInclusive;
 

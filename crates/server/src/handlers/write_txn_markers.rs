@@ -1,8 +1,10 @@
-//! WriteTxnMarkers, versions 1 to 2: a transaction coordinator, or `kafka-transactions.sh abort`, ends transactions here.
+//! WriteTxnMarkers, versions 1 to 2: a transaction coordinator, or `kafka-transactions.sh abort`, ends
+//! transactions in this broker's partitions.
 //!
-//! - 2 (KIP-1228): the version of the transaction. From 2 on its markers have a later epoch than its records.
-//! - Answered when the markers are committed, or `request.timeout.ms` are over.
-//! - A producer without records in the partition gets its marker too.
+//! - Version 2 (KIP-1228) adds the transaction version. From transaction version 2 on, markers have a higher
+//!   epoch than the transaction's records.
+//! - Responds once the markers are committed or `request.timeout.ms` has expired.
+//! - A marker is written even if the producer has no records in the partition.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -24,12 +26,12 @@ use crate::net::connection::Reply;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
 
-/// One topic: its name, and what came of each partition.
+/// A topic name, and the result for each partition.
 type Topic = (Str, Vec<(i32, Result<AppendedMarker, ErrorCode>)>);
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: WriteTxnMarkersRequest = context.decode(input)?;
-    // All are appended here, in the connection's order, before any is waited for.
+    // Append all markers in connection order before waiting for any of them.
     let appended: Vec<_> =
         request.markers.into_iter().map(|marker| append(&context.broker, marker)).collect();
     let timeout_ms = u64::try_from(context.broker.config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
@@ -43,7 +45,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }))
 }
 
-/// Kafka has no answer for what names no partition.
+/// Appends one producer's markers. As in Kafka, topics without partitions are omitted from the result.
 fn append(broker: &Broker, marker: WritableTxnMarker) -> (i64, Vec<Topic>) {
     let outcome =
         if marker.transaction_result { TransactionMarker::Commit } else { TransactionMarker::Abort };
@@ -57,7 +59,7 @@ fn append(broker: &Broker, marker: WritableTxnMarker) -> (i64, Vec<Topic>) {
         let name = truncate_topic_name(&topic.name);
         let append = |index: i32| {
             let id = TopicPartition::new(name, index);
-            // There are no such versions.
+            // Negative transaction versions do not exist.
             if end.transaction_version < 0 {
                 return (index, Err(ErrorCode::UnknownServerError));
             }

@@ -1,4 +1,4 @@
-//! Deleted topics: which ones can come back, and bringing them back. `ottla topic undelete` asks for it by tagged fields of ours.
+//! Lists and restores deleted topics. `ottla topic undelete` requests this through Ottla's own tagged fields.
 
 use model::{ApiError, ErrorCode, Uuid};
 use protocol::Message as _;
@@ -11,14 +11,14 @@ use security::acl::{Operation, ResourceType};
 use crate::clock;
 use crate::context::RequestContext;
 
-/// The answer, if the request is about deleted topics.
+/// Returns the response if the request is about deleted topics.
 pub(super) async fn answer(
     context: &RequestContext,
     request: &CreateTopicsRequest,
 ) -> Option<CreateTopicsResponse> {
     let mut response = CreateTopicsResponse::default();
     if request.unknown_tags.get(LIST_TAG).is_some() {
-        // A list of names fits: their number is bounded, and so is a name.
+        // The list fits, because both the number of names and their length are bounded.
         response.unknown_tags.push(LIST_TAG, list(context).to_bytes(0).ok()?);
         return Some(response);
     }
@@ -61,7 +61,7 @@ async fn bring_back(
     topic: &CreatableTopic,
     validate_only: bool,
 ) -> Result<Uuid, ApiError> {
-    // Who may make the topic and delete it may also take back that it was deleted.
+    // Undeleting requires permission to both create and delete the topic.
     let may = |operation| {
         context.may_or(context.may_on_cluster(operation), operation, ResourceType::Topic, &topic.name)
     };
@@ -69,7 +69,7 @@ async fn bring_back(
         return Err(ApiError::new(ErrorCode::TopicAuthorizationFailed, "Authorization failed."));
     }
     let id = topic.unknown_tags.get(DELETED_ID_TAG).and_then(|id| id.first_chunk().copied()).map(Uuid);
-    // The rights are those on the name: it must be the topic's.
+    // Authorization was by name, so the id must belong to a topic of that name.
     let image = context.broker.image();
     let is_named =
         |id: &Uuid| image.deleted_topic(*id).is_some_and(|deleted| *deleted.topic.name == *topic.name);

@@ -1,4 +1,4 @@
-//! A look at those partitions of a fetch request that may have something new.
+//! Checks those partitions of a fetch request that may have changed.
 
 use std::sync::Arc;
 
@@ -14,36 +14,39 @@ use super::read::{Found, read_one};
 use crate::clock;
 use crate::fetch_session::{FetchKey, SessionPartition, Urgency};
 
-/// What was found so far.
+/// The results collected so far.
 #[derive(Default)]
 pub(super) struct Round {
     pub(super) findings: Vec<Finding>,
     /// Bytes of records.
     pub(super) bytes: usize,
-    /// Of those that came from remote storage.
+    /// The part of `bytes` that came from remote storage.
     pub(super) remote_bytes: usize,
-    /// There is something that the client must hear of at once: never what lasts, or it would ask again at once.
+    /// Whether a result must be sent at once. Never set for a persistent condition, or the client would poll
+    /// in a tight loop.
     pub(super) is_urgent: bool,
-    /// Some partitions were not looked at, as this thread would have waited for a disk.
+    /// Whether some partitions were skipped because this thread would have blocked on the disk.
     pub(super) is_cut_short: bool,
 }
 
 pub(super) struct Finding {
-    /// Of the partition in the session.
+    /// The partition's slot in the session.
     pub(super) slot: u32,
     pub(super) partition: Option<Arc<Partition>>,
     pub(super) found: Found,
 }
 
 impl Round {
-    /// Forgets what is looked at again. What has records or an error always is, so that nothing of that is left.
+    /// Discards the results of the partitions that are checked again. That always includes those with records
+    /// or an error.
     fn begin(&mut self, due: &[u32]) {
         if !self.findings.is_empty() {
             let mut due = due.to_vec();
             due.sort_unstable();
             self.findings.retain(|finding| due.binary_search(&finding.slot).is_err());
         }
-        // A look that was cut short goes on: a session hears of an error once.
+        // Keep the flag when resuming an interrupted check, because a session reports an error as urgent only
+        // once.
         self.is_urgent &= self.is_cut_short;
         (self.bytes, self.remote_bytes, self.is_cut_short) = (0, 0, false);
     }
@@ -55,7 +58,7 @@ impl Round {
         self.findings.push(finding);
     }
 
-    /// What was found, where `is_full` in the order in which the reader named it.
+    /// Takes the results. With `is_full`, they are in the order of the request.
     pub(super) fn take(&mut self, is_full: bool) -> Vec<Finding> {
         let mut findings = std::mem::take(&mut self.findings);
         if is_full {
@@ -66,7 +69,7 @@ impl Round {
 }
 
 impl Fetch {
-    /// What was found, if the reader may read it: a broker whatever it follows, a consumer the topic.
+    /// Passes `found` through if the reader is authorized: a broker on the cluster, a consumer on the topic.
     fn authorized(
         &self,
         key: &FetchKey,
@@ -89,7 +92,7 @@ impl Fetch {
         self.look();
     }
 
-    /// Looks at the partitions that the request names, that have news, or that had records before.
+    /// Checks the partitions that the request lists, that have changed, or that had records before.
     pub(super) fn look(&mut self) {
         let Now { wall: now, monotonic } = clock::read();
         let session = Arc::clone(&self.session.session);
@@ -143,12 +146,12 @@ impl Fetch {
                 Urgency::WaitsForOthers => is_one_missing = true,
                 Urgency::AtOnce => self.round.is_urgent = true,
             }
-            // What came from remote storage is not kept for long: as in Kafka, no other records are waited for.
+            // Remote records are cached only briefly, so do not wait for other records. Kafka does the same.
             self.round.is_urgent |=
                 matches!(&found, Found::Read(read) if read.is_remote && read.slice.is_some());
             self.round.add(Finding { slot, partition: partition.ok(), found });
         }
-        // A follower has its own patience with what its leader does not know yet.
+        // A follower has its own backoff for partitions that its leader does not know yet.
         self.round.is_urgent |= is_one_missing && (self.limits.replica.is_some() || !partitions.has_known());
     }
 }
@@ -166,8 +169,8 @@ fn find(
     topic.ok_or(unknown)?.partition(key.partition).ok_or(ErrorCode::UnknownTopicOrPartition)
 }
 
-/// What is said of a partition that is not found. A reader who follows a topic by its id while that is deleted is told so, as by
-/// Kafka: it knows the id, which was right.
+/// Returns the error for a partition that was not found. As in Kafka, a reader whose topic is deleted while
+/// it fetches by id does not get UNKNOWN_TOPIC_ID, because its id was valid.
 fn gone(replicas: &ReplicaManager, asked: &mut SessionPartition, error: ErrorCode) -> ErrorCode {
     if let Some(watching) = asked.watching.take() {
         asked.gone_topic = Some(Arc::clone(&watching.partition().id().topic));

@@ -1,4 +1,4 @@
-//! What a reader is told of one partition.
+//! Reads one partition for a fetch, and builds its part of the response.
 
 use bytes::Bytes;
 use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Offset};
@@ -14,9 +14,9 @@ use crate::fetch_session::{FetchOutcome, FetchWish};
 pub(super) struct Limits {
     pub(super) max_bytes: usize,
     pub(super) isolation: FetchIsolation,
-    /// Another broker that fetches for its replicas.
+    /// The follower's broker id and epoch; `None` for a consumer.
     pub(super) replica: Option<(BrokerId, BrokerEpoch)>,
-    /// A consumer that reads from followers too.
+    /// Whether the reader is a consumer that can fetch from followers.
     pub(super) may_follow: bool,
 }
 
@@ -61,7 +61,7 @@ pub(super) fn read_one(
                 (limits.replica, &error)
                 && let Found::Failed { log_start_offset, .. } = &mut failed
             {
-                // Where the replica must begin anew.
+                // Tell the follower where to restart its log.
                 *log_start_offset = *start;
             }
             let current = match error {
@@ -78,7 +78,7 @@ pub(super) fn read_one(
     }
 }
 
-/// Whatever is below zero stands for no epoch, in this request.
+/// Converts a leader epoch. In this request, any negative value means none.
 fn epoch(number: i32) -> LeaderEpoch {
     if number < 0 { LeaderEpoch::NONE } else { LeaderEpoch(number) }
 }
@@ -88,7 +88,7 @@ impl Found {
         Self::Failed { error, leader: LeaderIdAndEpoch::default(), log_start_offset: Offset::NONE }
     }
 
-    /// What the session must know to decide whether the partition is part of the response.
+    /// Returns the facts that the session needs to decide whether the partition goes into the response.
     pub(super) fn outcome(&self) -> FetchOutcome {
         let (error, read) = match self {
             Self::Failed { error, .. } => (*error, None),
@@ -126,7 +126,7 @@ impl Found {
                     high_watermark: -1,
                     log_start_offset: log_start_offset.0,
                     current_leader: leader,
-                    // Null where the log was asked, empty where there is none: so does Kafka.
+                    // As in Kafka: null if the log was accessed, empty if it was not.
                     aborted_transactions: was_not_asked.then(Vec::new),
                     records: Records::Bytes(Bytes::new()),
                     ..PartitionData::default()
@@ -146,7 +146,7 @@ impl Found {
             log_start_offset: read.log_start_offset.0,
             diverging_epoch: diverging_epoch.unwrap_or_default(),
             preferred_read_replica: read.preferred_read_replica.map_or(-1, |id| id.0),
-            // Null for who reads aborted records too.
+            // Null for readers that also see aborted records.
             aborted_transactions: (isolation == FetchIsolation::TxnCommitted)
                 .then(|| read.aborted_transactions.iter().map(aborted_transaction).collect()),
             records: match &read.slice {

@@ -1,4 +1,5 @@
-//! Room for records that came from remote storage: they are in memory until the client has taken them.
+//! Reserves response memory for records from remote storage, which stay in memory until the client has read
+//! them.
 
 use std::future::pending;
 use std::pin::Pin;
@@ -10,20 +11,20 @@ use super::Fetch;
 use super::read::Found;
 use crate::broker::response_memory::Room;
 
-/// What a fetch has of the room that it was short of.
+/// The state of a fetch's wait for response memory.
 #[derive(Default)]
 pub(super) enum Turn {
-    /// There was enough so far.
+    /// Memory has been sufficient so far.
     #[default]
     NotNeeded,
     Awaited(Pin<Box<dyn Future<Output = Room> + Send>>),
-    /// For the next look.
+    /// Memory has been granted, for use by the next check.
     Come(Room),
 }
 
 impl Fetch {
-    /// Makes room for what was found. Records that came from remote storage are left where they are if there is none: then the fetch
-    /// has its turn later.
+    /// Reserves memory for the remote records in `found`. If there is none, drops them from the result and
+    /// queues the fetch for memory.
     pub(super) fn hold(&mut self, mut found: Found) -> Found {
         let Found::Read(read) = &mut found else { return found };
         let Some(slice) = read.slice.take_if(|_| read.is_remote) else { return found };
@@ -48,7 +49,7 @@ impl Fetch {
         found
     }
 
-    /// Returns when a partition has news, or when there is room for what was left. False: the deadline has come.
+    /// Waits until a partition changes or memory is granted. Returns false if the deadline passes first.
     pub(super) async fn hears_news(&mut self, watch: &Watch, deadline: Instant) -> bool {
         let turn = async {
             match &mut self.turn {

@@ -1,4 +1,5 @@
-//! The answers to requests that are refused as a whole, as Apache Kafka gives them: one error, or one for each thing asked for.
+//! Error responses for requests that are denied as a whole, in Apache Kafka's form: either one top-level
+//! error or one per entry.
 
 mod share_and_streams;
 
@@ -24,7 +25,7 @@ use crate::context::denial;
 /// A resource by type and name.
 pub(super) type Resource<'a> = (ResourceType, &'a str);
 
-/// What the client is told.
+/// The error code and message of a denial.
 pub(super) struct Denied {
     pub(super) code: i16,
     message: Str,
@@ -45,9 +46,9 @@ impl Denied {
     }
 }
 
-/// A request that may be refused as a whole.
+/// A request that may be denied as a whole.
 pub(super) trait Refusable: Request {
-    /// What the request as a whole is about.
+    /// Returns the resources that the request-level check covers.
     fn resources(&self, _version: i16) -> Vec<Resource<'_>> {
         vec![(ResourceType::Cluster, CLUSTER_NAME)]
     }
@@ -55,7 +56,8 @@ pub(super) trait Refusable: Request {
     fn refused(&self, version: i16, denied: &Denied) -> Self::Response;
 }
 
-/// Requests about the cluster, or about what their fields name, whose answers have one code, and perhaps a message.
+/// Implements `Refusable` for requests whose response has one error code and perhaps a message. The resource
+/// is the cluster, or those named by the listed fields.
 macro_rules! one_error {
     ($($request:ident $(($($type:ident $field:ident),+))? => $response:ident { $($message:ident)? };)*) => {$(
         impl Refusable for $request {
@@ -99,7 +101,7 @@ one_error! {
     UpdateRaftVoterRequest => UpdateRaftVoterResponse {};
 }
 
-/// Members of the newer protocols say what they want to read.
+/// Implements `Refusable` for heartbeats, which are authorized on the group and on the subscribed topics.
 macro_rules! with_subscription {
     ($($request:ident => $response:ident;)*) => {$(
         impl Refusable for $request {
@@ -368,7 +370,7 @@ impl Refusable for ElectLeadersRequest {
             ..Default::default()
         });
         ElectLeadersResponse {
-            // The oldest version has none for the whole request.
+            // Version 0 has no top-level error code.
             error_code: if version == 0 { 0 } else { denied.code },
             replica_election_results: results.collect(),
             ..Default::default()

@@ -1,4 +1,4 @@
-//! One group in the fields of its own before version 8, a list of groups since.
+//! Converts between the single-group form of OffsetFetch before version 8 and the later list of groups.
 
 use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponse,
@@ -6,7 +6,7 @@ use protocol::messages::offset_fetch::{
 };
 
 const MANY_GROUPS_SINCE: i16 = 8;
-/// Before, an error of the group stands at each partition.
+/// In earlier versions, a group error is reported on each partition.
 const GROUP_ERROR_SINCE: i16 = 2;
 
 pub(super) fn groups(version: i16, request: OffsetFetchRequest) -> Vec<OffsetFetchRequestGroup> {
@@ -25,7 +25,7 @@ pub(super) fn groups(version: i16, request: OffsetFetchRequest) -> Vec<OffsetFet
     vec![group]
 }
 
-/// A group with an error has its topics only where they are to show it.
+/// Builds the response. A failed group keeps its topics only in versions where they carry the error.
 pub(super) fn response(version: i16, mut groups: Vec<OffsetFetchResponseGroup>) -> OffsetFetchResponse {
     if version >= GROUP_ERROR_SINCE {
         groups.iter_mut().filter(|group| group.error_code != 0).for_each(|group| group.topics.clear());

@@ -1,8 +1,10 @@
-//! Copies of another cluster's batches (`ottla import`): offsets, producers and control batches stay as they are there.
+//! Appends copies of another cluster's batches (`ottla import`), preserving their offsets, producer ids and
+//! control batches.
 //!
-//! A client says so with a tagged field of ours on each partition. Who may do that can write what no producer can, in anybody's
-//! name: it needs Alter on the cluster, as whoever could give himself every other right. ClusterAction would be the right of
-//! brokers, which no person should have.
+//! A client requests this with an Ottla tagged field on each partition. It can then write batches that no
+//! producer could, under any producer's identity. So it needs Alter on the cluster, which already lets it
+//! grant itself every other permission. ClusterAction is not used, because that is meant for brokers and no
+//! person should have it.
 
 use std::sync::Arc;
 
@@ -17,16 +19,16 @@ use super::{Appended, failed, not_appended};
 use crate::clock;
 use crate::context::RequestContext;
 
-/// In the request: int64, where the log begins that the copies are from. In the response: int64, where the log ends here. A
-/// broker that does not know it answers without.
+/// An int64: the source log's start offset in the request, and this log's end offset in the response. A
+/// broker without this extension omits it from the response.
 const COPIES_TAG: u32 = 20_000;
 
-/// Whether the request has copies in it.
+/// Returns whether the request contains copies.
 pub(super) fn are_in(request: &ProduceRequest) -> bool {
     partitions(request).any(|data| data.unknown_tags.get(COPIES_TAG).is_some())
 }
 
-/// Why nothing of a request with copies is looked at.
+/// Returns the error if a request with copies is rejected as a whole.
 pub(super) fn refuse_all(context: &RequestContext, request: &ProduceRequest) -> Option<ErrorCode> {
     if !context.may_also(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME) {
         return Some(ErrorCode::ClusterAuthorizationFailed);
@@ -40,7 +42,7 @@ fn partitions(request: &ProduceRequest) -> impl Iterator<Item = &PartitionProduc
     request.topic_data.iter().flat_map(|topic| &topic.partition_data)
 }
 
-/// `None`: these are a producer's records.
+/// Returns the source log's start offset, or `None` for a producer's ordinary records.
 pub(super) fn log_start_offset(data: &PartitionProduceData) -> Option<Offset> {
     let field = data.unknown_tags.get(COPIES_TAG)?;
     field.as_ref().try_into().ok().map(i64::from_be_bytes).map(Offset)

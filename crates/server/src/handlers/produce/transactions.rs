@@ -1,5 +1,5 @@
-//! The transactional batches of a produce request: which of them begin a transaction in their partition, and whether its
-//! coordinator knows of it (KIP-890).
+//! Finds the batches of a produce request that start a transaction in their partition, and verifies them with
+//! the coordinator (KIP-890).
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -18,13 +18,13 @@ use crate::context::RequestContext;
 
 /// The first version whose clients know TRANSACTION_ABORTABLE.
 const ABORTABLE_ERROR_SINCE: i16 = 11;
-/// The first version whose clients add no partitions to their transactions.
+/// The first version whose clients rely on the broker to add partitions to their transactions.
 const IMPLICIT_ADD_SINCE: i16 = 12;
 
 /// A partition as the request names it.
 pub(super) type Place = (Str, Uuid, i32);
 
-/// What the coordinator has against some of the partitions.
+/// The partitions that failed verification.
 pub(super) type Refused = HashMap<Place, Refusal>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,14 +33,14 @@ pub(super) struct Refusal {
     pub(super) message: Option<String>,
 }
 
-/// Partitions of a request that the coordinator is to be asked about.
+/// The partitions of a request that need verification.
 pub(super) struct ToVerify {
     verification: Verification,
     /// In the order of the verification's partitions.
     places: Vec<Place>,
 }
 
-/// The header of the first batch, if it is a transactional one; whether it is sound is seen later.
+/// Returns the header of the first batch, if it is transactional. The batch is validated later.
 pub(super) fn transactional_batch(records: &Records) -> Option<BatchHeader> {
     match records {
         Records::Bytes(bytes) => BatchHeader::parse(bytes).ok().filter(|it| it.attributes.is_transactional()),
@@ -48,12 +48,12 @@ pub(super) fn transactional_batch(records: &Records) -> Option<BatchHeader> {
     }
 }
 
-/// Why no batch of the request may be appended.
+/// Returns the error if no batch of the request may be appended.
 pub(super) fn refuse_all(context: &RequestContext, request: &ProduceRequest) -> Option<ErrorCode> {
     let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
     let mut batches = partitions.filter_map(|partition| transactional_batch(&partition.records));
     let first = batches.next()?;
-    // It is the records that count, not what the request says of them.
+    // The batches, not the request's fields, determine whether the request is transactional.
     let is_allowed = |id: &Str| context.may(ResourceType::TransactionalId, id);
     if !request.transactional_id.as_ref().is_some_and(is_allowed) {
         return Some(ErrorCode::TransactionalIdAuthorizationFailed);
@@ -67,7 +67,8 @@ fn producer(batch: &BatchHeader) -> (ProducerId, ProducerEpoch) {
 }
 
 impl ToVerify {
-    /// `None` if the coordinator need not be asked: all transactions have records where the request has some for them.
+    /// Returns `None` if no verification is needed, because the transaction already has records in all the
+    /// request's partitions.
     pub(super) fn of(context: &RequestContext, request: &ProduceRequest) -> Option<Self> {
         let transactional_id = request.transactional_id.clone()?;
         let support = match context.api_version {
@@ -85,7 +86,7 @@ impl ToVerify {
                 let batch = transactional_batch(&data.records).filter(BatchHeader::has_producer_id);
                 let Some(batch) = batch else { continue };
                 let Some(partition) = local.partition(data.index) else { continue };
-                // What does not lead is refused when it is appended to.
+                // If this broker is not the leader, the append rejects the batch later.
                 let Ok(Some(unverified)) = Unverified::new(&partition, &batch, support) else { continue };
                 let to_verify = found.get_or_insert_with(|| Self {
                     verification: Verification {
@@ -103,8 +104,8 @@ impl ToVerify {
         found
     }
 
-    /// Asks the coordinator. While the producer's last transaction is still being ended, which takes no longer than its
-    /// markers, a client that leaves the adding to the broker is spared the retry.
+    /// Verifies with the coordinator. For clients that rely on implicit adds, retries while the producer's
+    /// previous transaction is still completing, which lasts only until its markers are written.
     pub(super) async fn verify(self, broker: &Broker) -> Refused {
         let ms = |key| Duration::from_millis(u64::try_from(broker.config.get_int(key)).unwrap_or(0));
         let deadline = Instant::now() + ms(keys::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MAX_MS);
@@ -122,7 +123,7 @@ impl ToVerify {
     }
 }
 
-/// What the producer is told.
+/// Maps a verification error to the one that the producer receives.
 fn refusal(code: ErrorCode, support: TransactionSupport) -> Refusal {
     let is_of_coordinator = match code {
         ErrorCode::InvalidTxnState => {
@@ -141,7 +142,7 @@ fn refusal(code: ErrorCode, support: TransactionSupport) -> Refusal {
             "Unable to verify the partition has been added to the transaction. Underlying error: {}",
             code.name()
         );
-        // Every producer tries again after it, and asks for no metadata.
+        // Every producer retries this error without refreshing its metadata.
         return Refusal { error: ErrorCode::NotEnoughReplicas, message: Some(message) };
     }
     Refusal { error: code, message: None }

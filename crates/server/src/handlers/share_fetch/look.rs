@@ -1,4 +1,4 @@
-//! A look at the partitions of a share session: what can be had is the member's.
+//! Checks the partitions of a share session and acquires the available records for the member.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::broker::share_partitions::{
 };
 use crate::context::RequestContext;
 
-/// A fetch under way. By default one that is done.
+/// A share fetch in progress. The default value is a finished one.
 #[derive(Debug, Default)]
 pub(super) struct Looking {
     member_id: Arc<str>,
@@ -26,14 +26,14 @@ pub(super) struct Looking {
     pub(super) found: Vec<(PartitionKey, Found)>,
     records: i32,
     bytes: usize,
-    /// There are records, or an error that was not there from the start: the client is to hear of it.
+    /// Whether there are records, or an error that arose while waiting, to send to the client.
     has_news: bool,
-    /// This is not the first look.
+    /// False during the first check.
     pub(super) has_waited: bool,
-    /// Where a look goes on that came to where it would have waited for a disk.
+    /// Index of the partition at which a check resumes after it stopped to avoid blocking on the disk.
     next: usize,
     pub(super) is_cold: bool,
-    /// Too few bytes are better than none: the deadline has come.
+    /// Whether the deadline has passed, so that fewer than `bytes_min` bytes are acceptable.
     pub(super) is_last: bool,
 }
 
@@ -61,7 +61,8 @@ impl Default for Limits {
 impl Looking {
     pub(super) fn new(context: &RequestContext, member: &Membership, request: &ShareFetchRequest) -> Self {
         let asked = usize::try_from(request.max_bytes).unwrap_or(0);
-        // More would keep the member from acknowledging for longer than the records are its own.
+        // A larger response would throttle the member for longer than its locks last, so it could not
+        // acknowledge.
         let quota_max = context.broker.live.client_quotas.fetch_bytes_max(context.client()).max(1);
         let bytes_max = asked.min(context.broker.settings.fetch_max_bytes).min(quota_max);
         let mut this = Self {
@@ -107,13 +108,13 @@ impl Looking {
         this
     }
 
-    /// Whether the response need not wait any longer. What is wrong with partitions from the start is no reason: the client would
-    /// ask again at once.
+    /// Returns whether the response can be sent now. Errors that partitions had from the start do not end the
+    /// wait, or the client would poll in a tight loop.
     pub(super) fn is_done(&self) -> bool {
         !self.is_cold && (!self.limits.may_wait || self.is_last || self.has_news)
     }
 
-    /// Takes what there is.
+    /// Acquires the available records.
     pub(super) fn look(&mut self) {
         let goes_on = std::mem::take(&mut self.is_cold);
         let now = Instant::now();
@@ -131,7 +132,7 @@ impl Looking {
                 continue;
             }
             if self.session.lock().is_over {
-                // What the member had is for others; so is this.
+                // The session has ended, so leave these records to other members.
                 partition.pass_on();
                 self.next += 1;
                 continue;
@@ -150,11 +151,11 @@ impl Looking {
                 Acquired::Failed(error) | Acquired::Closed(Some(error)) => {
                     self.found.push((key, Found::Failed(error)));
                     self.has_news |= self.has_waited;
-                    // It is told once.
+                    // Report the error only once.
                     self.partitions.remove(self.next);
                     continue;
                 }
-                // It is opened anew by the next fetch.
+                // The next fetch reopens a closed share partition.
                 Acquired::Nothing | Acquired::Closed(None) => {}
                 Acquired::Cold => {
                     self.is_cold = true;
@@ -166,7 +167,8 @@ impl Looking {
         self.next = 0;
     }
 
-    /// Whether there are as many bytes as the member waits for. What a look would have to wait for a disk for counts as enough.
+    /// Returns whether at least `bytes_min` bytes are available. A read that would block on the disk counts
+    /// as enough.
     fn has_bytes_min(&self) -> bool {
         let now = Instant::now();
         let mut bytes = 0;

@@ -1,4 +1,4 @@
-//! What a member is told: its records, what is wrong, and what became of its acknowledgements.
+//! Builds the ShareFetch response: acquired records, errors and acknowledgement results.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use crate::context::RequestContext;
 use crate::handlers::{endpoints, share_members};
 use crate::net::response::Response;
 
-/// None: the response cannot be encoded.
+/// Returns `None` if the response cannot be encoded.
 pub(super) fn respond(
     context: &RequestContext,
     member: &Membership,

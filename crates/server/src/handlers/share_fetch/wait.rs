@@ -1,4 +1,4 @@
-//! How a share fetch waits: in the queues of all its partitions, until one of them has something.
+//! A share fetch waits in the queues of all its partitions until one of them has records.
 
 use std::sync::Arc;
 
@@ -10,13 +10,14 @@ use super::look::Looking;
 use crate::broker::share_partitions::{GroupPartition, Seen};
 
 impl Looking {
-    /// Looks again whenever a partition has news, until there is enough or the deadline has come.
+    /// Rechecks the partitions whenever one changes, until there is enough data or the deadline passes.
     pub(super) async fn wait(mut self, deadline: Instant) -> Self {
         self = self.finish_look().await;
         while !self.is_done() {
             self.has_waited = true;
             let seen: Vec<Seen> = self.partitions.iter().map(|(_, partition)| partition.seen()).collect();
-            // What came since the first look would wake nobody.
+            // Check again before waiting: records that arrived since the first check triggered no
+            // notification.
             self.is_last = Instant::now() >= deadline;
             self.look();
             self = self.finish_look().await;
@@ -24,7 +25,7 @@ impl Looking {
                 break;
             }
             if let Some(waiting) = Waiting::begin(&self, &seen) {
-                // Woken or not: what there is now is looked at.
+                // Whether woken or timed out, the next iteration checks for records.
                 drop(timeout_at(deadline, waiting.signal.notified()).await);
                 waiting.end();
             }
@@ -32,7 +33,7 @@ impl Looking {
         self
     }
 
-    /// Looks on, where it may wait for a disk, if the last look came to where it would have waited.
+    /// Finishes the last check on a blocking thread, if it stopped to avoid waiting for the disk.
     async fn finish_look(mut self) -> Self {
         if !self.is_cold {
             return self;
@@ -45,7 +46,8 @@ impl Looking {
     }
 }
 
-/// A place in the queue of each partition. One that is dropped, as the client is gone, wakes who comes next if it was woken itself.
+/// A fetch's entry in each partition's queue. If it is dropped because the client has gone, it passes any
+/// wake-up on to the next fetch.
 struct Waiting {
     signal: Arc<Notify>,
     partitions: Vec<Arc<GroupPartition>>,
@@ -53,7 +55,7 @@ struct Waiting {
 }
 
 impl Waiting {
-    /// None: there are news since `seen`.
+    /// Joins the queues. Returns `None` if a partition has changed since `seen`.
     fn begin(looking: &Looking, seen: &[Seen]) -> Option<Self> {
         let places = looking.partitions.len();
         let mut waiting = Self {
@@ -71,7 +73,7 @@ impl Waiting {
         Some(waiting)
     }
 
-    /// A look follows.
+    /// Leaves the queues. The caller checks for records next.
     fn end(mut self) {
         self.has_looked = true;
     }

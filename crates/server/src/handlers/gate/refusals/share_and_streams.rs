@@ -1,4 +1,4 @@
-//! Requests of share groups and of streams groups.
+//! Denial responses for share group and streams group requests.
 
 use protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse,
@@ -78,7 +78,7 @@ impl Refusable for StreamsGroupHeartbeatRequest {
     }
 }
 
-/// What brokers say to the coordinators of share groups' state.
+/// Implements `Refusable` for the requests that brokers send to share coordinators.
 macro_rules! of_state {
     ($($module:ident: $request:ident => $response:ident, $result:ident;)*) => {$(
         impl Refusable for $module::$request {
