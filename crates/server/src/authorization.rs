@@ -1,10 +1,13 @@
-//! What principals may do: the cluster's ACLs decide, the table says what each API needs, and refusals are logged.
+//! Authorization: the cluster's ACLs decide, a table lists the permissions each API needs, and denials are
+//! logged.
 //!
 //! ```text
-//! request ─▶ handlers/gate.rs: what the whole request needs ─▶ handler ─▶ RequestContext::may: for each topic, group …
+//! request ─▶ handlers/gate.rs: checks the whole request
+//!         ─▶ handler ─▶ RequestContext::may: checks each topic, group …
 //! ```
 //!
-//! Without an authorizer all of it is one look at an `Option`. With `ottla.audit`, decisions are noted ([`audit`]).
+//! Without an authorizer, the only cost is checking an `Option`. With `ottla.audit`, decisions are recorded
+//! ([`audit`]).
 
 pub mod audit;
 mod denials;
@@ -29,13 +32,13 @@ impl Authorization {
         Self { authorizer, denials: Denials::default() }
     }
 
-    /// Whether the ACLs allow it.
+    /// Returns whether the ACLs allow the operation.
     #[must_use]
     pub fn allows(&self, acls: &AclIndex, question: &Question<'_>) -> bool {
         self.authorizer.authorize(acls, question).is_allowed
     }
 
-    /// Whether the ACLs allow it, and why; a refusal is logged. `api`: what was asked for.
+    /// Returns the decision and the rule behind it, and logs a denial. `api` names the request in the log.
     #[must_use]
     pub fn decide(
         &self,
@@ -51,14 +54,14 @@ impl Authorization {
         decision
     }
 
-    /// Whether the principal may write to any topic.
+    /// Returns whether the principal may write to at least one topic.
     #[must_use]
     pub fn may_write_somewhere(&self, acls: &AclIndex, question: &Question<'_>) -> bool {
         let wanted = (Operation::Write, ResourceType::Topic);
         self.authorizer.authorize_by_resource_type(acls, question.principal, question.host, wanted)
     }
 
-    /// Logs how often refusals came again that were logged a while ago.
+    /// Logs how often previously logged denials have recurred.
     pub fn tell_repetitions(&self, now: Millis) {
         self.denials.tell_repetitions(now);
     }

@@ -1,4 +1,5 @@
-//! What is printed once connections are accepted: a few lines for a person, one JSON line for a machine.
+//! The startup banner, printed once the node accepts connections: a few lines on a terminal, otherwise one
+//! JSON line.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -7,24 +8,24 @@ use serde::Serialize;
 
 use super::output;
 
-/// Where the commands look by themselves.
+/// Address that the `ottla` commands connect to by default.
 const USUAL: &str = "localhost:9092";
 
-/// What there is to say about a broker that is ready.
+/// Contents of the startup banner.
 #[derive(Clone, Debug)]
 pub(crate) struct ReadyInfo {
-    /// `host:port` as bound, the first listener of clients first.
+    /// Bound `host:port` addresses, starting with the first client listener.
     pub addresses: Vec<String>,
-    /// `host:port` as clients are told, in the same order.
+    /// Advertised `host:port` addresses, in the same order.
     pub advertised: Vec<String>,
-    /// The URL, where metrics are served.
+    /// URL of the metrics endpoint, if enabled.
     pub metrics: Option<String>,
-    /// The URL, where the console is served.
+    /// URL of the console, if enabled.
     pub console: Option<String>,
     pub data_dir: PathBuf,
     pub cluster_id: String,
     pub node_id: i32,
-    /// Not a controller alone.
+    /// False for a controller-only node.
     pub is_broker: bool,
     /// Such as `fsync on`.
     pub durability: String,
@@ -47,10 +48,10 @@ struct ReadyLine<'a> {
     pid: u32,
 }
 
-/// Tells on stdout that the broker accepts connections.
+/// Announces on stdout that the broker accepts connections.
 pub(crate) fn announce_ready(info: &ReadyInfo) {
     if !output::is_terminal() {
-        // What those wait for who start Apache Kafka's image, in its own words.
+        // Tools that start Apache Kafka's image wait for these exact log lines.
         if info.is_broker {
             tracing::info!("The broker has been unfenced. Transitioning from RECOVERY to RUNNING.");
         }

@@ -18,8 +18,8 @@ pub fn now() -> Millis {
     Millis(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX))
 }
 
-/// Milliseconds since the system started, those in which it was suspended included: the time of day goes on by as much,
-/// unless it is set.
+/// Milliseconds since boot, including time in suspend. The wall clock advances by the same amount unless it
+/// is set.
 #[must_use]
 pub fn since_boot() -> Millis {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);

@@ -1,8 +1,9 @@
-//! The listener of `ottla.console.listener`. Until a browser comes it is a socket and a task that sleeps: the console is made with the
-//! first connection, and is a client of this broker like any other.
+//! The console's listener (`ottla.console.listener`). Until a browser connects, it is only a socket and a
+//! sleeping task. The console is created on the first connection, and acts as an ordinary client of this
+//! broker.
 //!
-//! Where its users log in through TLS, the console speaks it too, on the same port and with the same certificate. Plain HTTP is left
-//! to this machine.
+//! If its users authenticate over TLS, the console also serves TLS, on the same port and with the same
+//! certificate as that listener. Plain HTTP is then limited to loopback connections.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
@@ -23,16 +24,16 @@ use crate::http::{HttpBindError, listen};
 use crate::net::tls::{ClientTls, ServerTls};
 use crate::peer::PeerSecurity;
 
-/// The listener, before anybody is answered.
+/// The bound listener, before it serves requests.
 #[derive(Debug)]
 pub struct ConsoleListener {
     socket: TcpListener,
     address: SocketAddr,
-    /// The name that certificates are for, where the console speaks TLS.
+    /// Host name for the certificate, if the console serves TLS.
     certified: Option<String>,
 }
 
-/// A listener of this broker, as it is bound and as clients are told.
+/// A broker listener with its bound and advertised addresses.
 #[derive(Clone, Debug)]
 pub(crate) struct Door {
     pub(crate) name: Arc<str>,
@@ -42,10 +43,11 @@ pub(crate) struct Door {
 }
 
 impl ConsoleListener {
-    /// `None` if it is switched off, the default address is taken, or this node is no broker.
+    /// Binds the listener. Returns `None` if it is disabled, the default address is in use, or this node is
+    /// not a broker.
     ///
     /// # Errors
-    /// The address was set by somebody, and cannot be listened on.
+    /// An explicitly configured address cannot be bound.
     pub async fn open(config: &Config) -> Result<Option<Self>, HttpBindError> {
         if !config.has_role(BROKER) {
             return Ok(None);
@@ -60,12 +62,12 @@ impl ConsoleListener {
         Ok(opened.map(|(socket, address)| Self { socket, address, certified }))
     }
 
-    /// For a browser.
+    /// Returns the URL to open in a browser.
     #[must_use]
     pub fn url(&self) -> String {
         let ip = self.address.ip();
         let (scheme, host) = match &self.certified {
-            // No certificate is for this name, and nobody listens in between.
+            // No certificate covers `localhost`, and loopback traffic cannot be intercepted.
             _ if ip.is_loopback() => ("http", "localhost".to_owned()),
             Some(name) if !name.is_empty() => ("https", name.clone()),
             Some(_) => ("https", ip.to_string()),
@@ -74,7 +76,7 @@ impl ConsoleListener {
         format!("{scheme}://{}", host_and_port(&host, self.address.port()))
     }
 
-    /// Answers from here on.
+    /// Starts serving requests.
     pub(crate) fn serve(self, live: Arc<LiveConfigs>, doors: Vec<Door>) {
         let Self { socket, address, .. } = self;
         let tls_listener = tls_listener(&live.config);
@@ -97,12 +99,12 @@ impl ConsoleListener {
     }
 }
 
-/// The listener whose certificate the console shows. `None`: it speaks plain HTTP alone.
+/// Returns the listener whose certificate the console presents, or `None` if it serves only plain HTTP.
 fn tls_listener(config: &Config) -> Option<String> {
     let way_in = config.console_way_in()?;
     let has_both = way_in.protocol.has_tls() && way_in.protocol.has_sasl();
     let asks = |name: &str| TlsConfig::of_server(config, name).map(|tls| tls.client_auth);
-    // Browsers have no certificate of their own.
+    // Browsers have no client certificate.
     let is_open = has_both && asks(&way_in.name).is_ok_and(|auth| auth != ClientAuth::Required);
     is_open.then_some(way_in.name)
 }
@@ -124,7 +126,7 @@ fn options(config: &Config, doors: &[Door], port: u16) -> Options {
     let mut names: Vec<String> = doors.iter().map(|door| door.host.to_string()).collect();
     names.extend(config.console_listener().map(|(host, _)| host));
     Options {
-        // Certificates are for the name that clients know.
+        // With TLS, use the advertised name, which the certificate is issued for.
         bootstrap: match door {
             Some(door) if !has_tls => (reachable(door.address.ip()).to_string(), door.address.port()),
             _ => advertised.clone(),
@@ -139,7 +141,8 @@ fn options(config: &Config, doors: &[Door], port: u16) -> Options {
     }
 }
 
-/// How the console gets in, and how its users log in. It never shows this node's own certificate: it would have this node's rights.
+/// Returns the console's connection settings and the SASL mechanisms for its users. The console never
+/// presents this node's certificate, which would give it this node's permissions.
 fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanism>) {
     let refused = |refusal: String| {
         (PeerSecurity { refusal: Some(refusal.into()), ..PeerSecurity::default() }, Vec::new())
@@ -171,7 +174,7 @@ fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanis
     let with_password =
         mechanisms.iter().map(|known| known.mechanism).filter(|known| *known != Mechanism::OAuthBearer);
     let mut mechanisms: Vec<Mechanism> = with_password.collect();
-    // With SCRAM the password itself stays here.
+    // Prefer SCRAM, which does not send the password.
     mechanisms.sort_by_key(|mechanism| *mechanism == Mechanism::Plain);
     if mechanisms.is_empty() {
         return refused(format!(
@@ -181,7 +184,7 @@ fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanis
     (security, mechanisms)
 }
 
-/// Where to connect to what listens there.
+/// Returns an address for connecting to a socket that is bound to `address`.
 fn reachable(address: IpAddr) -> IpAddr {
     if address.is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address }
 }

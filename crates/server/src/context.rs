@@ -1,4 +1,4 @@
-//! What a handler gets beside a request's body, and how it answers.
+//! The request context that a handler receives, and helpers for responding.
 
 mod origin;
 mod resources;
@@ -29,36 +29,36 @@ pub(crate) use resources::{Resources, Scheduler};
 pub(crate) use rights::denial;
 pub(crate) use usage::Usage;
 
-/// What a handler knows of a request beside its body.
+/// Everything that a handler knows about a request apart from its body.
 #[derive(Clone, Debug)]
 pub struct RequestContext {
     pub broker: Arc<Broker>,
     pub listener_name: Arc<str>,
-    /// Whether the listener is one of the controller's.
+    /// Whether the request arrived on a controller listener.
     pub on_controller: bool,
-    /// A broker has passed it on for its client.
+    /// Whether a broker forwarded the request for its client.
     pub is_forwarded: bool,
     pub api_key: ApiKey,
     pub api_version: i16,
     pub correlation_id: i32,
-    /// Empty where the client gives none.
+    /// Empty if the client sent none.
     pub client_id: Str,
     pub stamp: RequestStamp,
     pub origin: Arc<Origin>,
-    /// Who asks, as the listener found out.
+    /// The principal that the listener authenticated.
     pub principal: Arc<Principal>,
-    /// What decides what the principal may do. `None`: everything, as there is no authorizer, or this node asks itself.
+    /// `None` allows everything: there is no authorizer, or this is the node's own request.
     pub authorization: Option<Arc<Authorization>>,
-    /// Notes what is decided. `None`: nobody wants to know.
+    /// Records authorization decisions. `None` if the request is not audited.
     pub audit: Option<Arc<AuditTrail>>,
-    /// No other connection has or had it.
+    /// Connection id, which is never reused.
     pub connection: u64,
-    /// `None`: the request counts for no quota.
+    /// `None` if no quota applies to the request.
     pub(crate) usage: Option<Arc<Usage>>,
     pub(crate) resources: Arc<Resources>,
 }
 
-/// The response of a reply, once it is there.
+/// Drives a reply to completion and returns its response.
 pub(crate) async fn settle(mut reply: Reply) -> Option<Response> {
     loop {
         match reply {
@@ -74,7 +74,7 @@ impl RequestContext {
     /// Decodes the body.
     ///
     /// # Errors
-    /// When the bytes are not such a request.
+    /// The bytes are not a valid request of this type.
     pub fn decode<Q: Message>(&self, mut input: Decoder) -> protocol::wire::Result<Q> {
         Q::read(&mut input, self.api_version)
     }
@@ -92,8 +92,8 @@ impl RequestContext {
         Ok(self.reply(&handle(self, request)))
     }
 
-    /// As [`Self::answer`], for a handler that may wait for a disk: on a thread for such work. The connection's next request
-    /// starts after it.
+    /// Like [`Self::answer`], but runs the handler on a thread that may block on the disk. The connection's
+    /// next request starts after it.
     ///
     /// # Errors
     /// When the request cannot be decoded.
@@ -114,7 +114,7 @@ impl RequestContext {
         Ok(Reply::Exclusive(Box::pin(file_work::run(answer))))
     }
 
-    /// As [`Self::answer`], for a handler that waits. The connection's next request starts after it.
+    /// Like [`Self::answer`], for an async handler. The connection's next request starts after it.
     ///
     /// # Errors
     /// When the request cannot be decoded.
@@ -141,13 +141,13 @@ impl RequestContext {
         Reply::Exclusive(Box::pin(async move { self.encode(&response.await, Vec::new()) }))
     }
 
-    /// The response frame; `slices` stand where the message says that records are elsewhere, in that order. `None`,
-    /// with a line in the log, for a message that its version cannot carry.
+    /// Encodes the response frame. `slices` are spliced in, in order, where the message has record
+    /// placeholders. Logs an error and returns `None` if the message cannot be encoded in this version.
     pub fn encode(&self, response: &impl Message, slices: Vec<LogSlice>) -> Option<Response> {
         self.encode_and_charge(response, slices, &|out| self.charge(out.len()))
     }
 
-    /// As [`Self::encode`]. `charge` counts what the request has used, and gives how long the client has to wait.
+    /// Like [`Self::encode`]. `charge` records the request's quota usage and returns the throttle time.
     pub(crate) fn encode_and_charge(
         &self,
         response: &impl Message,
@@ -163,7 +163,7 @@ impl RequestContext {
         self.finish(written, slices, charge)
     }
 
-    /// What is the same for all messages stands here, so that it is compiled once.
+    /// The non-generic part of encoding, kept separate so that it is compiled only once.
     fn finish(
         &self,
         written: protocol::wire::Result<Encoder>,
@@ -209,14 +209,14 @@ impl RequestContext {
         Response { stamp: Some(self.stamp), muted_for, memory, ..Response::from_bytes(frame) }
     }
 
-    /// Counts the error codes of a response. For one that is not encoded: [`Self::encode`] does it too.
+    /// Counts the error codes of a response that is not encoded. [`Self::encode`] counts them itself.
     pub fn count_errors(&self, response: &impl Message) {
         let requests = &self.broker.metrics.requests;
         response.visit_error_codes(&mut |code| requests.error(self.stamp.kind, code));
     }
 }
 
-/// Has the response say how long its client has to wait: for what the request has used, or for what the handler has said.
+/// Sets the response's throttle time to the larger of the quota's and the handler's, and returns it.
 fn throttle(out: &mut Encoder, charge: &dyn Fn(&Encoder) -> Duration) -> Duration {
     let said = Duration::from_millis(u64::try_from(out.throttle_time_ms()).unwrap_or(0));
     let wait = said.max(charge(out));

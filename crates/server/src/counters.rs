@@ -1,6 +1,7 @@
-//! What requests add to, for the scrape to sum: one relaxed addition, no lock, no look-up.
+//! Counters that requests update and a scrape sums. An update is one relaxed addition, without a lock or
+//! lookup.
 //!
-//! `network` has the counters of connections and requests, `replication` those of partitions.
+//! `network` has the counters for connections and requests, and `replication` those for partitions.
 
 pub mod flushes;
 pub mod retention;
@@ -17,7 +18,7 @@ use retention::RetentionCounters;
 use software::ClientSoftware;
 use waiting::Waiting;
 
-/// The counters of one broker that belong to no partition.
+/// A broker's counters that are not tied to a partition.
 #[derive(Debug)]
 pub struct Metrics {
     pub requests: RequestMetrics,
@@ -29,7 +30,7 @@ pub struct Metrics {
     pub software: ClientSoftware,
 }
 
-/// Partitions that were asked for and that are not here: they have no counters of their own.
+/// Counts requests for partitions that this broker does not host, which have no counters of their own.
 #[derive(Debug, Default)]
 pub struct UnknownPartitions {
     pub produce: Counter,
@@ -50,7 +51,7 @@ impl Metrics {
         }
     }
 
-    /// The counters of a listener: to be looked up once per connection.
+    /// Returns a listener's counters. Look them up once per connection.
     #[must_use]
     pub fn listener(&self, name: &str) -> Option<&Arc<ListenerTraffic>> {
         self.listeners.iter().find(|listener| &*listener.name == name)

@@ -1,5 +1,5 @@
-//! `ottla.cruise.control.interval.ms`: what Cruise Control needs to know of this broker goes to `__CruiseControlMetrics`, as with its reporter
-//! in Apache Kafka.
+//! Writes this broker's metrics to `__CruiseControlMetrics` every `ottla.cruise.control.interval.ms`, as
+//! Cruise Control's reporter does in Apache Kafka.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,11 +17,11 @@ use crate::config::keys;
 use crate::metrics::{CruiseControlRecord, CruiseControlReporter, Dialect, Scraper};
 
 const TOPIC: &str = "__CruiseControlMetrics";
-/// As Cruise Control's reporter has it: who reads it reads what is new.
+/// The same retention as Cruise Control's reporter uses. Only recent records are read.
 const RETENTION_MS: &str = "18000000";
 const BATCH_BYTES_MAX: usize = 500_000;
 
-/// Writes until the broker stops; returns at once where nobody wants it.
+/// Reports until the broker stops. Returns at once if reporting is disabled.
 pub(crate) async fn report(broker: Arc<Broker>) {
     let interval = u64::try_from(broker.config.get_long(keys::OTTLA_CRUISE_CONTROL_INTERVAL_MS)).unwrap_or(0);
     if interval == 0 {
@@ -52,7 +52,7 @@ async fn write(writer: &TopicWriter, broker: BrokerId, records: &[CruiseControlR
         let configs = configs.map(|(name, value)| (name.to_owned(), Some(value.to_owned()))).to_vec();
         Ok(NewTopic { partitions: 1, configs, ..NewTopic::with_defaults(TOPIC.into()) })
     };
-    // Whoever has made it larger: each broker has its partition.
+    // If the topic has been given more partitions, spread the brokers over them.
     let index = |topic: &TopicImage| {
         let count = i32::try_from(topic.partitions.len()).unwrap_or(1).max(1);
         broker.0.rem_euclid(count)

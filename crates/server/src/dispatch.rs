@@ -1,9 +1,10 @@
-//! From a frame to a handler: which API, which version, whose request.
+//! Dispatches a frame to its handler, after determining the API, version and client.
 //!
-//! An unknown API, a version that is not served, or a request that cannot be decoded closes the connection, as with
-//! Apache Kafka; ApiVersions alone answers a version that it does not know.
+//! An unknown API, an unsupported version or a malformed request closes the connection, as in Apache Kafka.
+//! Only ApiVersions responds to a version that it does not know.
 //!
-//! Cheap requests are handled on the spot. Others first wait for memory, and then run in the compute pool (`cost.rs`).
+//! Cheap requests are handled inline. Others first wait for memory, and then run in the compute pool
+//! (`cost.rs`).
 
 mod cost;
 
@@ -36,33 +37,33 @@ use crate::net::frame::FrameLens;
 use crate::net::response::Part;
 use crate::{forwarding, handlers};
 
-/// Bytes of a frame's size, which stands before it.
+/// Length of a frame's size prefix, in bytes.
 const FRAME_SIZE_LEN: usize = 4;
 
-/// The requests of one client connection.
+/// Serves the requests of one client connection.
 #[derive(Debug)]
 pub struct ClientService {
     broker: Arc<Broker>,
     /// The listener that the connection came in on: its addresses are given to the client.
     listener_name: Arc<str>,
     on_controller: bool,
-    /// The requests are those of another node's client.
+    /// Whether another node forwards the requests for its client.
     is_forwarded: bool,
     peer: IpAddr,
     origin: Arc<Origin>,
     connection: Connection,
     tenant: Arc<Tenant>,
     frame_len_max: usize,
-    /// Whoever has logged in.
+    /// The authenticated principal.
     principal: Arc<Principal>,
-    /// `None`: nobody has to be allowed anything.
+    /// `None` if requests need no authorization.
     authorization: Option<Arc<Authorization>>,
     audit: Option<Arc<AuditTrail>>,
-    /// Counts the connection; on all listeners there are.
+    /// Counts the connection in its listener's metrics. `None` if there is no such listener.
     traffic: Option<OpenConnection>,
 }
 
-/// What is bound to a connection ends with it.
+/// Ends the share sessions that are bound to a connection when it is dropped.
 #[derive(Debug)]
 struct Connection {
     id: u64,
@@ -111,8 +112,8 @@ impl ClientService {
         }
     }
 
-    /// Of requests that come by another way than a listener, and are answered as on one of the controller's. What this node asks
-    /// of itself it may do.
+    /// Creates a service for in-process requests, which are handled as if on a controller listener. The
+    /// node's own requests bypass authorization.
     fn of_controller(broker: &Arc<Broker>, caller: Caller) -> Self {
         let names = broker.config.get_list(keys::CONTROLLER_LISTENER_NAMES);
         let listener_name = names.first().map_or("", String::as_str);
@@ -125,7 +126,7 @@ impl ClientService {
         Self { on_controller: true, is_forwarded, traffic: None, principal, authorization, audit, ..service }
     }
 
-    /// The answer without its size; `None` where a connection would be closed.
+    /// Returns the response without its size prefix, or `None` where a listener would close the connection.
     async fn answer(&self, frame: Bytes) -> Option<Bytes> {
         let routed = self.context(frame, Instant::now()).ok().and_then(|(context, input)| {
             let name = context.api_key.name();
@@ -215,7 +216,7 @@ impl ClientService {
         let api_key = ApiKey::from_code(api_key).ok_or_else(|| format!("unknown API key {api_key}"))?;
         let served = handlers::versions_served(api_key, self.on_controller)
             .ok_or_else(|| format!("{} is not served on this listener", api_key.name()))?;
-        // Its header may be of another form, too.
+        // The header of an unsupported version may have a different format, too.
         if !served.contains(&api_version) && api_key != ApiKey::ApiVersions {
             return Err(format!("{} version {api_version} is not supported", api_key.name()));
         }
@@ -287,7 +288,7 @@ impl Ending {
     }
 }
 
-/// Answers what the broker asks of itself, with the handlers that answer its clients.
+/// Serves the broker's requests to itself with the handlers that serve its clients.
 #[derive(Debug)]
 pub(crate) struct InProcess(pub(crate) Weak<Broker>);
 

@@ -1,7 +1,8 @@
-//! Incremental fetch sessions (KIP-227): a reader names its partitions once and then only what changed.
+//! Incremental fetch sessions (KIP-227): a reader lists its partitions once, and afterwards only the changes.
 //!
-//! No clock and no I/O. The handler asks [`FetchSessionCache::begin`] what a request means, looks at the partitions of the
-//! session that are due (`partitions.rs`), and has the session say which of them belong into the response.
+//! No clock and no I/O. The handler resolves a request with [`FetchSessionCache::begin`], checks the
+//! session's partitions that are due (`partitions.rs`), and lets the session decide which of them go into the
+//! response.
 //!
 //! ```text
 //! request (id, epoch)   meaning
@@ -12,7 +13,8 @@
 //! (n,  e)               incremental; e must be one more than the last
 //! ```
 //!
-//! Sessions count against the memory budget. One that does not fit is not cached, and its client continues with full requests.
+//! Sessions count against the memory budget. One that does not fit is not cached, and its client continues
+//! with full requests.
 
 mod partitions;
 
@@ -29,7 +31,7 @@ use timebase::Monotonic;
 
 pub use partitions::{FetchOutcome, SessionPartition, SessionPartitions, Urgency};
 
-/// A session that was not used for this long gives way to any new one.
+/// A session that has been unused for this long can be evicted by any new one.
 const EVICTION_MS: i64 = 120_000;
 /// An unused session of this size is closed after [`EVICTION_MS`] even if no new one needs its memory.
 const LARGE_SESSION_BYTES: usize = 1 << 20;
@@ -38,7 +40,8 @@ pub const INITIAL_EPOCH: i32 = 0;
 pub const FINAL_EPOCH: i32 = -1;
 const INVALID_SESSION_ID: i32 = 0;
 
-/// A partition as fetch requests name it: by topic id from version 13 on, by name before. The other half is empty.
+/// A partition as fetch requests identify it: by topic id from version 13 on, by name before that. The unused
+/// field is empty.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct FetchKey {
     pub topic_id: Uuid,
@@ -46,7 +49,7 @@ pub struct FetchKey {
     pub partition: i32,
 }
 
-/// What is asked of one partition.
+/// The fetch parameters for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchWish {
     pub fetch_offset: Offset,
@@ -54,11 +57,11 @@ pub struct FetchWish {
     pub max_bytes: i32,
     pub current_leader_epoch: i32,
     pub last_fetched_epoch: i32,
-    /// For another replica: what of its log is fsynced.
+    /// For a follower, the end of its fsynced log.
     pub durable_end: Offset,
 }
 
-/// What one reader follows. One without a session has it for one request.
+/// The partitions that one reader fetches. A sessionless fetch has one for the duration of its request.
 #[derive(Debug)]
 pub struct FetchSession {
     /// The epoch that the next request must carry.
@@ -68,7 +71,7 @@ pub struct FetchSession {
     last_used: Monotonic,
     isolation: FetchIsolation,
     pub partitions: SessionPartitions,
-    /// Where partitions say that they have news.
+    /// Receives the partitions' change notifications.
     pub watch: Arc<Watch>,
     /// When all partitions were looked at last.
     pub looked_at: Monotonic,
@@ -76,7 +79,7 @@ pub struct FetchSession {
     memory: Option<Reservation>,
 }
 
-/// The head of a fetch request.
+/// The session-related fields of a fetch request.
 #[derive(Clone, Copy, Debug)]
 pub struct FetchMetadata {
     pub session_id: i32,
@@ -93,16 +96,16 @@ pub struct FetchMetadata {
 pub struct FetchSessionCache {
     slots_max: usize,
     sessions: Mutex<HashMap<i32, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>>,
-    /// Sessions that had to make room for others.
+    /// Number of sessions evicted.
     pub evictions: AtomicU64,
     account: Arc<Account>,
 }
 
-/// What a request is about.
+/// The session that a request resolved to.
 #[derive(Clone, Debug)]
 pub struct FetchContext {
     pub session: Arc<Mutex<FetchSession>>,
-    /// The response names all partitions, not only those with news.
+    /// Whether the response lists all partitions, not only those that changed.
     pub is_full: bool,
     /// The session id that the response carries; 0 for none.
     pub session_id: i32,
@@ -128,7 +131,7 @@ impl FetchSessionCache {
         self.sessions.lock().len()
     }
 
-    /// Of all sessions.
+    /// Returns the total number of partitions in all sessions.
     pub fn partition_count(&self) -> usize {
         let sessions: Vec<_> = self.sessions.lock().values().cloned().collect();
         sessions.iter().map(|session| session.lock().partitions.len()).sum()
@@ -176,7 +179,7 @@ impl FetchSessionCache {
             return Err(ErrorCode::FetchSessionIdNotFound);
         }
         if is_empty {
-            // A session without partitions is of no use to anybody: the reader starts over with a full fetch.
+            // An empty session is useless, so close it. The reader starts over with a full fetch.
             self.close(request.session_id);
             return Ok(FetchContext { session, is_full: true, session_id: INVALID_SESSION_ID });
         }
@@ -235,7 +238,7 @@ impl FetchSessionCache {
         sessions.insert(session_id, session.clone());
         drop(sessions);
         self.evictions.fetch_add(u64::from(evicted.is_some()), Ordering::Relaxed);
-        // Its partitions forget it, one by one.
+        // Drop it outside the lock: it unregisters from each of its partitions.
         drop(evicted);
         FetchContext { session, is_full: true, session_id }
     }
@@ -246,7 +249,8 @@ impl FetchSessionCache {
     }
 }
 
-/// Evicts a session that is stale, or worth less than the new one. `false` if there is none.
+/// Frees a slot if necessary, by evicting a session that is stale or has lower priority than `new`. Returns
+/// the evicted session and whether there is room.
 fn make_room(
     sessions: &mut HashMap<i32, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>,
     slots_max: usize,
@@ -259,7 +263,7 @@ fn make_room(
     let victim = sessions
         .iter()
         .filter_map(|(id, session)| {
-            // One that is locked is in use, and may be so until a disk has answered.
+            // Skip locked sessions: they are in use, and may be waiting for a disk.
             let session = session.try_lock()?;
             Some((
                 !session.is_stale(now),
@@ -274,7 +278,8 @@ fn make_room(
         Some((fresh, other_privileged, other_size, _, id))
             if !fresh || (new.privileged, new.partitions.len()) > (other_privileged, other_size) =>
         {
-            // A session in use is never taken from somebody who is worth as much.
+            // A session that is not stale is evicted only if it is a consumer's and the new one is a
+            // follower's.
             if fresh && (!new.privileged || other_privileged) {
                 return (None, false);
             }
@@ -313,7 +318,7 @@ impl FetchSession {
         self.memory.as_ref().map_or(0, Reservation::bytes)
     }
 
-    /// Whether nothing is left of it.
+    /// Applies an incremental request, and returns whether the session is now empty.
     fn merge(
         &mut self,
         request: FetchMetadata,

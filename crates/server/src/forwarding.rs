@@ -1,13 +1,14 @@
-//! Requests of clients that the active controller answers, when that is another node.
+//! Forwards client requests to the active controller when that is another node.
 //!
 //! ```text
 //! client ──request──▶ broker ──Envelope(request)──▶ active controller ──▶ handler
 //!        ◀────────────────────── the response, as it is ◀──────────────────┘
 //! ```
 //!
-//! While no controller is active the client waits. After `FORWARD_MAX` this node runs the handler itself, which changes nothing:
-//! every controller command fails with NOT_CONTROLLER before it looks at its entries, and the client retries. A client that
-//! exceeds its quota is throttled here, including for the throttle time that the controller reports.
+//! While no controller is active, the client waits. After `FORWARD_MAX` this node runs the handler itself,
+//! which changes nothing: every controller command fails with NOT_CONTROLLER before it examines its entries,
+//! and the client retries. A client that exceeds its quota is throttled here, including for the throttle time
+//! that the controller reports.
 
 use std::collections::HashSet;
 use std::net::IpAddr;
@@ -25,23 +26,23 @@ use crate::handlers;
 use crate::net::connection::Reply;
 use crate::net::response::Response;
 
-/// Below the time-out of requests that clients have by default, 30 s.
+/// Below the clients' default request timeout of 30 s.
 const FORWARD_MAX: Duration = Duration::from_secs(25);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Added to the retry interval for each KiB of the request, so that retries resend at most about 1 MiB a second.
 const RETRY_INTERVAL_PER_KIB: Duration = Duration::from_millis(1);
-/// Whose answers do not begin with `throttle_time_ms`.
+/// APIs whose responses do not begin with `throttle_time_ms`.
 const THROTTLE_TIME_ELSEWHERE: [ApiKey; 4] = [
     ApiKey::CreateDelegationToken,
     ApiKey::RenewDelegationToken,
     ApiKey::ExpireDelegationToken,
     ApiKey::DescribeQuorum,
 ];
-/// Kafka's numbers of the resource types.
+/// Kafka's ids for the config resource types.
 const BROKER: i8 = 4;
 const BROKER_LOGGER: i8 = 8;
 
-/// Has the active controller answer, wherever it is by then. `frame` is the whole request.
+/// Forwards the request to whichever node is the active controller. `frame` is the whole request.
 pub(crate) fn forward(context: RequestContext, input: Decoder, frame: Bytes, peer: IpAddr) -> Reply {
     Reply::Exclusive(Box::pin(async move {
         if handlers::switching_on::is_refused(&context, input.clone()).await {
@@ -77,8 +78,9 @@ pub(crate) fn forward(context: RequestContext, input: Decoder, frame: Bytes, pee
     }))
 }
 
-/// The level of a logger is this process's own; and it refuses to change what is another broker's, or what it could not live with.
-/// Who may ask for delegation tokens is known by the listener.
+/// Returns whether this node must handle the request itself. Log levels are local to this process. Changes to
+/// another broker's settings, or ones that are invalid for this broker, are rejected here. Whether a client
+/// may use delegation token requests depends on its listener.
 pub(crate) fn is_of_this_node(context: &RequestContext, mut input: Decoder) -> bool {
     let own = context.broker.node_id.0.to_string();
     // Validation is expensive and runs before authorization. A repeated resource is refused wherever it is handled.
@@ -128,7 +130,8 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
     Some(context.response(frame.freeze(), muted_for))
 }
 
-/// Where in a frame the answer says how long its client has to wait: behind size and header, which may have tags.
+/// Returns the position of `throttle_time_ms` in a response frame: after the size and the header, which may
+/// have tagged fields.
 fn throttle_time_at(api_key: ApiKey, api_version: i16) -> Option<usize> {
     let header_len = if api_key.response_header_version(api_version) == 0 { 4 } else { 5 };
     (!THROTTLE_TIME_ELSEWHERE.contains(&api_key)).then_some(4 + header_len)

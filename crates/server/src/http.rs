@@ -1,6 +1,6 @@
-//! The HTTP listener of `ottla.metrics.listener`: metrics for Prometheus, health for supervisors and people.
+//! The HTTP listener (`ottla.metrics.listener`): Prometheus metrics and health checks.
 //!
-//! It opens before the logs are recovered, so that `/livez` and `/readyz` answer from the first moment on.
+//! It opens before log recovery, so that `/livez` and `/readyz` respond from the start.
 
 pub(crate) mod accept;
 mod health;
@@ -20,25 +20,25 @@ use crate::config::{Config, Origin, keys};
 use crate::metrics::Scraper;
 use crate::net::listener;
 
-/// Pending connections in the kernel.
+/// Length of the kernel's accept queue.
 const BACKLOG: i32 = 64;
 
-/// The listener, once it is open.
+/// The running HTTP listener.
 #[derive(Debug)]
 pub struct HttpServer {
     address: SocketAddr,
     state: Arc<HttpState>,
 }
 
-/// What the handlers of requests know.
+/// State shared by the HTTP handlers.
 #[derive(Debug, Default)]
 pub(crate) struct HttpState {
-    /// Set when the broker serves.
+    /// Set once the broker is serving.
     broker: OnceLock<Arc<Broker>>,
     scraper: Scraper,
 }
 
-/// The address that was asked for cannot be listened on.
+/// The configured address cannot be bound.
 #[derive(Debug, thiserror::Error)]
 #[error("{key}: cannot listen on {address}: {source}")]
 pub struct HttpBindError {
@@ -48,10 +48,11 @@ pub struct HttpBindError {
 }
 
 impl HttpServer {
-    /// Listens and serves from here on; `None` if that is switched off, or the default address is taken.
+    /// Binds the listener and starts serving. Returns `None` if it is disabled or the default address is in
+    /// use.
     ///
     /// # Errors
-    /// The address was set by somebody, and cannot be listened on.
+    /// An explicitly configured address cannot be bound.
     pub async fn start(config: &Config) -> Result<Option<Self>, HttpBindError> {
         let key = keys::OTTLA_METRICS_LISTENER;
         let Some((socket, address)) = listen(config, key, "metrics", config.metrics_listener()).await? else {
@@ -63,24 +64,24 @@ impl HttpServer {
         Ok(Some(Self { address, state }))
     }
 
-    /// As bound.
+    /// Returns the bound address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// From here on the broker is what is told of.
+    /// Attaches the started broker, whose metrics and health are reported from now on.
     pub fn serving(&self, broker: &Arc<Broker>) {
         let is_first = self.state.broker.set(Arc::clone(broker)).is_ok();
         assert!(is_first, "one broker for one listener");
     }
 }
 
-/// Listens where `key` says. A default address that is not to be had is a warning: another broker on a laptop is no reason not to
-/// start. `served` is what there is none of then.
+/// Binds the address configured by `key`. If a default address is unavailable, this only logs a warning, so
+/// that a second broker can start on the same machine. `served` names the feature in that warning.
 ///
 /// # Errors
-/// The address was set by somebody, and cannot be listened on.
+/// An explicitly configured address cannot be bound.
 pub(crate) async fn listen(
     config: &Config,
     key: &'static str,

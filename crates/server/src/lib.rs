@@ -1,4 +1,5 @@
-//! The broker: composition of the other crates. Each module uses only those that stand before it in `tests/layering.rs`.
+//! The broker, composed from the other crates. Each module uses only those listed before it in
+//! `tests/layering.rs`.
 
 pub mod authorization;
 mod banner;

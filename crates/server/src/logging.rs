@@ -1,5 +1,5 @@
-//! Where the log goes: readable lines on stderr for a person, JSON lines on stdout for a machine. Levels can change at run
-//! time, by Kafka's broker loggers: `root` and one for each crate.
+//! Logging setup: readable lines on stderr for a person, or JSON lines on stdout for a machine. Levels can be
+//! changed at run time through Kafka's broker loggers, which are `root` and one per crate.
 
 mod bursts;
 
@@ -19,17 +19,18 @@ pub use bursts::tell_repetitions;
 /// The loggers besides `root`: the crates.
 const CRATES: &[&str] =
     &["controller", "coordinator", "metadata", "ottla", "protocol", "replication", "security", "storage"];
-/// The logger `ottla` is that of the program: of the command line and of these crates.
+/// The `ottla` logger covers these crates in addition to the command line.
 const OF_THE_PROGRAM: &[&str] = &["config", "network", "server"];
-/// The environment variable that asks for lines for a person, on stderr, though stdout is no terminal: `text`.
+/// Environment variable that, when set to `text`, selects readable lines on stderr even if stdout is not a
+/// terminal.
 pub const LOG_FORMAT: &str = "OTTLA_LOG_FORMAT";
 const ROOT: &str = "root";
 const DEFAULT_LEVEL: &str = "INFO";
-/// The quorum's library warns of every message that a dead node does not take, many times a second. The audit has a key of its own,
-/// and whoever changes log levels does not end it.
+/// Fixed filter directives. `openraft` would warn about every message to a dead node, many times a second.
+/// The audit log has its own setting, and a change of log levels must not disable it.
 const ALWAYS: &str = "openraft=error,audit=info";
 
-/// Kafka's levels and ours; `FATAL` is never used here.
+/// Kafka's level names and the corresponding `tracing` levels. Nothing is logged at `FATAL`.
 const LEVELS: &[(&str, &str)] = &[
     ("FATAL", "error"),
     ("ERROR", "error"),
@@ -40,22 +41,22 @@ const LEVELS: &[(&str, &str)] = &[
 ];
 
 struct Loggers {
-    /// What was set, by logger. Those that are not in here are at root's level.
+    /// Explicit levels by logger. Other loggers inherit the root level.
     levels: Mutex<BTreeMap<String, &'static str>>,
     reload: Box<dyn Fn(EnvFilter) + Send + Sync>,
 }
 
 static LOGGERS: OnceLock<Loggers> = OnceLock::new();
 
-/// Sets the log up for this process. `OTTLA_LOG` filters it as `RUST_LOG` would, for example `OTTLA_LOG=debug`; a second
-/// call does nothing.
+/// Initializes logging for this process; a second call does nothing. `OTTLA_LOG` sets the filter like
+/// `RUST_LOG`, for example `OTTLA_LOG=debug`.
 pub fn init_logging() {
     let asked = std::env::var("OTTLA_LOG").ok().filter(|asked| !asked.is_empty());
     let asked = asked.and_then(|asked| EnvFilter::try_new(by_crate(&format!("audit=info,{asked}"))).ok());
     let filter = asked.unwrap_or_else(|| EnvFilter::new(format!("info,{ALWAYS}")));
-    // An error within the log would go to stderr, by a macro that panics where nobody reads.
+    // Internal errors would be printed to stderr with a macro that panics if stderr is closed.
     let builder = tracing_subscriber::fmt().with_env_filter(filter).log_internal_errors(false);
-    // An error means that an embedding program has set its own log up, whose choice it is.
+    // `try_init` fails if an embedding program has set up its own logging, which is then left alone.
     let wants_text = std::env::var(LOG_FORMAT).is_ok_and(|format| format == "text");
     if wants_text || std::io::stdout().is_terminal() {
         let builder = builder
@@ -82,7 +83,7 @@ fn remember(reload: Box<dyn Fn(EnvFilter) + Send + Sync>) {
     drop(LOGGERS.set(Loggers { levels: Mutex::new(BTreeMap::new()), reload }));
 }
 
-/// Every logger and its level, in Kafka's words. What `OTTLA_LOG` says is not broken down by logger.
+/// Returns every logger with its level, using Kafka's names. Directives from `OTTLA_LOG` are not reflected.
 #[must_use]
 pub fn log_levels() -> BTreeMap<String, &'static str> {
     let set = LOGGERS.get().map(|loggers| loggers.levels.lock().clone()).unwrap_or_default();
@@ -93,7 +94,8 @@ pub fn log_levels() -> BTreeMap<String, &'static str> {
     all
 }
 
-/// Sets a logger's level at once; `None` takes it back to root's. False if there is no such logger or level.
+/// Sets a logger's level immediately; `None` resets it to the root level. Returns false if the logger or
+/// level is unknown.
 pub fn set_log_level(logger: &str, level: Option<&str>) -> bool {
     let known = level.map(|level| LEVELS.iter().find(|(name, _)| *name == level).map(|(name, _)| *name));
     let is_logger = logger == ROOT || CRATES.contains(&logger);
@@ -107,7 +109,7 @@ pub fn set_log_level(logger: &str, level: Option<&str>) -> bool {
     true
 }
 
-/// `info,storage=debug`.
+/// Builds filter directives such as `info,storage=debug`.
 fn directives(levels: &BTreeMap<String, &'static str>) -> String {
     let ours = |level: &str| LEVELS.iter().find(|(name, _)| *name == level).map_or("info", |(_, ours)| *ours);
     let root = levels.get(ROOT).copied().unwrap_or(DEFAULT_LEVEL);
@@ -116,7 +118,7 @@ fn directives(levels: &BTreeMap<String, &'static str>) -> String {
     by_crate(&[vec![format!("{},{ALWAYS}", ours(root))], crates].concat().join(","))
 }
 
-/// The same directives, where one for `ottla` is one for each crate of the program.
+/// Expands each directive for `ottla` to all the crates that it covers.
 fn by_crate(directives: &str) -> String {
     let mut all = Vec::new();
     for directive in directives.split(',') {

@@ -1,12 +1,12 @@
-//! Who the clients of a listener are: by their certificate (TLS), or by a login.
+//! Client authentication, by TLS certificate or SASL.
 //!
-//! Logins (SASL): SaslHandshake 0 and 1, SaslAuthenticate 0 to 2, and bare tokens after a handshake
-//! of version 0. Whoever is not logged in is served ApiVersions alone.
+//! SASL uses SaslHandshake 0 and 1, SaslAuthenticate 0 to 2, or bare tokens after a version 0 handshake. An
+//! unauthenticated client is served only ApiVersions.
 //!
 //! ```text
-//! client ──ApiVersions──▶ SaslHandshake ──▶ tokens back and forth ──right──▶ the listener's own service
-//!                              ▲                     └──wrong──▶ told so after a pause, and closed
-//!                              └── again on the same connection before the session ends (KIP-368) ──┘
+//! client ──ApiVersions──▶ SaslHandshake ──▶ token exchange ──success──▶ the listener's service
+//!                               ▲                 └──failure──▶ delayed error, then closed    │
+//!                               └── re-authentication before the session expires (KIP-368) ───┘
 //! ```
 
 mod credentials;
@@ -47,41 +47,42 @@ use tokens::Tokens;
 
 pub(crate) const HANDSHAKE_VERSIONS: RangeInclusive<i16> = 0..=1;
 pub(crate) const AUTHENTICATE_VERSIONS: RangeInclusive<i16> = 0..=2;
-/// Kafka's limit, so that logins are no way to keep a broker busy.
+/// Kafka's minimum interval between re-authentications, which keeps clients from using them to load the
+/// broker.
 const BETWEEN_LOGINS_MIN: Duration = Duration::from_secs(1);
 
-/// A service that is told who its client is.
+/// A service that receives its client's authenticated principal.
 pub(crate) trait Identified: Service {
     fn identify(&mut self, principal: &Arc<Principal>);
 }
 
-/// What the connections of one listener need to let clients in.
+/// The SASL state shared by a listener's connections.
 #[derive(Debug)]
 pub(crate) struct Logins {
     sasl: SaslConfig,
     live: Arc<LiveConfigs>,
-    /// Of OAUTHBEARER, if it is enabled.
+    /// Token validation for OAUTHBEARER, if enabled.
     tokens: Option<Arc<Tokens>>,
     notices: Arc<Notices>,
 }
 
-/// Stands before a listener's own service until the client is known.
+/// Wraps a listener's service, and withholds requests from it until the client has authenticated.
 struct LoginService<S> {
     inner: S,
     logins: Arc<Logins>,
     client: Client,
     running: Option<Running>,
     session: Option<Session>,
-    /// When a client that is logged in has begun to do so again.
+    /// Start time of the last re-authentication.
     again: Option<Instant>,
-    /// Dropped with the first login.
+    /// Dropped after the first successful authentication.
     newcomer: Option<Newcomer>,
 }
 
-/// A login between its handshake and its end.
+/// A SASL exchange in progress.
 struct Running {
     exchange: Exchange,
-    /// Tokens come in SaslAuthenticate requests, not as frames of their own.
+    /// Whether tokens arrive in SaslAuthenticate requests rather than as bare frames.
     is_wrapped: bool,
 }
 
@@ -91,7 +92,7 @@ struct Session {
     ends: Option<Instant>,
 }
 
-/// How the answer to a token is sent.
+/// How the response to a token is framed.
 #[derive(Clone, Copy)]
 enum Wrapping {
     Bare,
@@ -113,7 +114,7 @@ impl<S: Identified> LoginService<S> {
             Ok(request) => request,
             Err(error) => return Reply::Close(format!("SaslHandshake request: {error}")),
         };
-        // Whoever logs in again stays with the mechanism.
+        // Re-authentication must use the same mechanism.
         let possible: Vec<Mechanism> = match &self.session {
             Some(session) => vec![session.mechanism],
             None => self.logins.sasl.mechanisms.iter().map(|known| known.mechanism).collect(),
@@ -166,7 +167,8 @@ impl<S: Identified> LoginService<S> {
         }
     }
 
-    /// Gives how long the session lasts; zero for no end. The error is what the client is told.
+    /// Starts the session and returns its lifetime, or zero if it is unlimited. The error is the message for
+    /// the client.
     fn begin_session(
         &mut self,
         principal: Principal,
@@ -184,7 +186,7 @@ impl<S: Identified> LoginService<S> {
         }
         let known = self.logins.sasl.mechanisms.iter().find(|known| known.mechanism == mechanism);
         let lasts = known.and_then(|known| known.session_max);
-        // No longer than the token.
+        // The session must not outlive the token.
         let rest_s = ends_s.map(|ends_s| ends_s.saturating_sub(clock::now().0 / 1000));
         let rest = rest_s.map(|rest_s| Duration::from_secs(u64::try_from(rest_s).unwrap_or(0).max(1)));
         let lasts = [lasts, rest].into_iter().flatten().min();
@@ -198,7 +200,7 @@ impl<S: Identified> LoginService<S> {
         Ok(lasts.unwrap_or_default())
     }
 
-    /// Holds the answer back for a while, so that passwords are not tried out quickly, and closes the connection.
+    /// Sends the failure response after a delay, to slow down password guessing, and closes the connection.
     fn refuse(&self, response: Option<Bytes>) -> Reply {
         let delay = self.logins.sasl.failure_delay;
         Reply::Exclusive(Box::pin(async move {
@@ -207,7 +209,7 @@ impl<S: Identified> LoginService<S> {
         }))
     }
 
-    /// Whether a handshake begins a login, and is not answered as any other request.
+    /// Returns whether a handshake starts an authentication, instead of being handled as an ordinary request.
     fn may_log_in(&mut self) -> bool {
         let now = Instant::now();
         if self.session.is_none() {
@@ -252,7 +254,7 @@ impl<S: Identified> Service for LoginService<S> {
                 if let Ok(request) = read_request_of::<ApiVersionsRequest>(frame.clone()) {
                     self.client.is_called(&request);
                 }
-                // Nobody waits for what all who have not logged in yet have used between them.
+                // Do not throttle: all unauthenticated clients share one quota.
                 match self.inner.call(frame) {
                     Reply::Now(response) => Reply::Now(Response { muted_for: Duration::ZERO, ..response }),
                     reply => reply,
@@ -277,7 +279,7 @@ fn answer(response: Option<Bytes>) -> Reply {
     }
 }
 
-/// The token in a frame, and how it is answered.
+/// Extracts the token from a frame, and returns it with the framing for the response.
 fn token_in(running: &Running, frame: Bytes) -> Result<(Bytes, Wrapping), &'static str> {
     if !running.is_wrapped {
         return Ok((frame, Wrapping::Bare));
@@ -304,7 +306,7 @@ impl Wrapping {
         })
     }
 
-    /// Without a response around it there is no way to say what is wrong.
+    /// Builds the failure response. With bare tokens, there is no way to report an error.
     fn wrong(self, told: &str) -> Option<Bytes> {
         let response = SaslAuthenticateResponse {
             error_code: ErrorCode::SaslAuthenticationFailed.code(),

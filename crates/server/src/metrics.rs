@@ -1,10 +1,11 @@
-//! What a scrape answers: sums the counters, asks image, logs and /proc.
+//! Metrics. A scrape sums the counters and reads the metadata image, the logs and /proc.
 //!
 //! ```text
-//! a scrape  ──▶ scrape: sums the shards, asks image, logs and /proc ──▶ families, in the words of a dialect ──▶ text
+//! request ──▶ scrape: collects the values ──▶ families, named by a dialect ──▶ text
 //! ```
 //!
-//! Names are those that dashboards and alerts for Apache Kafka know (`catalog`), or those of another exporter (`dialect`).
+//! Metric names are those that Apache Kafka dashboards and alerts use (`catalog`), or those of another
+//! exporter (`dialect`).
 
 pub mod catalog;
 mod clients;

@@ -1,7 +1,7 @@
-//! What the program says on stdout and stderr.
+//! Non-blocking output to stdout and stderr.
 //!
-//! Who does not listen stops nobody's work: a pipe whose reader has gone, a reader that stands still and a full disk cost lines,
-//! never a task and no time.
+//! Output problems never stall the program. A closed pipe, a stalled reader or a full disk loses lines, but
+//! never fails or delays a task.
 //!
 //! ```text
 //! any thread ──whole lines──▶ waiting (bounded) ──one thread for each stream──▶ stdout, stderr
@@ -14,35 +14,36 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
-/// What may wait for a slow reader; lines beyond it are lost, and counted.
+/// Buffer limit for a slow reader. Further lines are dropped and counted.
 const WAITING_BYTES_MAX: usize = 8 << 20;
-/// What a buffer keeps of its memory.
+/// Capacity that a buffer keeps between writes.
 const KEPT_BYTES: usize = 64 << 10;
-/// How long the end of the process waits for its last lines to leave.
+/// Longest wait at exit for the last lines to be written.
 const FINISH_MAX: Duration = Duration::from_secs(1);
-/// Another process may have made the terminal non-blocking, so that it refuses what it has no room for.
+/// Delay before a write is retried. Another process may have made the terminal non-blocking, so that writes
+/// fail while it is full.
 const NO_ROOM_PAUSE: Duration = Duration::from_millis(10);
 
 static STDOUT: OnceLock<Output> = OnceLock::new();
 static STDERR: OnceLock<Output> = OnceLock::new();
 
-/// Lines for stdout. Writing to it neither fails nor waits.
+/// Returns the writer for stdout. Writes to it never fail or block.
 pub fn stdout() -> Output {
     STDOUT.get_or_init(|| Output::start(|bytes| Ok(rustix::io::write(io::stdout(), bytes)?))).clone()
 }
 
-/// As [`stdout`], for stderr.
+/// Like [`stdout`], for stderr.
 pub fn stderr() -> Output {
     STDERR.get_or_init(|| Output::start(|bytes| Ok(rustix::io::write(io::stderr(), bytes)?))).clone()
 }
 
-/// Waits until all that was said has left, or nobody takes it.
+/// Waits until all buffered lines are written, or a timeout expires.
 pub fn finish() {
     [&STDOUT, &STDERR].into_iter().filter_map(OnceLock::get).for_each(Output::finish);
 }
 
-/// Writes what a command was asked for to stdout, and waits for that. A reader that has seen enough (`| head`) is no failure; a
-/// full disk is.
+/// Writes a command's result to stdout and waits for the write. A reader that exits early (`| head`) is not a
+/// failure, but a full disk is.
 pub fn answer(text: &str) -> ExitCode {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -54,18 +55,18 @@ pub fn answer(text: &str) -> ExitCode {
     }
 }
 
-/// A line on stderr, after those of the log.
+/// Writes a line to stderr, after any buffered log lines.
 pub fn complain(line: &str) {
     finish();
     drop(io::stderr().write_all(format!("{line}\n").as_bytes()));
 }
 
-/// Whether a person reads what [`stdout`] takes.
+/// Returns whether [`stdout`] is a terminal.
 pub fn is_terminal() -> bool {
     io::stdout().is_terminal()
 }
 
-/// A stream that takes lines at once and writes them when it can.
+/// A stream that buffers lines and writes them in the background.
 #[derive(Clone, Debug)]
 pub struct Output {
     shared: Arc<Shared>,
@@ -86,11 +87,12 @@ struct State {
 }
 
 impl Output {
-    /// `write` is as [`Write::write`], and may block.
+    /// `write` behaves like [`Write::write`], and may block.
     fn start(write: impl FnMut(&[u8]) -> io::Result<usize> + Send + 'static) -> Self {
         let output = Self { shared: Arc::default() };
         let shared = Arc::clone(&output.shared);
-        // Without a thread there is no log; the broker, which needs more of them, says why it does not start.
+        // If the spawn fails, there is no log. The broker needs more threads, so it then fails to start and
+        // says why.
         drop(std::thread::Builder::new().name("log".to_owned()).spawn(move || shared.run(write)));
         output
     }
@@ -103,7 +105,7 @@ impl Output {
 }
 
 impl Write for Output {
-    /// `lines` are whole. Never an error.
+    /// Buffers `lines`, which must be whole lines. Never fails.
     fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
         let mut state = self.shared.state.lock();
         if state.waiting.len() + lines.len() > WAITING_BYTES_MAX {
@@ -121,7 +123,7 @@ impl Write for Output {
 }
 
 impl Shared {
-    /// Writes what comes, for ever.
+    /// Writes buffered lines. Never returns.
     fn run(&self, mut write: impl FnMut(&[u8]) -> io::Result<usize>) {
         let (mut lines, mut is_torn) = (Vec::new(), false);
         loop {
@@ -144,7 +146,7 @@ impl Shared {
         }
     }
 
-    /// Says how many lines were lost, once there is somebody to hear it.
+    /// Counts lost lines, and logs the total once writes succeed again.
     fn account(&self, lost: usize) {
         let mut state = self.state.lock();
         state.lost_lines += lost;
@@ -156,7 +158,7 @@ impl Shared {
     }
 }
 
-/// How many bytes were taken before an error.
+/// Returns the number of bytes written before any error.
 fn write_all(write: &mut impl FnMut(&[u8]) -> io::Result<usize>, bytes: &[u8]) -> usize {
     let mut written = 0;
     while let Some(rest) = bytes.get(written..).filter(|rest| !rest.is_empty()) {

@@ -1,4 +1,4 @@
-//! Start and stop of the broker.
+//! Broker startup and shutdown.
 
 mod controller_options;
 mod controller_service;
@@ -40,7 +40,7 @@ pub use quorum_probe::active_controller;
 use runtimes::Runtimes;
 use stopping::{CLOSE_MAX, shut_down, stop_signal};
 
-/// Why the broker does not start, or does not go on.
+/// The reason why the broker failed to start or had to stop.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("listener {name}: cannot listen on {address}: {source}")]
@@ -105,7 +105,7 @@ async fn serve(config: Config, control: &Handle) -> Result<(), StartError> {
     };
     let doors = brokers.iter().map(door).collect();
     accept_brokers(&broker, &gatekeeper, brokers, &connections)?;
-    // The listeners' certificates are known now, and the console shows one of them.
+    // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {
         console.serve(Arc::clone(&broker.live), doors);
     }
@@ -164,7 +164,7 @@ fn run_control_tasks(broker: &Arc<Broker>, control: &Handle) {
 /// Starts the other background tasks of the node's roles.
 fn run_tasks(broker: &Arc<Broker>, connections: &TaskTracker) {
     task::spawn(Arc::clone(broker).keep_house());
-    // Its last lines are written before the logs close.
+    // Tracked, so that its last entries are written before the logs close.
     connections.spawn(Arc::clone(broker).write_audit());
     if broker.is_broker() {
         task::spawn(cruise_control::report(Arc::clone(broker)));

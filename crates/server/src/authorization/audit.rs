@@ -1,10 +1,11 @@
-//! Who did what, or wanted to: every decision about a right, and every login, for `ottla.audit`.
+//! The audit trail (`ottla.audit`): records every authorization decision and every authentication attempt.
 //!
 //! ```text
 //! requests ──note──▶ AuditTrail: counted by kind, up to KINDS_MAX ──take, every second──▶ Summary ──▶ lines
 //! ```
 //!
-//! Requests do no more than count. What is new becomes a line with the next second; what comes again within a minute is summed up.
+//! Requests only increment counters. A new kind of event is written within a second; repeats within a minute
+//! are aggregated.
 
 use std::{fmt, mem};
 
@@ -16,45 +17,46 @@ use security::acl::{Operation, Rule};
 
 use super::denials::describe;
 
-/// Kinds of events in one second. Others are counted, and nothing else is known of them.
+/// Number of distinct events recorded per second. Further events are only counted as dropped.
 const KINDS_MAX: usize = 4096;
-/// Kinds whose repetitions are summed up; others have a line in each second in which they come.
+/// Number of distinct events whose repeats are aggregated. Others get a line in every second in which they
+/// occur.
 const SUMMED_MAX: usize = 10 * KINDS_MAX;
-/// How long repetitions are summed up.
+/// Time for which repeats are aggregated.
 const WINDOW_MS: i64 = 60_000;
-/// Longer text of clients is cut, in bytes.
+/// Client-supplied text is truncated to this many bytes.
 const TEXT_MAX: usize = 256;
 
-/// What happened; events that are equal are of one kind.
+/// An audited event. Equal events are counted together.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Event<S> {
-    /// Type and name. Of a login that was refused: who the client says that it is.
+    /// Principal type and name. For a failed authentication, the identity that the client claimed.
     pub principal: [S; 2],
     pub host: S,
     pub client_id: S,
     pub listener: S,
     pub api: &'static str,
     pub operation: &'static str,
-    /// Type and name; empty for logins.
+    /// Resource type and name; empty for authentication events.
     pub resource: (&'static str, S),
     pub is_allowed: bool,
     pub reason: Reason,
 }
 
-/// What has decided.
+/// Reason for a decision.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
-    /// Everyone may do everything.
+    /// No authorizer is configured, so everything is allowed.
     NoAuthorizer,
     Rule(Rule),
-    /// One that is not about this resource.
+    /// A permission on a different resource decided.
     AnotherRight,
-    /// How a client has logged in, or why it was refused.
+    /// Authentication method that the client used; `Refused` has the reason for a failure.
     Login(&'static str),
     Refused(Refusal),
 }
 
-/// What has been noted and not been written yet.
+/// Events that are recorded but not yet written.
 #[derive(Debug, Default)]
 pub struct AuditTrail {
     noted: Mutex<Noted>,
@@ -66,7 +68,7 @@ pub struct Noted {
     dropped: u64,
 }
 
-/// Repetitions of what has had a line.
+/// Aggregates repeats of events that have already been written.
 #[derive(Debug, Default)]
 pub struct Summary {
     told: HashMap<Event<Box<str>>, Told>,
@@ -79,19 +81,19 @@ struct Told {
     again: u64,
 }
 
-/// One line.
+/// One line of the audit log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     pub time: Millis,
     pub event: Event<Box<str>>,
-    /// How often it happened since the last line of its kind.
+    /// Occurrences since the last line for this event.
     pub count: u64,
-    /// Events of whatever kind that have no line, since the last line.
+    /// Events of any kind that were dropped since the previous line.
     pub dropped: u64,
 }
 
 impl<S: fmt::Display> Event<S> {
-    /// `User:alice`; nothing if it is not known.
+    /// Formats the principal as `User:alice`. Empty if the principal is unknown.
     #[must_use]
     pub fn principal_in_words(&self) -> String {
         let [kind, name] = self.principal.each_ref().map(ToString::to_string);
@@ -127,7 +129,7 @@ impl<S> Event<S> {
     }
 }
 
-/// So that an event which is known already costs no copy.
+/// Allows looking up an event that is already recorded without copying its strings.
 impl Equivalent<Event<Box<str>>> for Event<&str> {
     fn equivalent(&self, known: &Event<Box<str>>) -> bool {
         known.map(|text| &**text) == *self
@@ -136,12 +138,12 @@ impl Equivalent<Event<Box<str>>> for Event<&str> {
 
 impl AuditTrail {
     pub fn note(&self, event: &Event<&str>) {
-        // Nodes at work are no news.
+        // Routine traffic between nodes is not audited.
         if event.is_allowed && event.operation == Operation::ClusterAction.title() {
             return;
         }
         let event = event.map(|text| &text[..text.floor_char_boundary(TEXT_MAX)]);
-        // Daily work leaves room for what is rare.
+        // Routine operations get a lower limit, which leaves room for rare ones.
         let is_daily = event.is_allowed && ["Read", "Write", "Describe"].contains(&event.operation);
         let room = if is_daily { KINDS_MAX } else { 2 * KINDS_MAX };
         let mut noted = self.noted.lock();
@@ -154,7 +156,7 @@ impl AuditTrail {
         }
     }
 
-    /// Everything since the last call.
+    /// Takes the events recorded since the last call.
     #[must_use]
     pub fn take(&self) -> Noted {
         mem::take(&mut *self.noted.lock())
@@ -162,7 +164,7 @@ impl AuditTrail {
 }
 
 impl Summary {
-    /// The lines that are due.
+    /// Adds newly recorded events and returns the entries that are due.
     pub fn take_in(&mut self, noted: Noted, now: Millis) -> Vec<Entry> {
         let mut due = Vec::new();
         for (event, count) in noted.counts {
@@ -193,7 +195,7 @@ impl Summary {
         entries.collect()
     }
 
-    /// Repetitions that have no line yet, due or not.
+    /// Returns all unwritten repeats, whether or not they are due.
     pub fn finish(&mut self, now: Millis) -> Vec<Entry> {
         let told = mem::take(&mut self.told).into_iter().filter(|(_, told)| told.again > 0);
         let entries = told.map(|(event, told)| {
@@ -203,7 +205,7 @@ impl Summary {
         entries.collect()
     }
 
-    /// Entries could not be written: the next one says so.
+    /// Records that `entries` could not be written. The next entry reports them as dropped.
     pub fn lost(&mut self, entries: &[Entry]) {
         for entry in entries {
             self.told.remove(&entry.event);
@@ -230,7 +232,7 @@ mod tests {
         }
     }
 
-    /// Topic, count and what was dropped.
+    /// Returns the topic, count and dropped count of each entry that is due.
     fn lines(summary: &mut Summary, trail: &AuditTrail, now: i64) -> Vec<(String, u64, u64)> {
         let entries = summary.take_in(trail.take(), Millis(now));
         let mut lines: Vec<_> = entries

@@ -1,4 +1,5 @@
-//! What was refused, in the log: at once, with the command that would allow it; what comes again is counted, and told once.
+//! Logs authorization denials. The first is logged at once, with the command that would grant access; repeats
+//! are counted and logged together.
 
 use std::collections::HashMap;
 
@@ -6,9 +7,9 @@ use model::Millis;
 use parking_lot::Mutex;
 use security::acl::{Operation, Question, ResourceType, Rule};
 
-/// How long refusals of one kind are counted before they are told.
+/// Time for which repeats of a denial are counted before they are logged.
 const INTERVAL_MS: i64 = 60_000;
-/// Kinds that are kept apart; what comes beyond is counted together.
+/// Number of distinct denials that are tracked. Further ones share a single counter.
 const KINDS_MAX: usize = 1000;
 
 #[derive(Debug, Default)]
@@ -19,7 +20,7 @@ pub(super) struct Denials {
 #[derive(Debug, Default)]
 struct Told {
     kinds: HashMap<Kind, Since>,
-    /// Of the kinds for which there was no room, since the last time that they were told.
+    /// Denials beyond `KINDS_MAX` since this count was last logged.
     others: u64,
 }
 
@@ -86,7 +87,7 @@ impl Denials {
         }
     }
 
-    /// Forgets the kinds whose time is over, and gives those that came again.
+    /// Removes the denials whose interval has expired, and returns those that recurred.
     fn take_due(&self, now: Millis) -> (Vec<(Kind, u64)>, u64) {
         let mut told = self.told.lock();
         // The clock may have been set back.
@@ -98,7 +99,7 @@ impl Denials {
     }
 }
 
-/// In the log.
+/// Describes a rule for the log.
 pub(super) fn describe(rule: &Rule) -> String {
     match rule {
         Rule::SuperUser => "super.users".to_owned(),
@@ -108,7 +109,7 @@ pub(super) fn describe(rule: &Rule) -> String {
     }
 }
 
-/// Text of a client without what would change the log's lines.
+/// Truncates and escapes client-supplied text, so that it cannot break or forge log lines.
 fn shown(text: &str) -> String {
     const SHOWN_MAX: usize = 256;
     text.chars().take(SHOWN_MAX).flat_map(char::escape_debug).collect()

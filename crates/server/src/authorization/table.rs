@@ -1,4 +1,5 @@
-//! What each API needs: the one table, by which requests are judged and which `docs/security.md` shows.
+//! The permissions that each API requires. This table both authorizes requests and generates the one in
+//! `docs/security.md`.
 
 use protocol::ApiKey;
 use security::acl::{Operation, ResourceType};
@@ -9,20 +10,21 @@ pub struct Right {
     pub operation: Operation,
     pub resource_type: ResourceType,
     pub without: Without,
-    /// Where it is needed, if not always.
+    /// Condition under which the permission is required; empty if it always is.
     pub condition: &'static str,
 }
 
-/// What is answered to who lacks a right.
+/// How a request is answered when the principal lacks a permission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Without {
-    /// The whole request has the error. Of several such rights on one type, any will do.
+    /// The whole request fails. If several such permissions have the same resource type, any one of them
+    /// suffices.
     Refused,
-    /// The topic, group or other resource has the error, the others are answered.
+    /// Only the affected topic, group or other resource gets the error; the rest are served.
     Marked,
-    /// It is as if there were no such resource.
+    /// The resource is treated as nonexistent.
     Hidden,
-    /// Another right of the API counts instead.
+    /// This permission is an alternative to another one of the API.
     Other,
 }
 
@@ -40,8 +42,8 @@ impl Right {
 
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $without:ident $($condition:literal)?),*];)*) => {
-        /// What the API needs on a listener of brokers, or of controllers where there is no other. Nothing for those with which
-        /// a connection begins.
+        /// Returns the permissions that the API requires on a broker listener, or on a controller listener if
+        /// only those serve it. Empty for the APIs that set up a connection.
         #[must_use]
         pub fn rights(api: ApiKey) -> &'static [Right] {
             match api {
@@ -176,7 +178,7 @@ table! {
     | GetTelemetrySubscriptions | PushTelemetry => [];
 }
 
-/// What the API needs on a resource of the type: the first right that names one.
+/// Returns the operation of the API's first permission on `resource_type`.
 #[must_use]
 pub fn operation_on(api: ApiKey, resource_type: ResourceType) -> Option<Operation> {
     rights(api).iter().find(|right| right.resource_type == resource_type).map(|right| right.operation)
@@ -192,7 +194,7 @@ mod tests {
 
     const HEADING: &str = "## What each API needs\n\n";
 
-    /// The table as the page has it: APIs that need the same stand together.
+    /// Renders the table for the manual. APIs with the same permissions share a row.
     fn table() -> String {
         let mut rows: Vec<(Vec<&str>, &[Right])> = Vec::new();
         for api in ApiKey::ALL.iter().filter(|api| served_versions(**api).is_some()) {
@@ -236,7 +238,7 @@ mod tests {
         cells
     }
 
-    /// `UPDATE=1` rewrites it.
+    /// Run with `UPDATE=1` to regenerate the table.
     #[test]
     fn the_page_shows_this_table() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/security.md");

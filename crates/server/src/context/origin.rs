@@ -1,18 +1,18 @@
-//! Where the requests of a connection come from.
+//! The origin of a connection's requests.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use crate::counters::software::Software;
 
-/// The other end of a connection.
+/// The remote end of a connection.
 #[derive(Debug)]
 pub struct Origin {
-    /// As Kafka shows it: `/127.0.0.1`.
+    /// In Kafka's format: `/127.0.0.1`.
     pub host: Arc<str>,
-    /// 0 where another node has passed the request on.
+    /// 0 if another node forwarded the request.
     pub port: u16,
-    /// As the client calls itself, once it has.
+    /// The client software name and version, once the client has sent them.
     pub software: OnceLock<Software>,
 }
 
@@ -22,14 +22,14 @@ impl Origin {
         Arc::new(Self { host: java_host(peer), port: peer.port(), software: OnceLock::new() })
     }
 
-    /// The address alone.
+    /// Returns the address without the leading slash.
     #[must_use]
     pub fn address(&self) -> &str {
         self.host.trim_start_matches('/')
     }
 }
 
-/// Java's `InetAddress.toString` without a name.
+/// Formats an address like Java's `InetAddress.toString`, without a host name.
 pub(crate) fn java_host(peer: SocketAddr) -> Arc<str> {
     match peer.ip().to_canonical() {
         std::net::IpAddr::V4(address) => format!("/{address}").into(),

@@ -1,7 +1,7 @@
-//! What the client may do, asked by handlers for one resource after the other.
+//! Per-resource authorization checks for handlers.
 //!
-//! The operation is that of the table (`authorization/table.rs`): a handler names the resource alone, unless the table has
-//! several for one type.
+//! The required operation comes from `authorization/table.rs`. A handler names only the resource, unless the
+//! table has several operations for that resource type.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::authorization::{Authorization, operation_on};
 use crate::clock;
 
 impl RequestContext {
-    /// Whether the client may do with a resource what this API does with those of its type. A refusal is logged.
+    /// Returns whether the client may perform this API's operation on the resource. Logs a denial.
     #[must_use]
     pub fn may(&self, resource_type: ResourceType, name: &str) -> bool {
         if self.is_unwatched() {
@@ -24,18 +24,18 @@ impl RequestContext {
         }
         match operation_on(self.api_key, resource_type) {
             Some(operation) => self.may_also(operation, resource_type, name),
-            // What the table does not know is nobody's right.
+            // Deny anything that the table does not list.
             None => self.authorization.is_none(),
         }
     }
 
-    /// Everybody may do everything, and nobody wants to know.
+    /// Returns whether both authorization and auditing are off.
     #[must_use]
     pub fn is_unwatched(&self) -> bool {
         self.authorization.is_none() && self.audit.is_none()
     }
 
-    /// As [`Self::may`], for an operation that the table has beside the first one.
+    /// Like [`Self::may`], for an operation other than the table's first one.
     #[must_use]
     pub fn may_also(&self, operation: Operation, resource_type: ResourceType, name: &str) -> bool {
         if self.is_unwatched() {
@@ -53,7 +53,8 @@ impl RequestContext {
         is_allowed
     }
 
-    /// As [`Self::may_also`], for a client that may do it anyway if another right of its own says so (`may_anyway`).
+    /// Like [`Self::may_also`], but always allows the operation if another permission already grants it
+    /// (`may_anyway`).
     #[must_use]
     pub fn may_or(
         &self,
@@ -80,7 +81,8 @@ impl RequestContext {
         true
     }
 
-    /// As [`Self::may_also`], where a refusal is nothing to be told: another right may do, or the resource is left out.
+    /// Like [`Self::may_also`], but does not log or audit. Use it if another permission may suffice, or a
+    /// denied resource is just omitted.
     #[must_use]
     pub fn may_quietly(&self, operation: Operation, resource_type: ResourceType, name: &str) -> bool {
         let Some(authorization) = &self.authorization else { return true };
@@ -88,13 +90,13 @@ impl RequestContext {
         authorization.allows(self.broker.image().acls(), &question)
     }
 
-    /// As [`Self::may_quietly`], on the cluster.
+    /// Like [`Self::may_quietly`], for the cluster resource.
     #[must_use]
     pub fn may_on_cluster(&self, operation: Operation) -> bool {
         self.may_quietly(operation, ResourceType::Cluster, CLUSTER_NAME)
     }
 
-    /// Whether the client may write to any topic.
+    /// Returns whether the client may write to at least one topic.
     #[must_use]
     pub fn may_write_somewhere(&self) -> bool {
         let question = self.question(Operation::Write, ResourceType::Topic, "");
@@ -102,7 +104,8 @@ impl RequestContext {
         authorization.is_none_or(|it| it.may_write_somewhere(self.broker.image().acls(), &question))
     }
 
-    /// The topics that the client may describe, for who asks later. The ACLs are those of then.
+    /// Returns a filter for the topics that the client may describe. It uses the ACLs that are current when
+    /// it is called.
     #[must_use]
     pub fn visible_topics(&self) -> VisibleTopics {
         let Some(authorization) = self.authorization.clone() else { return VisibleTopics::default() };
@@ -115,7 +118,7 @@ impl RequestContext {
         })
     }
 
-    /// What the client may do with a resource, as Kafka's bits.
+    /// Returns the client's allowed operations on a resource, as Kafka's bit field.
     #[must_use]
     pub fn allowed_operations(&self, resource_type: ResourceType, name: &str) -> i32 {
         let allowed = resource_type
@@ -159,7 +162,7 @@ fn question<'a>(
     Question { principal, host, operation, resource_type, resource_name }
 }
 
-/// What is answered to who lacks a right on a resource of the type.
+/// Returns the authorization error for a resource type.
 #[must_use]
 pub(crate) fn denial(resource_type: ResourceType) -> ApiError {
     let (code, message) = match resource_type {

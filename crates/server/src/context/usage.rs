@@ -1,6 +1,6 @@
-//! What a request uses of its client's quotas, and how long the client has to wait for it.
+//! Measures a request's quota usage and computes the client's throttle time.
 //!
-//! Where nobody has a quota a request has no [`Usage`], and nothing is measured.
+//! While no quota is set, a request has no [`Usage`] and nothing is measured.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -17,7 +17,7 @@ use super::RequestContext;
 use crate::broker::client_quotas::{Client, ClientQuotas, QuotaKind};
 use crate::net::connection::Reply;
 
-/// What only brokers ask of each other. Their work is nobody's.
+/// Inter-broker APIs, whose work is not charged to any quota.
 const OF_BROKERS: [ApiKey; 6] = [
     ApiKey::WriteTxnMarkers,
     ApiKey::InitializeShareGroupState,
@@ -27,21 +27,21 @@ const OF_BROKERS: [ApiKey; 6] = [
     ApiKey::ReadShareGroupStateSummary,
 ];
 
-/// Of one request that counts for a quota.
+/// The usage of one request that is subject to a quota.
 #[derive(Debug)]
 pub(crate) struct Usage {
     request_len: usize,
     received: Instant,
-    /// Nanoseconds that threads have worked for the request, before the present turn.
+    /// Thread time spent on the request before the current poll, in nanoseconds.
     worked: AtomicU64,
-    /// When the present turn began, in nanoseconds since the request was received; 0 between turns.
+    /// Start of the current poll, in nanoseconds since the request was received; 0 between polls.
     turn: AtomicU64,
-    /// Whether somebody has a quota of time.
+    /// Whether any request time quota is set.
     is_timed: bool,
 }
 
 impl Usage {
-    /// `None` if nobody has a quota that such a request counts for.
+    /// Returns `None` if no quota is set that could apply to this request.
     #[inline]
     pub(crate) fn of(
         quotas: &ClientQuotas,
@@ -61,7 +61,7 @@ impl Usage {
         })
     }
 
-    /// The first stage is over. What the request waits for is no work, but what is done in between is.
+    /// Ends the timing of the first stage. From then on, polls count as work but waiting does not.
     pub(super) fn watch(self: &Arc<Self>, reply: Reply) -> Reply {
         if !self.is_timed {
             return reply;
@@ -79,7 +79,7 @@ impl Usage {
         if self.is_timed { Box::pin(Watched { usage: Arc::clone(self), response }) } else { response }
     }
 
-    /// Work on another thread, for which the request waits.
+    /// Times work that another thread does for the request.
     fn work<T>(&self, work: impl FnOnce() -> T) -> T {
         let began = Instant::now();
         let done = work();
@@ -113,7 +113,7 @@ fn nanos(duration: Duration) -> u64 {
     u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// Measures the turns of a response that is waited for.
+/// Times the polls of a pending response.
 struct Watched<T> {
     usage: Arc<Usage>,
     response: Job<T>,
@@ -131,12 +131,12 @@ impl<T> Future for Watched<T> {
 }
 
 impl RequestContext {
-    /// Who asks, as quotas see it.
+    /// Returns the client's identity for quota purposes.
     pub(crate) fn client(&self) -> Client<'_> {
         Client { user: &self.principal.name, client_id: &self.client_id }
     }
 
-    /// Counts what the request has used. Gives how long the client has to wait behind the response, which has `response_len` bytes.
+    /// Records the request's usage, with a response of `response_len` bytes, and returns the throttle time.
     pub(crate) fn charge(&self, response_len: usize) -> Duration {
         let Some(usage) = &self.usage else { return Duration::ZERO };
         let quotas = &self.broker.live.client_quotas;
@@ -148,15 +148,16 @@ impl RequestContext {
         self.longer(kind, wait, self.charge_work())
     }
 
-    /// As [`Self::charge`], for a produce request that has no response. Its work is free, as in Kafka.
+    /// Like [`Self::charge`], for a produce request without a response. Its thread time is not charged, as in
+    /// Kafka.
     pub(crate) fn charge_unanswered(&self) -> Duration {
         let Some(usage) = &self.usage else { return Duration::ZERO };
         let wait = self.broker.live.client_quotas.produced(self.client(), usage.request_len);
         self.longer(QuotaKind::Produce, wait, Duration::ZERO)
     }
 
-    /// As [`Self::charge`], for a consumer's fetch that has found so many bytes of records. `true`: the client is to have them only
-    /// after it has waited, and they are not counted.
+    /// Like [`Self::charge`], for a consumer's fetch that found `bytes` of records. The flag is true if the
+    /// records must be withheld until after the throttle time; they are then not counted.
     pub(crate) fn charge_fetch(&self, bytes: usize) -> (Duration, bool) {
         if self.usage.is_none() {
             return (Duration::ZERO, false);
@@ -184,7 +185,7 @@ impl RequestContext {
         wait
     }
 
-    /// What is done on a thread that may wait for a disk is work, too.
+    /// Runs `work`, which may block on the disk, and charges its time to the request.
     pub(crate) fn work<T>(&self, work: impl FnOnce() -> T) -> T {
         match &self.usage {
             Some(usage) if usage.is_timed => usage.work(work),

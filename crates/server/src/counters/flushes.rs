@@ -1,4 +1,4 @@
-//! How long flushes take.
+//! Flush latency.
 
 use std::io;
 
@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use network::counters::histogram::Histogram;
 
-/// Rounds of flushes, of all log directories together.
+/// Durations of flush rounds, across all log directories.
 #[derive(Debug, Default)]
 pub struct FlushTimes(pub Histogram);
 

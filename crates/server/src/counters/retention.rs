@@ -1,9 +1,9 @@
-//! What retention has deleted.
+//! Counters of deletions by retention.
 
 use replication::counters::Counter;
 use storage::log::Expired;
 
-/// Segments that were found to be deleted since the start.
+/// Segments that retention has selected for deletion since startup.
 #[derive(Debug, Default)]
 pub struct RetentionCounters {
     pub by_time: Counter,

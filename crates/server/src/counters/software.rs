@@ -1,4 +1,4 @@
-//! Which libraries clients use: connections by what they say of themselves in ApiVersions.
+//! Counts connections by the client software name and version sent in ApiVersions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,12 +6,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 
-/// Names that are told of: clients may call themselves anything.
+/// Limit on the names that are reported, since clients can send any name.
 const NAMES_MAX: usize = 200;
-/// What is kept of a name or version, in bytes. They are ASCII.
+/// Names and versions, which are ASCII, are truncated to this many bytes.
 const SHOWN_MAX: usize = 64;
 
-/// The open connections of all clients that have named their library.
+/// Open connections of the clients that have identified their software.
 #[derive(Debug, Default)]
 pub struct ClientSoftware {
     named: Mutex<BTreeMap<Name, Arc<Named>>>,
@@ -20,7 +20,7 @@ pub struct ClientSoftware {
 /// Listener, name and version.
 type Name = (Arc<str>, String, String);
 
-/// What clients of one listener call themselves.
+/// A client software name and version on one listener.
 #[derive(Debug)]
 pub struct Named {
     pub listener: Arc<str>,
@@ -29,7 +29,7 @@ pub struct Named {
     connections: AtomicUsize,
 }
 
-/// What one connection has said. Counts for as long as it lives.
+/// One connection's client software. The connection is counted until this is dropped.
 #[derive(Debug)]
 pub struct Software(Arc<Named>);
 
@@ -48,7 +48,7 @@ impl ClientSoftware {
         };
         let found = match named.get(&key) {
             Some(found) => Arc::clone(found),
-            // Known to its connection alone.
+            // Over the limit: only this connection keeps the name.
             None if named.len() >= NAMES_MAX => new(),
             None => Arc::clone(named.entry(key.clone()).or_insert_with(new)),
         };
@@ -56,7 +56,7 @@ impl ClientSoftware {
         Software(found)
     }
 
-    /// Every name that was heard lately. There may be no connection of it by now.
+    /// Returns all recently seen names, including some that no longer have connections.
     #[must_use]
     pub fn all(&self) -> Vec<Arc<Named>> {
         self.named.lock().values().cloned().collect()

@@ -1,4 +1,4 @@
-//! How many requests wait for their second stage: what Kafka calls the size of its purgatories.
+//! Counts the requests that are waiting in their second stage, which Kafka calls the purgatory size.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -12,13 +12,13 @@ pub enum Operation {
     ShareFetch,
 }
 
-/// A request may begin its wait on one thread and end it on another: only the sum means something.
+/// Only the sum over the shards is meaningful, because a wait may start on one thread and end on another.
 #[derive(Debug, Default)]
 pub struct Waiting {
     shards: Shards<[AtomicI64; Operation::ALL.len()]>,
 }
 
-/// Counts for as long as it lives.
+/// Counts as one waiting request until it is dropped.
 #[derive(Debug)]
 pub struct Wait<'a> {
     waiting: &'a Waiting,

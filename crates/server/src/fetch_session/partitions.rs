@@ -1,7 +1,7 @@
-//! The partitions that one reader follows, and which of them are worth a look.
+//! The partitions of a fetch session, and which of them are due for a check.
 //!
-//! A partition is due when the request names it, when it has news, and for as long as there is something in it that the
-//! reader has not taken. The others cost nothing, however many they are.
+//! A partition is due when the request lists it, when it has changed, and for as long as it has data that the
+//! reader has not fetched. The others cost nothing, however many there are.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::{FetchKey, FetchWish};
 /// Memory per slot: the slot, its entries in the map and lists, and the result that a waiting request holds for it.
 const SLOT_BYTES: usize = 512;
 
-/// What decides whether a partition is part of an incremental response.
+/// The facts that decide whether a partition goes into an incremental response.
 #[derive(Clone, Copy, Debug)]
 pub struct FetchOutcome {
     pub error: ErrorCode,
@@ -27,12 +27,13 @@ pub struct FetchOutcome {
     pub log_start_offset: Offset,
 }
 
-/// Whether a reader is to hear of what a look found before it has waited.
+/// Whether a partition's result must be sent without waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Urgency {
-    /// What lasts, and was told before, can wait: an answer at once would be asked for again at once.
+    /// The result can wait. This includes a persistent error that was already reported: responding at once
+    /// would make the reader poll in a tight loop.
     Waits,
-    /// A partition that there is not: the others are waited for.
+    /// The partition does not exist, but the fetch still waits for the others.
     WaitsForOthers,
     AtOnce,
 }
@@ -42,7 +43,7 @@ impl FetchOutcome {
         matches!(self.error, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
     }
 
-    /// `before`: what was found the last time, if the reader has not asked anew.
+    /// `before` is the previous result, or `None` if the reader has listed the partition again since.
     fn urgency(&self, before: Option<ErrorCode>) -> Urgency {
         if self.has_diverging_epoch || self.has_preferred_replica {
             return Urgency::AtOnce;
@@ -55,7 +56,7 @@ impl FetchOutcome {
         }
     }
 
-    /// Worth another look with the next request, whatever happens.
+    /// Returns whether the next request must check the partition again, even without a notification.
     fn lasts(&self) -> bool {
         self.has_records
             || self.has_more
@@ -65,23 +66,24 @@ impl FetchOutcome {
     }
 }
 
-/// A partition of a session, in a slot that is its own for as long as it is followed.
+/// A partition of a session. It keeps its slot for as long as it is in the session.
 #[derive(Debug)]
 pub struct SessionPartition {
     pub key: FetchKey,
     pub wish: FetchWish,
-    /// Tells of its news, once it was looked at.
+    /// Subscription to the partition's changes, set up by the first check.
     pub watching: Option<Watching>,
-    /// Of a topic that went while it was followed by its id.
+    /// Name of the topic, if it was deleted while being fetched by id.
     pub gone_topic: Option<Arc<str>>,
-    /// What the reader knows.
+    /// The offsets last sent to the reader.
     high_watermark: Offset,
     log_start_offset: Offset,
     is_due: bool,
-    /// What the last look found, unless the reader has named the partition since.
+    /// Result of the last check, or `None` if the reader has listed the partition since.
     found: Option<ErrorCode>,
     is_unknown: bool,
-    /// The number of its last serving: who waits longest comes first.
+    /// Sequence number of the last time it returned records. The partition that has waited longest goes
+    /// first.
     served: u64,
 }
 
@@ -92,7 +94,7 @@ pub struct SessionPartitions {
     free: Vec<u32>,
     due: Vec<u32>,
     servings: u64,
-    /// How many there are not.
+    /// Number of partitions that do not exist.
     unknown: usize,
     /// Total length of the partitions' topic names.
     name_bytes: usize,
@@ -121,7 +123,7 @@ impl SessionPartitions {
         self.slots.len() * SLOT_BYTES + self.name_bytes
     }
 
-    /// The request names the partition.
+    /// Adds or updates a partition that the request lists.
     pub fn ask(&mut self, key: FetchKey, wish: FetchWish) {
         if let Some(slot) = self.by_key.get(&key).copied() {
             if let Some(partition) = self.get_mut(slot) {
@@ -169,7 +171,7 @@ impl SessionPartitions {
         self.slots.get_mut(slot as usize)?.as_mut()
     }
 
-    /// The partition has news. One that is not followed any more is nothing to look at.
+    /// Marks a partition as due. Ignores a slot whose partition has left the session.
     pub fn mark(&mut self, slot: u32) {
         if let Some(partition) = self.slots.get_mut(slot as usize).and_then(Option::as_mut)
             && !partition.is_due
@@ -179,7 +181,8 @@ impl SessionPartitions {
         }
     }
 
-    /// What was found was not told: all is looked at as if the reader had asked anew.
+    /// Discards results that were never sent. All partitions are checked as if the reader had listed them
+    /// again.
     pub fn untold(&mut self) {
         self.slots.iter_mut().flatten().for_each(|partition| partition.found = None);
         self.mark_all();
@@ -189,10 +192,11 @@ impl SessionPartitions {
         (0..).take(self.slots.len()).for_each(|slot| self.mark(slot));
     }
 
-    /// Those to look at now, in the order in which they may fill the response. Each says with [`Self::note`] what was found.
+    /// Takes the due partitions, in the order in which they may fill the response. Report each result with
+    /// [`Self::note`].
     pub fn take_due(&mut self) -> Vec<u32> {
         let mut due = std::mem::take(&mut self.due);
-        // A slot that changed hands may be in there twice, and one without a partition once.
+        // The list may contain a reused slot twice, or an empty slot.
         due.retain(|slot| self.get_mut(*slot).is_some_and(|it| std::mem::take(&mut it.is_due)));
         if due.len() > 1 {
             let served = |slot: u32| self.slots[slot as usize].as_ref().map_or(0, |it| it.served);
@@ -201,13 +205,13 @@ impl SessionPartitions {
         due
     }
 
-    /// Whether at least one of them exists, as far as was looked.
+    /// Returns whether at least one partition exists, according to the checks so far.
     #[must_use]
     pub fn has_known(&self) -> bool {
         self.len() > self.unknown
     }
 
-    /// What a look found.
+    /// Records the result of checking a partition, and returns its urgency.
     pub fn note(&mut self, slot: u32, outcome: &FetchOutcome) -> Urgency {
         if outcome.has_records {
             self.servings += 1;
@@ -226,7 +230,7 @@ impl SessionPartitions {
 }
 
 impl SessionPartition {
-    /// Whether the partition belongs into an incremental response; what the reader knows of it from then on.
+    /// Returns whether the partition belongs in an incremental response, and records the offsets as sent.
     pub fn tell(&mut self, outcome: &FetchOutcome) -> bool {
         let is_news = self.high_watermark != outcome.high_watermark
             || self.log_start_offset != outcome.log_start_offset
@@ -235,7 +239,7 @@ impl SessionPartition {
             || outcome.has_diverging_epoch
             || outcome.has_preferred_replica;
         self.log_start_offset = outcome.log_start_offset;
-        // After an error the partition is sent again as soon as it is well.
+        // After an error, the partition is sent again as soon as it recovers.
         self.high_watermark = if outcome.error.is_error() { Offset::NONE } else { outcome.high_watermark };
         is_news
     }

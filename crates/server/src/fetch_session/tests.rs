@@ -57,7 +57,7 @@ fn next(cache: &FetchSessionCache, epoch: i32, wishes: &[(FetchKey, FetchWish)])
     cache.begin(request(5, epoch), wishes.to_vec(), &[], Monotonic(1), || 6).unwrap()
 }
 
-/// Looks at what is due, finds `outcome` of each, and gives the partitions and whether the response has them.
+/// Checks the due partitions with the given `outcome`, and returns each with whether it is in the response.
 fn look(context: &FetchContext, outcome: impl Fn(i32) -> FetchOutcome) -> Vec<(i32, bool)> {
     let mut session = context.session.lock();
     let due = session.partitions.take_due();
@@ -154,7 +154,7 @@ fn a_full_cache_gives_up_only_stale_sessions() {
     assert_eq!(more(EVICTION_MS + 1), 6);
 }
 
-/// Looks at what is due, and says of each partition how urgent it is, and whether there is one at all.
+/// Checks the due partitions. Returns their urgencies, and whether any partition exists.
 fn urgencies(context: &FetchContext, error: impl Fn(i32) -> ErrorCode) -> (Vec<Urgency>, bool) {
     let mut session = context.session.lock();
     let due = session.partitions.take_due();

@@ -1,4 +1,4 @@
-//! Connections of the HTTP listeners: few, and each with limits of time.
+//! Accepts connections for the HTTP listeners, with a small connection limit and timeouts.
 
 use std::io;
 use std::net::IpAddr;
@@ -19,24 +19,24 @@ use tokio::time::{Sleep, sleep, timeout};
 
 use crate::net::tls::{ServerTls, TlsStream};
 
-/// Connections at once: scrapers and probes, not users. More wait in the kernel.
+/// Limit on concurrent connections, sized for scrapers and probes. Further ones wait in the accept queue.
 const CONNECTIONS_MAX: usize = 64;
-/// A request's head must have come within this time, also on a connection that is kept.
+/// Timeout for receiving a request's headers, including on a keep-alive connection.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
-/// A peer that takes no byte of an answer for this long is cut off.
+/// A peer that reads nothing of a response for this long is disconnected.
 const WRITE_STALL: Duration = Duration::from_secs(60);
 /// Pause after a failed accept (out of descriptors), so that the loop does not spin.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// The first byte of whoever speaks TLS: a handshake record.
+/// First byte of a TLS connection: the handshake record type.
 const HANDSHAKE_RECORD: u8 = 22;
 
-/// What serves a connection.
+/// The routers that serve a connection.
 #[derive(Clone)]
 pub(crate) struct Service {
-    /// For who speaks plain HTTP.
+    /// Serves plain HTTP.
     pub(crate) plain: Router,
-    /// For who speaks TLS, if it is spoken here.
+    /// Serves TLS, if enabled.
     pub(crate) encrypted: Option<(Arc<ServerTls>, Router)>,
 }
 
@@ -46,7 +46,7 @@ impl From<Router> for Service {
     }
 }
 
-/// Serves for as long as the process runs. The service is asked for with each connection.
+/// Accepts connections for as long as the process runs. `service` is called for each one.
 pub(crate) async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Service) {
     let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     loop {
@@ -79,7 +79,8 @@ async fn enter(socket: TcpStream, service: Service) {
     match shaken.await {
         Ok(Ok(Ok(stream))) => serve(stream, router).await,
         Ok(Ok(Err(socket))) => serve(socket, service.plain).await,
-        // Browsers leave when they see a certificate that they do not know, and come back once they were told to trust it.
+        // This is routine: browsers disconnect on an unknown certificate, and reconnect once the user trusts
+        // it.
         Ok(Err(error)) => tracing::debug!(%error, "TLS handshake of an HTTP connection ended"),
         Err(_) => tracing::debug!("TLS handshake of an HTTP connection took too long"),
     }
@@ -95,10 +96,11 @@ async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router) {
     }
 }
 
-/// A stream that fails when its peer takes nothing for [`WRITE_STALL`]. However long an answer takes as a whole, it arrives.
+/// A stream that fails if its peer reads nothing for [`WRITE_STALL`]. There is no limit on a response's total
+/// time.
 struct Patient<S> {
     stream: S,
-    /// Runs while the peer takes nothing.
+    /// Timer that runs while writes are blocked.
     stall: Option<Pin<Box<Sleep>>>,
 }
 

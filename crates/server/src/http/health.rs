@@ -1,8 +1,8 @@
-//! Whether a broker can do its work, and if not, why.
+//! Readiness checks of the broker.
 
 use crate::broker::Broker;
 
-/// What does not keep the broker from serving, and somebody must look after.
+/// Returns the problems that need attention but do not stop the broker from serving.
 pub(super) fn warnings(broker: Option<&Broker>) -> Vec<String> {
     let dirs = broker.map(|broker| broker.log_manager.dirs()).unwrap_or_default();
     let refusing = dirs.iter().filter(|dir| dir.refuses_records() && !dir.is_offline());
@@ -13,7 +13,7 @@ pub(super) fn warnings(broker: Option<&Broker>) -> Vec<String> {
         .collect()
 }
 
-/// What keeps the broker from being ready; empty if nothing does.
+/// Returns the reasons why the broker is not ready, or nothing if it is.
 pub(super) fn reasons(broker: Option<&Broker>) -> Vec<String> {
     let Some(broker) = broker else { return vec!["the broker is starting".to_owned()] };
     let mut reasons = Vec::new();

@@ -1,4 +1,4 @@
-//! What is served where.
+//! The routes of the HTTP listener.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ const JSON: &str = "application/json";
 const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
 const CLIENTS: &str = "/metrics/clients";
 
-/// What the broker counts and measures, in the names that dashboards know.
+/// Metrics endpoints, one per naming scheme that dashboards expect.
 const DIALECTS: &[(&str, Dialect, &str)] = &[
     ("/metrics", Dialect::Kafka, "what the broker counts and measures, for Prometheus"),
     ("/metrics/confluent", Dialect::Confluent, "the same for dashboards of Confluent"),
@@ -34,7 +34,7 @@ const DIALECTS: &[(&str, Dialect, &str)] = &[
     ("/public_metrics", Dialect::Redpanda, "the same for dashboards of Redpanda"),
 ];
 
-/// Path and meaning of what else a person may want.
+/// Path and description of the other endpoints.
 const ENDPOINTS: &[(&str, &str)] = &[
     (CLIENTS, "what clients measure of themselves, if they are asked to"),
     ("/livez", "200 as long as the process turns"),
@@ -77,7 +77,7 @@ async fn clients(State(state): State<Arc<HttpState>>) -> Response {
     collected(move || metrics::clients(state.broker.get().map(|broker| &**broker), clock::monotonic())).await
 }
 
-/// What takes a while is collected on a thread that serves nobody.
+/// Runs a slow collection on a blocking thread.
 async fn collected(collect: impl FnOnce() -> String + Send + 'static) -> Response {
     match file_work::begin(collect).await {
         Ok(text) => answer(StatusCode::OK, METRICS, text),

@@ -20,23 +20,24 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-/// How long a line counts as the same.
+/// Time for which an identical line counts as a repeat.
 const INTERVAL: Duration = Duration::from_secs(10);
-/// Different lines that one place in the program has in that time. A disk that fails takes thousands of partitions with it.
+/// Limit on distinct lines per call site and interval. One failed disk affects thousands of partitions.
 const LINES_MAX: usize = 20;
 /// Events that one call site may log in that time.
 const EVENTS_MAX: u32 = 100;
 const EVENT_TARGET_SUFFIX: &str = "::events";
 /// What is repeated of a message, in characters.
 const SHOWN_MAX: usize = 200;
-/// Of the lines that tell how often others came.
+/// Log target of the summary lines.
 const OWN_TARGET: &str = "repeated";
-/// Who counts by itself, by user or cause; and the audit, which must have every line.
+/// Exempt targets: those that aggregate by user or cause themselves, and the audit log, which needs every
+/// line.
 const OTHERS: [&str; 3] = ["audit", "server::login::notices", "server::authorization::denials"];
 
 static BURSTS: Mutex<Option<HashMap<Identifier, Burst>>> = Mutex::new(None);
 
-/// What one place in the program has said lately.
+/// The recent lines of one call site.
 #[derive(Debug)]
 struct Burst {
     since: Instant,
@@ -48,7 +49,7 @@ struct Burst {
     level: Level,
 }
 
-/// Holds lines back that were told before.
+/// A layer that suppresses repeated lines.
 #[derive(Debug)]
 pub(super) struct Once;
 
@@ -107,7 +108,8 @@ impl Burst {
     }
 }
 
-/// Tells how often lines came again whose time is over; at the end of the process, of all. To be called now and then.
+/// Logs the repeat counts of the bursts whose interval has expired, or of all bursts if `is_end`. Call this
+/// periodically.
 pub fn tell_repetitions(is_end: bool) {
     let now = Instant::now();
     let mut over = Vec::new();
@@ -131,7 +133,7 @@ pub fn tell_repetitions(is_end: bool) {
     }
 }
 
-/// The fields of an event: all of them as a number, the message as text.
+/// A hash of all of an event's fields, and its message.
 #[derive(Default)]
 struct Line {
     hash: DefaultHasher,

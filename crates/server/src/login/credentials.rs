@@ -1,4 +1,4 @@
-//! Where passwords are looked up: those of PLAIN in the configuration, those of SCRAM in the metadata.
+//! Credential lookup: PLAIN passwords come from the configuration, and SCRAM credentials from the metadata.
 
 use std::sync::LazyLock;
 
@@ -10,14 +10,16 @@ use security::token::{TokenFault, TokenOwner};
 use super::Logins;
 use crate::clock;
 
-/// What the salts of tokens, and of users that do not exist, are made from, so that whoever asks twice is given the same one.
+/// Secret from which the salts of tokens and of nonexistent users are derived, so that repeated attempts get
+/// the same salt.
 ///
-/// Random for each process, since there is nothing that all brokers know and no client does: ids are in answers, and from a
-/// secret of the configuration, such as `delegation.token.secret.key`, a salt would let everybody try out guesses of it. So
-/// whoever asks two brokers, or one before and after a restart, can still tell that there is no such user.
+/// It is random per process, because there is no suitable value that all brokers know and no client does. Ids
+/// appear in responses, and a salt derived from a configured secret such as `delegation.token.secret.key`
+/// would let anyone test guesses of that secret. As a result, a client that asks two brokers, or one before
+/// and after a restart, can still tell that a user does not exist.
 static SECRET: LazyLock<[u8; 32]> = LazyLock::new(rand::random);
 
-/// Of so many credentials one is taken to show what others look like.
+/// Number of credentials sampled to give an unknown user a realistic SCRAM iteration count.
 const LOOKED_AT_MAX: usize = 16;
 
 impl Credentials for Logins {
@@ -32,7 +34,7 @@ impl Credentials for Logins {
         mechanism: ScramMechanism,
     ) -> (Credential, Result<TokenOwner, Refusal>) {
         let image = self.live.image();
-        // One that exists has the salt that it would have if it did not.
+        // An existing token gets the same salt as a nonexistent one would.
         let fake = Credential::fake(mechanism, &*SECRET, id, ITERATIONS_MIN);
         let salt = fake.salt.clone();
         let refuse = |why| (fake, Err(why));

@@ -1,4 +1,4 @@
-//! The beginning of a connection to a listener with TLS: the handshake, and who the certificate says the client is.
+//! Accepts TLS connections: performs the handshake and derives the principal from the client certificate.
 
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
@@ -20,13 +20,13 @@ use crate::net::stream::Stream;
 use crate::net::tls::{HandshakeError, ServerTls, TlsStream};
 
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
-/// The first byte of whoever speaks TLS: a handshake record.
+/// First byte of a TLS connection: the handshake record type.
 const HANDSHAKE_RECORD: u8 = 22;
 const API_VERSIONS_KNOWN: RangeInclusive<i16> = 0..=5;
-/// Of the first request of a client that does not.
+/// Size limit for the first request of a client that does not use TLS.
 const REQUEST_BYTES_MAX: usize = 4096;
 
-/// The connection within TLS; `None`, with a line in the log, for a client that does not get so far.
+/// Performs the TLS handshake. Logs the reason and returns `None` if it fails.
 pub(super) async fn accept(
     tls: &ServerTls,
     socket: TcpStream,
@@ -62,8 +62,8 @@ pub(super) async fn accept(
     }
 }
 
-/// A client that takes an alert of TLS for the size of a frame says nothing that helps anybody. This one gets an answer that it can
-/// read, and so can whoever looks into its log.
+/// Sends a plaintext error to a client that does not use TLS. Such a client would misread a TLS alert as a
+/// frame size and log a useless error.
 async fn answer_in_plain(stream: Stream, peer: SocketAddr) -> Client {
     let mut client = Client::new(peer);
     let mut reader = FrameReader::default();
@@ -75,7 +75,8 @@ async fn answer_in_plain(stream: Stream, peer: SocketAddr) -> Client {
     client
 }
 
-/// To ApiVersions, which is the first request of clients, in a version that they understand.
+/// Builds an error response to ApiVersions, the first request of clients, in a version that the client
+/// understands.
 fn refusal(frame: &Bytes, client: &mut Client) -> Option<Bytes> {
     let prefix = RequestPrefix::peek(frame).filter(|prefix| prefix.api_key == ApiKey::ApiVersions.code())?;
     if let Ok(request) = read_request_of::<ApiVersionsRequest>(frame.clone()) {
@@ -89,7 +90,8 @@ fn refusal(frame: &Bytes, client: &mut Client) -> Option<Bytes> {
     encode_response_of::<ApiVersionsRequest>(&response, version, prefix.correlation_id).ok()
 }
 
-/// Who the client is by its certificate. `None`, with a line in the log, if no rule makes a user of its name.
+/// Returns the principal for the client's certificate. Logs and returns `None` if no mapping rule matches its
+/// subject.
 pub(super) fn principal(
     stream: &Stream,
     tls: Option<&ServerTls>,

@@ -1,4 +1,4 @@
-//! What the log says of clients that do not get in: who, why, and what would help. One line for a cause and minute.
+//! Logs failed authentications with the client, the cause and the fix, at most once per cause and minute.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -17,10 +17,10 @@ use crate::net::counters::traffic::ListenerTraffic;
 use crate::net::tls::{CertificateError, TlsFailure};
 
 const INTERVAL: Duration = Duration::from_mins(1);
-/// What a client says of itself is cut to this, in characters.
+/// Client-supplied text is truncated to this many characters.
 const SHOWN_MAX: usize = 64;
 
-/// The notices of one listener.
+/// The authentication log of one listener.
 #[derive(Debug)]
 pub(crate) struct Notices {
     listener: Listener,
@@ -61,15 +61,15 @@ impl Cause {
 #[derive(Debug)]
 struct Said {
     at: Instant,
-    /// How often the cause has come since.
+    /// Occurrences of the cause since it was logged.
     since: u64,
 }
 
-/// Who talks, as far as it is known.
+/// The known details of a client.
 #[derive(Debug)]
 pub(super) struct Client {
     pub(super) peer: SocketAddr,
-    /// Name and version of its library.
+    /// Client software name and version.
     software: String,
 }
 
@@ -85,7 +85,7 @@ impl Client {
 }
 
 impl Notices {
-    /// `traffic` counts who gets in, and who does not.
+    /// `traffic` counts successful and failed authentications.
     pub(super) fn new(
         listener: Listener,
         traffic: Option<Arc<ListenerTraffic>>,
@@ -94,7 +94,7 @@ impl Notices {
         Self { listener, traffic, audit, said: Mutex::default() }
     }
 
-    /// `how`: by which mechanism the client has proved who it is.
+    /// Records a successful authentication. `how` names the mechanism.
     pub(super) fn let_in(&self, peer: SocketAddr, principal: &Principal, how: &'static str) {
         self.traffic.iter().for_each(|traffic| traffic.count_login(true));
         self.note(peer, [&*principal.kind, &*principal.name], Ok(how));
@@ -210,7 +210,7 @@ impl Notices {
         tracing::warn!(%peer, client = software, listener, user, more, "{what}");
     }
 
-    /// How often the cause came since it was said last; `None` while it is not to be said.
+    /// Returns the number of suppressed occurrences if the cause should be logged now, and otherwise `None`.
     fn is_due(&self, cause: Cause, now: Instant) -> Option<u64> {
         let mut said = self.said.lock();
         match said.get_mut(&cause) {
@@ -248,7 +248,7 @@ fn remedy_of_tls(error: &TlsFailure) -> &'static str {
     }
 }
 
-/// Text of a client without what would change the log's lines.
+/// Truncates and escapes client-supplied text, so that it cannot break or forge log lines.
 fn shown(text: &str) -> String {
     text.chars().take(SHOWN_MAX).flat_map(char::escape_debug).collect()
 }

@@ -1,4 +1,4 @@
-//! New certificates, lists of revoked ones and keys of tokens, taken while the node runs.
+//! Reloads certificates, revocation lists and token signing keys while the node runs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,14 +12,14 @@ use crate::clock;
 use crate::config::{Config, TlsConfig};
 use crate::net::tls::{ServerTls, Tls};
 
-/// How often it is looked whether files have changed. What is set at run time counts at once.
+/// Interval between checks for changed files. Dynamic configuration changes apply at once.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
-/// So many days before its end a certificate is spoken of, once a day.
+/// A daily warning is logged from this many days before a certificate expires.
 const DAYS_TO_RENEW: i64 = 14;
 const BETWEEN_WARNINGS: Duration = Duration::from_hours(24);
 
 impl Gatekeeper {
-    /// Takes what is new, for as long as it is polled.
+    /// Reloads changed certificates and keys for as long as it is polled.
     pub(crate) async fn renew_certificates(self) {
         let mut said_end: Option<Instant> = None;
         loop {
@@ -45,7 +45,8 @@ impl Gatekeeper {
         }
     }
 
-    /// The same for a node that has not joined yet: it may be kept out by a certificate that has ended.
+    /// The same for a node that has not joined the cluster yet, which an expired certificate may be
+    /// preventing.
     pub(crate) async fn renew_meanwhile(self) {
         tokio::time::sleep(LOOK_INTERVAL).await;
         self.renew_certificates().await;
@@ -67,10 +68,10 @@ impl Gatekeeper {
     }
 }
 
-/// Gives whether there was something new that is in force now.
+/// Reloads one TLS configuration, and returns whether new certificates are now in use.
 fn renew<T, P>(tls: &Tls<T>, config: &Config, settings: fn(&Config, &str) -> Result<TlsConfig, P>) -> bool {
     let listener = &*tls.config().listener;
-    // Settings that cannot be are refused when they are made; those of another release may be left.
+    // Invalid settings are rejected when they are made, but some may remain from another release.
     let Ok(wanted) = settings(config, listener) else { return false };
     let renewed = tls.renew(wanted, clock::now().0 / 1000);
     match &renewed {

@@ -1,4 +1,4 @@
-//! The connections of a listener that speaks TLS, or whose clients log in, or both.
+//! Serves the connections of a listener that uses TLS, SASL or both.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,12 +22,12 @@ use crate::net::newcomers::{Newcomer, Newcomers};
 use crate::net::stream::Stream;
 use crate::net::tls::{ClientTls, ServerTls};
 
-/// Connections whose clients are not known yet.
+/// Limit on connections that have not authenticated yet.
 const NEWCOMERS_MAX: usize = 1024;
-/// How long TLS and a login may take together, from the connection on.
+/// Timeout for the TLS handshake and SASL together, counted from the accept.
 const ENTRY_MAX: Duration = Duration::from_secs(30);
 
-/// Lets the clients of all listeners in.
+/// Sets up authentication for all listeners.
 #[derive(Clone, Debug)]
 pub(crate) struct Gatekeeper {
     config: Arc<Config>,
@@ -37,7 +37,7 @@ pub(crate) struct Gatekeeper {
     pub(super) tokens: Arc<Mutex<Vec<Arc<Tokens>>>>,
 }
 
-/// What a connection to one listener begins with.
+/// The TLS and SASL setup of one listener.
 #[derive(Clone, Debug)]
 pub(crate) struct Gate {
     tls: Option<Arc<ServerTls>>,
@@ -51,10 +51,10 @@ impl Gatekeeper {
         Self { config, live, metrics, newcomers: Newcomers::new(NEWCOMERS_MAX), tokens: Arc::default() }
     }
 
-    /// Of a listener by its name.
+    /// Builds the gate of the listener `name`.
     ///
     /// # Errors
-    /// What is set for the listener cannot be done, or its certificates are of no use.
+    /// The listener's settings are invalid, or its certificates are unusable.
     pub(crate) fn gate(&self, name: &str) -> Result<Gate, String> {
         let listener = self.config.listeners().into_iter().find(|listener| listener.name == name);
         let listener: Listener = listener.ok_or_else(|| format!("there is no listener {name}"))?;
@@ -70,7 +70,7 @@ impl Gatekeeper {
             None
         };
         let logins = if protocol.has_sasl() {
-            // What was set at run time counts from the next start on.
+            // Dynamic SASL settings take effect at the next start.
             let sasl = SaslConfig::new(&self.live.listeners_config(), name)
                 .or_else(|_| SaslConfig::new(&self.config, name))
                 .map_err(|problem| problem.to_string())?;
@@ -90,7 +90,8 @@ impl Gatekeeper {
         Ok(Gate { tls, logins, notices, newcomers: Arc::clone(&self.newcomers) })
     }
 
-    /// What was set at run time counts first. Should that be of no use now, the log says so with the first look at it.
+    /// Builds the listener's TLS state, preferring dynamic settings. If those are unusable, the static ones
+    /// apply and the first reload logs the error.
     fn server_tls(&self, listener: &str) -> Result<ServerTls, String> {
         let of = |config: &Config| {
             let config = TlsConfig::of_server(config, listener).map_err(|problem| problem.to_string())?;
@@ -99,7 +100,8 @@ impl Gatekeeper {
         of(&self.live.listeners_config()).or_else(|_| of(&self.config))
     }
 
-    /// Clients refuse a certificate without the name that they were told to connect to, and only they know.
+    /// Warns if the certificate does not cover the advertised host. Clients reject such a certificate, and
+    /// the broker would not see why.
     pub(super) fn look_at_names(&self, tls: &ServerTls) {
         let listener = &*tls.config().listener;
         let advertised = self.config.advertised_listeners().into_iter().find(|known| known.name == listener);
@@ -117,7 +119,7 @@ impl Gatekeeper {
         }
     }
 
-    /// For the identity provider's server, which is trusted as any other of the world.
+    /// Builds the TLS client for the identity provider, which is verified like any public server.
     fn client_tls(&self, listener: &str) -> Result<ClientTls, String> {
         let config = TlsConfig::of_client(&self.config, listener).map_err(|problem| problem.to_string())?;
         let config = TlsConfig { keystore: None, truststore: None, checks_host_names: true, ..config };
@@ -126,13 +128,14 @@ impl Gatekeeper {
 }
 
 impl Gate {
-    /// Whether whoever comes is served.
+    /// Returns whether the listener uses neither TLS nor SASL.
     pub(crate) fn is_open(&self) -> bool {
         self.tls.is_none() && self.logins.is_none()
     }
 }
 
-/// As [`connection::serve`], for a listener whose gate is open. No `async fn`: that would keep twice what a connection needs.
+/// Like [`connection::serve`], for a listener whose gate is open. Not an `async fn`, which would store the
+/// connection's state twice.
 pub(crate) fn serve_anybody(
     notices: Arc<Notices>,
     (socket, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),
@@ -147,7 +150,7 @@ pub(crate) fn serve_anybody(
     })
 }
 
-/// As [`connection::serve`], once it is known who the client is.
+/// Like [`connection::serve`], but authenticates the client first.
 pub(crate) async fn serve(
     gate: Gate,
     (socket, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),

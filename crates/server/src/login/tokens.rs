@@ -1,4 +1,4 @@
-//! The keys that tokens are signed with (JWKS, RFC 7517): a file, read again when it changes, or what a server has.
+//! Token signing keys (JWKS, RFC 7517), from a file that is reloaded when it changes, or from a URL.
 
 use std::fs;
 use std::path::PathBuf;
@@ -22,15 +22,16 @@ use crate::config::{JwksPlace, Secret, TokenConfig};
 use crate::net::tls::ClientTls;
 use crate::net::web::{WebAddress, basic, without_user};
 
-/// Uncompressed points of a curve begin with it.
+/// First byte of an uncompressed elliptic curve point.
 const POINT: u8 = 4;
 
-/// After a fetch that failed.
+/// Delay after a failed fetch.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
-/// When somebody has shown a token of a key that is not known: nobody can have the server asked more often.
+/// Minimum interval between fetches triggered by a token with an unknown key, so that clients cannot flood
+/// the server.
 const UNKNOWN_KEY_INTERVAL: Duration = Duration::from_secs(30);
 
-/// What tokens are checked with.
+/// The keys and rules for validating tokens.
 #[derive(Debug)]
 pub(super) struct Tokens {
     source: Source,
@@ -46,7 +47,7 @@ enum Source {
     },
     Web {
         address: WebAddress,
-        /// As whom the address says to ask.
+        /// Basic authorization, built from the credentials in the URL.
         authorization: Option<Secret>,
         tls: Arc<ClientTls>,
         refresh: Duration,
@@ -65,7 +66,7 @@ struct Last {
 #[derive(Debug)]
 struct Key {
     id: Option<String>,
-    /// The only algorithm that it is for, if it says so.
+    /// The only algorithm that the key may be used with, if it names one.
     algorithm: Option<String>,
     public: Public,
 }
@@ -78,10 +79,10 @@ enum Public {
 }
 
 impl Tokens {
-    /// Reads the file; keys of a server are fetched later. `tls` is for that.
+    /// Reads the key file. Keys from a URL are fetched later, using `tls`.
     ///
     /// # Errors
-    /// The file cannot be read, or has no key; or the address is none.
+    /// The file is unreadable or has no key, or the URL is invalid.
     pub(super) fn new(
         config: &TokenConfig,
         tls: impl FnOnce() -> Result<ClientTls, String>,
@@ -109,10 +110,10 @@ impl Tokens {
         }
     }
 
-    /// Reads the file again if it has changed.
+    /// Reloads the file if it has changed.
     ///
     /// # Errors
-    /// As [`Self::new`]: the old keys stay.
+    /// See [`Self::new`]. The old keys stay in use.
     pub(super) fn renew(&self) -> Result<(), String> {
         let Source::File { path, changed } = &self.source else { return Ok(()) };
         let now = modified(path);
@@ -122,10 +123,10 @@ impl Tokens {
         Ok(())
     }
 
-    /// Fetches keys that a server has, if it is time for that.
+    /// Fetches the keys from the URL if a refresh is due.
     ///
     /// # Errors
-    /// They are not to be had: the old ones stay.
+    /// The fetch failed. The old keys stay in use.
     pub(super) async fn fetch(&self) -> Result<(), String> {
         let Source::Web { address, authorization, tls, refresh, last, has_unknown_key } = &self.source else {
             return Ok(());
@@ -173,7 +174,7 @@ fn parse(document: &[u8]) -> Result<Vec<Key>, String> {
     if keys.is_empty() { Err("it is no JWKS with a key of RSA, P-256 or P-384".to_owned()) } else { Ok(keys) }
 }
 
-/// `None` for a key of a kind that is not used here.
+/// Parses a key. Returns `None` for an unsupported kind.
 fn key(jwk: &Value) -> Option<Key> {
     let text = |name: &str| jwk.get(name).and_then(Value::as_str);
     let bytes = |name: &str| URL_SAFE_NO_PAD.decode(text(name)?).ok();

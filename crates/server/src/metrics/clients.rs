@@ -1,4 +1,4 @@
-//! What clients have pushed of their own metrics, as Prometheus reads it.
+//! Exposes the metrics that clients have pushed, in Prometheus format.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -10,11 +10,11 @@ use timebase::Monotonic;
 use super::families::{escaped, number};
 use crate::broker::Broker;
 
-/// Always 1, with what is known of a client.
+/// Info metric: always 1, with the client's details as labels.
 const INFO: &str = "ottla_telemetry_client_info";
 const LOST: &str = "ottla_telemetry_lost_total";
 
-/// By labels, as text: no two samples may have the same.
+/// Values by formatted label set, which must be unique per sample.
 type Samples = BTreeMap<String, f64>;
 
 /// Prometheus' text of what every client said last.
@@ -68,7 +68,7 @@ fn push_family(text: &mut String, name: &str, help: &str, (is_counter, samples):
     }
 }
 
-/// A client may name its attributes as it likes, but a label is there once.
+/// Formats a label set. Clients choose their attribute names freely, so duplicates are dropped.
 fn labels<'a>(own: impl Iterator<Item = (&'a str, &'a str)>, attributes: &'a [Attribute]) -> String {
     let mut all: BTreeMap<String, &str> = BTreeMap::new();
     let pushed = attributes.iter().map(|(name, value)| (&**name, &**value));
@@ -86,7 +86,7 @@ fn labels<'a>(own: impl Iterator<Item = (&'a str, &'a str)>, attributes: &'a [At
     text
 }
 
-/// A name as Prometheus takes it: `org.apache.kafka.x` becomes `org_apache_kafka_x`.
+/// Converts a name to a Prometheus identifier: `org.apache.kafka.x` becomes `org_apache_kafka_x`.
 fn identifier(name: &str) -> String {
     let fits = |character: char| character.is_ascii_alphanumeric() || character == '_';
     let mut text: String =

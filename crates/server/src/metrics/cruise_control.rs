@@ -1,5 +1,5 @@
-//! The records that Cruise Control's reporter of metrics writes to `__CruiseControlMetrics`, made of the same series that it would ask
-//! Prometheus for.
+//! Builds the records that Cruise Control's metrics reporter writes to `__CruiseControlMetrics`, from the
+//! same series that Cruise Control would query in Prometheus.
 //!
 //! ```text
 //! INT8 class: 0 broker, 1 topic, 2 partition │ INT8 version: 0 │ INT8 type │ INT64 time │ INT32 broker
@@ -11,12 +11,12 @@ use std::collections::HashMap;
 use model::{BrokerId, Millis};
 
 const VERSION: u8 = 0;
-/// Share of all processors that the broker takes.
+/// Metric type for the broker's share of all CPU cores.
 const BROKER_CPU: u8 = 5;
 const CPU_SECONDS: &str = "process_cpu_seconds_total";
 
 const TRAFFIC: &str = "kafka_server_BrokerTopicMetrics_OneMinuteRate{name=\"";
-/// A meter, its type for the whole broker, and that for a topic.
+/// Each meter's name, with its broker-level and topic-level metric types.
 const METERS: [(&str, u8, u8); 7] = [
     ("BytesInPerSec", 0, 2),
     ("BytesOutPerSec", 1, 3),
@@ -30,12 +30,13 @@ const SIZE: &str = "kafka_log_Log_Value{name=\"Size\",topic=\"";
 const PARTITION_SIZE: u8 = 4;
 
 const REQUESTS: [&str; 3] = ["Produce", "FetchConsumer", "FetchFollower"];
-/// Parts of a request's time. The type of the longest time of a produce request; the average has the next, and other requests those
-/// after that. Then the same for the median, which is followed by the 99.9th percentile.
+/// Each part of a request's time, with two metric types. The first is the maximum for produce requests; the
+/// mean follows it, and then the same pair for the other requests. The second starts the same sequence for
+/// the median and the 99.9th percentile.
 const TIMES: [(&str, u8, u8); 3] =
     [("RequestQueueTimeMs", 22, 43), ("TotalTimeMs", 28, 49), ("LocalTimeMs", 34, 55)];
 
-/// A record: the key decides its partition.
+/// A metrics record. Its key determines the partition.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Record {
     pub(crate) key: String,
@@ -46,9 +47,9 @@ pub(crate) struct Record {
 #[derive(Debug)]
 pub(crate) struct Reporter {
     broker: BrokerId,
-    /// Series that concern the whole broker, and their types.
+    /// Metric types of the broker-level series.
     of_broker: HashMap<String, u8>,
-    /// When it was looked at, and how many seconds the process had taken of processors.
+    /// Time of the last sample, and the process's CPU seconds at that time.
     cpu: Option<(Millis, f64)>,
     processors: f64,
 }
@@ -60,7 +61,7 @@ impl Reporter {
         Self { broker, of_broker: series_of_broker(), cpu: None, processors }
     }
 
-    /// `scrape` is in the words of [`super::Dialect::CruiseControl`].
+    /// Converts a scrape, which must use the names of [`super::Dialect::CruiseControl`].
     pub(crate) fn records(&mut self, scrape: &str, now: Millis) -> Vec<Record> {
         let lines = scrape.lines().filter(|line| !line.starts_with('#'));
         let samples = lines.filter_map(|line| {
@@ -103,7 +104,7 @@ impl Reporter {
             bytes.extend(partition.map(i32::to_be_bytes).into_iter().flatten());
         }
         bytes.extend(value.to_be_bytes());
-        // One reader gets all of a topic.
+        // Key topic metrics by topic, so that one consumer receives all of them.
         let key = about
             .filter(|_| class == 1)
             .map_or_else(|| self.broker.to_string(), |(topic, _)| topic.to_owned());
@@ -147,7 +148,7 @@ fn series_of_broker() -> HashMap<String, u8> {
     types
 }
 
-/// The names of topics have nothing that would be escaped.
+/// Parses a per-topic series. Topic names contain no characters that need escaping.
 fn of_topic(series: &str) -> Option<(u8, &str)> {
     let (name, topic) = series.strip_prefix(TRAFFIC)?.strip_suffix("\"}")?.split_once("\",topic=\"")?;
     let (_, _, kind) = METERS.iter().find(|(meter, _, _)| *meter == name)?;

@@ -1,7 +1,7 @@
-//! The names that other exporters give to what is in the catalog, for dashboards that were made for them.
+//! The names that other exporters use for the catalog's metrics, so that their dashboards work.
 //!
 //! ```text
-//! catalog ──▶ dialect: how each metric is called, if at all ──▶ families: text
+//! catalog ──▶ dialect: each metric's name, if it has one ──▶ families: text
 //! ```
 
 mod confluent;
@@ -14,40 +14,40 @@ use std::borrow::Cow;
 
 use super::catalog::{Kind, Metric};
 
-/// In whose words a scrape is answered.
+/// The naming scheme of a scrape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Dialect {
-    /// Those of the catalog: `jmx_exporter` with its rules for Kafka, and `kafka_exporter`.
+    /// The catalog's own names: `jmx_exporter` with its Kafka rules, and `kafka_exporter`.
     Kafka,
-    /// `jmx_exporter` with the rules of Confluent, which Grafana Cloud has too.
+    /// `jmx_exporter` with Confluent's rules, which Grafana Cloud also uses.
     Confluent,
-    /// Strimzi's own reporter of metrics.
+    /// Strimzi's metrics reporter.
     StrimziReporter,
     Kminion,
     Redpanda,
-    /// The names of JMX alone.
+    /// Only the raw JMX names.
     CruiseControl,
 }
 
-/// How a dialect calls a metric.
+/// A metric's name and labels in one dialect.
 #[derive(Clone, Debug)]
 pub(super) struct Spelling {
     pub(super) name: Cow<'static, str>,
     pub(super) kind: Kind,
     pub(super) help: &'static str,
-    /// In the order of the metric's own labels; an empty one is left out.
+    /// Label names, in the order of the metric's own labels. An empty name drops the label.
     pub(super) labels: Vec<Cow<'static, str>>,
-    /// What every sample has beside them.
+    /// Constant labels added to every sample.
     pub(super) constant: &'static [(&'static str, &'static str)],
-    /// From the metric's unit to that of the dialect.
+    /// Conversion factor from the metric's unit to the dialect's.
     pub(super) factor: f64,
-    /// If not empty: only samples whose first label is one of these, and what it is called then.
+    /// If not empty, keeps only samples whose first label has one of these values, and renames the value.
     pub(super) only: &'static [(&'static str, &'static str)],
-    /// Sums over labels are left out: who made the dialect adds up by himself.
+    /// Whether aggregate samples are omitted, because the dialect's users compute sums themselves.
     pub(super) has_no_sums: bool,
 }
 
-/// A line of a dialect's table: its name and labels for a metric, whose help it has too.
+/// A row of a dialect's table: the name and labels for one catalog metric.
 struct Row {
     name: &'static str,
     metric: &'static Metric,
@@ -55,18 +55,18 @@ struct Row {
     constant: &'static [(&'static str, &'static str)],
     factor: f64,
     only: &'static [(&'static str, &'static str)],
-    /// Empty for that of the metric.
+    /// Help text. If empty, the metric's own is used.
     help: &'static str,
 }
 
-/// What is always 0 here, and why.
+/// A metric that is always 0 in Ottla. Its help text says why.
 pub(super) struct Zero {
     pub(super) name: &'static str,
     pub(super) help: &'static str,
 }
 
 impl Dialect {
-    /// Every name that the dialect has for a metric.
+    /// Returns all of the dialect's names for a metric.
     pub(super) fn spellings(self, metric: &'static Metric) -> Vec<Spelling> {
         match self {
             Self::Kafka => vec![Spelling::of(metric)],
@@ -78,7 +78,7 @@ impl Dialect {
         }
     }
 
-    /// What nothing is measured for.
+    /// Returns the dialect's metrics that are always 0.
     pub(super) fn zeros(self) -> &'static [Zero] {
         match self {
             Self::Confluent => confluent::ZEROS,
@@ -88,7 +88,7 @@ impl Dialect {
 }
 
 impl Spelling {
-    /// As the catalog has it.
+    /// Returns the catalog's own spelling.
     fn of(metric: &'static Metric) -> Self {
         Self {
             name: metric.name.into(),
@@ -142,7 +142,8 @@ fn in_table(table: &[Row], metric: &'static Metric) -> Vec<Spelling> {
     table.iter().filter(|row| row.metric.index == metric.index).map(Row::spelling).collect()
 }
 
-/// Whether Kafka has the metric as a meter, whose name ends with `PerSec`: `…_total` in the catalog.
+/// Returns whether the metric is a meter in Kafka. Its name ends in `PerSec` there, and in `_total` in the
+/// catalog.
 fn is_meter(metric: &Metric) -> bool {
     const GROUPS: [&str; 5] = [
         "kafka_server_brokertopicmetrics_",
@@ -154,7 +155,8 @@ fn is_meter(metric: &Metric) -> bool {
     metric.name.ends_with("_total") && GROUPS.iter().any(|group| metric.name.starts_with(group))
 }
 
-/// Whether the name is that of JMX, for programs that ask for nothing else and know one path alone.
+/// Returns whether the metric has a raw JMX name. These serve programs that query only such names, at a fixed
+/// path.
 fn is_of_jmx(metric: &Metric) -> bool {
     metric.name.contains(char::is_uppercase)
 }

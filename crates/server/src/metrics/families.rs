@@ -1,4 +1,4 @@
-//! Samples of one scrape, as Prometheus' text, in the words of a dialect.
+//! Collects the samples of one scrape and renders them as Prometheus text, with a dialect's names.
 
 mod text;
 
@@ -12,23 +12,23 @@ use super::catalog::{self, Kind, Metric};
 use super::dialect::{Dialect, Spelling};
 pub(in crate::metrics) use text::{Number, escaped, number};
 
-/// Those that `jmx_exporter` gives, written as it writes them: dashboards ask for `0.50`.
+/// The quantiles of `jmx_exporter`, with its exact label text, because dashboards query `0.50`.
 pub(super) const QUANTILES: [(&str, f64); 6] =
     [("0.50", 0.5), ("0.75", 0.75), ("0.95", 0.95), ("0.98", 0.98), ("0.99", 0.99), ("0.999", 0.999)];
 /// Buckets end at these powers of two microseconds: 256 µs, 1 ms, 4 ms, … 16.8 s.
 const BUCKET_ENDS: [u32; 9] = [8, 10, 12, 14, 16, 18, 20, 22, 24];
 
-/// What a scrape has found so far.
+/// The samples collected so far.
 #[derive(Debug)]
 pub(super) struct Families {
-    /// For each metric of the catalog, how it is called and in which family its samples are.
+    /// For each catalog metric, its spellings and the index of each one's family.
     spelled: Vec<Vec<(Spelling, usize)>>,
     families: Vec<Family>,
 }
 
 #[derive(Debug)]
 struct Family {
-    /// Without its samples.
+    /// The family's metadata, without its samples.
     told: MetricFamily,
     kind: Kind,
     samples: Vec<Sample>,
@@ -58,25 +58,25 @@ impl Families {
         Self { spelled, families }
     }
 
-    /// Whether the dialect has a name for the metric: where it has none there is no need to find out.
+    /// Returns whether the dialect exposes the metric. If not, it need not be collected.
     pub(super) fn has(&self, metric: &'static Metric) -> bool {
         self.spelled.get(metric.index).is_some_and(|spelled| !spelled.is_empty())
     }
 
-    /// A counter or a gauge. `labels` are the values, in the order of the declaration.
+    /// Adds a counter or gauge sample. `labels` are the label values, in declaration order.
     pub(super) fn set(&mut self, metric: &'static Metric, labels: &[&str], value: impl Number) {
         let value = value.to_f64();
         self.each(metric, labels, |labels, kind, factor| plain(labels, kind, value * factor));
     }
 
-    /// A value that may not be known.
+    /// Adds a sample without labels, if the value is known.
     pub(super) fn set_if_known(&mut self, metric: &'static Metric, value: Option<impl Number>) {
         if let Some(value) = value {
             self.set(metric, &[], value);
         }
     }
 
-    /// Durations since the start. Seconds.
+    /// Adds a histogram of the durations since startup, in seconds.
     pub(super) fn histogram(&mut self, metric: &'static Metric, labels: &[&str], counted: &Counted) {
         let buckets = BUCKET_ENDS.iter().map(|doubling| {
             let mut bucket = Bucket::default();
@@ -95,7 +95,8 @@ impl Families {
         });
     }
 
-    /// Milliseconds. `labels` are those before `quantile`. NaN where there was nothing.
+    /// Adds quantiles in milliseconds, or NaN if there were no observations. `labels` are the values of the
+    /// labels before `quantile`.
     pub(super) fn quantiles(&mut self, metric: &'static Metric, labels: &[&str], recent: &Counted) {
         if !self.has(metric) {
             return;
@@ -108,7 +109,7 @@ impl Families {
         }
     }
 
-    /// Makes a sample for each name that the metric has.
+    /// Adds a sample for each of the metric's spellings.
     fn each(
         &mut self,
         metric: &'static Metric,
@@ -132,7 +133,7 @@ impl Families {
         }
     }
 
-    /// Prometheus' text format. Metrics without a sample are left out.
+    /// Renders the Prometheus text format. Metrics without samples are omitted.
     pub(super) fn encode(self) -> String {
         let told = self.families.into_iter().filter(|family| !family.samples.is_empty()).map(|mut family| {
             family.told.set_metric(family.samples);
@@ -167,7 +168,7 @@ fn pair(name: &str, value: &str) -> LabelPair {
     pair
 }
 
-/// A counter or a gauge.
+/// Builds a counter or gauge sample.
 fn plain(labels: Vec<LabelPair>, kind: Kind, value: f64) -> Sample {
     let mut sample = Sample::from_label(labels);
     if kind == Kind::Counter {

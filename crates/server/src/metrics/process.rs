@@ -1,8 +1,8 @@
-//! The process as the system sees it, from `/proc/self`.
+//! Process statistics from `/proc/self`.
 
 use std::fs;
 
-/// What `/proc` said; what it did not say is `None`.
+/// Values read from `/proc`. A missing value is `None`.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ProcessStat {
     pub(super) cpu_seconds: Option<f64>,
@@ -15,9 +15,9 @@ pub(super) struct ProcessStat {
     pub(super) max_fds: Option<f64>,
     pub(super) read_bytes: Option<f64>,
     pub(super) written_bytes: Option<f64>,
-    /// `rchar`, `wchar`, `syscr`, `syscw` and `cancelled_write_bytes`, as proc(5) has them.
+    /// `rchar`, `wchar`, `syscr`, `syscw` and `cancelled_write_bytes`, as described in proc(5).
     pub(super) io: [Option<f64>; 5],
-    /// Of the machine.
+    /// Available memory of the whole machine.
     pub(super) available_bytes: Option<f64>,
     pub(super) free_bytes: Option<f64>,
 }
@@ -29,7 +29,7 @@ impl ProcessStat {
         // The name of the program, in parentheses, may contain anything.
         let fields: Vec<&str> =
             stat.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace().collect();
-        // Numbered as in proc(5), where the state behind the name is field 3.
+        // Numbered as in proc(5), where the state after the name is field 3.
         let field = |number: usize| fields.get(number - 3)?.parse::<f64>().ok();
         let ticks = rustix::param::clock_ticks_per_second() as f64;
         let boot = value_in("/proc/stat", "btime");
@@ -54,7 +54,7 @@ impl ProcessStat {
     }
 }
 
-/// The number behind `name` at the start of a line.
+/// Returns the number that follows `name` at the start of a line.
 fn value_in(path: &str, name: &str) -> Option<f64> {
     let text = fs::read_to_string(path).ok()?;
     let line = text.lines().find(|line| line.split_whitespace().next() == Some(name))?;

@@ -1,20 +1,20 @@
-//! How fast counters grow, as Kafka's meters tell it: the newest counts most.
+//! Exponentially weighted moving rates of counters, like Kafka's meters.
 
 use timebase::Monotonic;
 
 const MINUTE_S: f64 = 60.0;
 const QUARTER_S: f64 = 900.0;
-/// Looks that are nearer to each other than this are one: there may be several who scrape.
+/// Samples closer together than this count as one, because there may be several scrapers.
 const STEP_MS: i64 = 1000;
 
-/// Of one counter, from look to look.
+/// Tracks one counter's rate across samples.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Meter {
     last: Option<(Monotonic, u64)>,
     rates: Option<Rates>,
 }
 
-/// In a second, on average over the last minute and over the last quarter of an hour.
+/// Per-second rates, averaged over the last minute and the last 15 minutes.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Rates {
     pub(super) minute: f64,
@@ -22,7 +22,7 @@ pub(super) struct Rates {
 }
 
 impl Meter {
-    /// The rates, as the counter stands at `count` now. 0 until there was a look before.
+    /// Samples the counter's current value and returns the rates. The first sample returns 0.
     #[allow(clippy::cast_precision_loss)]
     pub(super) fn look(&mut self, now: Monotonic, count: u64) -> Rates {
         let Some((at, before)) = self.last else {

@@ -1,4 +1,5 @@
-//! One scrape: everything is asked and summed, then written as text. Never on a thread that serves clients.
+//! A scrape: collects and sums all values, then renders them as text. Never runs on a thread that serves
+//! clients.
 
 mod cleaner;
 mod cluster;
@@ -32,12 +33,12 @@ use super::window::Window;
 use crate::broker::Broker;
 use crate::broker::replica_fetchers::FetcherId;
 
-/// Kafka's numbers for the state of a broker.
+/// Kafka's codes for the broker state.
 const STARTING: i32 = 1;
 const RUNNING: i32 = 3;
 const STOPPING: i32 = 7;
 
-/// Remembers what one scrape needs of those before it.
+/// Keeps the state that carries over between scrapes.
 #[derive(Debug, Default)]
 pub(crate) struct Scraper {
     memory: Mutex<Memory>,
@@ -45,20 +46,20 @@ pub(crate) struct Scraper {
 
 #[derive(Debug, Default)]
 struct Memory {
-    /// By the name of the request: how long it took in all, and its parts.
+    /// Total time and its parts, by request name.
     request_times: HashMap<&'static str, [Window; 5]>,
     request_rates: HashMap<&'static str, Meter>,
     flush_times: Window,
     flush_rate: Meter,
     traffic_rates: jmx::TrafficRates,
-    /// Connections that came and that went, by listener.
+    /// Rates of opened and closed connections, by listener.
     connection_rates: HashMap<Arc<str>, [Meter; 2]>,
     fetcher_rates: HashMap<FetcherId, Meter>,
     timeout_rate: Meter,
     quorum: cluster::Memory,
-    /// When the workers were looked at, and how long they had been busy by then, all together.
+    /// Time of the last sample of the workers, and their total busy time by then.
     busy: Option<(Instant, Duration)>,
-    /// How long a worker had nothing to do since they are looked at, on average.
+    /// Average idle time per worker since the first sample.
     idle: Duration,
     /// Sizes of logs that are not open, and so do not change.
     closed_sizes: HashMap<TopicPartition, u64>,
@@ -68,8 +69,8 @@ struct Memory {
 }
 
 impl Scraper {
-    /// Prometheus' text of all metrics, in the names of `dialect`; before the broker serves, of what there is then. `runtime` runs the workers.
-    /// Reads files.
+    /// Renders all metrics as Prometheus text, with the names of `dialect`. Before the broker serves, only
+    /// the available ones are included. `runtime` is the one whose workers are measured. This reads files.
     pub(crate) fn scrape(
         &self,
         dialect: Dialect,
@@ -90,7 +91,8 @@ impl Scraper {
             cluster::collect(broker, &mut memory.quorum, now.monotonic, &mut families);
             cleaner::collect(broker, now.wall, &mut families);
             tiered::collect(broker, &mut families);
-            // Groups are copied, and the times of records looked up: not for who has no name for them.
+            // These copy the groups and look up record timestamps, so skip them if the dialect does not
+            // expose them.
             if families.has(catalog::GROUP_MEMBERS) {
                 groups::collect(broker, runtime, &mut memory, now.wall, &mut families);
                 shares::collect(broker, &mut families);

@@ -1,4 +1,4 @@
-//! What was counted in the last minutes, from counters that only grow.
+//! A sliding window of the last few minutes over cumulative counters.
 
 use std::collections::VecDeque;
 
@@ -6,12 +6,12 @@ use timebase::Monotonic;
 
 use network::counters::histogram::Counted;
 
-/// How far back a window reaches, at least, if there were scrapes.
+/// Minimum length of the window, provided that there were scrapes that long ago.
 const LENGTH_MS: i64 = 300_000;
-/// Looks that are nearer to each other than this are not all kept.
+/// Minimum interval between stored snapshots.
 const STEP_MS: i64 = 60_000;
 
-/// The looks of the last minutes, oldest first.
+/// Snapshots from the last few minutes, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct Window(VecDeque<(Monotonic, Counted)>);
 

@@ -1,4 +1,4 @@
-//! What the configuration says to a controller.
+//! Builds the controller's options from the configuration.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! The requests of one connection to a listener of the controller: those of other controllers are answered from the first
-//! moment on, all others once this node is registered.
+//! Serves one connection to a controller listener. Quorum requests are served from the start, and all others
+//! once this node is registered.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -39,9 +39,9 @@ pub(super) struct ControllerService {
     frame_len_max: usize,
     principal: Arc<Principal>,
     clients: Option<ClientService>,
-    /// Who lives as long as this connection does.
+    /// The broker whose heartbeats use this connection. It is suspected to be dead if the connection closes.
     heartbeats_of: Option<(BrokerId, BrokerEpoch)>,
-    /// The controller that has this one follow the metadata log.
+    /// The quorum leader that replicates the metadata log over this connection.
     led_by: Option<BrokerId>,
     authorization: Option<Arc<Authorization>>,
 }
@@ -70,7 +70,8 @@ impl ControllerService {
         }
     }
 
-    /// Whether the client may act as a controller, by what this node has of the ACLs: before it has any, super users may.
+    /// Returns whether the client may act as a controller, according to this node's ACLs. Before it has any,
+    /// super users may.
     fn is_controller(&self) -> bool {
         let Some(authorization) = &self.authorization else { return true };
         let host = java_host(self.peer);
@@ -86,7 +87,7 @@ impl ControllerService {
     }
 
     fn note_heartbeat(&mut self, frame: &Bytes) {
-        // What cannot be read is refused where it is answered.
+        // A malformed request is rejected later, by its handler.
         if frame.len() <= HEARTBEAT_BYTES_MAX
             && let Ok(heartbeat) = read_request_of::<BrokerHeartbeatRequest>(frame.clone())
         {

@@ -1,4 +1,4 @@
-//! The second half of a start: the node joins its cluster, and is put together.
+//! The second half of startup: the node joins its cluster and is assembled.
 
 use std::sync::{Arc, OnceLock};
 
@@ -34,8 +34,8 @@ use crate::config::{BROKER, Config, keys};
 use crate::dispatch::InProcess;
 use crate::fetch_session::FetchSessionCache;
 
-/// Registers the broker, once there is an active controller, and puts the node together. One that is a controller alone has
-/// nothing to register.
+/// Registers the broker once there is an active controller, and assembles the node. A controller-only node
+/// does not register.
 pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Broker>, StartError> {
     let Opened { config, log_manager, live, replicas, groups, transactions, controller, .. } = opened;
     let share_coordinator = opened.share_coordinator;
@@ -120,13 +120,13 @@ fn registration(config: &Config, listeners: &[Bound], log_manager: &LogManager) 
         rack: config.get_optional_str(keys::BROKER_RACK).map(Arc::from),
         log_dirs: log_manager.dirs().iter().filter(|dir| !dir.is_offline()).map(|dir| dir.id()).collect(),
         previous_epoch: log_manager.previous_broker_epoch().map(BrokerEpoch),
-        // The controller's metadata is this broker's.
+        // The broker shares the controller's metadata, so it need not catch up first.
         is_fenced: false,
     }
 }
 
-/// After an unclean stop every log with files is opened, and so recovered, before somebody asks for it; who asks
-/// meanwhile waits for the one log alone.
+/// After an unclean shutdown, opens and thereby recovers every log that has files, before it is requested. A
+/// request that arrives meanwhile waits only for its own log.
 fn recover_in_background(config: &Config, replicas: &Arc<ReplicaManager>, log_manager: &Arc<LogManager>) {
     if log_manager.dirs().iter().all(|dir| dir.is_offline() || dir.was_clean()) {
         return;

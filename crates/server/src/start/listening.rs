@@ -1,4 +1,4 @@
-//! The listeners of a node: bound first, accepted from when there is somebody to answer.
+//! The node's listeners. They are bound first, and accept connections once the node can serve them.
 
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
@@ -22,7 +22,7 @@ use crate::login::{self, Gatekeeper};
 use crate::net::limits::{ConnectionRegistry, Share};
 use crate::net::listener::{accept_loop, open};
 
-/// A listener whose port is taken, before connections are accepted.
+/// A listener that is bound but not yet accepting connections.
 pub(super) struct Bound {
     pub(super) name: Arc<str>,
     pub(super) of_controller: bool,
@@ -31,7 +31,7 @@ pub(super) struct Bound {
     pub(super) address: SocketAddr,
 }
 
-/// What all listeners share.
+/// State shared by all listeners.
 pub(super) struct Ports {
     pub(super) connections: Arc<ConnectionRegistry>,
     pub(super) controller: Arc<Controller>,
@@ -57,7 +57,7 @@ pub(super) async fn bind_all(config: &Config) -> Result<Vec<Bound>, StartError> 
         let socket = open(&listener.host, listener.port, backlog).await.map_err(failed)?;
         let address = socket.local_addr().map_err(failed)?;
         let is_controllers = config.is_controller_listener(&listener.name);
-        // The quorum's own settings may say how controllers know this one.
+        // The quorum settings may give the host by which other controllers know this one.
         let named = if is_controllers { own_host(config) } else { None };
         if is_anywhere(&told.host) && named.is_none() && own.is_empty() {
             own = own_name().await;
@@ -73,12 +73,12 @@ pub(super) async fn bind_all(config: &Config) -> Result<Vec<Bound>, StartError> 
     Ok(bound)
 }
 
-/// Whether a host says where to listen, but not where to connect to.
+/// Returns whether `host` is a wildcard, which can be bound but not connected to.
 fn is_anywhere(host: &str) -> bool {
     ["", "0.0.0.0", "::"].contains(&host)
 }
 
-/// What clients are told: the advertised address, with a port of 0 resolved. `own` is this machine's name.
+/// Returns the advertised endpoint, with port 0 replaced by the bound port. `own` is this machine's name.
 fn endpoint(told: &Listener, own: &str, address: SocketAddr) -> Endpoint {
     Endpoint {
         listener_name: Arc::from(&*told.name),
@@ -88,7 +88,8 @@ fn endpoint(told: &Listener, own: &str, address: SocketAddr) -> Endpoint {
     }
 }
 
-/// Other controllers are answered from now on, and all who may ask a controller once the broker is in its place.
+/// Starts accepting on the controller listeners. Other controllers are served at once, and other clients once
+/// the broker is stored in the returned cell.
 pub(super) fn accept_controllers(
     ports: &Ports,
     listeners: Vec<Bound>,
@@ -131,7 +132,7 @@ pub(super) fn accept_brokers(
     listeners: Vec<Bound>,
     connections: &TaskTracker,
 ) -> Result<(), StartError> {
-    // A listener that is alone has nobody to make room for it.
+    // Do not protect a sole listener: no other listener has connections that could be closed to make room.
     let protected = (listeners.len() > 1).then(|| broker.config.inter_broker_listener_name());
     for bound in listeners {
         let listener = TcpListener::from_std(bound.socket)?;

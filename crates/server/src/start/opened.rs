@@ -1,4 +1,4 @@
-//! The first half of a start: the directories are locked, and the controller runs.
+//! The first half of startup: the directories are locked and the controller is started.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
@@ -41,7 +41,7 @@ use crate::counters::Metrics;
 use crate::login::Gatekeeper;
 use crate::net::limits::ConnectionRegistry;
 
-/// What there is before the node is registered.
+/// The components that exist before the node is registered.
 #[derive(Clone)]
 pub(super) struct Opened {
     pub(super) config: Arc<Config>,
@@ -85,7 +85,8 @@ pub(super) async fn open(
     let metrics = Arc::new(Metrics::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
     let fs: Arc<dyn Fs> = Arc::new(RealFs::observed(Arc::clone(&metrics.flushes) as _));
     let node_id = BrokerId(config.node_id());
-    // A controller that follows others is of their cluster, unless it was formatted for one.
+    // A controller that joins an existing quorum takes that cluster's id, unless it was already formatted
+    // with one.
     let is_told = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);
     let peers = elsewhere(|| Peers::new(config));
     let found = if is_told { Some(discover(config, &peers.controllers).await) } else { None };
@@ -164,7 +165,7 @@ fn delete_delay(config: &Config) -> Duration {
     Duration::from_millis(u64::try_from(config.get_long(keys::LOG_SEGMENT_DELETE_DELAY_MS)).unwrap_or(0))
 }
 
-/// A node that is no controller fetches the metadata from those that are.
+/// Starts fetching the metadata from the controllers, on a broker-only node.
 fn follow_metadata(
     live: &LiveConfigs,
     log_manager: &LogManager,
@@ -177,8 +178,8 @@ fn follow_metadata(
     task::spawn(async move { shutdown.run_until_cancelled(fetcher.run()).await });
 }
 
-/// Takes over what Apache Kafka has left. Directories that are new become those of `cluster_id`, or else of the cluster that the voters make. A node that is no
-/// controller has no metadata log.
+/// Opens the log directories, and takes over any that Apache Kafka wrote. New directories get `cluster_id`,
+/// or else the id derived from the voters. A broker-only node has no metadata log.
 fn open_logs(
     config: &Config,
     fs: &Arc<dyn Fs>,

@@ -1,14 +1,14 @@
-//! The name by which other machines reach this one, where no listener says it.
+//! Determines the host name to advertise for listeners that have none.
 
 use std::net::{IpAddr, ToSocketAddrs};
 use std::time::Duration;
 
-/// How long name servers may take; a machine whose names are not to be had starts nevertheless.
+/// Timeout for DNS lookups. The node starts even if its name cannot be resolved.
 const LOOK_UP_MAX: Duration = Duration::from_secs(10);
 const LOCALHOST: &str = "localhost";
 
-/// The canonical name of this machine, as Apache Kafka advertises it for a listener without a host. `localhost` for a machine whose
-/// own name leads nowhere: then nobody else can reach it by a name.
+/// Returns this machine's canonical name, as Apache Kafka advertises it for a listener without a host. Falls
+/// back to `localhost` if the host name does not resolve, since other machines could not use it either.
 pub(super) async fn own_name() -> String {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned();
     let wanted = name.clone();
@@ -26,7 +26,7 @@ pub(super) async fn own_name() -> String {
     }
 }
 
-/// IPv4 first, as Java has it.
+/// Resolves a name, with IPv4 addresses first, as Java does.
 fn addresses_of(name: &str) -> Vec<IpAddr> {
     let found =
         (name, 0).to_socket_addrs().map(|found| found.map(|address| address.ip()).collect::<Vec<_>>());
@@ -39,7 +39,8 @@ fn name_of(address: IpAddr) -> Option<String> {
     dns_lookup::lookup_addr(&address).ok()
 }
 
-/// The name of the first address of `name`, if that name has the address; `None` if `name` has none.
+/// Returns the reverse DNS name of the first address of `name`, if it resolves back to that address, and
+/// otherwise a fallback. Returns `None` if `name` has no address.
 fn canonical(
     name: &str,
     addresses_of: &dyn Fn(&str) -> Vec<IpAddr>,
@@ -50,7 +51,7 @@ fn canonical(
         let is_name = full.parse::<IpAddr>().is_err() && full.split('.').next() != Some(LOCALHOST);
         is_name && addresses_of(full).contains(&address)
     });
-    // A machine that calls itself by an address of the loopback is known to others by its name, if at all.
+    // A loopback address is useless to other machines, so fall back to the host name.
     let otherwise = || if address.is_loopback() { name.to_owned() } else { address.to_string() };
     Some(full.unwrap_or_else(otherwise))
 }

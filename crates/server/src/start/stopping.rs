@@ -1,4 +1,4 @@
-//! When the broker is to stop, and how it does.
+//! Stop signals and the shutdown sequence.
 
 use std::io;
 use std::sync::Arc;
@@ -11,11 +11,12 @@ use tokio_util::task::TaskTracker;
 use super::systemd;
 use crate::broker::Broker;
 
-/// How long requests in flight may take at a stop before their connections are cut.
+/// Time that in-flight requests get at shutdown before their connections are closed.
 const DRAIN_MAX: Duration = Duration::from_secs(10);
 /// How long requests in the compute pool may continue at a stop before they are abandoned.
 const COMPUTE_DRAIN_MAX: Duration = Duration::from_secs(1);
-/// How long the metadata log may take to close, and then what else still runs. All that was promised is on the disk by then.
+/// Timeout for closing the metadata log, and then for any remaining work. All acknowledged data is on disk by
+/// then.
 pub(super) const CLOSE_MAX: Duration = Duration::from_secs(10);
 
 /// Resolves at SIGTERM or SIGINT.
@@ -48,7 +49,7 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
     if tokio::time::timeout(DRAIN_MAX, connections.wait()).await.is_err() {
         tracing::warn!(connections = connections.len(), "connections cut with requests in flight");
     }
-    // What members acknowledge is written until they are gone.
+    // Stop it last, so that acknowledgements are written until the members have disconnected.
     broker.share_coordinator.stop();
     let (log_manager, broker_epoch) = (Arc::clone(&broker.log_manager), broker.broker_epoch.0);
     if let Err(error) = file_work::begin(move || log_manager.close(broker_epoch)).await {

@@ -1,4 +1,4 @@
-//! What systemd is told about a unit with `Type=notify`: datagrams to the socket that it names, as sd_notify(3) describes.
+//! Notifies systemd for a `Type=notify` unit, with datagrams to its socket as described in sd_notify(3).
 
 use std::ffi::OsStr;
 use std::io;
@@ -7,14 +7,14 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
 
-/// Connections are accepted.
+/// Sent once the broker accepts connections.
 pub(super) const READY: &str = "READY=1";
 pub(super) const STOPPING: &str = "STOPPING=1";
 
-/// When a machine boots, many talk to systemd at a time. This is the longest that the broker waits for its turn.
+/// Send timeout. Many services notify systemd at once while a machine boots.
 const SEND_MAX: Duration = Duration::from_secs(5);
 
-/// Does nothing in a process that systemd did not start.
+/// Sends `state` to systemd. Does nothing if systemd did not start this process.
 pub(super) fn tell(state: &str) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET").filter(|socket| !socket.is_empty()) else {
         return;
@@ -25,7 +25,7 @@ pub(super) fn tell(state: &str) {
 }
 
 fn send(socket: &OsStr, state: &str) -> io::Result<()> {
-    // With an @, the name is not one of a file.
+    // A leading @ denotes an abstract socket rather than a file.
     let address = match socket.as_bytes().strip_prefix(b"@") {
         Some(name) => SocketAddr::from_abstract_name(name)?,
         None => SocketAddr::from_pathname(socket)?,

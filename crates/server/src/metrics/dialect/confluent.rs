@@ -1,10 +1,11 @@
-//! `jmx_exporter` with the rules of Confluent's monitoring stacks: names as JMX has them, in small letters, labels too. Beside them what
-//! Grafana Cloud's exporter of groups and OpenTelemetry's receiver call the same.
+//! The names of `jmx_exporter` with the rules of Confluent's monitoring stacks: lower-case JMX names and
+//! labels. Also includes the aliases used by Grafana Cloud's consumer group exporter and OpenTelemetry's
+//! receiver.
 
 use super::super::catalog::{self, Metric};
 use super::{Row, Spelling, Zero, is_meter, is_of_jmx, row};
 
-/// Names that no rule gives.
+/// Names that the rules do not produce.
 const NAMES: &[(&str, &str)] = &[
     (
         "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
@@ -29,7 +30,7 @@ const LABELS: &[(&str, &str)] =
 
 const GROUP: &[&str] = &["consumergroup", "topic", "partition"];
 
-/// More names for the same.
+/// Additional aliases.
 const ALSO: &[Row] = &[
     row("kafka_network_requestmetrics_requestspersec", catalog::FETCHES, &[]).with(&[("request", "Fetch")]),
     row("kafka_consumergroup_uncommitted_offsets", catalog::GROUP_LAG, GROUP),

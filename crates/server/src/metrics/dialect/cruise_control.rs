@@ -1,4 +1,5 @@
-//! What Cruise Control asks Prometheus for, and no more: `metrics/cruise_control.rs` makes its records of this.
+//! Only the series that Cruise Control queries in Prometheus. `metrics/cruise_control.rs` builds its records
+//! from them.
 
 use super::super::catalog::{self, Metric};
 use super::{Spelling, is_of_jmx};

@@ -1,4 +1,4 @@
-//! kminion, but for its measurements of its own messages from end to end.
+//! The metric names of kminion, except for its end-to-end probe metrics.
 
 use super::super::catalog;
 use super::{Row, row};

@@ -1,9 +1,9 @@
-//! What Redpanda has at `/public_metrics`, as far as there is something behind the names here.
+//! The metrics of Redpanda's `/public_metrics` that have an equivalent in Ottla.
 
 use super::super::catalog;
 use super::{Row, row};
 
-/// Where Redpanda has the topics of its users.
+/// Redpanda's namespace for user topics.
 const NAMESPACE: &[(&str, &str)] = &[("redpanda_namespace", "kafka")];
 const SERVER: &[(&str, &str)] = &[("redpanda_server", "kafka")];
 const PARTITION: &[&str] = &["redpanda_topic", "redpanda_partition"];
@@ -50,7 +50,7 @@ pub(super) const TABLE: &[Row] = &[
     row("redpanda_kafka_request_latency_seconds", catalog::REQUEST_SECONDS, &["redpanda_request"])
         .only(&[("Produce", "produce"), ("FetchConsumer", "consume")]),
     row("redpanda_rpc_request_latency_seconds", catalog::ALL_REQUESTS_SECONDS, &[]).with(SERVER),
-    // What brokers ask of each other.
+    // Inter-broker requests.
     row("redpanda_rpc_request_latency_seconds", catalog::REQUEST_SECONDS, &["redpanda_server"])
         .only(&[("FetchFollower", "internal")]),
     row("redpanda_rpc_request_errors_total", catalog::ALL_ERRORS, &[]).with(SERVER),
@@ -61,6 +61,6 @@ pub(super) const TABLE: &[Row] = &[
     row("redpanda_rpc_active_connections", catalog::CONNECTIONS, &["listener"]).with(SERVER),
     row("redpanda_storage_disk_total_bytes", catalog::LOG_DIR_BYTES, &["log_dir"]),
     row("redpanda_storage_disk_free_bytes", catalog::LOG_DIR_FREE_BYTES, &["log_dir"]),
-    // 0 is well, 1 low, 2 refused.
+    // 0 means OK, 1 low space, 2 writes rejected.
     row("redpanda_storage_disk_free_space_alert", catalog::LOG_DIR_REFUSES, &["log_dir"]).times(2.0),
 ];

@@ -1,9 +1,10 @@
-//! Strimzi's reporter of metrics, which runs within Kafka: names as JMX has them, with `_total` behind what is counted.
+//! The names of Strimzi's metrics reporter, which runs inside Kafka: JMX names, with a `_total` suffix on
+//! counters.
 
 use super::super::catalog::{self, Metric};
 use super::{Row, Spelling, in_table, is_meter, is_of_jmx, row};
 
-/// Names that no rule gives.
+/// Names that the rules do not produce.
 const TABLE: &[Row] = &[
     // Nanoseconds: dashboards divide by 10⁹.
     row(

@@ -1,4 +1,4 @@
-//! Labels and numbers as Prometheus' text format has them, and what becomes a number.
+//! Formats label values and numbers for the Prometheus text format.
 
 use std::fmt::Write as _;
 
@@ -38,7 +38,7 @@ fn push_number(out: &mut String, value: f64) {
     };
 }
 
-/// What can be a sample's value. Counts lose precision above 2⁵³, as they do in Prometheus.
+/// A type that can be a sample's value. Counts lose precision above 2⁵³, as they do in Prometheus.
 pub(in crate::metrics) trait Number {
     fn to_f64(self) -> f64;
 }

@@ -1,4 +1,4 @@
-//! Compaction.
+//! Log compaction metrics.
 
 use model::Millis;
 

@@ -1,4 +1,4 @@
-//! The cluster as the metadata has it, and the log directories.
+//! Cluster metadata and log directory metrics.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,7 +16,7 @@ use crate::broker::Broker;
 use crate::config::listeners::host_and_port;
 use crate::config::{CONTROLLER, DynamicBrokerConfigs, TopicConfig, keys};
 
-/// What one scrape needs of those before it.
+/// State that carries over between scrapes.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     appended: Meter,
@@ -30,7 +30,7 @@ pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Monotonic, fami
     families.set(catalog::LAST_APPLIED_RECORD, &[], image.offset().0);
     let is_active = broker.controller.is_active();
     families.set(catalog::ACTIVE_CONTROLLER, &[], is_active);
-    // One node tells of the whole cluster, so that sums over all nodes are right.
+    // Only the active controller reports cluster-wide values, so that sums over all nodes are correct.
     let told = if is_active { &image } else { &MetadataImage::default().into() };
     collect_controller(told, families);
     if is_active {
@@ -45,7 +45,7 @@ pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Monotonic, fami
     collect_log_dirs(broker, families);
 }
 
-/// What is said of topics, by the active controller alone.
+/// Collects the topic metrics that only the active controller reports.
 fn collect_topics(broker: &Broker, image: &MetadataImage, families: &mut Families) {
     let dynamic = DynamicBrokerConfigs::of(image, broker.node_id);
     let none = metadata::ConfigImage::default();
@@ -78,7 +78,7 @@ fn collect_quorum(broker: &Broker, memory: &mut Memory, now: Monotonic, families
     let silent = last_fetches().filter(|last_fetch| *last_fetch < silent_before);
     families.set(catalog::UNAVAILABLE_VOTERS, &[], silent.count());
     families.set(catalog::RAFT_STATE, &[if is_leader { "leader" } else { "follower" }], 1);
-    // What this node has applied is committed.
+    // Everything that this node has applied is committed.
     let applied = Offset(broker.image().offset().0 + 1);
     let end = controller.log_end_offset().map_or(applied, |end| end.max(applied));
     families.set(catalog::RAFT_HIGH_WATERMARK, &[], applied.0);
@@ -112,7 +112,7 @@ fn collect_quorum(broker: &Broker, memory: &mut Memory, now: Monotonic, families
     }
 }
 
-/// What this node has done as the active controller.
+/// Collects the metrics of this node's work as the active controller.
 fn collect_work(broker: &Broker, families: &mut Families) {
     let measured = &broker.controller.measured;
     families.set(catalog::LEADER_ELECTIONS, &[], measured.elections.load(Ordering::Relaxed));
@@ -126,7 +126,7 @@ fn collect_work(broker: &Broker, families: &mut Families) {
     families.set(catalog::RAFT_COMMIT_MS, &[], total_ms / commits.len().max(1) as f64);
 }
 
-/// Quantiles in milliseconds; 0 where there was nothing, as with Kafka.
+/// Adds quantiles in milliseconds. As in Kafka, they are 0 if there were no observations.
 #[allow(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 fn collect_recent(metric: &'static Metric, recent: &Recent, families: &mut Families) {
     let sorted = recent.sorted();

@@ -1,4 +1,5 @@
-//! The few names of JMX, as `jmx_exporter` gives them without rules, that Cruise Control and consoles ask for.
+//! The few raw JMX names, as `jmx_exporter` produces them without rules, that Cruise Control and consoles
+//! query.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,14 +12,14 @@ use super::super::catalog::{self, Metric};
 use super::super::families::Families;
 use super::super::rates::{Meter, Rates};
 
-/// Whose times are asked for.
+/// The requests whose times are exposed.
 pub(super) const REQUESTS: [&str; 3] = ["Produce", "FetchConsumer", "FetchFollower"];
 pub(super) const HANDLER_IDLE: &str = "RequestHandlerAvgIdlePercent";
 const FLUSHES: &str = "LogFlushRateAndTimeMs";
 
 type Value = fn(&Traffic) -> u64;
 
-/// By topic and for all; the last two for all topics alone, as with Kafka.
+/// Exposed per topic and in total. As in Kafka, the last two exist only in total.
 const TRAFFIC: [(&str, Value); 7] = [
     ("BytesInPerSec", |traffic| traffic.bytes_in),
     ("BytesOutPerSec", |traffic| traffic.bytes_out),
@@ -29,10 +30,10 @@ const TRAFFIC: [(&str, Value); 7] = [
     ("ReplicationBytesOutPerSec", |traffic| traffic.replication_bytes_out),
 ];
 const BY_TOPIC: usize = 5;
-/// Those that are told for the last quarter of an hour, too.
+/// Number of leading `TRAFFIC` entries that also have a 15-minute rate.
 const BYTES: usize = 2;
 
-/// The rates of all topics that there is traffic in. The name of all topics together is empty.
+/// Rates of all topics that have traffic. The total has an empty name.
 pub(super) type TrafficRates = HashMap<Arc<str>, [Meter; TRAFFIC.len()]>;
 
 pub(super) fn traffic(
@@ -65,7 +66,7 @@ pub(super) fn traffic(
     *known = still_known;
 }
 
-/// `times` are those in all, and those of the first stage.
+/// Adds a request's metrics. `times` are the total time and the time of the first stage.
 pub(super) fn requests(name: &str, times: [&Counted; 2], rate: Rates, families: &mut Families) {
     families.set(catalog::JMX_REQUEST_RATE, &["RequestsPerSec", name], rate.minute);
     let [total, local] = times;
@@ -90,7 +91,8 @@ pub(super) fn flushes(recent: &Counted, rate: Rates, families: &mut Families) {
     families.set(catalog::JMX_REQUEST_CHANNEL, &["ResponseQueueSize"], 0);
 }
 
-/// The longest time, that on average, and two quantiles, in milliseconds; 0 where there was nothing, as with Kafka.
+/// Adds the maximum, the mean and two quantiles, in milliseconds. As in Kafka, they are 0 if there were no
+/// observations.
 #[allow(clippy::cast_precision_loss)]
 fn figures(metrics: [&'static Metric; 4], labels: &[&str], counted: &Counted, families: &mut Families) {
     let quantile = |share| counted.quantile_us(share).unwrap_or(0) as f64;

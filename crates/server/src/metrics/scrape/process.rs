@@ -45,7 +45,7 @@ pub(super) fn collect(runtime: &Handle, memory: &mut Memory, now: Millis, famili
     collect_workers(runtime, memory, families);
 }
 
-/// The threads that read, handle and answer requests.
+/// Collects the metrics of the threads that read, handle and answer requests.
 #[allow(clippy::cast_possible_truncation)]
 fn collect_workers(runtime: &Handle, memory: &mut Memory, families: &mut Families) {
     let workers = runtime.metrics().num_workers();
@@ -60,7 +60,7 @@ fn collect_workers(runtime: &Handle, memory: &mut Memory, families: &mut Familie
     let (then, busy_then) = memory.busy.replace((now, busy)).unwrap_or((now, busy));
     let elapsed = now.saturating_duration_since(then);
     let worked = busy.saturating_sub(busy_then) / workers.max(1) as u32;
-    // Nobody has looked before: as good as idle.
+    // The first scrape has no interval to measure, and reports the workers as idle.
     let share = worked.as_secs_f64() / elapsed.as_secs_f64().max(f64::MIN_POSITIVE);
     let idle = 1.0 - share.clamp(0.0, 1.0);
     memory.idle += elapsed.saturating_sub(worked);

@@ -1,4 +1,4 @@
-//! What clients have used of their quotas. Nothing as long as nobody has one.
+//! Client quota usage. Empty while no quota is set.
 
 use super::super::catalog::{self, Metric};
 use super::super::families::Families;

@@ -1,4 +1,4 @@
-//! Requests, connections, and what waits.
+//! Metrics of requests, connections and waiting operations.
 
 use std::sync::atomic::Ordering;
 
@@ -13,7 +13,7 @@ use super::{Memory, jmx};
 use crate::broker::Broker;
 use crate::counters::waiting::Operation;
 
-/// What Kafka calls all fetches, those of consumers and those of followers.
+/// Kafka's name for consumer and follower fetches combined.
 const FETCH: &str = "Fetch";
 
 pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Monotonic, families: &mut Families) {
@@ -69,7 +69,7 @@ fn collect_requests(broker: &Broker, memory: &mut Memory, now: Monotonic, famili
     families.set(catalog::ALL_ERRORS, &[], errors);
 }
 
-/// Where the time of one kind of requests went lately.
+/// Collects the recent time breakdown of one request type.
 fn collect_times(
     name: &'static str,
     counted: &CountedRequests,

@@ -1,4 +1,5 @@
-//! Topics and partitions. Traffic is told by topic; by partition there is what dashboards read.
+//! Topic and partition metrics. Traffic is reported per topic; per-partition metrics are limited to those
+//! that dashboards use.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -96,7 +97,7 @@ struct OfTopic {
     segments: usize,
     replicas: usize,
     led: usize,
-    /// Of the partitions that are led here, as is the next.
+    /// Sum over the partitions that this broker leads, like `oldest_offsets`.
     current_offsets: i64,
     oldest_offsets: i64,
 }
@@ -105,7 +106,7 @@ fn status(broker: &Broker, topic: &TopicImage, index: i32) -> Option<PartitionSt
     broker.replicas.topic_by_id(topic.id)?.partition(index)?.status()
 }
 
-/// The size, and whether it is that of a log that is not open.
+/// Returns a log's size, and whether the log is closed.
 fn size_bytes(size: &LogSize, known: Option<u64>, log_manager: &LogManager) -> (u64, bool) {
     match size {
         LogSize::Known(size) => (*size, false),
@@ -147,7 +148,7 @@ fn collect_traffic(broker: &Broker, memory: &mut Memory, now: Monotonic, familie
     jmx::traffic(&sum, &topics, &mut memory.traffic_rates, now, families);
 }
 
-/// What the leader of a partition tells of it.
+/// Collects the metrics that only a partition's leader reports.
 fn collect_led(
     labels: &[&str; 2],
     min_isr: usize,

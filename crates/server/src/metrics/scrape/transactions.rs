@@ -1,4 +1,4 @@
-//! Transactions that this broker coordinates, and the replicas here that follow.
+//! Metrics of the transactions that this broker coordinates, and of its follower replicas.
 
 use std::collections::HashMap;
 use std::sync::atomic::Ordering;
@@ -10,7 +10,7 @@ use super::super::families::Families;
 use super::Memory;
 use crate::broker::Broker;
 
-/// As Kafka calls the fetchers of a broker.
+/// Kafka's name for a broker's replica fetchers.
 const REPLICA: &str = "Replica";
 
 pub(super) fn collect(broker: &Broker, memory: &mut Memory, now: Now, families: &mut Families) {
