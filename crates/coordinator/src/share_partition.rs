@@ -1,21 +1,25 @@
-//! What the leader of a partition knows of one share group's records in flight (KIP-932).
+//! A partition leader's state for one share group's in-flight records (KIP-932).
 //!
 //! ```text
-//!                   acquire                accept, reject, gap, the deliveries are used up
-//!      Available ─────────────▶ Acquired ──────────────────────────────────────────────▶ Done
-//!          ▲                       │                                     │                 ▲
-//!          └─ release, lock time-out ┘       with a dead-letter queue: └▶ Archiving ─┘ copied
-//!
-//!      done with │ in flight: records_locks_max at most     │ not read yet
-//!     ───────────┼──────────────────────────────────────────┼────────────▶ offsets
-//!           start_offset                                end_offset
+//!            acquire            accept, reject, gap, delivery limit reached
+//! Available ─────────▶ Acquired ────────────────────────────────────────────▶ Done
+//!     ▲                   │                                │                   ▲
+//!     └───────────────────┘      with a dead-letter queue: └─▶ Archiving ──────┘
+//!     release, lock timeout                                             copied
 //! ```
-//! Pure: no clock, no lock, no I/O. Time is an argument; what is to be done comes out as [`Effect`]s. What a member says of a
-//! record holds when the share coordinator has written it: until then the record is settling, and back with its member if the
-//! write fails.
 //!
-//! Whoever runs it asks where to read ([`next_fetch_offset`](SharePartition::next_fetch_offset)), reads the log there, and gives
-//! the member what [`acquire`](SharePartition::acquire) names of that.
+//! ```text
+//!   completed │ in flight: at most record_locks_max │ not read yet
+//! ────────────┼─────────────────────────────────────┼─────────────▶ offsets
+//!        start_offset                           end_offset
+//! ```
+//!
+//! Pure: no clock, no lock, no I/O. Time is an argument, and required actions are returned as [`Effect`]s. An
+//! acknowledgement takes effect once the share coordinator has written it. Until then the record is settling,
+//! and it returns to its member if the write fails.
+//!
+//! The caller asks where to read ([`next_fetch_offset`](SharePartition::next_fetch_offset)), reads the log
+//! there, and gives the member the records that [`acquire`](SharePartition::acquire) returns.
 //!
 //! Two extensions to Kafka are off by default: [key ordering](SharePartitionConfig::is_ordered_by_key) and a
 //! [retry delay](SharePartitionConfig::retry_delay). All deadlines are monotonic ([`Instant`]).
@@ -46,7 +50,7 @@ pub use retry_delay::DelayedRecords;
 use run::{Run, State};
 use window::Window;
 
-/// One partition as one share group reads it.
+/// One share group's delivery state in one partition.
 #[derive(Debug)]
 pub struct SharePartition {
     config: SharePartitionConfig,
@@ -57,8 +61,8 @@ pub struct SharePartition {
 }
 
 impl SharePartition {
-    /// Takes over where the share coordinator says that the group is. Records that were acquired then, or were never read,
-    /// are available; those on their way to the dead-letter queue are sent there again.
+    /// Restores the state that the share coordinator stored. Records that were acquired or never read become
+    /// available. Those that were being dead-lettered are sent to the dead-letter queue again.
     #[must_use]
     pub fn load(
         config: SharePartitionConfig,
@@ -100,25 +104,26 @@ impl SharePartition {
         }
     }
 
-    /// Everything before it is done with.
+    /// Returns the offset before which all records are complete.
     #[must_use]
     pub fn start_offset(&self) -> Offset {
         Offset(self.window.start())
     }
 
-    /// Nothing from here on was acquired yet.
+    /// Returns the offset from which no record has been acquired yet.
     #[must_use]
     pub fn end_offset(&self) -> Offset {
         Offset(self.window.end())
     }
 
-    /// Records that are available again, acquired, or wait for records before them.
+    /// Returns the number of records that are available again, acquired, or complete but behind an incomplete
+    /// one.
     #[must_use]
     pub fn in_flight(&self) -> i64 {
         self.window.end() - self.window.start()
     }
 
-    /// Records that members have now.
+    /// Returns the number of records that members currently hold.
     #[must_use]
     pub fn acquired(&self) -> u64 {
         let runs = self.window.within(self.window.start()..self.window.end());
@@ -126,13 +131,13 @@ impl SharePartition {
         acquired.map(|(range, _)| range.end.abs_diff(range.start)).sum()
     }
 
-    /// The log was cut at its front. What members still have of that is nobody's business any more.
+    /// Drops all state before the log's new start offset, including records that members still hold.
     pub fn log_start_moved(&mut self, log_start_offset: Offset) {
         self.window.drop_before(log_start_offset.0);
         self.window.advance();
     }
 
-    /// When [`Self::expire`] is to be called next. May be early, never late.
+    /// Returns when [`Self::expire`] must next be called. May be early, never late.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Instant> {
         self.deadline
@@ -142,7 +147,7 @@ impl SharePartition {
         self.deadline = Some(self.deadline.map_or(at, |deadline| deadline.min(at)));
     }
 
-    /// What is to be written of `batches`; none: nothing.
+    /// Returns the effect that persists `batches`, or `None` if there are none.
     fn persist(&mut self, batches: Vec<StateBatch>) -> Option<Effect> {
         if batches.is_empty() {
             return None;
@@ -157,10 +162,10 @@ impl SharePartition {
         }))
     }
 
-    /// Asserts what always holds between two calls.
+    /// Asserts the invariants that hold between calls.
     ///
     /// # Panics
-    /// When something does not.
+    /// If an invariant is violated.
     pub fn check(&self) {
         self.window.check();
         for (first, run) in self.window.runs() {

@@ -1,4 +1,4 @@
-//! A member says what became of records that it has.
+//! Acknowledgements of acquired records.
 
 use std::ops::Range;
 
@@ -14,7 +14,7 @@ pub struct AcknowledgeBatch {
     pub first_offset: Offset,
     /// Inclusive.
     pub last_offset: Offset,
-    /// One for all records, or one for each offset.
+    /// Either one type for all records, or one per offset.
     pub types: Vec<AcknowledgeType>,
 }
 
@@ -23,16 +23,16 @@ pub enum AcknowledgeType {
     /// There is no record at this offset.
     Gap = 0,
     Accept = 1,
-    /// It is to be delivered again.
+    /// The record should be redelivered.
     Release = 2,
-    /// It cannot be processed, ever.
+    /// The record can never be processed.
     Reject = 3,
     /// The member needs more time.
     Renew = 4,
 }
 
 impl AcknowledgeType {
-    /// None: no such type.
+    /// Returns `None` for an unknown id.
     #[must_use]
     pub fn from_id(id: i8) -> Option<Self> {
         [Self::Gap, Self::Accept, Self::Release, Self::Reject, Self::Renew]
@@ -42,11 +42,12 @@ impl AcknowledgeType {
 }
 
 impl SharePartition {
-    /// All of it or nothing. Without a [`Effect::Persist`] the member is answered at once.
+    /// Applies all of a member's acknowledgements, or none. If the result has no [`Effect::Persist`], the
+    /// member can be answered at once.
     ///
     /// # Errors
-    /// INVALID_REQUEST: batches that contradict themselves, or records that nobody has acquired yet. INVALID_RECORD_STATE:
-    /// records that this member does not have, or no longer.
+    /// INVALID_REQUEST: the batches are inconsistent, or cover records that were never acquired.
+    /// INVALID_RECORD_STATE: this member does not hold the records, or no longer does.
     pub fn acknowledge(
         &mut self,
         now: Instant,
@@ -138,7 +139,7 @@ impl SharePartition {
         self.due_at(until);
     }
 
-    /// Acquired records wait for the next write to become something else.
+    /// Marks acquired records as settling. They change state when the next write succeeds.
     fn settle(
         &mut self,
         range: Range<i64>,
@@ -179,7 +180,7 @@ impl SharePartition {
     }
 }
 
-/// Adds what is to be written of some records; to the last batch, if they belong to it.
+/// Adds a range to the state batches, extending the last batch if it is adjacent and equal.
 pub(super) fn add_batch(
     batches: &mut Vec<StateBatch>,
     range: &Range<i64>,
@@ -213,7 +214,7 @@ impl AcknowledgeBatch {
         Ok(())
     }
 
-    /// Neighbours with the same type, from `start` on.
+    /// Returns the ranges of consecutive offsets with the same type, from `start` on.
     fn ranges(&self, start: i64) -> Vec<(Range<i64>, AcknowledgeType)> {
         let (first, end) = (self.first_offset.0, self.last_offset.0 + 1);
         if let [one] = self.types[..] {

@@ -1,4 +1,4 @@
-//! A member gets records: those that were fetched for it, as far as they are available.
+//! Acquires the available records among those that were read for a member.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -10,12 +10,13 @@ use super::key_order::Busy;
 use super::run::{Lock, Run, State};
 use super::{Effect, SharePartition, SharePartitionConfig};
 
-/// What was read from the log for a member.
+/// The batches that were read from the log for a member.
 #[derive(Clone, Copy, Debug)]
 pub struct Fetched<'a> {
-    /// Where reading began: the first batch may begin before it, or behind it if records are gone.
+    /// Offset at which the read started. The first batch may start before it, or after it if records were
+    /// deleted.
     pub fetch_offset: Offset,
-    /// In order.
+    /// In offset order.
     pub batches: &'a [FetchedBatch],
 }
 
@@ -24,48 +25,50 @@ pub struct FetchedBatch {
     pub first_offset: Offset,
     /// Inclusive.
     pub last_offset: Offset,
-    /// Of an aborted transaction, for a group that reads committed records: done with at once.
+    /// Whether the batch belongs to an aborted transaction and the group reads only committed records. Its
+    /// records are then completed at once.
     pub is_aborted: bool,
-    /// With order by key: all records that there are, with a hash of their keys. None: nobody looked, and any key may be there.
+    /// For key ordering, each record's offset and key hash. `None` if the keys were not read, so any key may
+    /// be present.
     pub keys: Option<Vec<(Offset, Option<u64>)>>,
 }
 
-/// What a member asks for.
+/// A member's limits for one acquisition.
 #[derive(Clone, Copy, Debug)]
 pub struct Wish {
     pub mode: AcquireMode,
     pub records_max: i32,
-    /// Acquired records are told in batches of about this many.
+    /// Approximate number of records per reported range.
     pub batch_size: i32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AcquireMode {
-    /// Batches of the log are not cut: there may be more records than `records_max`.
+    /// Log batches are not split, so `records_max` may be exceeded.
     BatchOptimized,
     /// Never more than `records_max`.
     RecordLimit,
 }
 
-/// Records that the member has now.
+/// A range of records that the member has acquired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AcquiredRecords {
     pub first_offset: Offset,
     /// Inclusive.
     pub last_offset: Offset,
-    /// This delivery is counted.
+    /// Includes this delivery.
     pub delivery_count: i16,
 }
 
 impl SharePartition {
-    /// Where to read for the next member: where something is available, or at the end.
+    /// Returns the offset of the first available record, or else the end offset.
     #[must_use]
     pub fn next_fetch_offset(&self, now: Instant) -> Offset {
         self.next_read(now, 1).map_or(self.end_offset(), |range| range.start)
     }
 
-    /// Where to read for the next member, and up to where: enough for `records_max` records, as far as is known. None: nothing
-    /// can be acquired now, whatever the log has.
+    /// Returns the range to read next, estimated to hold `records_max` available records. Returns `None` if
+    /// nothing can be acquired now, whatever the log contains.
     #[must_use]
     pub fn next_read(&self, now: Instant, records_max: i32) -> Option<Range<Offset>> {
         let mut busy = Busy::new(&self.config, &self.window);
@@ -92,7 +95,7 @@ impl SharePartition {
         Some(Offset(first.unwrap_or(end))..Offset(end.saturating_add(wanted.min(room))))
     }
 
-    /// The member has the records that come back, until it says what became of them or the lock times out.
+    /// Acquires records for a member, which holds them until it acknowledges them or the lock expires.
     pub fn acquire(
         &mut self,
         now: Instant,
@@ -100,7 +103,8 @@ impl SharePartition {
         wish: &Wish,
         fetched: &Fetched<'_>,
     ) -> Vec<AcquiredRecords> {
-        // Reading takes a moment. Meanwhile the end may have come back to before what was read: what lies between was not.
+        // The end offset may have moved back during the read, which would leave an unread gap before these
+        // batches.
         let is_late = fetched.fetch_offset > self.end_offset();
         if wish.records_max <= 0 || fetched.batches.is_empty() || is_late {
             return Vec::new();
@@ -137,7 +141,7 @@ impl SharePartition {
         effects
     }
 
-    /// The window learns of what was fetched.
+    /// Adds the fetched batches to the window.
     fn take_in(&mut self, mode: AcquireMode, fetched: &Fetched<'_>) {
         let [first, ..] = fetched.batches else { return };
         let done = |_: Range<i64>, run: &mut Run| {
@@ -145,7 +149,7 @@ impl SharePartition {
                 *run = Run::DONE;
             }
         };
-        // Nothing is left there: the log was compacted.
+        // Offsets before the first batch have no records, because the log was compacted.
         self.window.change(fetched.fetch_offset.0..first.first_offset.0, done);
         self.window.advance();
         if self.window.is_empty() {
@@ -172,14 +176,14 @@ impl SharePartition {
         }
     }
 
-    /// What the member gets, and up to where that was decided.
+    /// Selects the records for the member. Also returns the offset up to which records were considered.
     fn pick(&self, now: Instant, wish: &Wish, batches: &[FetchedBatch]) -> (Vec<Pick>, i64) {
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return (Vec::new(), 0) };
         let fetched = first.first_offset.0..(last.last_offset.0 + 1).min(self.window.end());
         let mut busy = Busy::new(&self.config, &self.window);
         let (mut picks, mut count) = (Vec::new(), 0);
         let records_max = i64::from(wish.records_max);
-        // What would be delivered together.
+        // Number of records that would normally be delivered together.
         let together = (last.last_offset.0 + 1 - first.first_offset.0).min(records_max);
         let from = if self.config.is_ordered_by_key { self.window.start() } else { fetched.start };
         for (range, run) in self.window.within(from..fetched.end) {
@@ -216,8 +220,9 @@ struct Pick {
     delivery_count: i16,
 }
 
-/// A record that cannot be processed may take others with it that were delivered together. So records that have come often come
-/// in smaller and smaller numbers, and alone for the last time. None: no matter.
+/// Returns the limit on records delivered together, or `None` if there is none. A poison record can make the
+/// others in its delivery fail too, so often-redelivered records go out in ever smaller groups, and alone on
+/// their last attempt.
 fn alone_max(config: &SharePartitionConfig, delivery_count: i16, together: i64) -> Option<i64> {
     let limit = config.delivery_count_limit;
     let often = ((limit + 1) / 2).max(2);
@@ -225,19 +230,20 @@ fn alone_max(config: &SharePartitionConfig, delivery_count: i16, together: i64) 
         return Some(1);
     }
     let halvings = u32::try_from(delivery_count - often + 1).ok().filter(|halvings| *halvings > 0)?;
-    // Rounded up: the first of those that came together may lie in the log's batch before.
+    // Round up, because the first record of the earlier delivery may be in the previous log batch.
     let parts = 1i64 << halvings.min(32);
     Some((together + parts - 1) / parts)
 }
 
-/// Where the batch ends that has `offset`; behind `offset` if none has it.
+/// Returns the end of the batch that contains `offset`, or `offset + 1` if none does.
 fn batch_end(batches: &[FetchedBatch], offset: i64) -> i64 {
     let next = batches.partition_point(|batch| batch.first_offset.0 <= offset);
     let batch = next.checked_sub(1).map(|index| batches[index].last_offset.0);
     batch.filter(|last| *last >= offset).unwrap_or(offset) + 1
 }
 
-/// Neighbours with as many deliveries are told together; many records are told in several batches, cut where the log's are.
+/// Builds the ranges for the response. Adjacent records with equal delivery counts are merged, and long
+/// ranges are split at log batch boundaries.
 fn told(picks: &[Pick], batches: &[FetchedBatch], wish: &Wish) -> Vec<AcquiredRecords> {
     let mut told: Vec<AcquiredRecords> = Vec::new();
     for pick in picks {

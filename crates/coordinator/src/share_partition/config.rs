@@ -1,4 +1,4 @@
-//! The settings of a group (Kafka's `group.share.*` and `share.*` keys), and two that Kafka does not have.
+//! A group's settings: Kafka's `group.share.*` and `share.*` keys, and two Ottla extensions.
 
 use std::time::Duration;
 
@@ -10,8 +10,8 @@ pub struct SharePartitionConfig {
     pub delivery_count_limit: i16,
     /// `share.record.lock.duration.ms`
     pub record_lock_duration_ms: i64,
-    /// `share.partition.max.record.locks`: how far the end may be from the start. A batch of the log is acquired as a whole, and
-    /// may go beyond.
+    /// `share.partition.max.record.locks`: the largest distance between the start and end offsets. It can be
+    /// exceeded, because a log batch is acquired as a whole.
     pub record_locks_max: i64,
     /// Whether records that are rejected, or delivered too often, go to a dead-letter queue.
     pub is_dead_lettering: bool,
@@ -20,7 +20,7 @@ pub struct SharePartitionConfig {
     /// Whether at most one record per key is acquired at a time, in offset order. A member that held two could accept the second
     /// after releasing the first.
     pub is_ordered_by_key: bool,
-    /// None: released records are available at once.
+    /// With `None`, released records are available at once.
     pub retry_delay: Option<RetryDelay>,
 }
 
@@ -42,7 +42,7 @@ impl Default for SharePartitionConfig {
 /// end of the member's session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetryDelay {
-    /// After the first delivery.
+    /// Delay after the first failed delivery.
     pub first_ms: i64,
     pub max_ms: i64,
 }

@@ -1,28 +1,29 @@
-//! What the core asks for.
+//! Actions that the state machine asks its caller to perform.
 
 use model::Offset;
 
 use crate::share::{DeliveryState, StateBatch};
 
-/// One act, to be carried out in order.
+/// An action. Effects must be executed in order.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Write this to the share coordinator, then say what came of it with [`written`](super::SharePartition::written). Who
-    /// acknowledged something is answered after that.
+    /// Write this to the share coordinator, then report the result with
+    /// [`written`](super::SharePartition::written). The acknowledging member is answered after that.
     Persist(StateWrite),
-    /// Copy records to the dead-letter queue, then say [`dead_lettered`](super::SharePartition::dead_lettered): when they are
-    /// there, or cannot get there.
+    /// Copy the records to the dead-letter queue, then call
+    /// [`dead_lettered`](super::SharePartition::dead_lettered), whether the copy succeeded or failed for
+    /// good.
     DeadLetter(DeadLetter),
-    /// There may be something to acquire now for who waits.
+    /// Wake waiting fetches, because records may have become available.
     Wake,
 }
 
-/// Goes into a WriteShareGroupState, beside the epochs.
+/// The contents of a WriteShareGroupState request, apart from the epochs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StateWrite {
     pub(super) id: u64,
     pub start_offset: Offset,
-    /// Of the records from the start offset on, those that are done with.
+    /// Number of completed records from the start offset on.
     pub delivery_complete_count: i32,
     /// In order, not overlapping.
     pub batches: Vec<StateBatch>,

@@ -1,4 +1,4 @@
-//! Neighbouring records of which the same is known.
+//! A run: consecutive records that have the same state, delivery count and key.
 
 use std::sync::Arc;
 
@@ -21,14 +21,14 @@ pub(super) enum State {
         due: Option<Instant>,
     },
     Acquired(Lock),
-    /// The member has said what became of it, and that is being written.
+    /// The member has acknowledged the records, and the state write is pending.
     Settling {
         write: u64,
-        /// Holds again if the write fails.
+        /// Restored if the write fails.
         lock: Lock,
         next: Settled,
     },
-    /// On the way to the dead-letter queue.
+    /// Being written to the dead-letter queue.
     Archiving(DeadLetterCause),
     /// Acknowledged or archived.
     Done,
@@ -40,7 +40,7 @@ pub(super) struct Lock {
     pub(super) deadline: Instant,
 }
 
-/// What an acquired record becomes.
+/// The next state of an acquired record.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Settled {
     Available { due: Option<Instant> },
@@ -49,20 +49,20 @@ pub(super) enum Settled {
     Archived,
 }
 
-/// What is known of the key of records, where that matters.
+/// The key of a run's records, for key ordering.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Key {
     Unknown,
-    /// A record without a key: no order.
+    /// The records have no key, so they are not ordered.
     None,
     Hash(u64),
 }
 
 impl Run {
-    /// Never delivered, as far as is known.
+    /// Records with no known delivery.
     pub(super) const NEW: Self = Self { state: State::AVAILABLE, delivery_count: 0, key: Key::Unknown };
 
-    /// Nothing more is known, so that neighbours are alike.
+    /// Completed records. The other fields are reset, so that adjacent runs merge.
     pub(super) const DONE: Self = Self { state: State::Done, delivery_count: 0, key: Key::Unknown };
 
     pub(super) fn become_state(&mut self, state: State) {
@@ -86,7 +86,7 @@ impl Run {
         matches!(&self.state, State::Acquired(lock) if &*lock.member_id == member_id)
     }
 
-    /// Whether members have nothing to do with it any more.
+    /// Returns whether the records are acknowledged or archived, or will be once a pending write succeeds.
     pub(super) fn is_complete(&self) -> bool {
         matches!(
             self.state,

@@ -1,4 +1,4 @@
-//! Tests of records in flight. `a` and `b` are members; offsets are plain numbers.
+//! Tests of in-flight records. `a` and `b` are members; offsets are plain numbers.
 
 mod acknowledging;
 mod acquiring;
@@ -32,7 +32,7 @@ fn reader(config: SharePartitionConfig) -> Reader {
     Reader { partition: SharePartition::load(config, Offset(0), &[]).0, now: Instant::now() }
 }
 
-/// Batches of the log by their first and last offsets.
+/// Builds log batches from their first and last offsets.
 fn batches(of: &[(i64, i64)]) -> Vec<FetchedBatch> {
     let batch = |(first, last): &(i64, i64)| FetchedBatch {
         first_offset: Offset(*first),
@@ -42,7 +42,7 @@ fn batches(of: &[(i64, i64)]) -> Vec<FetchedBatch> {
     of.iter().map(batch).collect()
 }
 
-/// First offset, last offset, deliveries.
+/// Returns each range's first offset, last offset and delivery count.
 fn told(records: &[AcquiredRecords]) -> Vec<(i64, i64, i16)> {
     records.iter().map(|of| (of.first_offset.0, of.last_offset.0, of.delivery_count)).collect()
 }
@@ -56,7 +56,7 @@ fn state(first: i64, last: i64, state: DeliveryState, delivery_count: i16) -> St
 }
 
 impl Reader {
-    /// Reads at the next offset, of a log with these batches, and acquires what comes.
+    /// Reads `log` at the next fetch offset and acquires the available records.
     fn acquire_with(&mut self, member: &str, wish: Wish, log: &[FetchedBatch]) -> Vec<(i64, i64, i16)> {
         let fetch_offset = self.partition.next_fetch_offset(self.now);
         let fetched: Vec<FetchedBatch> =
@@ -72,14 +72,14 @@ impl Reader {
         self.acquire_with(member, wish, &batches(log))
     }
 
-    /// Acknowledges, and has it written.
+    /// Acknowledges records and completes the resulting write.
     fn acknowledge(&mut self, member: &str, acks: &[AcknowledgeBatch]) -> Result<Vec<StateBatch>, ErrorCode> {
         let effects = self.partition.acknowledge(self.now, member, acks).map_err(|error| error.code)?;
         self.partition.check();
         Ok(self.write(effects).0)
     }
 
-    /// Writes what is to be written; says what that was, and what else there is to do then.
+    /// Completes all state writes. Returns the written batches and the remaining effects.
     fn write(&mut self, effects: Vec<Effect>) -> (Vec<StateBatch>, Vec<Effect>) {
         let (mut batches, mut others) = (Vec::new(), Vec::new());
         for effect in effects {

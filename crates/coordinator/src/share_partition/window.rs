@@ -1,16 +1,16 @@
-//! The offsets in flight, each of them in one run.
+//! The window of in-flight offsets, stored as runs.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::run::{Run, State};
 
-/// Runs lie side by side from the start to the end, without gaps. Offsets are plain numbers here.
+/// Contiguous runs from the start to the end offset. Offsets are plain numbers here.
 #[derive(Debug)]
 pub(super) struct Window {
     start: i64,
     end: i64,
-    /// By their first offset; a run ends where the next one begins.
+    /// Keyed by first offset. A run ends where the next one begins.
     runs: BTreeMap<i64, Run>,
 }
 
@@ -31,12 +31,12 @@ impl Window {
         self.runs.is_empty()
     }
 
-    /// Each run with its first offset.
+    /// Returns each run with its first offset.
     pub(super) fn runs(&self) -> impl Iterator<Item = (i64, &Run)> {
         self.runs.iter().map(|(first, run)| (*first, run))
     }
 
-    /// The runs with offsets in `range`, cut to it.
+    /// Returns the runs that overlap `range`, clipped to it.
     pub(super) fn within(&self, range: Range<i64>) -> impl Iterator<Item = (Range<i64>, &Run)> {
         let begin = self.runs.range(..=range.start).next_back().map_or(range.start, |(first, _)| *first);
         let mut runs = self.runs.range(begin..range.end.max(begin)).peekable();
@@ -48,7 +48,7 @@ impl Window {
         .filter(|(range, _)| !range.is_empty())
     }
 
-    /// The run that begins at `first`.
+    /// Returns the range of the run that begins at `first`.
     pub(super) fn run_at(&self, first: i64) -> Option<Range<i64>> {
         self.runs.contains_key(&first).then(|| first..self.end_of(first))
     }
@@ -57,7 +57,7 @@ impl Window {
         self.runs.range(first + 1..).next().map_or(self.end, |(next, _)| *next)
     }
 
-    /// Everything from the end to `end` is like this.
+    /// Extends the window to `end`, filling the new offsets with `run`.
     pub(super) fn extend(&mut self, end: i64, run: Run) {
         if end <= self.end {
             return;
@@ -69,7 +69,7 @@ impl Window {
         self.end = end;
     }
 
-    /// Changes what is known of the offsets in `range`, run by run. Neighbours that are alike then become one.
+    /// Applies `change` to each run within `range`, then merges equal neighbours.
     pub(super) fn change(&mut self, range: Range<i64>, mut change: impl FnMut(Range<i64>, &mut Run)) {
         let range = range.start.max(self.start)..range.end.min(self.end);
         if range.is_empty() {
@@ -95,7 +95,7 @@ impl Window {
         }
     }
 
-    /// Sees to it that a run begins at `offset`, unless that is the end.
+    /// Ensures that a run begins at `offset`, unless that is the end.
     fn split_at(&mut self, offset: i64) {
         if offset < self.end
             && let Some((first, run)) = self.runs.range(..=offset).next_back()
@@ -106,7 +106,7 @@ impl Window {
         }
     }
 
-    /// Nobody needs to know of what lies before `offset`. The window may end up empty, there.
+    /// Drops all state before `offset`. If that is past the end, the window becomes empty at `offset`.
     pub(super) fn drop_before(&mut self, offset: i64) {
         if offset <= self.start {
             return;
@@ -117,7 +117,7 @@ impl Window {
         self.end = self.end.max(offset);
     }
 
-    /// Moves the start past what is done with.
+    /// Moves the start past completed records.
     pub(super) fn advance(&mut self) {
         let first_open = self.runs.iter().find(|(_, run)| run.state != State::Done);
         let start = first_open.map_or(self.end, |(first, _)| *first);
@@ -140,7 +140,7 @@ impl Window {
         }
     }
 
-    /// How many records are done with, or will be when what is being written is.
+    /// Returns the number of records that are complete, or will be once pending writes succeed.
     pub(super) fn complete(&self) -> i64 {
         let complete = self.within(self.start..self.end).filter(|(_, run)| run.is_complete());
         complete.map(|(range, _)| range.end - range.start).sum()

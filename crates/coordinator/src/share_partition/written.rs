@@ -1,4 +1,4 @@
-//! What came of writes and of copies to the dead-letter queue.
+//! Applies the results of state writes and dead-letter copies.
 
 use tokio::time::Instant;
 
@@ -7,7 +7,7 @@ use super::{DeadLetter, Effect, SharePartition, StateWrite};
 use crate::share::DeliveryState;
 
 impl SharePartition {
-    /// The share coordinator has written it, or has not.
+    /// Applies the success or failure of a write to the share coordinator.
     pub fn written(&mut self, write: &StateWrite, is_written: bool) -> Vec<Effect> {
         let (mut dead_letters, mut deadline, mut is_more_available) = (Vec::new(), None, false);
         for batch in &write.batches {
@@ -33,7 +33,7 @@ impl SharePartition {
             });
             if batch.state == DeliveryState::Archiving {
                 let range = batch.first_offset.0..batch.last_offset.0 + 1;
-                // Not those that are back with their member, nor those that the log no longer has.
+                // Skip records that have returned to their member or were deleted from the log.
                 dead_letters.extend(self.window.within(range).filter_map(|(range, run)| {
                     let State::Archiving(cause) = run.state else { return None };
                     Some(Effect::DeadLetter(DeadLetter {
@@ -50,7 +50,7 @@ impl SharePartition {
         }
         let start = self.window.start();
         self.window.advance();
-        // With order by key, others may have the next record of a key.
+        // With key ordering, the next record of a key may have become available.
         let is_key_free = is_written && self.config.is_ordered_by_key && !write.batches.is_empty();
         if is_more_available || is_key_free || self.window.start() > start {
             dead_letters.push(Effect::Wake);
@@ -58,7 +58,7 @@ impl SharePartition {
         dead_letters
     }
 
-    /// The records are in the dead-letter queue, or cannot get there: in both cases they are done with.
+    /// Archives records after their dead-letter copy, whether or not it succeeded.
     pub fn dead_lettered(&mut self, dead_letter: &DeadLetter) -> Vec<Effect> {
         let range = dead_letter.first_offset.0..dead_letter.last_offset.0 + 1;
         self.window.change(range, |_, run| {

@@ -83,7 +83,7 @@ fn who_does_not_have_a_record_cannot_acknowledge_it() {
     reader.acknowledge("a", &[ack(5, 5, AcknowledgeType::Accept)]).unwrap();
     assert_eq!(reader.acknowledge("a", &[ack(5, 5, AcknowledgeType::Accept)]), state_error);
     assert_eq!(reader.acknowledge("a", &[ack(0, 9, AcknowledgeType::Accept)]), state_error);
-    // Nothing of a request that fails is done.
+    // A failed request has no effect.
     let acks = [ack(0, 1, AcknowledgeType::Accept), ack(5, 5, AcknowledgeType::Accept)];
     assert_eq!(reader.acknowledge("a", &acks), state_error);
     assert_eq!(reader.offsets(), (0, 10));

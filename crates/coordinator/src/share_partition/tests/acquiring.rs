@@ -38,7 +38,7 @@ fn no_more_records_are_in_flight_than_there_may_be_locks() {
     assert_eq!(reader.acquire("a", 100, &log), [(0, 19, 1)], "up to the end of a batch");
     assert_eq!(reader.partition.next_read(reader.now, 100), None);
     assert_eq!(reader.acquire("b", 100, &log), []);
-    // Released records can be had all the same, and nothing behind them.
+    // Released records can still be acquired, but none after them.
     reader.acknowledge("a", &[ack(5, 6, AcknowledgeType::Release)]).unwrap();
     assert_eq!(reader.partition.next_read(reader.now, 100), Some(Offset(5)..Offset(20)));
     assert_eq!(reader.acquire("b", 100, &log), [(5, 6, 2)]);
@@ -74,7 +74,7 @@ fn what_was_read_too_late_is_not_taken_for_the_next_records() {
 #[test]
 fn where_the_log_has_no_records_nothing_is_waited_for() {
     let mut reader = reader(SharePartitionConfig::default());
-    // The first records are gone, and some in between.
+    // The log has no records at the start, and a gap in the middle.
     assert_eq!(reader.acquire("a", 100, &[(5, 9), (20, 29)]), [(5, 9, 1), (20, 29, 1)]);
     assert_eq!(reader.offsets(), (5, 30));
     // Released, then compacted away.

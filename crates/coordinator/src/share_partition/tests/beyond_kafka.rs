@@ -27,7 +27,7 @@ fn a_key_that_a_member_has_is_not_given_to_another() {
     let limit = Wish { mode: AcquireMode::RecordLimit, records_max: 2, ..WISH };
     let log = [keyed(0, "xyxzx-y")];
     assert_eq!(reader.acquire_with("a", limit, &log), [(0, 1, 1)]);
-    // x and y are with a.
+    // Member a holds keys x and y.
     assert_eq!(reader.acquire_with("b", WISH, &log), [(3, 3, 1), (5, 5, 1)]);
     assert_eq!(reader.acquire_with("c", WISH, &log), []);
     reader.acknowledge("a", &[ack(0, 0, AcknowledgeType::Accept)]).unwrap();

@@ -1,6 +1,9 @@
-//! Random members over a random log, with writes that fail or whose answer is lost, and leaders that change. Whatever happens:
-//! no record is at two members while its lock holds, none is delivered after its member was told that it is done with, and in the
-//! end each one was accepted, archived for a reason, or copied to the dead-letter queue.
+//! Randomized histories: random members and logs, failed writes, lost responses and leader changes. The
+//! invariants are:
+//!
+//! - No record is held by two members while its lock is valid.
+//! - No record is delivered after its completion was confirmed to a member.
+//! - In the end, each record was accepted, archived for a valid reason, or copied to the dead-letter queue.
 
 mod world;
 
@@ -30,7 +33,7 @@ fn acquire(world: &mut World) {
     world.acquire(member, &Wish { mode, records_max, batch_size: 10 });
 }
 
-/// A member says something of records that it has, or had.
+/// Makes a random member acknowledge records that it holds or once held.
 fn acknowledge(world: &mut World) {
     let member = MEMBERS[world.below(MEMBERS.len())];
     let Some(first) = world.held_by(member) else { return };

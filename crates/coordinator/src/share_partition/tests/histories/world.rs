@@ -1,4 +1,4 @@
-//! A log, a share coordinator, and what is known of each record.
+//! The simulated environment: a log, a share coordinator, and the expected state of each record.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,12 +23,12 @@ pub(super) struct World {
     log_start: Offset,
     /// Records that can be delivered, by offset.
     records: BTreeMap<i64, Record>,
-    /// Who has an offset, and until when.
+    /// The holder of each offset, and its lock deadline.
     held: BTreeMap<i64, (&'static str, Instant)>,
-    /// What the share coordinator has.
+    /// The state stored by the share coordinator.
     stored: (Offset, Vec<StateBatch>),
     writes: Vec<StateWrite>,
-    /// Nothing fails any more.
+    /// Whether fault injection has stopped.
     is_calm: bool,
 }
 
@@ -38,9 +38,9 @@ struct Record {
     deliveries: u32,
     is_accepted: bool,
     is_rejected: bool,
-    /// The last thing that was said of it, and written for certain.
+    /// Whether a confirmed write has completed the record.
     is_done: bool,
-    /// It was archived, or copied, because of `is_rejected` or too many deliveries.
+    /// Whether it was archived or dead-lettered, because of a rejection or the delivery limit.
     is_archived: bool,
 }
 
@@ -70,7 +70,7 @@ impl World {
         self.chance.below(limit)
     }
 
-    /// Batches with holes in and between them; some were aborted.
+    /// Generates batches with gaps inside and between them. Some are aborted.
     fn write_log(&mut self, has_keys: bool) {
         let mut next = 0;
         while next < RECORDS {
@@ -110,7 +110,7 @@ impl World {
         self.carry_out(effects);
     }
 
-    /// Some records are deleted, whoever has them.
+    /// Deletes records at the start of the log, even if members hold them.
     pub(super) fn cut_log(&mut self) {
         let start = self.partition.start_offset().0 + self.below(12);
         self.log_start = Offset(start).min(self.end());
@@ -121,7 +121,7 @@ impl World {
         self.partition.check();
     }
 
-    /// Writes that are under way may arrive or not.
+    /// Changes the leader. Pending writes are randomly applied or lost.
     pub(super) fn change_leader(&mut self) {
         for write in std::mem::take(&mut self.writes) {
             if self.below(2) == 0 {
@@ -200,7 +200,7 @@ impl World {
         });
         let Ok(effects) = result else {
             assert!(!is_all_held, "seed {}: {member} has {batch:?}: {result:?}", self.seed);
-            // Single offsets: the member forgets what it no longer has.
+            // The member forgets the records that it no longer holds, one offset at a time.
             self.held.remove(offsets.start());
             return;
         };
@@ -236,7 +236,7 @@ impl World {
         }
     }
 
-    /// From now on every write arrives and is answered.
+    /// Stops fault injection: from now on, every write succeeds and is confirmed.
     pub(super) fn calm_down(&mut self) {
         self.is_calm = true;
         self.carry_out(Vec::new());
@@ -269,7 +269,7 @@ impl World {
         self.carry_out(effects);
     }
 
-    /// What is written has a reason.
+    /// Asserts that every written state is justified.
     fn check_reasons(&mut self, write: &StateWrite) {
         for batch in &write.batches {
             for offset in batch.first_offset.0..=batch.last_offset.0 {
@@ -289,7 +289,7 @@ impl World {
         }
     }
 
-    /// One of the writes under way arrives and is answered, or one of both is lost.
+    /// Completes a random pending write. The write or its response may be lost.
     pub(super) fn settle_a_write(&mut self) {
         if self.writes.is_empty() {
             return;
