@@ -1,4 +1,5 @@
-//! `ottla acl list`, `create` and `delete`. Who may do something by which rule, `ottla acl check` says.
+//! `ottla acl list`, `create` and `delete`. To find the rule that allows or denies an operation, use `ottla
+//! acl check`.
 
 use std::process::ExitCode;
 
@@ -115,7 +116,7 @@ const COLUMNS: &[Column] = &[
     col("HOST", "host"),
 ];
 
-/// One ACL in the protocol's numbers.
+/// An ACL, with its types given as wire protocol codes.
 struct Acl<'a> {
     resource: (i8, &'a str, i8),
     principal: &'a str,

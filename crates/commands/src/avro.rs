@@ -1,7 +1,7 @@
-//! Avro (version 1.12 of its specification): a value with the schema that it was written with, as JSON and back.
+//! Converts between JSON and Avro (specification 1.12), using the value's writer schema.
 //!
-//! Only what records need is here: no files, and no second schema to read with. In JSON, a union is the value alone, a decimal is text, and
-//! bytes are `{"base64": …}` as elsewhere in `ottla`.
+//! Only the parts needed for records are implemented: no container files and no reader schemas. In JSON, a
+//! union is its bare value, a decimal is a string, and bytes are `{"base64": …}` as elsewhere in `ottla`.
 
 mod decode;
 mod encode;
@@ -9,10 +9,10 @@ mod parse;
 
 use serde_json::Value;
 
-/// Values within values; a schema may name itself.
+/// Maximum nesting depth. A schema can be recursive.
 const DEPTH_MAX: usize = 100;
 
-/// Types refer to each other by their place in `types`.
+/// A parsed schema. Types refer to each other by their index in `types`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Schema {
     types: Vec<Type>,
@@ -29,7 +29,8 @@ enum Type {
     Double,
     Bytes,
     String,
-    /// Digits behind the point. `size`: of a `fixed`.
+    /// `scale` is the number of digits after the decimal point. `size` is set if the underlying type is
+    /// `fixed`.
     Decimal {
         scale: usize,
         size: Option<usize>,
@@ -59,7 +60,7 @@ struct Field {
 }
 
 impl Schema {
-    /// As it stands in a union of Avro's own JSON: `string`, or a full name.
+    /// Returns the name that tags a union branch in Avro's JSON encoding, such as `string` or a full name.
     fn name_of(&self, at: usize) -> &str {
         match &self.types[at] {
             Type::Null => "null",
@@ -99,7 +100,7 @@ mod tests {
         let schema = Schema::parse(ORDER).unwrap();
         let text = r#"{"id":-65,"note":"a\"b","total":"-12.05","state":"PAID","tags":["x","y"],"sizes":{"a":1.5},"raw":{"base64":"AAE="},"before":{"id":1,"note":null,"total":"0.10","state":"NEW","tags":[],"sizes":{},"raw":{"base64":"AAE="},"before":null}}"#;
         let bytes = schema.encode(&serde_json::from_str(text).unwrap()).unwrap();
-        // Zigzag of -65; the second branch of a union, and three letters.
+        // -65 in zigzag encoding, then the union's second branch and a string of three characters.
         assert_eq!(bytes[..7], [0x81, 0x01, 2, 6, b'a', b'"', b'b']);
         assert_eq!(schema.decode(&bytes).unwrap(), text);
         assert!(schema.decode(&bytes[..bytes.len() - 1]).unwrap_err().contains("ends"));
@@ -155,7 +156,7 @@ mod tests {
             assert!(error.contains(said), "{text}: {error}");
         }
         let nothings = Schema::parse(r#"{"type": "array", "items": "null"}"#).unwrap();
-        // 2^62 of them, in ten bytes.
+        // A count of 2^62, which takes only a few bytes to encode.
         let many = [0xfe, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f];
         assert!(nothings.decode(&many).is_err());
         let long = Schema::parse("\"string\"").unwrap();
@@ -167,7 +168,7 @@ mod tests {
     }
     #[test]
     fn a_schema_makes_no_more_of_a_value_than_there_is_room_for() {
-        // Each record can be two types, and no end fits: 2^24 ways.
+        // Each level offers two record types and no leaf matches, which gives 2^24 combinations to try.
         let record = |name: String, of: &str| {
             format!(r#"{{"type": "record", "name": "{name}", "fields": [{{"name": "a", "type": {of}}}]}}"#)
         };
@@ -189,7 +190,7 @@ mod tests {
         );
         let long = Schema::parse(&long).unwrap();
         assert_eq!(long.decode(&[2, 0, 0]).unwrap().len(), symbol.len() + 4);
-        // A thousand of them.
+        // An array of 1,000 symbols.
         let many = [&[0xd0, 0x0f][..], &[0; 1001]].concat();
         assert!(long.decode(&many).unwrap_err().contains("bytes of text"));
     }

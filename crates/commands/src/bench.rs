@@ -1,4 +1,4 @@
-//! `ottla bench`: how fast a cluster takes records and gives them back.
+//! `ottla bench`: measures how fast a cluster accepts and serves records.
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -17,9 +17,9 @@ use super::topic;
 use super::ui::{Answer, Column, Failure, Progress, col};
 use super::words::{Place, end_of, parse_span, starts_of};
 
-/// Records whose answers are waited for together.
+/// Number of unacknowledged records at which the producer waits for half of them.
 const ROUND: usize = 10_000;
-/// So many latencies are kept.
+/// Maximum number of latency samples kept.
 const LATENCIES_MAX: usize = 4 << 20;
 
 #[derive(Subcommand, Debug)]
@@ -151,7 +151,7 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Answer, Failur
     Ok(Answer::table(COLUMNS, vec![result.item()]))
 }
 
-/// Until no more than `left` are on their way.
+/// Collects latencies until at most `left` records are in flight.
 async fn collect(
     waiting: &mut JoinSet<Result<Duration, client::ClientError>>,
     latencies: &mut Vec<Duration>,

@@ -1,4 +1,4 @@
-//! What every verb takes: which cluster, as whom, and how to answer.
+//! Options shared by all commands: the cluster, the credentials and the output format.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -56,14 +56,15 @@ pub(crate) struct Common {
     pub(crate) dry_run: bool,
 }
 
-/// One run of a verb.
+/// The context of one command invocation.
 pub(crate) struct Session {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) common: Common,
 }
 
 impl Session {
-    /// Asks before something is destroyed. Gives whether to go on: not with `--dry-run`.
+    /// Asks for confirmation of a destructive action. Returns whether to proceed, which is false with
+    /// `--dry-run`.
     pub(crate) fn may_destroy(&self, question: &str) -> Result<bool, Failure> {
         if self.common.dry_run {
             return Ok(false);
@@ -76,7 +77,8 @@ impl Session {
 }
 
 impl Common {
-    /// All that is set, from wherever, for reaching the cluster.
+    /// Returns the connection settings, merged from the profile, the environment, the file and the command
+    /// line.
     pub(crate) fn properties(&self) -> Result<Properties, Failure> {
         let mut merged = match &self.profile {
             Some(name) => profile::load(name)?,
@@ -108,8 +110,8 @@ impl Common {
         Ok(merged)
     }
 
-    /// What another command needs to reach the same cluster, with a space before it: for commands that an answer proposes. Settings
-    /// with -X are left out, as there may be a password among them.
+    /// Returns the options that select this cluster, with a leading space, for use in suggested commands.
+    /// `-X` settings are omitted because they may contain a password.
     pub(crate) fn same_cluster(&self) -> String {
         let config = self.config.as_ref().map(|path| path.display().to_string());
         let options = [("--brokers", &self.brokers), ("--config", &config), ("--profile", &self.profile)];
@@ -123,13 +125,13 @@ impl Common {
         Ok(ClientOptions { request_timeout: self.timeout.max(Duration::from_millis(1)), ..options })
     }
 
-    /// To another cluster, with the same time-out.
+    /// Connects to a second cluster with the same timeout.
     pub(crate) fn connect_to(
         &self,
         brokers: Option<&str>,
         config: Option<&PathBuf>,
     ) -> Result<Arc<Cluster>, Failure> {
-        // Nothing of this cluster: its password is not for others.
+        // Inherit no settings, so that this cluster's password is never sent to another one.
         let mut properties = config.map(|path| read_properties(path)).transpose()?.unwrap_or_default();
         if let Some(brokers) = brokers {
             properties.set("bootstrap.servers", brokers);
@@ -145,8 +147,8 @@ impl Common {
         Ok(Arc::new(Cluster::new(ClientOptions { request_timeout, ..options })))
     }
 
-    /// Connects, does the work, answers.
-    // Closures are written where they are passed.
+    /// Connects, runs `work` and prints the result.
+    // Taken by value because callers write the closure inline.
     #[allow(clippy::needless_pass_by_value)]
     pub(crate) fn run(
         self,
@@ -188,7 +190,7 @@ impl Common {
             told(done);
             std::thread::sleep(pause.max(WATCH_PAUSE_MIN));
         };
-        // What is still on its way is of no use to anybody.
+        // Do not wait for tasks that are still running: their results are no longer needed.
         runtime.shutdown_background();
         code
     }
@@ -216,7 +218,7 @@ fn refuse_misspelled_brokers(properties: &Properties) -> Result<(), Failure> {
     }
 }
 
-/// What a command does, without its type: all commands share what is around it.
+/// A type-erased command body, so that all commands share one copy of the surrounding code.
 trait Work {
     fn begin<'a>(
         &'a self,
@@ -253,7 +255,7 @@ fn changes_nothing(command: &str) -> bool {
     VERBS.contains(&verb)
 }
 
-/// What cannot be parsed is answered in JSON too, to whoever asked for it.
+/// Returns whether the raw arguments request JSON output, so that usage errors can be reported as JSON too.
 pub(crate) fn wants_json(arguments: &[OsString]) -> bool {
     let texts: Vec<_> = arguments.iter().map(|argument| argument.to_string_lossy()).collect();
     let is_flag = |text: &str| matches!(text, "-o" | "--output");

@@ -1,4 +1,5 @@
-//! `ottla config get`, `set`, `unset` and `diff`: what is set for topics, brokers, groups and client metrics.
+//! `ottla config get`, `set`, `unset` and `diff`: the configuration of topics, brokers, groups and client
+//! metrics.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -150,7 +151,7 @@ async fn get(session: &Session, args: &GetArgs) -> Result<Answer, Failure> {
     Ok(answer_failures.into_iter().fold(answer, Answer::failed))
 }
 
-/// The name of a source, and whether somebody has set the value.
+/// Returns the name of a config source and whether its values were set explicitly.
 fn source(code: i8) -> (&'static str, bool) {
     match code {
         1 => ("topic", true),

@@ -72,7 +72,7 @@ pub(crate) fn run(args: &ConsumeArgs) -> ExitCode {
     args.common.clone().run("consume", async |session| consume(session, args).await)
 }
 
-/// Records go out as they come: with `-o json` an object a line, and no envelope around them.
+/// Prints records as they arrive. With `-o json`, each is one object per line, without the usual envelope.
 async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Answer, Failure> {
     let format = match (&args.format, args.common.output) {
         (Some(format), _) => format.clone(),
@@ -137,13 +137,14 @@ async fn copy_out(
                 coming.drain(..).for_each(|record| source.give_back(&record));
             }
         }
-        // Not before: whoever stops in between leaves them to the group.
+        // Mark records only after writing them, so that an interruption leaves them for the group to read
+        // again.
         source.mark_written();
     }
     Ok(())
 }
 
-/// False: nobody reads any more.
+/// Writes records to stdout. Returns false if the reader has closed the pipe.
 fn write(records: &[Record], format: &Format) -> Result<bool, Failure> {
     let mut out = Vec::with_capacity(records.len() * 64);
     records.iter().for_each(|record| format.write(record, &mut out));
@@ -153,7 +154,7 @@ fn write(records: &[Record], format: &Format) -> Result<bool, Failure> {
     write_out(&out).map_err(|error| Failure::new("STDOUT", format!("stdout takes no more: {error}")))
 }
 
-/// Bytes as text, or as base64 where they are none.
+/// Converts a record to JSON. Bytes become a string if they are UTF-8, and base64 otherwise.
 pub(crate) fn json_of(record: &Record) -> serde_json::Value {
     use base64::Engine as _;
     let text = |bytes: &Option<bytes::Bytes>| match bytes {

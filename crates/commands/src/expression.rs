@@ -1,4 +1,4 @@
-//! `--filter`: which records are wanted.
+//! `--filter`: an expression that selects records.
 //!
 //! ```text
 //! or      = and { ("or" | "||") and }
@@ -59,7 +59,7 @@ enum Step {
 
 impl Expression {
     /// # Errors
-    /// What is wrong, and where.
+    /// Fails with the position and cause of a syntax error.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         parser::parse(text).map(Self)
     }
@@ -73,7 +73,7 @@ fn is_true(value: &Value) -> bool {
     match value {
         Value::Null => false,
         Value::Bool(value) => *value,
-        // A field that is there.
+        // A field that exists counts as true.
         Value::Number(_) | Value::String(_) | Value::Array(_) | Value::Object(_) => true,
     }
 }
@@ -94,7 +94,7 @@ fn evaluate(node: &Node, record: &Record) -> Value {
     }
 }
 
-/// What is not there is null.
+/// Resolves a path in the record. Anything missing is null.
 fn find(root: Root, steps: &[Step], record: &Record) -> Value {
     let (mut value, steps) = match (root, steps) {
         (Root::Key, steps) => (decode(record.key.as_deref()), steps),
@@ -119,7 +119,7 @@ fn find(root: Root, steps: &[Step], record: &Record) -> Value {
     value
 }
 
-/// JSON where it is some; else text.
+/// Parses the bytes as JSON if possible, and as a string otherwise.
 fn decode(bytes: Option<&[u8]>) -> Value {
     let Some(bytes) = bytes else { return Value::Null };
     serde_json::from_slice(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into())
@@ -147,7 +147,8 @@ fn compare(a: &Value, how: Comparison, b: &Value) -> bool {
     }
 }
 
-/// `None`: they are of different kinds. A number is as good as its text: keys are read as JSON, where 17 is no text.
+/// Compares two values, or returns `None` if their types are not comparable. A number and a string are
+/// compared as strings, because keys are parsed as JSON, which turns the key `17` into a number.
 fn order(a: &Value, b: &Value) -> Option<std::cmp::Ordering> {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) => match (a.as_i64(), b.as_i64()) {

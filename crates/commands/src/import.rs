@@ -1,11 +1,11 @@
-//! `ottla import`: everything of another Kafka cluster that its protocol gives, with the offsets that records have there.
+//! `ottla import`: copies all that another Kafka cluster exposes through the protocol, preserving offsets.
 //!
 //! ```text
-//! brokers, quotas, ACLs, users ──▶ topics ──▶ places: where each partition goes on ──▶ records ──▶ groups
+//! brokers, quotas, ACLs, users ──▶ topics ──▶ places: resume offsets of partitions ──▶ records ──▶ groups
 //!                                                                                     ▲───follow───┘
 //! ```
 //!
-//! What is here is the only memory: the next run goes on where the logs end.
+//! The target cluster holds the only state: the next run resumes at its log end offsets.
 
 mod brokers;
 mod entity_settings;
@@ -41,7 +41,7 @@ use records::Copier;
 use topic_settings::{assignments, is_retention};
 use topics::Ready;
 
-/// How often groups, and new topics, are looked at while records are followed.
+/// Interval at which groups and new topics are checked in follow mode.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
 const HELP: &str = "Examples:\n  \
@@ -95,7 +95,7 @@ enum Kind {
     Users,
 }
 
-/// One run.
+/// The context of one import run.
 pub(super) struct Import<'a> {
     args: &'a ImportArgs,
     from: Arc<Cluster>,
@@ -124,7 +124,7 @@ async fn import(session: &Session, args: &ImportArgs) -> Result<Answer, Failure>
     let import = Import { args, from, to: Arc::clone(&session.cluster) };
     let chosen = topics::choose(&import).await?;
     let mut answer = Answer::default();
-    // Records may take days.
+    // Copy these first, because the records may take days.
     copy_rights(&import, &mut answer).await;
     if !import.wants(Kind::Topics) && !import.wants(Kind::Groups) {
         return Ok(answer);
@@ -148,7 +148,7 @@ async fn import(session: &Session, args: &ImportArgs) -> Result<Answer, Failure>
 }
 
 async fn copy_rights(import: &Import<'_>, answer: &mut Answer) {
-    // Topics have their defaults from brokers.
+    // Broker settings go first, because topics inherit their defaults from them.
     if import.wants(Kind::Brokers)
         && let Err(failure) = brokers::copy(import, answer).await
     {
@@ -176,7 +176,7 @@ async fn copy_rights(import: &Import<'_>, answer: &mut Answer) {
     }
 }
 
-/// Records, and then groups, whose offsets must be of records that are here.
+/// Copies records and then groups, whose committed offsets must refer to records already in the target.
 async fn copy(
     import: &Import<'_>,
     mut ready: Vec<Ready>,
@@ -233,7 +233,7 @@ async fn copy(
     Ok(())
 }
 
-/// Of topics that were copied before; nothing is written to them.
+/// Copies the groups of topics that were imported earlier, without writing to those topics.
 async fn copy_groups(import: &Import<'_>, chosen: &[Topic], answer: &mut Answer) -> Result<(), Failure> {
     let mut known = Vec::new();
     for topic in topics::known(import, chosen).await? {
@@ -262,7 +262,7 @@ async fn copy_group_settings(import: &Import<'_>, answer: &mut Answer) {
     }
 }
 
-/// Where groups may stand here.
+/// Returns the highest offset that groups may have in each target partition.
 fn ends(copier: &Copier, is_dry_run: bool) -> Ends {
     let copied = copier.places.iter().filter(|((topic, _), _)| !copier.failed.contains(topic));
     copied
@@ -270,7 +270,7 @@ fn ends(copier: &Copier, is_dry_run: bool) -> Ends {
         .collect()
 }
 
-/// False: it was interrupted before all was copied that there was at the beginning.
+/// Copies records. Returns false if interrupted before all records that existed at the start were copied.
 async fn copy_records(
     import: &Import<'_>,
     copier: &mut Copier,
@@ -279,7 +279,7 @@ async fn copy_records(
     answer: &mut Answer,
 ) -> Result<bool, Failure> {
     let is_quiet = import.args.common.quiet;
-    // This may take days.
+    // Report failures now, because the copy may take days.
     answer.say_failures();
     let mut progress = Progress::new(is_quiet);
     let total = copier.lag();

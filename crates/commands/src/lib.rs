@@ -1,11 +1,12 @@
-//! The commands of `ottla` that act on a cluster, Ottla's or any other that speaks Kafka's protocol.
+//! The `ottla` commands that act on a cluster. They work with any broker that speaks the Kafka protocol.
 //!
 //! ```text
 //! arguments ──clap, one noun alone──▶ verb ──client──▶ cluster
 //!                                      └─▶ Answer: items, failures ──▶ table, JSON, YAML, CSV; exit code
 //! ```
 //!
-//! [`run`] is called with the noun that was asked for: nothing of the others is built, and nothing of this crate runs before.
+//! [`run`] is called with the noun that the user typed. No other noun's parser is built, and no code of this
+//! crate runs earlier.
 
 mod acl;
 mod avro;
@@ -65,13 +66,14 @@ const NOUNS: [&str; 20] = [
     "import",
 ];
 
-/// The noun of this name.
+/// Returns `name` as a static string if it is a known noun.
 #[must_use]
 pub fn noun(name: &str) -> Option<&'static str> {
     NOUNS.into_iter().find(|noun| *noun == name)
 }
 
-/// Runs `ottla NOUN …`; `arguments` are those behind the noun. 0: done, 1: something failed, 2: wrong usage.
+/// Runs `ottla NOUN …` with the `arguments` that follow the noun. The exit code is 0 on success, 1 on failure
+/// and 2 on a usage error.
 #[must_use]
 pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
@@ -103,7 +105,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
     }
 }
 
-/// The whole tree below a noun, for completion scripts and manuals.
+/// Returns a noun's full command tree, for completion scripts and manuals.
 #[must_use]
 pub fn command(noun: &str) -> Option<Command> {
     let noun = self::noun(noun)?;
@@ -154,7 +156,7 @@ fn parse<T: FromArgMatches>(
     match parsed {
         Ok(verb) => run(verb),
         Err(error) if !error.use_stderr() => {
-            // Help that was asked for.
+            // The user asked for help.
             drop(error.print());
             ExitCode::SUCCESS
         }

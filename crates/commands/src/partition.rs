@@ -1,4 +1,4 @@
-//! `ottla partition`: where partitions are, and who leads them.
+//! `ottla partition`: replica placement and leadership.
 
 pub(crate) mod plan;
 
@@ -245,7 +245,7 @@ pub(crate) async fn reassign(
     Ok(answer)
 }
 
-/// Until no partition of these topics is on its way.
+/// Waits until these topics have no reassignment in progress.
 async fn wait(session: &Session, topics: &[&str]) -> Result<(), Failure> {
     let mut before = usize::MAX;
     loop {

@@ -22,9 +22,9 @@ use super::ui::{Answer, Failure, Progress, say};
 use super::words::{count, parse_assignment, parse_time};
 use lines::{Input, Lines};
 
-/// Records that are read ahead of the cluster.
+/// Number of input records read ahead of the producer.
 const AHEAD: usize = 1_024;
-/// Deliveries that nobody has looked at.
+/// Maximum number of deliveries whose result has not been checked.
 const DELIVERIES_MAX: usize = 20_000;
 
 const HELP: &str = "Examples:\n  \
@@ -132,7 +132,7 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Answer, Failur
         ..ProducerOptions::default()
     };
     if !args.create {
-        // Before anybody types lines for nothing.
+        // Check that the topic exists before the user types any input.
         session.cluster.topic(&args.topic).await?;
     }
     let wanted = [args.key_schema.as_deref(), args.value_schema.as_deref()];
@@ -146,7 +146,7 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Answer, Failur
     } else {
         copy_in(session, args, &producer, (template, &schemas), &mut sent).await
     };
-    // What was taken before an error is written all the same.
+    // Records accepted before an error are still written.
     producer.flush().await;
     sent.look().await;
     if let Err(failure) = taken {
@@ -166,7 +166,7 @@ struct Sent {
 }
 
 impl Sent {
-    /// Waits for what is on its way.
+    /// Waits for the pending deliveries.
     async fn look(&mut self) {
         let is_one = self.written == 0 && self.deliveries.len() == 1;
         for delivery in self.deliveries.drain(..) {
@@ -220,7 +220,7 @@ async fn copy_in(
     };
     let lines = Lines::open(args.file.as_deref(), input)?;
     let (sender, mut records) = mpsc::channel(AHEAD);
-    // Reading waits for people and pipes.
+    // Reading from a terminal or pipe blocks, so it gets its own thread.
     std::thread::spawn(move || lines.read(&sender));
     let mut progress = Progress::new(args.common.quiet);
     let (started, mut read, mut bytes) = (Instant::now(), 0, 0);

@@ -1,4 +1,5 @@
-//! `ottla profile`: clusters by name. A profile is a `client.properties` in the configuration directory of its user.
+//! `ottla profile`: named clusters. A profile is a `client.properties` file in the user's configuration
+//! directory.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -100,7 +101,7 @@ pub(crate) fn load(name: &str) -> Result<Properties, Failure> {
     })
 }
 
-/// Those of the profile in use, if there is one.
+/// Returns the settings of the active profile, if there is one.
 pub(crate) fn current() -> Result<Option<Properties>, Failure> {
     current_name().map(|name| load(&name)).transpose()
 }
@@ -157,7 +158,7 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// As Java reads it.
+/// Escapes a key or value for a Java properties file.
 fn property(text: &str, is_key: bool) -> String {
     let mut escaped = String::with_capacity(text.len());
     for (at, c) in text.chars().enumerate() {
@@ -174,7 +175,7 @@ fn property(text: &str, is_key: bool) -> String {
     escaped
 }
 
-/// There may be a password in it.
+/// Writes a file that only its owner can read, since it may contain a password.
 fn write_private(path: &Path, text: &str) -> io::Result<()> {
     use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
     let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?;

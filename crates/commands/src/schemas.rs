@@ -1,4 +1,4 @@
-//! Keys and values that were written with a schema of a registry, as JSON; `written.rs` has the way back.
+//! Decodes keys and values written with a schema registry's schema to JSON. `written.rs` does the encoding.
 
 mod written;
 
@@ -12,20 +12,20 @@ use crate::common::Session;
 use crate::ui::{Failure, say};
 pub(crate) use written::NewSchemas;
 
-/// Ids that the registry does not know, before no other is asked for: bytes of another kind may begin as if they had one, such as the
-/// numbers of Java's `LongSerializer`.
+/// Number of unknown schema IDs after which lookups stop. Other data, such as the numbers written by Java's
+/// `LongSerializer`, can look as if it started with a schema ID.
 const UNKNOWN_MAX: usize = 10;
 const PARTS: [&str; 2] = ["keys", "values"];
-/// Records are handed on when they have become so much text.
+/// Amount of decoded text after which records are returned to the caller.
 const TEXT_BYTES: usize = 16 << 20;
 
-/// Of one reader.
+/// The schema cache of one reader.
 pub(crate) struct Schemas {
     registry: Option<SchemaRegistry>,
-    /// Why there is no registry, until that is said.
+    /// The reason there is no registry, kept until it has been reported.
     reason: Option<String>,
     known: HashMap<SchemaId, Known>,
-    /// How many ids the registry did not know, of each of [`PARTS`].
+    /// Number of IDs that the registry did not know, for each of [`PARTS`].
     unknown: [usize; PARTS.len()],
     is_quiet: bool,
 }
@@ -33,7 +33,7 @@ pub(crate) struct Schemas {
 enum Known {
     Avro(avro::Schema),
     Json,
-    /// Left as it is.
+    /// Not decoded.
     Other,
 }
 
@@ -58,14 +58,14 @@ impl Schemas {
             Ok(None) => {
                 (None, Some("-X schema.registry.url=http://HOST:PORT shows what they say".to_owned()))
             }
-            // Settings of a file may be meant for other programs.
+            // Not fatal: a settings file may be meant for other programs.
             Err(error) => (None, Some(error.to_string())),
         };
         Self { registry, reason, known: HashMap::new(), unknown: [0; PARTS.len()], is_quiet }
     }
 
-    /// Turns into text what has a schema, until there is much of it, and gives how many records are ready. What cannot be read stays as it
-    /// is, and it is said why.
+    /// Decodes keys and values that have a schema, stopping after `TEXT_BYTES` of text, and returns the
+    /// number of records processed. Data that cannot be decoded is left unchanged and the reason is reported.
     pub(crate) async fn decode(&mut self, records: &mut [Record]) -> usize {
         let mut text_bytes = 0;
         for (number, record) in records.iter_mut().enumerate() {
@@ -88,7 +88,7 @@ impl Schemas {
                     Ok(text) => {
                         text_bytes += text.len();
                         *place = Some(text);
-                        // It says nothing true of the text.
+                        // The schema ID header does not apply to the decoded text.
                         record.headers.retain(|(name, _)| &**name != SchemaId::HEADERS[part].as_bytes());
                     }
                     Err(reason) => {
@@ -101,10 +101,10 @@ impl Schemas {
         records.len()
     }
 
-    /// It is among the known ones then, if there is any use in asking.
+    /// Fetches a schema into the cache, unless there is no registry or too many IDs were unknown.
     async fn look_up(&mut self, id: SchemaId, part: usize) {
         let Some(registry) = &self.registry else {
-            // Registries count from one, and small numbers begin with zeros.
+            // Schema IDs start at 1, so 0 is just the leading zeros of a small number.
             if let Some(reason) = self.reason.take_if(|_| id != SchemaId::Number(0)) {
                 self.tell(&format!("records have the id of a schema, {id}: {reason}"));
             }
@@ -145,7 +145,7 @@ impl Schemas {
     }
 }
 
-/// Which schema a key or value was written with, and how many bytes of it only say so.
+/// Returns the schema ID of a key or value, and the length of the prefix that holds the ID.
 fn schema_of(record: &Record, part: usize) -> Option<(SchemaId, usize)> {
     let bytes = [&record.key, &record.value][part].as_ref()?;
     let is_id = |(name, _): &&(Bytes, Option<Bytes>)| &**name == SchemaId::HEADERS[part].as_bytes();
@@ -191,7 +191,7 @@ mod tests {
 
     #[tokio::test]
     async fn without_a_registry_that_is_of_use_bytes_stay_as_they_are() {
-        // Nobody listens there any more.
+        // The listener is dropped at once, so the port is closed.
         let gone = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
         for url in ["", "mock://tests", &format!("http://{gone}")] {
             let mut schemas = schemas(url);

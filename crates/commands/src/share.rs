@@ -66,7 +66,7 @@ pub(crate) fn run(verb: ShareVerb) -> ExitCode {
 
 const GROUPS: &[Column] = &[col("GROUP", "group"), col("STATE", "state")];
 
-/// Groups of one type.
+/// Lists the groups of one type.
 pub(crate) async fn list(session: &Session, kind: &str) -> Result<Answer, Failure> {
     let groups = groups::list(&session.cluster, &[kind]).await?;
     let items = groups.iter().map(|group| json!({ "group": &*group.group_id, "state": &*group.group_state }));

@@ -1,4 +1,4 @@
-//! `ottla streams`: groups of Kafka Streams.
+//! `ottla streams`: Kafka Streams groups.
 
 use std::process::ExitCode;
 
@@ -41,7 +41,7 @@ const MEMBERS: &[Column] = &[
 
 async fn describe(session: &Session, name: &str) -> Result<Answer, Failure> {
     let group = streams::describe(&session.cluster, name).await?;
-    // As Kafka Streams names tasks.
+    // Format task IDs as Kafka Streams does.
     let tasks = |tasks: &[TaskIds]| {
         let all = tasks
             .iter()

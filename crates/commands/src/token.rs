@@ -1,4 +1,4 @@
-//! `ottla token`: delegation tokens, with which others log in as whoever made them.
+//! `ottla token`: delegation tokens, which let other clients authenticate as the token's owner.
 
 use std::fs::OpenOptions;
 use std::io::Write as _;
@@ -96,7 +96,7 @@ const COLUMNS: &[Column] = &[
     wide("MADE-BY", "requester"),
     wide("HMAC", "hmac"),
 ];
-/// Whoever makes one needs all of it.
+/// Columns for a new token. They include the HMAC, which its creator needs.
 const CREATED: &[Column] = &[
     col("TOKEN", "token"),
     col("HMAC", "hmac"),
@@ -141,7 +141,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
         answer.done("would make a token", json!({ "created": false }));
         return Ok(answer);
     }
-    // Nobody wants a token that cannot be written down.
+    // Open the file first, to avoid creating a token that cannot be saved.
     let file = args.to.as_deref().map(new_file).transpose()?;
     let made = delegation_tokens::create(&session.cluster, &wanted).await;
     let Some((mut file, path)) = file.zip(args.to.as_deref()) else {
@@ -153,7 +153,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
         Ok(made)
     });
     if written.is_err() {
-        // It was made here, and leads nowhere.
+        // Remove the file that we created, since it holds no usable token.
         drop(std::fs::remove_file(path));
     }
     let made = written?;
@@ -161,7 +161,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     let ends = iso(made.expiry_timestamp);
     let line = format!("{} logs in with token {} until {ends}", path.display(), made.token_id);
     let mut item = item(&made);
-    // The file alone has the secret.
+    // The secret goes only into the file.
     if let Some(fields) = item.as_object_mut() {
         fields.remove("hmac");
     }
@@ -169,7 +169,8 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     Ok(answer)
 }
 
-/// Tokens log in by SASL alone, though certificates get them too.
+/// Checks that the connection uses SASL. Clients with a certificate can create tokens too, but a token can
+/// only authenticate over SASL.
 fn check_login(properties: &Properties) -> Result<(), Failure> {
     let protocol = properties.get("security.protocol").unwrap_or("PLAINTEXT").trim();
     if protocol.to_ascii_uppercase().starts_with("SASL_") {
@@ -207,7 +208,7 @@ fn told(verb: &str, token: &str, ends: Option<i64>) -> Answer {
     answer
 }
 
-/// Ids are looked up; what is none must be an HMAC.
+/// Returns the HMAC of a token that is given by its ID or, failing that, by its HMAC.
 async fn hmac_of(session: &Session, token: &str) -> Result<Vec<u8>, Failure> {
     let known = delegation_tokens::describe(&session.cluster, None).await?;
     if let Some(found) = known.iter().find(|known| *known.token_id == *token) {
@@ -236,7 +237,8 @@ fn failed(path: &Path, error: &std::io::Error) -> Failure {
     Failure::usage(format!("{}: {error}", path.display()))
 }
 
-/// How this cluster is reached, without who asked for the token.
+/// Returns client properties for the token: this cluster's connection settings without the requester's
+/// credentials.
 fn login_file(properties: &Properties, token: &DescribedDelegationToken) -> String {
     const OF_CLUSTER: [&str; 3] =
         ["bootstrap.servers", "security.protocol", "ssl.endpoint.identification.algorithm"];
@@ -255,7 +257,8 @@ fn login_file(properties: &Properties, token: &DescribedDelegationToken) -> Stri
     text + &format!("sasl.jaas.config={module}\n")
 }
 
-/// Whom the cluster's certificates are from, by the names of Java's clients, which must be told what is PEM.
+/// Returns the truststore settings under the Java client's names. Java needs the PEM type to be stated
+/// explicitly.
 fn authority(properties: &Properties) -> Vec<(&str, &str)> {
     const PEM: (&str, &str) = ("ssl.truststore.type", "PEM");
     const LOCATION: &str = "ssl.truststore.location";
@@ -277,7 +280,7 @@ fn authority(properties: &Properties) -> Vec<(&str, &str)> {
     }
 }
 
-/// A value in a file of Java's syntax.
+/// Escapes a value for a Java properties file.
 fn escaped(value: &str) -> String {
     value.replace('\\', "\\\\").replace('\n', "\\n").replace('\r', "\\r")
 }

@@ -102,7 +102,7 @@ async fn add_partitions(session: &Session, args: &AddPartitionsArgs) -> Result<A
     Ok(answer)
 }
 
-/// The topics of these names, as the cluster has them now, and what is wrong with others.
+/// Returns current metadata for the named topics, and a failure for each topic that has an error.
 pub(crate) async fn find(session: &Session, names: &[String]) -> Result<(Vec<Topic>, Vec<Failure>), Failure> {
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let metadata = session.cluster.metadata(Topics::Named(&names)).await?;
@@ -116,7 +116,7 @@ pub(crate) async fn find(session: &Session, names: &[String]) -> Result<(Vec<Top
     Ok((found, missing))
 }
 
-/// Every partition of a topic, or those that are asked for.
+/// Returns the requested partitions of a topic, or all of them.
 pub(crate) async fn partitions(
     session: &Session,
     topic: &str,

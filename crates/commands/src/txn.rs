@@ -1,4 +1,4 @@
-//! `ottla txn`: transactions, and the end of those that hang.
+//! `ottla txn`: inspects transactions and ends hanging ones.
 
 use std::process::ExitCode;
 

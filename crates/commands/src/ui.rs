@@ -1,4 +1,4 @@
-//! How commands answer: tables for people, one envelope for programs.
+//! Command output: tables for people, and a uniform envelope for programs.
 
 mod answer;
 mod failure;
@@ -17,7 +17,7 @@ pub(crate) use prompt::confirm;
 pub(crate) use table::{Column, col, table, wide};
 pub(crate) use terminal::{clear_screen, escape, say, write_out};
 
-/// Something failed.
+/// Exit code for a failed command.
 pub(crate) const EXIT_FAILED: u8 = 1;
-/// Wrong usage.
+/// Exit code for a usage error.
 pub(crate) const EXIT_USAGE: u8 = 2;

@@ -1,4 +1,4 @@
-//! `ottla user`: who logs in with SCRAM.
+//! `ottla user`: SCRAM users.
 
 use std::io::{self, BufRead as _, IsTerminal as _};
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! Bytes to JSON, in the order of the schema's fields.
+//! Decodes Avro to JSON, with fields in schema order.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -6,16 +6,17 @@ use serde_json::Value;
 
 use super::{DEPTH_MAX, Field, Schema, Type};
 
-/// Items that take no bytes are more than this only in what somebody has made up.
+/// Allowance for items that encode to zero bytes. Only crafted input has more.
 const SPARE_ITEMS: usize = 1000;
-/// Text for each byte, and some more: names of fields and symbols are as long as the schema likes, and take a byte or none.
+/// Output limit per input byte, on top of `SPARE_TEXT`. Field names and enum symbols can be arbitrarily long
+/// yet take at most one byte of input.
 const TEXT_PER_BYTE: usize = 128;
 const SPARE_TEXT: usize = 256 << 10;
 
 struct Decoder<'a> {
     schema: &'a Schema,
     rest: &'a [u8],
-    /// Values that may come yet.
+    /// Number of values that may still be decoded.
     left: usize,
     out: String,
     out_bytes_max: usize,
@@ -23,7 +24,7 @@ struct Decoder<'a> {
 
 impl Schema {
     /// # Errors
-    /// The bytes were not written with this schema.
+    /// Fails if the bytes were not written with this schema.
     pub(crate) fn decode(&self, bytes: &[u8]) -> Result<String, String> {
         let left = bytes.len().saturating_mul(8).saturating_add(SPARE_ITEMS);
         let out_bytes_max = bytes.len().saturating_mul(TEXT_PER_BYTE).saturating_add(SPARE_TEXT);
@@ -126,7 +127,8 @@ impl Decoder<'_> {
         Ok(())
     }
 
-    /// Items come in blocks, each with their number; a negative one has the block's length in bytes behind it.
+    /// Decodes the blocks of an array or map. Each block starts with its item count; a negative count is
+    /// followed by the block's size in bytes.
     fn blocks(
         &mut self,
         [open, close]: [char; 2],
@@ -161,7 +163,7 @@ impl Decoder<'_> {
         self.out.push_str(&Value::from(text).to_string());
     }
 
-    /// JSON has no word for what is none.
+    /// Writes a number. NaN and infinities become strings, since JSON cannot represent them.
     fn number(&mut self, number: f64, text: &str) {
         if number.is_finite() { self.out.push_str(text) } else { self.text(text) }
     }
@@ -200,7 +202,7 @@ impl<'a> Decoder<'a> {
     }
 }
 
-/// `None` for more than 16 bytes, or more digits behind the point than that.
+/// Formats a decimal. Returns `None` unless it has 1 to 16 bytes and a scale of at most 38.
 fn decimal(bytes: &[u8], scale: usize) -> Option<String> {
     if bytes.is_empty() || bytes.len() > 16 || scale > 38 {
         return None;

@@ -1,4 +1,4 @@
-//! JSON to bytes.
+//! Encodes JSON as Avro.
 
 use std::fmt::{self, Write as _};
 
@@ -8,26 +8,26 @@ use serde_json::{Map, Value};
 
 use super::{DEPTH_MAX, Field, Schema, Type};
 
-/// Steps for each value, and some more for fields that have their defaults: types of a union are tried one after the other, which a schema
-/// can make as many as it likes.
+/// Work budget per input value; `SPARE_STEPS` adds some for fields that take their defaults. Union branches
+/// are tried in turn, so a schema could otherwise cause unbounded work.
 const STEPS_PER_VALUE: usize = 64;
 const SPARE_STEPS: usize = 100_000;
-/// Bytes that were written for a type that did not fit cost as much as a step.
+/// Number of bytes discarded after a failed union branch that count as one step.
 const BYTES_PER_STEP: usize = 1024;
-/// No cluster takes a record like that.
+/// Maximum encoded size. No cluster accepts a record this large.
 const BYTES_MAX: usize = 128 << 20;
 
 struct Encoder<'a> {
     schema: &'a Schema,
     out: Vec<u8>,
     steps_left: usize,
-    /// Why nothing more is tried.
+    /// The reason encoding was aborted, once a limit has been reached.
     stopped: Option<String>,
 }
 
 impl Schema {
     /// # Errors
-    /// What does not fit, with the field that it is in.
+    /// Fails if the value does not match the schema. The message names the field.
     pub(crate) fn encode(&self, value: &Value) -> Result<Vec<u8>, String> {
         let steps_left = count(value).saturating_mul(STEPS_PER_VALUE).saturating_add(SPARE_STEPS);
         let mut encoder = Encoder { schema: self, out: Vec::new(), steps_left, stopped: None };
@@ -39,7 +39,7 @@ impl Schema {
 }
 
 impl Encoder<'_> {
-    /// Once it has failed, it fails whatever is tried next.
+    /// Charges one step to the budget. After one failure, all later calls fail too.
     fn step(&mut self) -> Result<(), String> {
         let reason = if self.out.len() > BYTES_MAX {
             format!("it becomes more than {BYTES_MAX} bytes with this schema")
@@ -133,7 +133,8 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    /// The first type that fits; or that which `{"type": value}` names, as in Avro's own JSON.
+    /// Writes the first branch that matches, or the branch named by `{"type": value}` as in Avro's JSON
+    /// encoding.
     fn write_union(&mut self, branches: &[usize], value: &Value, depth: usize) -> Result<(), String> {
         let schema = self.schema;
         let tagged =
@@ -147,7 +148,7 @@ impl Encoder<'_> {
             return self.write(branches[index], inner, depth + 1);
         }
         let start = self.out.len();
-        // What is wrong within a record says more than that it is none.
+        // An error from inside a record is more useful than a report that no branch matched.
         let mut within_record = None;
         for (index, branch) in branches.iter().enumerate() {
             write_long(index as i64, &mut self.out);
@@ -166,7 +167,7 @@ impl Encoder<'_> {
     }
 }
 
-/// The value and all that is in it.
+/// Counts the value and all values nested in it.
 fn count(value: &Value) -> usize {
     match value {
         Value::Array(list) => 1 + list.iter().map(count).sum::<usize>(),
@@ -175,7 +176,7 @@ fn count(value: &Value) -> usize {
     }
 }
 
-/// What is said of values and names that may be long: reasons are made for each type that is tried.
+/// A length-limited string for values and names in error messages, which are built for every branch tried.
 #[derive(Default)]
 struct Short(String);
 
@@ -194,7 +195,7 @@ impl fmt::Write for Short {
 
 fn short(text: &impl fmt::Display) -> String {
     let mut short = Short::default();
-    // It fails where it is cut off.
+    // The write fails when the text is truncated.
     _ = write!(short, "{text}");
     short.0
 }
@@ -214,12 +215,12 @@ fn not_among<'a>(value: &Value, names: impl Iterator<Item = &'a str>) -> String 
     format!("{} is none of {}", short(value), list(names))
 }
 
-/// `a.b: what is wrong`
+/// Prefixes an error with the name of its field.
 fn within(name: &str, error: &str) -> String {
     format!("{}: {error}", short(&name))
 }
 
-/// What is no number in JSON is text, as it is shown.
+/// Parses a float. NaN and infinities are given as strings, as the decoder prints them.
 fn float(value: &Value) -> Option<f64> {
     let named = value.as_str().filter(|text| ["NaN", "inf", "-inf"].contains(text));
     value.as_f64().or_else(|| named?.parse().ok())
@@ -245,7 +246,7 @@ fn write_count(count: usize, out: &mut Vec<u8>) {
     write_long(count as i64, out);
 }
 
-/// None are the end already.
+/// Terminates an array or map. If it is empty, its zero count is already the terminator.
 fn write_end(count: usize, out: &mut Vec<u8>) {
     if count > 0 {
         write_long(0, out);
@@ -265,7 +266,7 @@ fn write_fixed(bytes: &[u8], size: usize, out: &mut Vec<u8>) -> Result<(), Strin
     Ok(())
 }
 
-/// Two's complement, the highest byte first, with as few bytes as it needs or as many as asked for.
+/// Encodes a decimal as big-endian two's complement, in `size` bytes or else as few as possible.
 fn decimal(text: &str, scale: usize, size: Option<usize>) -> Option<Vec<u8>> {
     let (whole, rest) = text.split_once('.').unwrap_or((text, ""));
     if rest.len() > scale || scale > 38 || !rest.bytes().all(|digit| digit.is_ascii_digit()) {

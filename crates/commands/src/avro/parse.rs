@@ -1,4 +1,4 @@
-//! A schema from its JSON.
+//! Parses an Avro schema from JSON.
 
 use std::collections::HashMap;
 
@@ -6,20 +6,20 @@ use serde_json::{Map, Value};
 
 use super::{DEPTH_MAX, Field, Schema, Type};
 
-/// No record is as large.
+/// Maximum size of a `fixed` type. No record is this large.
 const FIXED_BYTES_MAX: usize = 16 << 20;
-/// Each type keeps its name with all of the namespace.
+/// Limits the length of full names, because every type stores its own copy of the namespace.
 const NAME_BYTES_MAX: usize = 1000;
 
 struct Parser {
     types: Vec<Type>,
-    /// Full names, and where they are.
+    /// Index in `types` for each full name.
     named: HashMap<String, usize>,
 }
 
 impl Schema {
     /// # Errors
-    /// What is wrong with it.
+    /// Fails with a description of the problem if the schema is invalid.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let json: Value =
             serde_json::from_str(text).map_err(|error| format!("the schema is no JSON: {error}"))?;
@@ -49,7 +49,7 @@ impl Parser {
         self.types.len() - 1
     }
 
-    /// `namespace`: of what is around it.
+    /// Parses a type and returns its index. `namespace` is the enclosing namespace.
     fn parse(&mut self, json: &Value, namespace: &str, depth: usize) -> Result<usize, String> {
         if depth > DEPTH_MAX {
             return Err("the schema is too deep".to_owned());
@@ -114,7 +114,7 @@ impl Parser {
                         name.len()
                     ));
                 }
-                // Its fields may name it already.
+                // Register the name first, because the type's own fields may refer to it.
                 let at = self.push(Type::Null);
                 self.named.insert(name.clone(), at);
                 self.types[at] = match &**kind {

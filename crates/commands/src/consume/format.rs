@@ -1,4 +1,4 @@
-//! `--format`: how a record is written, in the percent signs that kcat and others have.
+//! `--format`: formats records with percent placeholders in the style of kcat.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -28,7 +28,7 @@ enum Part {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Coding {
-    /// To a terminal as text; as they are to a file or pipe.
+    /// Printable text on a terminal; raw bytes in a file or pipe.
     Plain,
     Hex,
     Base64,

@@ -1,4 +1,4 @@
-//! Where `ottla consume` reads: partitions by themselves, or as a member of a group.
+//! The record source of `ottla consume`: directly assigned partitions, or a consumer group.
 
 use std::sync::Arc;
 
@@ -80,7 +80,7 @@ impl Source {
         }
     }
 
-    /// Goes on after the end from now on.
+    /// Removes the end offsets, so that reading continues with new records.
     pub(super) fn follow(&mut self) {
         if let Self::Partitions { reader, follows } = self {
             *follows = true;
@@ -107,14 +107,14 @@ impl Source {
         }
     }
 
-    /// The group has not read this one.
+    /// Marks a record as not consumed by the group.
     pub(super) fn give_back(&mut self, record: &Record) {
         if let Self::Group { consumer, .. } = self {
             consumer.give_back(record);
         }
     }
 
-    /// All that has come is written, or was not wanted.
+    /// Marks all records received so far as processed: written or filtered out.
     pub(super) fn mark_written(&mut self) {
         if let Self::Group { consumer, .. } = self {
             consumer.mark_done();

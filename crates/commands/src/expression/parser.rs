@@ -1,4 +1,4 @@
-//! From words to a tree.
+//! Parses tokens into an expression tree.
 
 use client::now_ms;
 use regex::Regex;
@@ -8,7 +8,7 @@ use super::token::{Token, tokens};
 use super::{Comparison, Node, Root, Step};
 use crate::words::parse_time;
 
-/// Parentheses and `not` within each other.
+/// Maximum nesting depth of parentheses and `not`.
 const DEPTH_MAX: usize = 64;
 
 pub(super) fn parse(text: &str) -> Result<Node, String> {
@@ -27,7 +27,7 @@ struct Parser {
 }
 
 impl Parser {
-    /// Goes on if the next word is one of these.
+    /// Consumes the next token if it is one of `words`.
     fn takes(&mut self, words: &[&str]) -> bool {
         let is_it = match self.tokens.get(self.at) {
             Some(Token::Sign(sign)) => words.contains(sign),
@@ -165,7 +165,7 @@ impl Parser {
     }
 }
 
-/// What a timestamp is compared with may be a time in words.
+/// Parses a string literal as a time, such as `5m ago`, if it is compared with the timestamp.
 fn with_time(node: Node, other: &Node) -> Result<Node, String> {
     match (&node, other) {
         (Node::Literal(Value::String(text)), Node::Path(Root::Timestamp, _)) => {

@@ -1,4 +1,4 @@
-//! Against one record with JSON in it.
+//! Evaluates expressions against a single JSON record.
 
 use bytes::Bytes;
 

@@ -1,4 +1,4 @@
-//! The words of an expression.
+//! Splits an expression into tokens.
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Token {
@@ -9,7 +9,7 @@ pub(super) enum Token {
     Sign(&'static str),
 }
 
-/// The longer ones first.
+/// Longer operators come first, so that they match before their prefixes.
 const SIGNS: [&str; 14] = ["==", "!=", "<=", ">=", "&&", "||", "<", ">", "!", "(", ")", "[", "]", "."];
 
 pub(super) fn tokens(text: &str) -> Result<Vec<Token>, String> {
@@ -47,14 +47,14 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, String> {
     Ok(tokens)
 }
 
-/// The text within quotes, and how many bytes it takes with them.
+/// Returns the contents of a quoted string and its length in bytes, including the quotes.
 fn quoted(rest: &str, quote: char) -> Result<(String, usize), String> {
     let mut text = String::new();
     let mut chars = rest.char_indices().skip(1);
     while let Some((at, c)) = chars.next() {
         match c {
             c if c == quote => return Ok((text, at + 1)),
-            // Regular expressions keep their backslashes.
+            // Keep backslashes, which regular expressions need.
             '\\' => match chars.next() {
                 Some((_, next)) if next == quote => text.push(next),
                 Some((_, next)) => text.extend(['\\', next]),

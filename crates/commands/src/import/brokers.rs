@@ -1,4 +1,4 @@
-//! What was set for all brokers there while they ran, set here. What was set for a single broker is named.
+//! Copies cluster-wide dynamic broker settings. Per-broker settings are only reported.
 
 use client::Topics;
 use client::admin::configs::{self, Change, KeyChange, Resource, ResourceKind};
@@ -11,11 +11,11 @@ use serde_json::json;
 use super::Import;
 use crate::ui::{Answer, Failure, escape};
 
-/// Where a setting of one broker comes from, and one of all.
+/// `config_source` of a dynamic per-broker setting, followed by that of a cluster-wide one.
 const OF_ONE: i8 = 2;
 const OF_ALL: i8 = 3;
 
-/// Sets what is missing or different.
+/// Applies the settings that are missing or different in the target.
 pub(super) async fn copy(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
     let all = Resource::new(ResourceKind::Broker, "");
     let there = set_at_run_time(import, &all, OF_ALL).await?;
@@ -45,7 +45,8 @@ pub(super) async fn copy(import: &Import<'_>, answer: &mut Answer) -> Result<(),
     name_those_of_single_brokers(import, answer).await
 }
 
-/// They may say what one machine can do, or what it is doing just now.
+/// Reports per-broker settings. They are not copied because they may reflect one machine's capacity or
+/// current task.
 async fn name_those_of_single_brokers(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
     let mut found = Vec::new();
     for broker in import.from.metadata(Topics::None).await?.brokers {
@@ -86,22 +87,23 @@ fn of(configs: &[DescribeConfigsResourceResult], source: i8) -> Vec<KeyChange> {
     set
 }
 
-/// Whether a setting is known here, and says nothing of the machines, listeners, files and secrets of its cluster.
+/// Returns whether Ottla knows a setting and it is independent of its cluster's machines, listeners, files
+/// and secrets.
 fn is_for_any_cluster((name, _, value): &KeyChange) -> bool {
-    // Its providers read files.
+    // Config providers read local files.
     let is_of_files = name == keys::CONFIG_PROVIDERS;
     value.is_some()
         && !is_of_files
         && keys::broker_key(name).is_some_and(|key| key.update == Update::ClusterWide && !key.is_sensitive())
 }
 
-/// Takes those out that the brokers here refuse, and gives them back.
+/// Removes the settings that the target rejects from `wanted` and returns them.
 async fn leave_out(import: &Import<'_>, all: &Resource, wanted: &mut Vec<KeyChange>) -> Vec<KeyChange> {
     if !is_refused(import, all, wanted).await {
         return Vec::new();
     }
     let mut refused = std::mem::take(wanted);
-    // One may need another one that comes behind it.
+    // Repeat until nothing changes, because a setting may depend on a later one.
     loop {
         let before = wanted.len();
         for setting in std::mem::take(&mut refused) {

@@ -1,4 +1,4 @@
-//! What is set for single groups there, and which metrics are asked of clients, set here.
+//! Copies per-group settings and client metrics subscriptions.
 
 use std::collections::BTreeSet;
 
@@ -11,12 +11,13 @@ use serde_json::json;
 use super::Import;
 use crate::ui::{Answer, Failure, escape};
 
-/// Where a setting of client metrics itself comes from, and one of a group.
+/// `config_source` of a client metrics setting, followed by that of a group setting.
 const OF_CLIENT_METRICS: i8 = 7;
 const OF_GROUP: i8 = 8;
 
 pub(super) async fn copy_those_of_groups(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
-    // Before Kafka 4.1 only groups themselves are listed; from then on those that are yet to come are too.
+    // Before Kafka 4.1 only existing groups can be listed. Later versions also list configured groups that do
+    // not exist yet.
     let listed = groups::list(&import.from, &[]).await?;
     let listed = listed.iter().map(|group| Resource::new(ResourceKind::Group, &group.group_id));
     let mut resources: BTreeSet<Resource> = listed.collect();
@@ -28,7 +29,7 @@ pub(super) async fn copy_client_metrics(import: &Import<'_>, answer: &mut Answer
     copy(import, configs::list(&import.from, ResourceKind::ClientMetrics).await?, answer).await
 }
 
-/// Sets what is missing or different.
+/// Applies the settings that are missing or different in the target.
 async fn copy(import: &Import<'_>, resources: Vec<Resource>, answer: &mut Answer) -> Result<(), Failure> {
     let mut wanted = Vec::new();
     for (resource, found) in configs::describe(&import.from, &resources, false).await {
@@ -39,7 +40,7 @@ async fn copy(import: &Import<'_>, resources: Vec<Resource>, answer: &mut Answer
                     wanted.push((resource, set));
                 }
             }
-            // Before Kafka 4.0 groups have none.
+            // Groups have no settings before Kafka 4.0.
             Err(error) if error.code() == Some(ErrorCode::InvalidRequest) => return Ok(()),
             Err(error) => answer.fail(error),
         }

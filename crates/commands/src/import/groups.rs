@@ -1,4 +1,4 @@
-//! What groups have committed there, committed here.
+//! Copies the committed offsets of groups.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use super::shares;
 use crate::ui::{Answer, Failure};
 use crate::words::plural;
 
-/// Groups as they were copied last.
+/// The result of the latest copy of each group.
 #[derive(Debug, Default)]
 pub(super) struct Groups {
     copied: BTreeMap<String, Group>,
@@ -22,12 +22,12 @@ pub(super) struct Groups {
 #[derive(Debug)]
 struct Group {
     partitions: usize,
-    /// Its members still read there.
+    /// Whether the group still has members in the source cluster.
     has_members: bool,
 }
 
 impl Groups {
-    /// Looks at every group there, and commits what is new.
+    /// Scans all groups in the source and commits their new offsets in the target.
     pub(super) async fn copy(&mut self, import: &Import<'_>, ends: &Ends) -> Result<(), Failure> {
         self.failed.clear();
         for listed in groups::list(&import.from, &[]).await? {
@@ -70,12 +70,12 @@ impl Groups {
     }
 }
 
-/// Gives the number of partitions.
+/// Copies one group's offsets and returns the number of partitions.
 async fn copy_offsets(import: &Import<'_>, name: &str, ends: &Ends) -> Result<usize, Failure> {
     let there = groups::offsets(&import.from, name).await?;
     let offsets = there.into_iter().filter_map(|found| {
         let end = ends.get(&(found.topic.as_str().into(), found.partition))?;
-        // Leaders have other epochs here.
+        // The source's leader epochs do not apply in the target.
         Some(GroupOffset { offset: found.offset.min(*end), leader_epoch: -1, ..found })
     });
     let offsets: Vec<GroupOffset> = offsets.collect();
@@ -102,7 +102,8 @@ async fn copy_offsets(import: &Import<'_>, name: &str, ends: &Ends) -> Result<us
     Ok(offsets.len())
 }
 
-/// Consumers may have moved here before producers: a group that is further on here stays where it is.
+/// Returns whether `wanted` should be committed. Consumers may have moved to the target before producers, so
+/// a group that is further ahead there is not rewound.
 fn is_news(here: &[GroupOffset], wanted: &GroupOffset) -> bool {
     let known = here.iter().find(|known| known.topic == wanted.topic && known.partition == wanted.partition);
     known.is_none_or(|known| {

@@ -1,4 +1,4 @@
-//! Topics and partitions that are made there while records are followed.
+//! Picks up topics and partitions that are created in the source during follow mode.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::ui::Failure;
 /// Creates them in the new cluster and begins to copy them.
 ///
 /// # Errors
-/// A cluster does not answer: nobody knows whether there are any.
+/// Fails if a cluster does not respond, in which case it is unknown whether there are new ones.
 pub(super) async fn take_up(
     import: &Import<'_>,
     ready: &mut Vec<Ready>,
@@ -26,7 +26,7 @@ pub(super) async fn take_up(
         let known = partitions.get(&*topic.name).copied().unwrap_or_default();
         known < topic.partitions.len() && !copier.failed.contains(&*topic.name)
     };
-    // One that is being made just now waits for the next look.
+    // A topic that is still being created waits for the next scan.
     let has_leaders = |topic: &Topic| topic.partitions.iter().all(|partition| partition.leader.is_some());
     let grown: Vec<Topic> = topics::choose(import).await?.into_iter().filter(is_news).collect();
     let grown: Vec<Topic> = grown.into_iter().filter(has_leaders).collect();
@@ -34,7 +34,7 @@ pub(super) async fn take_up(
         return Ok(());
     }
     for topic in &grown {
-        // Its leaders are known of the partitions that it had.
+        // The cached metadata has leaders only for the topic's old partitions.
         import.from.await_partitions(&topic.name, topic.partitions.len()).await?;
     }
     let mut taken_up = Vec::new();

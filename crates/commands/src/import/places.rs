@@ -1,4 +1,5 @@
-//! Where each partition goes on: where it ends here, if what is here came from there.
+//! Finds the offset at which each partition resumes: the target's log end offset, provided that the target's
+//! records came from the source.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,30 +17,31 @@ use super::topics::{OTHER_TOPIC, Ready};
 use super::{Import, Kind};
 use crate::ui::Failure;
 
-/// So many offsets are looked at where the last batches differ, as compaction has changed one of them.
+/// Number of offsets compared when the last batches differ because compaction rewrote one of them.
 const COMPARED_OFFSETS: i64 = 1_000;
-/// So often nothing comes where there is nothing.
+/// Empty fetches allowed before we check whether the range is a compaction gap.
 pub(super) const VAIN_MAX: u32 = 3;
-/// So often where there are records that come slowly.
+/// Empty fetches allowed when the records exist but are slow to arrive.
 const VAIN_SLOW_MAX: u32 = 120;
 
 pub(super) type Key = (Arc<str>, i32);
 
-/// Where copied logs end here. A group that is further on there waits for its records.
+/// Log end offsets in the target. A group that is further ahead in the source waits for its records to be
+/// copied.
 pub(super) type Ends = BTreeMap<Key, i64>;
 
-/// One partition on its way.
+/// The copy progress of one partition.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Place {
-    /// Where the log begins there.
+    /// Log start offset in the source.
     pub(super) start: i64,
-    /// Where it ends there, as far as is known.
+    /// Last known end offset in the source.
     pub(super) end: i64,
-    /// Where it ends here: the next offset to copy.
+    /// Log end offset in the target, which is the next offset to copy.
     pub(super) next: i64,
 }
 
-/// All of these topics.
+/// Returns all partitions of these topics.
 pub(super) fn partitions(topics: &[Ready]) -> impl Iterator<Item = Key> {
     topics.iter().flat_map(|topic| {
         let name: Arc<str> = topic.name.as_str().into();
@@ -47,11 +49,11 @@ pub(super) fn partitions(topics: &[Ready]) -> impl Iterator<Item = Key> {
     })
 }
 
-/// What came of finding a place.
+/// The resume position of each partition, or the reason it has none.
 pub(super) type Found = Vec<(Key, Result<Place, Failure>)>;
 
 /// # Errors
-/// This cluster does not take copies.
+/// Fails if the target does not accept imported batches.
 pub(super) async fn find(import: &Import<'_>, keys: Vec<Key>) -> Result<Found, Failure> {
     let starts = list(&import.from, &keys, OffsetSpec::Earliest).await?;
     let ends = list(&import.from, &keys, OffsetSpec::Latest).await?;
@@ -59,7 +61,7 @@ pub(super) async fn find(import: &Import<'_>, keys: Vec<Key>) -> Result<Found, F
         starts.into_iter().zip(ends).map(|(start, end)| Ok((start?, end?))).collect();
     let here = if import.is_dry_run() || !import.wants(Kind::Topics) {
         let listed = list(&import.to, &keys, OffsetSpec::Latest).await?;
-        // Not made yet.
+        // The topic has not been created yet.
         let is_missing = |error: &ClientError| error.code() == Some(ErrorCode::UnknownTopicOrPartition);
         listed.into_iter().map(|end| end.or_else(|e| if is_missing(&e) { Ok(0) } else { Err(e) })).collect()
     } else {
@@ -69,7 +71,7 @@ pub(super) async fn find(import: &Import<'_>, keys: Vec<Key>) -> Result<Found, F
     for ((key, there), here) in keys.into_iter().zip(there).zip(here) {
         let place = there.and_then(|(start, end)| {
             let next = here?;
-            // It would be made to begin there.
+            // A real run would start the empty log at the source's start offset.
             let next = if import.is_dry_run() && next == 0 { start } else { next };
             Ok(Place { start, end, next })
         });
@@ -89,8 +91,9 @@ async fn list(
     Ok(listed.into_iter().map(|(_, found)| found.map(|found| found.offset)).collect())
 }
 
-/// Whether nothing is there from these offsets on, where nothing comes. Kafka says as little, and no error, when remote storage takes
-/// too long: what lies only there is no gap.
+/// Returns, for each offset at which fetches come back empty, whether it is a real gap. Kafka also returns an
+/// empty response without an error when remote storage is slow, so an offset held only in remote storage
+/// never counts as a gap.
 pub(super) async fn are_gaps(cluster: &Cluster, at: &[(Key, i64)]) -> Vec<bool> {
     let keys: Vec<Key> = at.iter().map(|(key, _)| key.clone()).collect();
     let Ok(local) = list(cluster, &keys, OffsetSpec::EarliestLocal).await else {
@@ -102,14 +105,14 @@ pub(super) async fn are_gaps(cluster: &Cluster, at: &[(Key, i64)]) -> Vec<bool> 
 fn is_gap(offset: i64, earliest_local: &Result<i64, ClientError>) -> bool {
     match earliest_local {
         Ok(earliest_local) => offset >= *earliest_local,
-        // Who does not know the question has no remote storage. Everybody else is asked again.
+        // A broker that does not support this query has no remote storage. Other errors are retried.
         Err(error) => {
             matches!(error.code(), Some(ErrorCode::UnsupportedVersion | ErrorCode::InvalidRequest))
         }
     }
 }
 
-/// Has empty logs begin where those there do. Gives where each ends.
+/// Moves the start of empty target logs to the source's start offset. Returns each log's end offset.
 async fn begin(
     cluster: &Cluster,
     keys: &[Key],
@@ -123,13 +126,13 @@ async fn begin(
     });
     let ends = copies::append(cluster, &copies.collect::<Vec<_>>()).await;
     if let Some(Err(error @ ClientError::Invalid(_))) = ends.first() {
-        // Another partition would say the same.
+        // This error would be the same for every partition.
         return Err(error.clone());
     }
     Ok(ends.into_iter().map(|end| end.map(|(Appended::Until(end) | Appended::Taken(end))| end)).collect())
 }
 
-/// Refuses partitions with records that are not from there.
+/// Rejects partitions whose records in the target did not come from the source.
 async fn check(import: &Import<'_>, found: &mut Found) -> Result<(), Failure> {
     let mut begun: BTreeMap<Key, Place> = BTreeMap::new();
     let keys: Vec<Key> = found.iter().map(|(key, _)| key.clone()).collect();
@@ -169,7 +172,8 @@ async fn check(import: &Import<'_>, found: &mut Found) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Whether the last batch here is one of those there. Base offset and leader epoch are outside of the checksum.
+/// Returns whether the target's last batch is one of the source's batches. The CRC does not cover the base
+/// offset or the leader epoch.
 fn is_copy(here: &Bytes, there: &Bytes) -> bool {
     let marks = |batches: &Bytes| -> Vec<(i64, u32)> {
         Batches::new(batches)
@@ -180,7 +184,8 @@ fn is_copy(here: &Bytes, there: &Bytes) -> bool {
     marks(here).last().is_some_and(|last| marks(there).contains(last))
 }
 
-/// Whether one of them ends a transaction at that offset, and the other one does not, or otherwise.
+/// Returns whether the logs disagree about a transaction marker at `offset`: only one has a marker, or the
+/// markers differ.
 fn is_other_end(here: &Bytes, there: &Bytes, offset: i64) -> bool {
     match (end_at(here, offset), end_at(there, offset)) {
         (Some(here), Some(there)) => here != there,
@@ -188,7 +193,8 @@ fn is_other_end(here: &Bytes, there: &Bytes, offset: i64) -> bool {
     }
 }
 
-/// How the batch with this offset ends a transaction, if it does. `None`: compaction has left nothing of it.
+/// Returns the transaction marker, if any, in the batch that contains `offset`. The outer `None` means that
+/// compaction removed the batch's records.
 fn end_at(batches: &Bytes, offset: i64) -> Option<Option<TransactionMarker>> {
     let (header, batch) = Batches::new(batches).filter_map(Result::ok).find(|(header, _)| {
         header.base_offset.0 <= offset && offset < header.next_offset().0 && header.records_count > 0
@@ -205,7 +211,8 @@ fn other_end((topic, index): &Key, offset: i64) -> Failure {
     )
 }
 
-/// The batches that begin with the one that has this offset, of each partition that has some there.
+/// Fetches batches from each partition, starting with the one that contains the given offset. Partitions
+/// without data at that offset are omitted.
 async fn batches_at(
     cluster: &Arc<Cluster>,
     wanted: Vec<(Key, i64)>,
@@ -218,7 +225,7 @@ async fn batches_at(
     let mut found = BTreeMap::new();
     while !reader.is_done() {
         let answer = reader.next_batches().await?;
-        // Others may have used up the answer's room.
+        // An empty result proves nothing if other partitions used up the response's size limit.
         let has_room = answer.iter().all(|item| matches!(&item.read, Ok(batches) if batches.is_empty()));
         for item in answer {
             let key = (item.topic, item.partition);
@@ -233,7 +240,8 @@ async fn batches_at(
     Ok(found)
 }
 
-/// Compaction has changed the last batch here or there: the records that both have must be the same, and there must be some.
+/// Compares individual records when compaction has rewritten the last batch in either cluster. Records
+/// present in both must be equal, and there must be at least one.
 async fn compare_records(import: &Import<'_>, (topic, index): &Key, place: Place) -> Result<(), Failure> {
     let near_end = (place.next - COMPARED_OFFSETS).max(place.start);
     for from in [near_end, place.start] {
@@ -271,7 +279,7 @@ async fn records(
     }
     let mut reader = Reader::new(Arc::clone(cluster), ReaderOptions::default());
     reader.add(topic, index, range.start, Some(range.end));
-    // At its end a compacted log may have offsets without records: there nothing comes.
+    // A compacted log may end with offsets that have no records, where fetches stay empty.
     let (mut vain, mut vain_max) = (0, VAIN_MAX);
     while !reader.is_done() && vain < vain_max {
         let before: Vec<i64> = reader.positions().map(|(.., next)| next).collect();

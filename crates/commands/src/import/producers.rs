@@ -1,7 +1,8 @@
-//! Producers' ids in copied batches: pure.
+//! Remaps the producer IDs in copied batches. Pure.
 //!
-//! Every cluster gives its producers ids from 0 on. A copied batch of producer 5 and the first batch of this cluster's own
-//! producer 5 would be taken for the same, and the second one left out. So copied ids lie apart from all that a cluster gives.
+//! Every cluster allocates producer IDs from 0. A copied batch of producer 5 and the first batch of the
+//! target's own producer 5 would look like duplicates, and the second would be dropped. Copied IDs are
+//! therefore moved to a range that no cluster allocates.
 
 use bytes::Bytes;
 use model::batch::{CRC_FROM, MAGIC, check_crc, crc};
@@ -10,19 +11,20 @@ use model::{
     ProducerId,
 };
 
-/// No cluster has given so many. Added again where a copy is copied: its own producers and those of the first one stay apart.
+/// Added to each copied producer ID; no cluster has allocated this many. Importing a copy adds it again,
+/// which keeps the producers of both earlier clusters apart.
 const APART: i64 = 1 << 56;
 
-/// Batches as they are written here.
+/// Batches as they are written to the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Renamed {
     pub(super) batches: Bytes,
-    /// Without control records.
+    /// Number of records, excluding control records.
     pub(super) records: u64,
 }
 
 /// # Errors
-/// A batch is damaged; in words.
+/// Fails with a description if a batch is corrupt.
 pub(super) fn rename(batches: &Bytes) -> Result<Renamed, String> {
     let (mut renamed, mut position, mut records) = (None, 0, 0);
     for batch in Batches::new(batches) {
@@ -46,7 +48,7 @@ pub(super) fn rename(batches: &Bytes) -> Result<Renamed, String> {
     Ok(Renamed { batches: renamed.map_or_else(|| batches.clone(), Into::into), records })
 }
 
-/// A batch without records that stands for offsets which compaction has left empty at the end of a log.
+/// Builds an empty batch that covers the offsets that compaction left without records at the end of a log.
 pub(super) fn placeholder(from: i64, to: i64) -> Option<Bytes> {
     let last_offset_delta = i32::try_from(to - from - 1).ok().filter(|delta| *delta >= 0)?;
     let mut header = BatchHeader {

@@ -1,9 +1,9 @@
-//! Records on their way: batches are read there and written here as they are.
+//! Copies records: batches are read from the source and appended to the target without being re-encoded.
 //!
 //! ```text
 //! Reader (read-uncommitted) ──▶ producers::rename ──▶ copies::append ──▶ Place.next
-//!        ▲                                               │ taken, or no answer
-//!        └──────────── from where the log ends here ◀────┘
+//!        ▲                                               │ conflict, or no response
+//!        └──────────── resume at the target log end ◀────┘
 //! ```
 
 mod ends;
@@ -23,26 +23,26 @@ use super::places::{Key, Place};
 use super::producers::{placeholder, rename};
 use crate::ui::Failure;
 
-/// A broker on either side may be away so long.
+/// How long a broker in either cluster may be unavailable.
 const PATIENCE: Duration = Duration::from_secs(120);
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Copies partitions, each from its place on.
+/// Copies partitions, each from its resume offset.
 pub(super) struct Copier {
     from: Arc<Cluster>,
     to: Arc<Cluster>,
     reader: Reader,
     pub(super) places: BTreeMap<Key, Copied>,
-    /// Topics that are not copied, or not any more.
+    /// Topics that were rejected or have failed.
     pub(super) failed: BTreeSet<Arc<str>>,
-    /// What is wrong with them, if nobody has been told yet.
+    /// Failures of those topics that have not been reported yet.
     pub(super) failures: Vec<Failure>,
-    /// Topics in which something is left that was deleted there, and why.
+    /// Topics that still hold records that were deleted in the source, with the reason.
     pub(super) untrimmed: BTreeMap<Arc<str>, String>,
     pub(super) bytes: u64,
-    /// Since when nothing can be read.
+    /// When reads started failing.
     failing: Option<Instant>,
-    /// Reads on when all is read that was there.
+    /// Whether to keep reading after reaching the initial end offsets.
     follow: bool,
 }
 
@@ -50,22 +50,22 @@ pub(super) struct Copier {
 pub(super) struct Copied {
     pub(super) place: Place,
     pub(super) records: u64,
-    /// Where to stop; for ever without.
+    /// The offset to stop at, or `None` to continue indefinitely.
     until: Option<i64>,
-    /// How often nothing came, though the log there goes on.
+    /// Number of consecutive empty fetches although the source log extends further.
     vain: u32,
-    /// Since when nothing can be written, or it is not known whether it was.
+    /// When appends started failing or having an unknown outcome.
     unsure: Option<Instant>,
-    /// The offset behind all that was sent, whether it was written or not.
+    /// The offset after everything sent so far, whether or not it was written.
     sent: i64,
 }
 
-/// What was sent for one partition.
+/// A summary of the batches sent for one partition.
 #[derive(Clone, Copy, Debug)]
 struct Sent {
     records: u64,
     bytes: u64,
-    /// The offset behind it.
+    /// The offset after the last batch.
     end: i64,
 }
 
@@ -76,7 +76,7 @@ impl Copied {
 }
 
 impl Copier {
-    /// `follow`: reads on when all is read that is there now.
+    /// With `follow`, the copier keeps reading after it reaches the current end offsets.
     pub(super) fn new(
         from: &Arc<Cluster>,
         to: &Arc<Cluster>,
@@ -109,14 +109,15 @@ impl Copier {
         self.read_on(key);
     }
 
-    /// Has the reader go on where the log ends here.
+    /// Moves the reader to the target's log end offset.
     fn read_on(&mut self, key: &Key) {
         if let Some(known) = self.places.get(key).filter(|_| !self.failed.contains(&key.0)) {
             self.reader.add(&key.0, key.1, known.place.next.max(known.place.start), known.until);
         }
     }
 
-    /// Logs that end before those there begin go on where those do: a group may have committed that offset.
+    /// Advances target logs that end before the source's start offset to that offset, because a group may
+    /// have committed it.
     pub(super) async fn fill(&mut self) {
         loop {
             let is_behind = |(key, known): &(&Key, &Copied)| {
@@ -142,18 +143,18 @@ impl Copier {
         }
     }
 
-    /// Everything that there was at the beginning is here. Who follows is never done, even while there are no topics, but for when none of
-    /// them can be copied.
+    /// Returns whether all records that existed at the start are copied. In follow mode the copy never
+    /// finishes, even while there are no topics, unless all topics have failed.
     pub(super) fn is_done(&self) -> bool {
         self.reader.is_done() && !(self.follow && self.failed.is_empty())
     }
 
-    /// Records there that are not here yet, also of topics that are not copied any more.
+    /// Returns the number of source records not yet copied, including those of failed topics.
     pub(super) fn lag(&self) -> u64 {
         self.places.values().map(Copied::missing).sum()
     }
 
-    /// Whether nothing is missing but for topics that are not copied any more.
+    /// Returns whether all topics that have not failed are fully copied.
     pub(super) fn is_level(&self) -> bool {
         let mut copied = self.places.iter().filter(|((topic, _), _)| !self.failed.contains(topic));
         copied.all(|(_, known)| known.missing() == 0)
@@ -163,13 +164,13 @@ impl Copier {
         self.places.values().map(|known| known.records).sum()
     }
 
-    /// Reads once. To be written by [`Self::write`]; may be given up at any time.
+    /// Fetches once. Pass the result to [`Self::write`]. Cancel safe.
     ///
     /// # Errors
-    /// The other cluster has not answered for long.
+    /// Fails if the source has not responded for `PATIENCE`.
     pub(super) async fn read(&mut self) -> Result<Vec<RawBatches>, Failure> {
         if self.reader.is_done() {
-            // The first topic is still to be made.
+            // There is no topic to read yet.
             tokio::time::sleep(PAUSE).await;
             return Ok(Vec::new());
         }
@@ -190,7 +191,8 @@ impl Copier {
         Ok(Vec::new())
     }
 
-    /// Gives up topics that are gone there, for instance. False if there are none.
+    /// Abandons topics that the source reports an error for, such as deleted ones. Returns false if there are
+    /// none.
     async fn drop_missing(&mut self) -> bool {
         let topics: BTreeSet<Arc<str>> = self.reader.positions().map(|(topic, ..)| topic.into()).collect();
         let mut has_dropped = false;
@@ -216,7 +218,7 @@ impl Copier {
         }
     }
 
-    /// Writes what was read, and waits until it is committed.
+    /// Appends the fetched batches and waits until they are committed.
     pub(super) async fn write(&mut self, read: Vec<RawBatches>) {
         let gaps = self.gaps(&read).await;
         let (mut sent, mut copies) = (Vec::new(), Vec::new());
@@ -241,7 +243,7 @@ impl Copier {
             match batches {
                 Ok((batches, _)) if batches.is_empty() => {}
                 Ok((batches, records)) => {
-                    // The first batch may begin before what was asked for.
+                    // The first batch may start before the requested offset.
                     let offsets = (item.offsets.end - item.offsets.start).max(0).unsigned_abs();
                     let (records, bytes) = (records.min(offsets), batches.len() as u64);
                     sent.push((key, Sent { records, bytes, end }));
@@ -268,7 +270,7 @@ impl Copier {
         }
     }
 
-    /// Takes note of what came of one partition's batches. True: it is to be tried again, a little later.
+    /// Records the outcome of one partition's append. Returns true if it should be retried after a pause.
     fn settle(&mut self, key: &Key, sent: &Sent, answer: Result<Appended, ClientError>) -> bool {
         let Some(known) = self.places.get_mut(key) else { return false };
         known.sent = known.sent.max(sent.end);
@@ -283,7 +285,8 @@ impl Copier {
                 }
                 return false;
             }
-            // Written before, when the answer was lost or the leader lost its place. Without such an error it is of others.
+            // An earlier attempt was written, but its response was lost or the leader changed. Without such
+            // an earlier error, the records are from another writer.
             Ok(Appended::Taken(end))
                 if known.unsure.is_some() && (known.place.next..=known.sent).contains(&end) =>
             {

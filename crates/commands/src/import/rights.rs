@@ -1,4 +1,4 @@
-//! Who may do what and how much of it: ACLs, quotas, and users whose passwords stay where they are.
+//! Copies ACLs and quotas, and reports SCRAM users, whose passwords cannot be copied.
 
 use std::collections::BTreeSet;
 
@@ -16,10 +16,10 @@ use super::Import;
 use crate::ui::{Answer, Failure};
 use crate::words::plural;
 
-/// Makes the ACLs that are missing here. None goes away.
+/// Creates the ACLs that are missing in the target. Never deletes any.
 pub(super) async fn copy_acls(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
     let there = match all_acls(&import.from).await {
-        // Without an authorizer there are none.
+        // A cluster without an authorizer has no ACLs.
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => return Ok(()),
         found => found?,
     };
@@ -77,7 +77,7 @@ async fn all_acls(cluster: &Cluster) -> Result<Vec<AclCreation>, ClientError> {
     Ok(all.collect())
 }
 
-/// Sets the quotas that are others here than there.
+/// Sets the quotas that differ between source and target.
 pub(super) async fn copy_quotas(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
     let here = quotas::describe(&import.to).await?;
     for entry in quotas::describe(&import.from).await? {
@@ -115,7 +115,8 @@ fn entity(entry: &EntryData) -> Entity {
     entity
 }
 
-/// Names the users that have no password here: no cluster gives passwords away.
+/// Reports the users that lack credentials in the target. No cluster exposes passwords, so they cannot be
+/// copied.
 pub(super) async fn name_users(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
     let here = users::describe(&import.to).await?;
     for there in users::describe(&import.from).await? {

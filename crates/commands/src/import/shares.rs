@@ -1,4 +1,4 @@
-//! Where share groups read there, set here.
+//! Copies the start offsets of share groups.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,9 @@ use super::Import;
 use super::places::{Ends, Key};
 use crate::ui::Failure;
 
-/// Moves the group to where it reads there, as far as records are here; gives the number of partitions. What its members have taken
-/// behind that, acknowledged or not, is delivered again.
+/// Moves the group to its start offsets in the source, capped at the records copied so far, and returns the
+/// number of partitions. Records acquired beyond a start offset are delivered again, even if they were
+/// acknowledged.
 pub(super) async fn copy(import: &Import<'_>, name: &str, ends: &Ends) -> Result<usize, Failure> {
     let there = starts(&import.from, name).await?;
     let wanted: Vec<(Key, i64)> = there
@@ -28,7 +29,7 @@ pub(super) async fn copy(import: &Import<'_>, name: &str, ends: &Ends) -> Result
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => BTreeMap::new(),
         here => here?,
     };
-    // Consumers may have moved here before producers.
+    // Never rewind: consumers may have moved to the target before producers.
     let news = wanted.iter().filter(|(key, start)| here.get(key).is_none_or(|known| known < start));
     let news: Vec<_> = news.map(|((topic, index), start)| (topic.to_string(), *index, *start)).collect();
     if !news.is_empty() {

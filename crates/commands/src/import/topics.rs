@@ -1,4 +1,4 @@
-//! Topics of the other cluster, and the same here: partitions, replicas, settings.
+//! Recreates the source's topics in the target, with their partitions, replicas and settings.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,20 +13,20 @@ use super::identity::{self, SOURCE_ID, Sources};
 use super::topic_settings::{Settings, TopicSettings, assignments, fit_to_replicas, is_retention};
 use crate::ui::Failure;
 
-/// They name brokers of the other cluster.
+/// Settings that refer to brokers of the source cluster.
 const OF_BROKERS: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
-/// Kafka says of the first ones itself that they are internal.
+/// An internal topic that, unlike the others, Kafka does not flag as internal.
 const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 
-/// A topic that is the same here as there, but for its records.
+/// A target topic that matches the source except for its records.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ready {
     pub(super) name: String,
     pub(super) partitions: i32,
-    /// It was made, or would be.
+    /// Whether the topic was created, or would be in a dry run.
     pub(super) is_new: bool,
-    /// Settings that there are not here.
+    /// Settings that the target does not support.
     pub(super) left_out: Vec<String>,
     /// Settings that the topic inherited in the old cluster and now has itself, because the defaults here are less safe.
     pub(super) pinned: Settings,
@@ -38,10 +38,10 @@ pub(super) struct Ready {
     pub(super) is_retention_unknown: bool,
 }
 
-/// Those that are to be copied.
+/// Returns the topics to copy.
 ///
 /// # Errors
-/// The other cluster does not answer, or is this one.
+/// Fails if the source does not respond or is the same cluster as the target.
 pub(super) async fn choose(import: &Import<'_>) -> Result<Vec<Topic>, Failure> {
     let there = import.from.metadata(Topics::All).await?;
     let here = import.to.metadata(Topics::None).await?;
@@ -63,7 +63,7 @@ pub(super) async fn choose(import: &Import<'_>) -> Result<Vec<Topic>, Failure> {
     Ok(chosen)
 }
 
-/// Makes those that are missing, and gives the others as many partitions as there are there.
+/// Creates missing topics, and adds partitions to existing ones to match the source.
 pub(super) async fn prepare(
     import: &Import<'_>,
     chosen: &[Topic],
@@ -249,7 +249,7 @@ fn compare_settings(
     Err(Failure::new(code, format!("topic {name} {risk}: ottla config set topic:{name} {settings}{cluster}")))
 }
 
-/// Whether a setting of the topic is one that there is not here, or has a value that cannot be here.
+/// Returns whether the target rejects one of the topic's settings as unknown or invalid.
 async fn is_refused(cluster: &Cluster, topic: &NewTopic) -> Result<bool, ClientError> {
     let tried = topics::create(cluster, std::slice::from_ref(topic), true).await?;
     Ok(tried.iter().any(|(_, answer)| {
@@ -257,7 +257,7 @@ async fn is_refused(cluster: &Cluster, topic: &NewTopic) -> Result<bool, ClientE
     }))
 }
 
-/// Takes those settings out of the topic and gives them back.
+/// Removes the rejected settings from the topic and returns them.
 async fn leave_out(cluster: &Cluster, topic: &mut NewTopic) -> Result<Vec<(String, String)>, ClientError> {
     let (mut kept, mut left_out) = (Vec::new(), Vec::new());
     for setting in std::mem::take(&mut topic.configs) {

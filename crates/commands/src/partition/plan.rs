@@ -1,11 +1,11 @@
-//! Which replicas move where, so that brokers have as many as each other, or one has none: pure.
+//! Plans replica moves that balance the brokers or drain one of them. Pure.
 //!
-//! By number, not by size: what is moved least is data. A move never reduces the number of racks that a partition is in, unless a drain has no
-//! other broker to use.
+//! Brokers are balanced by replica count, not by size, and as little data as possible is moved. A move never
+//! reduces the number of racks that a partition is in, unless a drain has no other broker to use.
 
 use std::collections::BTreeMap;
 
-/// A partition and the brokers that have it, the preferred leader first.
+/// A partition and its replicas, the preferred leader first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Placed {
     pub(crate) topic: String,
@@ -25,7 +25,8 @@ impl Placed {
     }
 }
 
-/// Gives what changes when `broker` is to have nothing any more, and the partitions that no other broker can take.
+/// Returns the new assignments that move all replicas off `broker`, and the partitions that no other broker
+/// can take.
 pub(crate) fn drain(all: &[Placed], brokers: &Brokers, broker: i32) -> (Vec<Placed>, Vec<Placed>) {
     let mut counts = count(all, brokers, |placed| &placed.replicas);
     counts.remove(&broker);
@@ -46,10 +47,11 @@ pub(crate) fn drain(all: &[Placed], brokers: &Brokers, broker: i32) -> (Vec<Plac
     (moved, stuck)
 }
 
-/// Gives what changes until no broker has, or leads, two more than another where that can be had.
+/// Returns the new assignments that bring the brokers' replica and leader counts within one of each other,
+/// where possible.
 pub(crate) fn balance(all: &[Placed], brokers: &Brokers) -> Vec<Placed> {
     let mut placed = all.to_vec();
-    // Each turn brings two brokers nearer to each other; the bound is for what cannot be had.
+    // Each iteration narrows the gap between two brokers. The bound covers cases that cannot be balanced.
     for _ in 0..placed.len() * brokers.len() {
         let counts = count(&placed, brokers, |placed| &placed.replicas);
         let fits = |placed: &Placed, from, to| {
@@ -84,7 +86,7 @@ fn count(all: &[Placed], brokers: &Brokers, of: fn(&Placed) -> &[i32]) -> BTreeM
     counts
 }
 
-/// From the broker with the most to the one with the fewest for which there is something to move.
+/// Finds a move from the most loaded broker to the least loaded one for which a partition fits.
 fn next_move(
     all: &[Placed],
     counts: &BTreeMap<i32, usize>,

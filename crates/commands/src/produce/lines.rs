@@ -1,4 +1,4 @@
-//! Lines of text as records.
+//! Parses input lines into records.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -14,7 +14,7 @@ use tokio::sync::mpsc::Sender;
 
 use crate::ui::Failure;
 
-/// More than any broker takes.
+/// Maximum line length. No broker accepts a record this large.
 const LINE_BYTES_MAX: u64 = 128 << 20;
 /// A UTF-16 file is converted in memory.
 const UTF_16_BYTES_MAX: u64 = 256 << 20;
@@ -24,13 +24,13 @@ pub(super) struct Lines {
     input: Input,
 }
 
-/// How a line is read.
+/// Options for parsing a line.
 pub(super) struct Input {
     pub(super) is_json: bool,
     /// Whether the `partition` field of a JSON line is ignored.
     pub(super) repartitions: bool,
     pub(super) key_delimiter: Option<String>,
-    /// What every record has.
+    /// Fields shared by all records.
     pub(super) template: NewRecord,
 }
 
@@ -45,7 +45,7 @@ impl Lines {
         Ok(Self { source, input })
     }
 
-    /// Until the end, an error, or until nobody takes them.
+    /// Sends records to `out` until the input ends, an error occurs or the receiver is dropped.
     pub(super) fn read(mut self, out: &Sender<Result<NewRecord, Failure>>) {
         let mut line = Vec::new();
         for number in 1.. {

@@ -1,4 +1,5 @@
-//! JSON as what a schema of a registry wants, with the schema's id: a number stands before the bytes, a GUID in a header.
+//! Encodes JSON with a schema from a registry. A numeric schema ID is written as a prefix, and a GUID in a
+//! header.
 
 use client::{NewRecord, SchemaId, SchemaRegistry};
 use serde_json::Value;
@@ -7,12 +8,13 @@ use super::Known;
 use crate::common::Session;
 use crate::ui::Failure;
 
-/// What new keys and values are written with.
+/// The schemas for produced keys and values.
 #[derive(Default)]
 pub(crate) struct NewSchemas([Option<(SchemaId, Known)>; 2]);
 
 impl NewSchemas {
-    /// For keys and values: an id, or `latest` of the topic's own subject.
+    /// Looks up the key and value schemas. Each is an ID, or `latest` for the latest version of the topic's
+    /// subject.
     pub(crate) async fn new(
         session: &Session,
         topic: &str,
@@ -33,7 +35,7 @@ impl NewSchemas {
         ]))
     }
 
-    /// Turns the JSON of a record into what its schemas want.
+    /// Encodes a record's JSON key and value with their schemas.
     pub(crate) fn encode(&self, record: &mut NewRecord) -> Result<(), Failure> {
         for (part, schema) in self.0.iter().enumerate() {
             let bytes = if part == 0 { &mut record.key } else { &mut record.value };
@@ -42,7 +44,7 @@ impl NewSchemas {
             let encoded =
                 encode(schema, text).map_err(|reason| Failure::usage(format!("{what}: {reason}")))?;
             let header = SchemaId::HEADERS[part];
-            // That of a copied record.
+            // A copied record may still carry its old schema ID header.
             record.headers.retain(|(name, _)| name != header);
             let written = match id {
                 SchemaId::Number(_) => [id.to_bytes(), encoded].concat(),
@@ -76,7 +78,7 @@ fn encode(schema: &Known, text: &[u8]) -> Result<Vec<u8>, String> {
     let parsed: Result<Value, _> = serde_json::from_slice(text);
     match schema {
         Known::Avro(schema) => {
-            // Text needs no quotes where only text is wanted.
+            // A string needs no JSON quotes if the schema expects a string.
             let plain = || std::str::from_utf8(text).map(Value::from).map_err(|_| "it is no text".to_owned());
             match parsed {
                 Ok(value) => schema.encode(&value).or_else(|reason| match value {

@@ -15,7 +15,7 @@ use crate::expression::Expression;
 use crate::ui::{Answer, Failure, Progress};
 use crate::words::{Place, count, end_of, starts_of};
 
-/// Where a setting of the topic itself comes from.
+/// `config_source` of a setting made on the topic itself.
 const OF_TOPIC: i8 = 1;
 
 #[derive(Args, Debug)]
@@ -72,7 +72,8 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Answer, Fa
         answer.done(&line, json!({ "from": args.from_topic, "to": args.to_topic, "records": total }));
         return Ok(answer);
     }
-    // Records keep their partitions where there are as many: keys may have been placed in another way.
+    // Records keep their partition if the counts match, because their producer may have used another
+    // partitioner.
     let keeps_partitions = make(session, args, &target, partitions.len()).await? == partitions.len();
     let mut reader = Reader::new(
         Arc::clone(&session.cluster),
@@ -90,7 +91,7 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Answer, Fa
     Ok(answer)
 }
 
-/// Gives how many partitions the target has.
+/// Creates the target topic if it is missing, and returns its partition count.
 async fn make(
     session: &Session,
     args: &CopyArgs,
@@ -141,7 +142,7 @@ async fn copy(
             bytes += record.size_bytes() as u64;
             deliveries.push(producer.send(new_record(&topic, record, keeps_partitions)).await?);
         }
-        // One answer's records are on their way at a time: an error stops the copy where it is.
+        // Only one fetch's records are in flight at a time, so an error stops the copy promptly.
         for delivery in deliveries {
             delivery.await?;
         }

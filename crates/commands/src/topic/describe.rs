@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::common::{Common, Session};
 use crate::ui::{Answer, Column, Failure, Output, col, escape, table, wide};
 
-/// Where a setting of the topic itself comes from.
+/// `config_source` of a setting made on the topic itself.
 const OF_TOPIC: i8 = 1;
 
 #[derive(Args, Debug)]
@@ -62,7 +62,7 @@ pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Answer
 }
 
 async fn partitions(session: &Session, topic: &Topic) -> Result<Vec<Value>, Failure> {
-    // The leader of one without a leader would be waited for.
+    // Skip leaderless partitions, for which the request would wait for a leader.
     let led = topic.partitions.iter().filter(|partition| partition.leader.is_some());
     let wanted = |spec| led.clone().map(move |partition| Wanted::new(&topic.name, partition.index, spec));
     let wanted: Vec<Wanted> = wanted(OffsetSpec::Earliest).chain(wanted(OffsetSpec::Latest)).collect();

@@ -12,7 +12,7 @@ use crate::common::{Common, Session};
 use crate::ui::{Answer, Column, Failure, col};
 use crate::words::span;
 
-/// A broker looks for the files within a second or two.
+/// Number of polls for leaders. A broker checks for the files within a second or two.
 const LOOKS: u32 = 60;
 const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
 
@@ -49,7 +49,7 @@ pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Answer
     }
     let leaderless = await_leaders(session, name).await?;
     if leaderless.len() == usize::try_from(topic.partitions).unwrap_or(0) && !leaderless.is_empty() {
-        // A topic without anything in it is not what was asked for.
+        // Nothing was restored, so do not leave an empty topic behind.
         topics::delete(&session.cluster, &[name]).await?;
         let message = format!("topic {name} stays deleted: no broker that runs has its files");
         return Err(Failure::new("FILES_GONE", message)
@@ -98,7 +98,7 @@ fn choose<'a>(deleted: &'a [DeletedTopic], wanted: &str) -> Result<&'a DeletedTo
     }
 }
 
-/// The partitions that have no leader after some time.
+/// Waits a limited time for leaders and returns the partitions that still have none.
 async fn await_leaders(session: &Session, name: &str) -> Result<Vec<i32>, Failure> {
     let mut leaderless = Vec::new();
     for _ in 0..LOOKS {

@@ -1,4 +1,4 @@
-//! The answer of a command, in whichever form was asked for.
+//! The result of a command, printed in the requested format.
 
 use std::process::ExitCode;
 
@@ -7,38 +7,38 @@ use serde_json::{Value, json};
 use super::table::{Column, csv, names, table};
 use super::{EXIT_FAILED, Failure, Output, escape, say, write_out, yaml};
 
-/// Items for programs, and how people see them. One failure makes the exit code 1.
+/// A command's result items and how to display them. Any failure makes the exit code 1.
 #[derive(Debug, Default)]
 pub(crate) struct Answer {
     items: Vec<Value>,
     failures: Vec<Failure>,
-    /// So many of them have been said already.
+    /// Number of failures already printed.
     said: usize,
     columns: &'static [Column],
-    /// Instead of a table.
+    /// Text printed instead of the table.
     text: Option<String>,
     is_bad: bool,
-    /// What there was to say has been written already.
+    /// Whether the command has already written its output.
     is_written: bool,
 }
 
 impl Answer {
-    /// Of a command that writes as it goes on.
+    /// Returns the result of a command that streams its output.
     pub(crate) fn written() -> Self {
         Self { is_written: true, ..Self::default() }
     }
 
-    /// Items are objects; columns name their keys.
+    /// Returns a table. Each item is a JSON object, and each column names one of its keys.
     pub(crate) fn table(columns: &'static [Column], items: Vec<Value>) -> Self {
         Self { items, columns, ..Self::default() }
     }
 
-    /// What people read instead of the table.
+    /// Sets the text to print instead of the table.
     pub(crate) fn text(self, text: String) -> Self {
         Self { text: Some(text), ..self }
     }
 
-    /// One line of text for what was done, and its item.
+    /// Records a completed action as a line of text and an item.
     pub(crate) fn done(&mut self, line: &str, item: Value) {
         let text = self.text.get_or_insert_default();
         text.push_str(&escape(line));
@@ -50,7 +50,8 @@ impl Answer {
         self.failures.push(failure.into());
     }
 
-    /// Says what has failed so far, before the command has ended. [`Self::print`] says only the rest.
+    /// Prints the failures so far, while the command is still running. [`Self::print`] prints only later
+    /// ones.
     pub(crate) fn say_failures(&mut self) {
         self.failures.iter().skip(self.said).for_each(Failure::say);
         self.said = self.failures.len();
@@ -61,12 +62,12 @@ impl Answer {
         self
     }
 
-    /// The answer itself is bad news: exit code 1 without an error.
+    /// Sets exit code 1 without an error, for a result that itself indicates a problem.
     pub(crate) fn bad_if(self, is_bad: bool) -> Self {
         Self { is_bad, ..self }
     }
 
-    /// The answer of a command that came to nothing.
+    /// Prints the failure of a whole command and returns the exit code.
     pub(crate) fn report(failure: Failure, command: &str, output: Output) -> ExitCode {
         let code = failure.exit_code();
         failure.say();

@@ -1,4 +1,4 @@
-//! What went wrong, with a code for programs and a hint for people.
+//! Command errors, with a code for programs and a hint for people.
 
 use client::ClientError;
 use model::ErrorCode;
@@ -8,7 +8,7 @@ use super::{EXIT_FAILED, EXIT_USAGE, escape, say};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
-    /// Kafka's name, or one of ours such as `UNREACHABLE`.
+    /// A Kafka error name, or one of ours such as `UNREACHABLE`.
     pub(crate) code: String,
     pub(crate) message: String,
     pub(crate) hint: Option<&'static str>,
@@ -21,7 +21,7 @@ impl Failure {
         Self { code: code.to_owned(), message, hint: None }
     }
 
-    /// Ends with exit code 2.
+    /// Returns a usage error, which has exit code 2.
     pub(crate) fn usage(message: String) -> Self {
         Self::new(USAGE, message)
     }

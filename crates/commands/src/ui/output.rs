@@ -1,4 +1,4 @@
-//! The forms of an answer.
+//! Output formats.
 
 use clap::ValueEnum;
 

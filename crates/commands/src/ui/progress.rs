@@ -1,4 +1,4 @@
-//! How far something is that takes long: a line that changes on a terminal, and one now and then elsewhere.
+//! Progress of long operations: one updating line on a terminal, and occasional lines otherwise.
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::time::Duration;
@@ -27,7 +27,7 @@ impl Progress {
         Self { is_terminal, is_quiet, started: now, shown: now, has_line: false }
     }
 
-    /// False if the last line was shown just now. Otherwise the next one counts as shown.
+    /// Returns whether it is time for the next update, and restarts the interval if so.
     fn is_due(&mut self) -> bool {
         let pause = if self.is_terminal { ON_TERMINAL } else { ELSEWHERE };
         let is_due = !self.is_quiet && self.shown.elapsed() >= pause;
@@ -37,14 +37,14 @@ impl Progress {
         is_due
     }
 
-    /// Something else than how much is done.
+    /// Shows a free-form status line.
     pub(crate) fn line(&mut self, line: &str) {
         if self.is_due() {
             self.write(line);
         }
     }
 
-    /// `total` of 0 is not known.
+    /// Shows the progress. A `total` of 0 means unknown.
     pub(crate) fn show(&mut self, records: u64, total: u64, bytes: u64) {
         if !self.is_due() {
             return;
@@ -67,7 +67,7 @@ impl Progress {
         self.write(&line);
     }
 
-    /// Makes room for lines that stay.
+    /// Erases the progress line to make room for permanent output.
     pub(crate) fn clear(&mut self) {
         if std::mem::take(&mut self.has_line) {
             drop(write!(io::stderr(), "\r\u{1b}[K"));

@@ -1,10 +1,10 @@
-//! The question before something is destroyed.
+//! The confirmation prompt for destructive actions.
 
 use std::io::{self, IsTerminal as _, Write as _};
 
 use super::{Failure, escape};
 
-/// Goes on after a yes. Who cannot be asked must have said `--yes`.
+/// Succeeds if the user answers yes. Without a terminal, `--yes` is required instead.
 pub(crate) fn confirm(question: &str) -> Result<(), Failure> {
     if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
         return Err(Failure::usage(format!(

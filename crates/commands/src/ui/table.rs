@@ -1,10 +1,10 @@
-//! Rows of JSON objects as tables, CSV and names.
+//! Formats rows of JSON objects as a table, CSV or a list of names.
 
 use serde_json::Value;
 
 use super::escape;
 
-/// Which key of an item stands under which head.
+/// A column heading and the item key whose values it shows.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Column {
     head: &'static str,
@@ -16,7 +16,7 @@ pub(crate) const fn col(head: &'static str, key: &'static str) -> Column {
     Column { head, key, is_wide: false }
 }
 
-/// Only with `-o wide`, and for programs.
+/// Returns a column that is shown only with `-o wide` and in machine-readable output.
 pub(crate) const fn wide(head: &'static str, key: &'static str) -> Column {
     Column { head, key, is_wide: true }
 }
@@ -40,7 +40,7 @@ fn cell(value: Option<&Value>) -> String {
     }
 }
 
-/// Heads have no blanks, so that `awk` finds its way; numbers stand to the right.
+/// Formats a table. Headings contain no spaces, so that `awk` can split them. Numbers are right-aligned.
 pub(crate) fn table(columns: &[Column], rows: &[Value], is_wide: bool) -> String {
     let columns: Vec<&Column> = columns.iter().filter(|column| is_wide || !column.is_wide).collect();
     let mut lines: Vec<Vec<String>> = vec![columns.iter().map(|column| column.head.to_owned()).collect()];
@@ -84,7 +84,7 @@ pub(crate) fn csv(columns: &[Column], rows: &[Value]) -> String {
     text
 }
 
-/// What stands in the first column.
+/// Returns the values of the first column, one per line.
 pub(crate) fn names(columns: &[Column], rows: &[Value]) -> String {
     let key = columns.first().map_or("name", |column| column.key);
     rows.iter().filter_map(|row| row.get(key)).map(|name| format!("{}\n", cell(Some(name)))).collect()

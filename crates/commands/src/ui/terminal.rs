@@ -1,10 +1,10 @@
-//! What leaves for a terminal. Users' bytes are text there, never commands to it.
+//! Terminal output. User data is always shown as text and never interpreted as escape sequences.
 
 use std::io::{self, IsTerminal as _, Write as _};
 
 use super::Output;
 
-/// Control characters and what turns the direction of text are written out.
+/// Escapes control characters and bidirectional text controls.
 pub(crate) fn escape(text: &str) -> String {
     let is_harmless = |c: char| !c.is_control() && !is_direction(c);
     if text.chars().all(is_harmless) {
@@ -27,10 +27,10 @@ fn is_direction(c: char) -> bool {
     matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{200e}' | '\u{200f}')
 }
 
-/// Writes to stdout. False: nobody reads there any more.
+/// Writes to stdout. Returns false if the reader has closed the pipe.
 ///
 /// # Errors
-/// Stdout takes no more, because its disk is full for instance.
+/// Fails on any other write error, such as a full disk.
 pub(crate) fn write_out(bytes: &[u8]) -> io::Result<bool> {
     let mut out = io::stdout().lock();
     match out.write_all(bytes).and_then(|()| out.flush()) {
@@ -40,14 +40,14 @@ pub(crate) fn write_out(bytes: &[u8]) -> io::Result<bool> {
     }
 }
 
-/// Before a table that takes the place of the last one.
+/// Clears the terminal before a table that replaces the previous one.
 pub(crate) fn clear_screen(output: Output) {
     if matches!(output, Output::Table | Output::Wide) && io::stdout().is_terminal() {
         drop(write_out(b"\x1b[H\x1b[2J"));
     }
 }
 
-/// A line on stderr.
+/// Prints a line to stderr.
 pub(crate) fn say(line: &str) {
     drop(writeln!(io::stderr(), "{line}"));
 }

@@ -1,4 +1,5 @@
-//! JSON values as YAML. Texts are quoted as in JSON, which YAML reads too, so that none is taken for something else.
+//! Formats JSON values as YAML. Strings keep their JSON quotes, which are valid YAML, so that none is
+//! mistaken for another type.
 
 use serde_json::Value;
 
@@ -13,7 +14,7 @@ fn write(value: &Value, depth: usize, out: &mut String) {
     match value {
         Value::Object(fields) if !fields.is_empty() => {
             for (at, (name, field)) in fields.iter().enumerate() {
-                // The first field of an item of a list stands behind its dash.
+                // The first field of a list item goes on the same line as its dash.
                 if at > 0 || !out.ends_with("- ") {
                     out.push_str(&indent);
                 }

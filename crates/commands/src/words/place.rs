@@ -1,4 +1,4 @@
-//! Where to begin and end in a log.
+//! Start and end positions in a log.
 
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::{ClientError, Cluster, now_ms};
@@ -9,16 +9,16 @@ use super::parse_time;
 pub(crate) enum Place {
     Start,
     End,
-    /// Where a group has committed.
+    /// A group's committed offset.
     Committed,
-    /// So many records before the end.
+    /// This many records before the end.
     Last(i64),
     Offset(i64),
     Time(i64),
 }
 
 impl Place {
-    /// `start`, `end`, `committed`, `-100`, an offset, or a time.
+    /// Parses `start`, `end`, `committed`, `-100`, an offset, or a time.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let is_number = |digits: &str| !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
         match text.trim() {
@@ -46,7 +46,7 @@ impl Place {
     }
 }
 
-/// The offset of the place in each partition, within what is there.
+/// Resolves `place` to an offset in each partition, clamped to the log's range.
 pub(crate) async fn starts_of(
     cluster: &Cluster,
     partitions: &[(String, i32)],
@@ -74,7 +74,7 @@ pub(crate) async fn starts_of(
     }
 }
 
-/// Where the log ends in each partition.
+/// Returns the end offset of each partition.
 pub(crate) async fn end_of(
     cluster: &Cluster,
     partitions: &[(String, i32)],

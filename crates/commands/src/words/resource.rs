@@ -1,6 +1,6 @@
-//! Topics with their partitions, and brokers for them.
+//! Parsers for partition lists and `KEY=VALUE` arguments.
 
-/// `orders` for all partitions, `orders:0`, `orders:0,2-4`.
+/// Parses `orders` (all partitions), `orders:0` or `orders:0,2-4`.
 pub(crate) fn parse_partitions(text: &str) -> Result<(String, Option<Vec<i32>>), String> {
     let Some((topic, numbers)) = text.rsplit_once(':') else { return Ok((text.to_owned(), None)) };
     let wrong = || format!("{text:?}: write TOPIC, TOPIC:0 or TOPIC:0,2-4");
@@ -19,7 +19,7 @@ pub(crate) fn parse_partitions(text: &str) -> Result<(String, Option<Vec<i32>>),
     Ok((topic.to_owned(), Some(partitions)))
 }
 
-/// `KEY=VALUE`.
+/// Parses `KEY=VALUE`.
 pub(crate) fn parse_assignment(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or_else(|| format!("{text:?}: write KEY=VALUE"))?;
     if key.trim().is_empty() {

@@ -1,11 +1,12 @@
-//! Times such as `5m ago` or `2026-07-01T12:00`, and spans such as `90s`. Without an offset, times are UTC.
+//! Times such as `5m ago` or `2026-07-01T12:00`, and durations such as `90s`. Times without a UTC offset are
+//! UTC.
 
 use std::time::Duration;
 
 const SECOND_MS: i64 = 1_000;
 const DAY_MS: i64 = 24 * 3_600 * SECOND_MS;
 
-/// `500ms`, `90s`, `5m`, `2h`, `7d`, `1w`, or several of them: `1h30m`. A bare number is seconds.
+/// Parses `500ms`, `90s`, `5m`, `2h`, `7d`, `1w`, or a combination such as `1h30m`. A bare number is seconds.
 pub(crate) fn parse_span(text: &str) -> Result<Duration, String> {
     let wrong = || format!("{text:?} is no span of time: write 500ms, 90s, 5m, 2h, 7d or 1w");
     let mut rest = text.trim();
@@ -34,8 +35,8 @@ pub(crate) fn parse_span(text: &str) -> Result<Duration, String> {
     if text.trim().is_empty() { Err(wrong()) } else { Ok(Duration::from_millis(sum_ms)) }
 }
 
-/// Milliseconds since the epoch of `now`, `5m ago`, `-5m`, `2026-07-01`, `2026-07-01T12:00[:30[.5]][Z|+02:00]`, or of the
-/// milliseconds themselves after an `@`.
+/// Parses `now`, `5m ago`, `-5m`, `2026-07-01`, `2026-07-01T12:00[:30[.5]][Z|+02:00]` or `@MILLISECONDS` into
+/// milliseconds since the epoch.
 pub(crate) fn parse_time(text: &str, now_ms: i64) -> Result<i64, String> {
     let text = text.trim();
     let wrong =
@@ -73,7 +74,7 @@ fn date_time(text: &str) -> Option<i64> {
     Some(days * DAY_MS + clock_ms(time)? - offset_ms)
 }
 
-/// `12:00`, `12:00:30`, `12:00:30.250`.
+/// Parses `12:00`, `12:00:30` or `12:00:30.250` into milliseconds since midnight.
 fn clock_ms(text: &str) -> Option<i64> {
     let mut parts = text.splitn(3, ':');
     let hours: i64 = parts.next()?.parse().ok().filter(|hours| (0..24).contains(hours))?;
@@ -82,7 +83,8 @@ fn clock_ms(text: &str) -> Option<i64> {
     Some((hours * 3_600 + minutes * 60) * SECOND_MS + (seconds * 1_000.0).round() as i64)
 }
 
-/// Days since 1970 in the Gregorian calendar; the year begins in March, so that the leap day is its last.
+/// Returns the days since 1970 of a Gregorian date. The calculation starts the year in March, so that the
+/// leap day comes last.
 fn days_of(year: i64, month: i64, day: i64) -> Option<i64> {
     if !(1..=12).contains(&month) || !(1..=31).contains(&day) {
         return None;
@@ -91,7 +93,7 @@ fn days_of(year: i64, month: i64, day: i64) -> Option<i64> {
     let (era, of_era) = (year.div_euclid(400), year.rem_euclid(400));
     let of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
     let days = era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468;
-    // The 31st of a short month would be another day.
+    // Reject dates such as April 31, which would roll over into the next month.
     (date_of(days).2 == day).then_some(days)
 }
 
@@ -106,7 +108,7 @@ fn date_of(days: i64) -> (i64, i64, i64) {
     (year + era * 400 + i64::from(month <= 2), month, day)
 }
 
-/// `2026-07-01T12:00:30.250Z`; `-` for no time.
+/// Formats a timestamp like `2026-07-01T12:00:30.250Z`, or as `-` if it is negative.
 pub(crate) fn iso(ms: i64) -> String {
     if ms < 0 {
         return "-".to_owned();

@@ -1,4 +1,4 @@
-//! Where logs begin and end, here and there, as both clusters say it beside the records.
+//! Checks on the start and end offsets that both clusters report.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,9 +12,9 @@ use super::super::places::{Key, VAIN_MAX, are_gaps};
 use super::Copier;
 
 impl Copier {
-    /// Partitions that have no more records there, though their logs go on: compaction has left none.
+    /// Returns the source partitions whose remaining offsets have no records because compaction removed them.
     pub(super) async fn gaps(&mut self, read: &[RawBatches]) -> BTreeSet<Key> {
-        // Otherwise others have used up the answer's room.
+        // Unless all partitions are empty, others may have used up the response's size limit.
         let is_all = read.iter().all(|item| matches!(&item.read, Ok(batches) if batches.is_empty()));
         let mut silent = Vec::new();
         for item in read {
@@ -68,7 +68,8 @@ impl Copier {
             .collect();
     }
 
-    /// Where readers of committed records stand still here, as a transaction is open there.
+    /// Returns the offsets at which `read_committed` consumers of the target stall because a transaction is
+    /// open in the source.
     pub(in super::super) async fn open_transactions(&self) -> Vec<(&Key, i64)> {
         let latest = |key: &Key| Wanted::new(&key.0, key.1, OffsetSpec::Latest);
         let wanted: Vec<Wanted> = self.places.keys().map(latest).collect();
@@ -81,7 +82,7 @@ impl Copier {
         open.collect()
     }
 
-    /// As [`Copier::is_level`], by what the other cluster says now.
+    /// Like [`Copier::is_level`], but first refreshes the source's end offsets.
     pub(in super::super) async fn has_caught_up(&mut self) -> bool {
         if !self.is_level() {
             return false;

@@ -7,7 +7,7 @@ use model::ErrorCode;
 use super::super::places::{Key, Place};
 use super::{Copier, Sent};
 
-/// Of topics whose logs end at 5 here, and at 9 there. Nothing is asked of a cluster.
+/// Returns a copier for topics that end at offset 5 in the target and 9 in the source. It sends no requests.
 fn copier(topics: &[&str]) -> Copier {
     let cluster = Arc::new(Cluster::new(ClientOptions::new("127.0.0.1", 1)));
     let places = topics.iter().map(|topic| (key(topic), Place { start: 0, end: 9, next: 5 }));
@@ -31,7 +31,7 @@ fn has_moved() -> ClientError {
 fn batches_that_a_leader_took_before_it_lost_its_place_are_not_those_of_others() {
     let mut copier = copier(&["t"]);
     assert!(copier.settle(&key("t"), &sent(8), Err(has_moved())), "it is tried again");
-    // The new leader had got a part of them.
+    // The new leader had received some of the records.
     assert!(!copier.settle(&key("t"), &sent(8), Ok(Appended::Taken(7))));
     assert_eq!((copier.places[&key("t")].place.next, copier.failed.len()), (7, 0));
 }
