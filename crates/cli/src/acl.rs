@@ -1,6 +1,7 @@
-//! `ottla acl check`: by which rule a principal may do something, or may not.
+//! `ottla acl check`: shows the rule that allows or denies an operation for a principal.
 //!
-//! The broker gives its ACLs and what it has in super.users; the decision is made here, with the code that the broker decides with.
+//! The broker supplies its ACLs and `super.users`. The decision is made locally, with the broker's own
+//! authorization code.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -141,7 +142,7 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
     Ok((decision.is_allowed, said))
 }
 
-/// All ACLs, and what decides beside them.
+/// Fetches all ACLs and the other settings that affect authorization.
 fn ask(args: &CheckArgs) -> Result<DescribeAclsResponse, String> {
     let (host, port) =
         split_address(&args.bootstrap).ok_or_else(|| "not an address: write HOST:PORT".to_owned())?;
@@ -156,7 +157,7 @@ fn ask(args: &CheckArgs) -> Result<DescribeAclsResponse, String> {
     })
 }
 
-/// What is of a kind that this version of the program does not know is left out.
+/// Converts a resource's ACLs, skipping any with a type that this version does not know.
 fn acls_of(resource: &DescribeAclsResource) -> Vec<Acl> {
     let acl = |told: &protocol::messages::describe_acls::AclDescription| {
         Some(Acl {

@@ -12,7 +12,7 @@ pub(super) fn run(shell: clap_complete::Shell) -> ExitCode {
     answer(&String::from_utf8_lossy(&script))
 }
 
-/// With the verbs that read their own arguments.
+/// Returns the full command tree, including the commands that parse their own arguments.
 fn whole() -> Command {
     let mut whole = super::Cli::command();
     let nouns: Vec<String> = whole.get_subcommands().map(|noun| noun.get_name().to_owned()).collect();
@@ -21,7 +21,7 @@ fn whole() -> Command {
         whole = whole.mut_subcommand(&noun, |light| {
             let about = light.get_about().cloned().unwrap_or_default();
             if light.has_subcommands() {
-                // Beside those of the node's own.
+                // Keep the node-local subcommands that share this noun.
                 full.get_subcommands()
                     .fold(light, |light, verb| light.mut_subcommand(verb.get_name(), |_| verb.clone()))
             } else {

@@ -1,4 +1,5 @@
-//! `ottla config check`: what a start would say about the configuration, without the start. Unknown keys are mistakes here.
+//! `ottla config check`: validates the configuration as startup would, without starting. Unknown keys are
+//! errors here.
 
 use std::fmt::Write as _;
 use std::process::ExitCode;

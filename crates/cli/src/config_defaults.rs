@@ -1,4 +1,4 @@
-//! `ottla config defaults`: a configuration file to start from.
+//! `ottla config defaults`: prints a configuration file to use as a starting point.
 
 use std::process::ExitCode;
 

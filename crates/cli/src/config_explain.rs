@@ -1,4 +1,4 @@
-//! `ottla config explain KEY`: the declaration of a key, and what it is set to.
+//! `ottla config explain KEY`: shows a key's definition and current value.
 
 use std::fmt::Write;
 use std::process::ExitCode;
@@ -27,7 +27,7 @@ pub(super) fn run(name: &str, args: ConfigArgs) -> ExitCode {
     }
 }
 
-/// A name that topics and brokers share is explained for both.
+/// Explains a key. A name that is both a broker key and a topic key gets both explanations.
 fn explain(name: &str, config: &Config) -> Option<String> {
     let sections: Vec<String> = [
         keys::broker_key(name).map(|key| section("broker", key, Some(config))),

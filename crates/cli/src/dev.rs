@@ -2,13 +2,14 @@
 //!
 //! ```text
 //!            ┌ ottla serve (node 1)  data DIR/node-1
-//! ottla dev ─┼ ottla serve (node 2)  data DIR/node-2      lines of all, each with its node in front
+//! ottla dev ─┼ ottla serve (node 2)  data DIR/node-2      merged output, prefixed with the node ID
 //!            └ ottla serve (node 3)  data DIR/node-3
 //! ```
 //!
-//! SIGINT and SIGTERM stop all of them, in good order; a second one kills. A node that ends otherwise stays down, so that one
-//! can see what the others make of it, and comes back with `start N` on standard input. Each child has its standard input
-//! from here and stops when that ends, so that none is left when this process is killed.
+//! SIGINT or SIGTERM stops all nodes gracefully; a second signal kills them. A node that exits for another
+//! reason stays down, so that you can watch how the others react; `start N` on standard input restarts it.
+//! Each child's standard input is a pipe from this process and the child stops when it closes, so no child is
+//! left behind if this process is killed.
 
 mod child;
 mod plan;
@@ -28,9 +29,9 @@ use child::{NodeProcess, Way};
 use plan::{Node, Plan};
 use server::output::{self, complain};
 
-/// How often ended children are looked for.
+/// Interval between checks for exited children.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
-/// What a controlled stop of all nodes may take.
+/// Timeout for the graceful shutdown of all nodes.
 const STOP_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Args, Debug)]
@@ -50,13 +51,13 @@ pub(super) struct DevArgs {
     overrides: Vec<String>,
 }
 
-/// What happens.
+/// An event for the supervisor loop.
 enum Event {
-    /// A node said something.
+    /// A node printed a line.
     Line(usize, String),
     /// A node accepts connections.
     Ready(usize),
-    /// The person said something.
+    /// The user typed a command.
     Command(String),
     Signal,
 }
@@ -144,7 +145,7 @@ impl Cluster {
         }
     }
 
-    /// Returns when it is time to stop: whether something went wrong.
+    /// Supervises the nodes until it is time to stop. Returns true on failure.
     fn look_after(&mut self, received: &Receiver<Event>) -> bool {
         loop {
             match received.recv_timeout(LOOK_INTERVAL) {
@@ -185,7 +186,7 @@ impl Cluster {
         }
     }
 
-    /// Whether a node has ended since the last look.
+    /// Returns whether a node has exited since the last check.
     fn look_for_ended(&mut self) -> bool {
         let mut any = false;
         for (node, process) in self.plan.nodes.iter().zip(&mut self.nodes) {
@@ -229,7 +230,7 @@ impl Cluster {
             }
             self.nodes.iter_mut().for_each(|process| drop(process.ended()));
         }
-        // What they said last.
+        // Print their remaining output.
         received.try_iter().for_each(|event| self.note(event));
     }
 
@@ -290,7 +291,7 @@ impl Cluster {
     }
 }
 
-/// A line of a node, with its number in front, in a colour of its own.
+/// Prints a node's line, prefixed with its ID in the node's colour.
 fn tell(node: &Node, line: &str) {
     let line = if std::io::stderr().is_terminal() {
         format!("\x1b[{}m[{}]\x1b[0m {line}\n", 31 + node.id % 6, node.id)

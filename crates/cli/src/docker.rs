@@ -1,13 +1,14 @@
-//! `ottla docker`: the entry of the container image. Does what `/etc/kafka/docker/run` of the `apache/kafka` image does, without
-//! a shell.
+//! `ottla docker`: the container image's entry point. Replaces `/etc/kafka/docker/run` of the `apache/kafka`
+//! image and needs no shell.
 //!
 //! - `NAME=VALUE` arguments are environment variables.
-//! - Over the defaults: what a container needs (below), `/mnt/shared/config/server.properties` if it is mounted, `KAFKA_…`
-//!   variables. Nothing is dropped: a variable beside a mounted file changes one key.
-//! - What compose files for Bitnami's image say holds as well: `KAFKA_CFG_…` variables, and volumes below `/bitnami`.
-//! - `CLUSTER_ID` names the cluster. Without it, a node that is alone makes one; nodes of a quorum take the one that Apache
-//!   Kafka's image has, so that they agree.
-//! - `OTTLA_ADD_SCRAM` has the users that a new cluster begins with.
+//! - These override the defaults, in order: the container defaults below,
+//!   `/mnt/shared/config/server.properties` if it is mounted, and `KAFKA_…` variables. They are merged: a
+//!   variable overrides only its own key in a mounted file.
+//! - Compose files for Bitnami's image work too, with `KAFKA_CFG_…` variables and volumes under `/bitnami`.
+//! - `CLUSTER_ID` sets the cluster ID. Without it, a standalone node generates one, and the nodes of a quorum
+//!   use the default of Apache Kafka's image so that they agree.
+//! - `OTTLA_ADD_SCRAM` lists the initial users of a new cluster.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -19,23 +20,24 @@ use super::storage::format::format;
 use super::storage::wish::Wish;
 use super::{EXIT_FAILED, EXIT_USAGE, logging, report, serve};
 
-/// The cluster of all containers that are not told theirs, as with Apache Kafka's image.
+/// The default cluster ID of Apache Kafka's image.
 const CLUSTER_ID_OF_THE_IMAGE: &str = "5L6g3nShT-eMCtK--X86sw";
-/// What `ottla storage format --add-scram` takes, one user in a line.
+/// The variable with the initial users, one per line in the syntax of `ottla storage format --add-scram`.
 const FIRST_USERS: &str = "OTTLA_ADD_SCRAM";
-/// The first one that is there counts: that of Apache Kafka's image, or one of Bitnami's.
+/// Configuration file paths of the Apache Kafka and Bitnami images. The first that exists is used.
 const MOUNTED_FILES: [&str; 3] = [
     "/mnt/shared/config/server.properties",
     "/bitnami/kafka/config/server.properties",
     "/opt/bitnami/kafka/config/server.properties",
 ];
 const DATA_DIR: &str = "/var/lib/kafka/data";
-/// Where Apache Kafka's image keeps its data unless it is told otherwise: compose files mount a volume there.
+/// The default data directory of Apache Kafka's image, where Compose files mount a volume.
 const DATA_DIR_OF_APACHE: &str = "/tmp/kraft-combined-logs";
-/// The same of Bitnami's image. It is always there, so that a volume that begins with it belongs to the image's user.
+/// The data directory of Bitnami's image. It always exists in our image, so that a volume initialized from it
+/// is owned by the image's user.
 const DATA_DIR_OF_BITNAMI: &str = "/bitnami/kafka/data";
 
-/// Whether the program was called by the name of the image's script.
+/// Returns whether the program was invoked under the name of the image's script.
 pub(super) fn is_called_as_script(program: &Path) -> bool {
     let mut names = program.components().rev().map(|part| part.as_os_str());
     names.next().is_some_and(|name| name == "run") && names.next().is_some_and(|name| name == "docker")
@@ -75,7 +77,8 @@ pub(super) fn run(arguments: &[String]) -> ExitCode {
     serve::run_with(config)
 }
 
-/// Of a variable that is not empty, by this name or the one of Bitnami's image: `KAFKA_CFG_LISTENERS` is `KAFKA_LISTENERS`.
+/// Returns a non-empty variable by this name or its Bitnami equivalent, such as `KAFKA_CFG_LISTENERS` for
+/// `KAFKA_LISTENERS`.
 fn value_of<'a>(environment: &'a [(String, String)], name: &str) -> Option<&'a str> {
     let key = name.strip_prefix("KAFKA_");
     let is_it = |known: &str| known == name || key.is_some() && known.strip_prefix("KAFKA_CFG_") == key;
@@ -83,15 +86,15 @@ fn value_of<'a>(environment: &'a [(String, String)], name: &str) -> Option<&'a s
     found.map(|(_, value)| value.as_str())
 }
 
-/// Whether something is mounted at `path` or above it, other than the container's own file system.
+/// Returns whether a file system other than the container's root is mounted at or above `path`.
 fn is_in_volume(path: &Path) -> bool {
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    // ID PARENT MAJOR:MINOR ROOT PLACE …
+    // The fields are: ID PARENT MAJOR:MINOR ROOT MOUNT_POINT …
     let mut places = mounts.lines().filter_map(|mount| mount.split(' ').nth(4));
     places.any(|place| place != "/" && path.starts_with(place))
 }
 
-/// Where the configuration of a container comes from.
+/// Returns the configuration sources of a container.
 fn sources(
     environment: Vec<(String, String)>,
     exists: &dyn Fn(&Path) -> bool,
@@ -137,7 +140,8 @@ fn is_this_container(server: &str) -> bool {
     ["localhost", "127.0.0.1", "[::1]"].contains(&host)
 }
 
-/// Where the host finds the listeners of a container that is alone: its own name means nothing out there.
+/// Returns the advertised listeners that let the host reach a standalone container, whose own host name does
+/// not resolve outside it.
 fn through_published_ports(listeners: &str, controllers: &str) -> String {
     let advertised = listeners.split(',').filter_map(|listener| {
         let (name, address) = listener.trim().split_once("://")?;
@@ -149,7 +153,7 @@ fn through_published_ports(listeners: &str, controllers: &str) -> String {
     advertised.collect::<Vec<_>>().join(",")
 }
 
-/// Formats the directories that are empty, if it is known for which cluster.
+/// Formats the empty directories if the cluster ID is known.
 fn give_identity(config: &Config, cluster_id: Option<&str>, first_users: &str) -> Result<(), String> {
     let is_alone = config.has_role(BROKER)
         && config.has_role(CONTROLLER)
@@ -178,12 +182,12 @@ fn give_identity(config: &Config, cluster_id: Option<&str>, first_users: &str) -
 mod tests {
     use super::*;
 
-    /// The value in force of `key`, and whether it is the container's default.
+    /// Returns the effective value of `key` in a container with these variables and files.
     fn value(variables: &[(&str, &str)], files: &[&str], key: &'static str) -> String {
         let variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
         let is_there = |path: &Path| files.iter().any(|file| path == Path::new(file));
         let mut sources = sources(variables.collect(), &is_there, &is_there);
-        // It is not really there.
+        // The file does not really exist.
         sources.file = None;
         Config::load(&sources).unwrap().value(key).to_string()
     }

@@ -1,4 +1,4 @@
-//! `ottla generate`: what Prometheus and Grafana need to watch a cluster, on stdout.
+//! `ottla generate`: prints Prometheus and Grafana configuration for monitoring a cluster.
 
 mod grafana;
 mod prometheus;

@@ -14,7 +14,7 @@ use server::output::answer;
 
 use super::{EXIT_FAILED, HealthArgs, report};
 
-/// The largest answer that is read.
+/// Maximum response size.
 const ANSWER_BYTES_MAX: u64 = 1 << 20;
 
 pub(super) fn run(args: HealthArgs) -> ExitCode {
@@ -50,7 +50,7 @@ pub(super) fn run(args: HealthArgs) -> ExitCode {
     }
 }
 
-/// GET of `/readyz`, or of the path in `url`.
+/// Requests `/readyz`, or the path in `url` if it has one.
 fn is_ready(url: &str, timeout: Duration) -> Result<String, String> {
     let rest = url.strip_prefix("http://").unwrap_or(url);
     if rest.contains("://") {
@@ -79,7 +79,7 @@ fn get(address: &str, path: &str, timeout: Duration) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&answer).into_owned())
 }
 
-/// Asks for the API versions, which every listener answers before authentication.
+/// Sends ApiVersions, which every listener answers before authentication.
 fn speaks_kafka(address: &str, timeout: Duration) -> Result<String, String> {
     let failed = |error: &dyn std::fmt::Display| format!("{address}: {error}");
     let answer = ask_versions(address, timeout).map_err(|error| failed(&error))?;
@@ -87,7 +87,7 @@ fn speaks_kafka(address: &str, timeout: Duration) -> Result<String, String> {
     let read = ResponseHeader::read(&mut input, 0).and_then(|_| ApiVersionsResponse::read(&mut input, 0));
     match read {
         Ok(response) if response.error_code == 0 => Ok(format!("healthy: {address} speaks Kafka")),
-        // What a listener with TLS says to those who do not speak it.
+        // A TLS listener returns this error to plaintext clients.
         Ok(response) if response.error_code == model::ErrorCode::SecurityDisabled.code() => {
             Ok(format!("healthy: {address} speaks Kafka within TLS"))
         }
@@ -96,7 +96,7 @@ fn speaks_kafka(address: &str, timeout: Duration) -> Result<String, String> {
     }
 }
 
-/// A whole answer without its size.
+/// Sends an ApiVersions request and returns the response frame without its size prefix.
 fn ask_versions(address: &str, timeout: Duration) -> io::Result<Vec<u8>> {
     let mut stream = connect(address, timeout)?;
     let mut out = Encoder::default();
@@ -119,7 +119,7 @@ fn ask_versions(address: &str, timeout: Duration) -> io::Result<Vec<u8>> {
     Ok(answer)
 }
 
-/// Tries each address that the name has.
+/// Tries each address that the name resolves to.
 fn connect(address: &str, timeout: Duration) -> io::Result<TcpStream> {
     let mut failed = io::Error::from(io::ErrorKind::AddrNotAvailable);
     for address in address.to_socket_addrs()? {

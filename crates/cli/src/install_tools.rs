@@ -1,4 +1,5 @@
-//! `ottla install-kafka-tools`: links by whose names ottla is what Kafka's scripts are.
+//! `ottla install-kafka-tools`: creates links named after Kafka's scripts. Invoked through one, `ottla` acts
+//! as that script.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,7 +1,7 @@
-//! The command line: `ottla` alone starts a broker; other verbs look at its configuration, and those of the crate `commands` act on
-//! a cluster.
+//! The command line. `ottla` without arguments starts a broker. Other commands here inspect its
+//! configuration, and those in the `commands` crate act on a cluster.
 //!
-//! Exit codes: 0 done, 1 failed while running, 2 wrong usage or configuration.
+//! Exit codes: 0 for success, 1 for a runtime failure, 2 for a usage or configuration error.
 
 mod acl;
 mod completion;
@@ -30,9 +30,9 @@ use server::logging;
 use server::output::{self, answer, complain};
 use start_error::explain_start_error;
 
-/// Failed while running.
+/// Exit code for a runtime failure.
 const EXIT_FAILED: u8 = 1;
-/// Wrong usage or configuration.
+/// Exit code for a usage or configuration error.
 const EXIT_USAGE: u8 = 2;
 
 #[derive(Parser, Debug)]
@@ -229,7 +229,8 @@ struct HealthArgs {
     config: ConfigArgs,
 }
 
-/// What is not UTF-8 keeps a mark of that, so that a setting with it is refused instead of overlooked.
+/// Returns the environment. Invalid UTF-8 becomes replacement characters, so that such a setting is rejected
+/// rather than ignored.
 fn environment() -> Vec<(String, String)> {
     let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
     std::env::vars_os().map(|(name, value)| (text(name), text(value))).collect()
@@ -252,7 +253,7 @@ impl ConfigArgs {
     }
 }
 
-/// Runs what the command line asks for.
+/// Runs the command given on the command line.
 #[must_use]
 pub fn main() -> ExitCode {
     let code = run();
@@ -315,21 +316,21 @@ fn run() -> ExitCode {
     }
 }
 
-/// `ottla help NOUN`, of a noun that reads its own arguments.
+/// Returns the noun of `ottla help NOUN` if that noun parses its own arguments.
 fn help_wanted() -> Option<&'static str> {
     let mut arguments = std::env::args_os().skip(1);
     let name = arguments.next().filter(|first| first == "help").and_then(|_| arguments.next())?;
-    // Those two have verbs of the node's own beside them.
+    // These two also have node-local subcommands.
     commands::noun(name.to_str()?)
         .filter(|noun| !matches!(*noun, "config" | "acl") && arguments.next().is_none())
 }
 
-/// Runs a verb that acts on a cluster, with the arguments behind its noun.
+/// Runs a cluster command with the arguments that follow its noun.
 fn command(noun: &'static str) -> ExitCode {
     commands::run(noun, std::env::args_os().skip(2))
 }
 
-/// All that is wrong with the configuration, on stderr.
+/// Prints all configuration errors and warnings to stderr.
 fn report(errors: &ConfigErrors) -> ExitCode {
     for warning in &errors.warnings {
         complain(&format!("warning: {warning}"));

@@ -1,4 +1,4 @@
-//! `ottla serve`: loads the configuration and runs the broker until it is told to stop.
+//! `ottla serve`: loads the configuration and runs the broker until it is signalled to stop.
 
 use std::process::ExitCode;
 
@@ -18,12 +18,12 @@ pub(super) struct ServeArgs {
     config: ConfigArgs,
 }
 
-/// As `run`, for a process that may be a child.
+/// Like `run`, but with `--stop-with-stdin` also stops when standard input closes.
 pub(super) fn run_as_child(args: ServeArgs) -> ExitCode {
     if args.stop_with_stdin {
         std::thread::spawn(|| {
             drop(std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink()));
-            // As if somebody had asked.
+            // Trigger the normal graceful shutdown.
             if let Err(error) = kill_process(getpid(), Signal::TERM) {
                 tracing::error!(%error, "cannot stop with the parent");
             }
@@ -41,7 +41,7 @@ pub(super) fn run(args: ConfigArgs) -> ExitCode {
     run_with(config)
 }
 
-/// As `run`, when configuration and log are there already.
+/// Like `run`, once the configuration is loaded and logging is set up.
 pub(super) fn run_with(config: Config) -> ExitCode {
     for warning in config.warnings().iter().chain(config.advice()) {
         tracing::warn!("{warning}");

@@ -1,4 +1,4 @@
-//! Why a broker does not start, and what helps: one message instead of a chain of causes.
+//! Explains a startup failure and its remedy in one message instead of a chain of causes.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -9,7 +9,7 @@ use network::port_holder;
 use server::http::HttpBindError;
 use server::start::StartError;
 
-/// The message for a person, without `error:` before it.
+/// Returns the message for the user, without an `error:` prefix.
 #[must_use]
 pub(crate) fn explain_start_error(error: &StartError) -> String {
     let remedy = match error {

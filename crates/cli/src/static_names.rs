@@ -1,7 +1,7 @@
-//! Host names in a program that is linked statically.
+//! Host name resolution in a statically linked binary.
 //!
-//! glibc has within it how `/etc/hosts` is read and how name servers are asked. What else `/etc/nsswitch.conf` may name are libraries of the
-//! system, made for another release of glibc: loaded into this program they may crash it.
+//! glibc has built-in support for `/etc/hosts` and DNS. Any other source in `/etc/nsswitch.conf` is a system
+//! library built for a different glibc release, and loading it could crash this program.
 #![allow(unsafe_code)]
 
 use std::ffi::{c_char, c_int};
@@ -10,8 +10,8 @@ unsafe extern "C" {
     fn __nss_configure_lookup(database: *const c_char, services: *const c_char) -> c_int;
 }
 
-/// To be called before anything looks up a name.
+/// Restricts resolution to the built-in sources. Must be called before any name lookup.
 pub(super) fn need_no_libraries() {
-    // SAFETY: both are strings that end with a zero and last as long as the program, and there is one thread yet.
+    // SAFETY: both arguments are static NUL-terminated strings, and the process has only one thread so far.
     unsafe { __nss_configure_lookup(c"hosts".as_ptr(), c"files dns".as_ptr()) };
 }

@@ -1,5 +1,5 @@
-//! `ottla storage`: what `kafka-storage.sh` does, with its options. A node whose directories are empty needs none of it:
-//! it gives them an identity when it starts first.
+//! `ottla storage`: the equivalent of `kafka-storage.sh`, with the same options. It is optional, because a
+//! node formats empty directories on its first start.
 
 mod export;
 pub(super) mod format;

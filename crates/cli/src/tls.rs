@@ -1,6 +1,6 @@
-//! `ottla tls dev-certs`: an authority and what it signs, so that TLS can be tried out with one command.
+//! `ottla tls dev-certs`: generates a CA and certificates signed by it, to try out TLS with one command.
 //!
-//! The authority's key is not kept: nobody can sign more with it.
+//! The CA's private key is discarded, so no further certificates can be signed with it.
 
 mod certificate;
 
@@ -25,7 +25,7 @@ const AUTHORITY: &str = "ca.pem";
 const NODE: &str = "node.pem";
 const CLIENT: &str = "client.pem";
 
-/// Modes of files: with a key in it, and without.
+/// File modes for files with and without a private key.
 const SECRET: u32 = 0o600;
 const PUBLIC: u32 = 0o644;
 
@@ -67,14 +67,14 @@ fn make(dir: &Path, hosts: &[String]) -> io::Result<String> {
     }
     let no_key = |_| io::Error::other("a key cannot be made");
     let now_s = clock::now().0 / 1000;
-    // Clocks of other machines may be behind.
+    // Backdate by a day, because other machines' clocks may be behind.
     let signer = Authority::new("ottla tls dev-certs", now_s - DAY_S..now_s + VALID_S).map_err(no_key)?;
     let hosts: Vec<String> =
         ALWAYS.into_iter().chain(hosts.iter().map(String::as_str)).map(str::to_owned).collect();
     std::fs::create_dir_all(dir)?;
     write(dir, NODE, &signer.issue("node", &hosts).map_err(no_key)?, SECRET)?;
     write(dir, CLIENT, &signer.issue("client", &[]).map_err(no_key)?, SECRET)?;
-    // The last one: where it is, the others are whole.
+    // Written last, so that its presence implies that the other files are complete.
     write(dir, AUTHORITY, &signer.certificate().map_err(no_key)?, PUBLIC)?;
     Ok(format!(
         "{authority}: the authority, for ssl.truststore.location\n\

@@ -10,14 +10,14 @@ use server::logging::LOG_FORMAT;
 
 use super::Event;
 
-/// How a node is made to end.
+/// How to terminate a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Way {
     Stop,
     Kill,
 }
 
-/// A node that runs, or not.
+/// A node's process, which may or may not be running.
 #[derive(Debug, Default)]
 pub(super) struct NodeProcess {
     child: Option<Child>,
@@ -27,7 +27,7 @@ pub(super) struct NodeProcess {
 }
 
 impl NodeProcess {
-    /// Starts it, unless it runs.
+    /// Starts the node unless it is already running.
     pub(super) fn start(
         &mut self,
         index: usize,
@@ -44,7 +44,7 @@ impl NodeProcess {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            // The terminal's Ctrl-C is for the parent, which passes it on.
+            // A separate process group keeps Ctrl-C from reaching the child. The parent forwards it.
             .process_group(0)
             .spawn()?;
         self.stdin = child.stdin.take();
@@ -65,7 +65,7 @@ impl NodeProcess {
         self.child.is_some()
     }
 
-    /// 0 if it does not run.
+    /// Returns the process ID, or 0 if the node is not running.
     pub(super) fn pid(&self) -> u32 {
         self.child.as_ref().map_or(0, Child::id)
     }
@@ -76,11 +76,11 @@ impl NodeProcess {
             Way::Stop => kill_process(Pid::from_child(child), Signal::TERM).map_err(io::Error::from),
             Way::Kill => child.kill(),
         };
-        // It has ended by itself, which is seen next.
+        // A failure means that the child has already exited, which the next check detects.
         drop(sent);
     }
 
-    /// How it ended, told once.
+    /// Returns the exit status once after the process has exited.
     pub(super) fn ended(&mut self) -> Option<String> {
         let status = self.child.as_mut()?.try_wait().ok().flatten()?;
         (self.child, self.stdin, self.is_ready) = (None, None, false);
@@ -102,7 +102,7 @@ fn read_lines(
     });
 }
 
-/// The JSON line that says that the node accepts connections.
+/// Returns whether this is the JSON line that a node prints when it accepts connections.
 fn is_ready_line(line: &str) -> bool {
     let value: Option<serde_json::Value> = serde_json::from_str(line).ok();
     value.is_some_and(|value| value.get("kafka").is_some_and(serde_json::Value::is_string))

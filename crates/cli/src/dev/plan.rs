@@ -1,6 +1,7 @@
-//! Which nodes a development cluster has, where they listen, and what each is told.
+//! The layout of a development cluster: its nodes, their ports and their settings.
 //!
-//! Ports are chosen when the directory is made and kept in it (`dev.json`): the nodes know each other by them.
+//! Ports are chosen when the directory is created and saved in its `dev.json`, because the nodes address each
+//! other by port.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,7 @@ const PORT_DEFAULT: u16 = 9092;
 const CONTROLLERS_ABOVE: u16 = 100;
 const METRICS_ABOVE: u16 = 200;
 
-/// A cluster of one directory.
+/// The cluster stored in one directory.
 #[derive(Debug)]
 pub(super) struct Plan {
     pub(super) dir: PathBuf,
@@ -50,7 +51,7 @@ impl Node {
 }
 
 impl Plan {
-    /// Takes the directory's ports, or chooses some, and gives all nodes the identity of one cluster.
+    /// Loads or chooses the ports, and formats all nodes with the same cluster ID.
     pub(super) fn make(
         count: u16,
         port: Option<u16>,
@@ -62,7 +63,7 @@ impl Plan {
         let path = dir.join(FILE);
         let ports: Vec<Ports> = match std::fs::read_to_string(&path) {
             Ok(text) => {
-                // Editors of Windows put a mark before the text.
+                // Windows editors may add a byte order mark.
                 serde_json::from_str(text.trim_start_matches('\u{feff}'))
                     .map_err(|error| format!("{}: {error}", path.display()))?
             }
@@ -85,12 +86,12 @@ impl Plan {
         Ok(plan)
     }
 
-    /// For clients: all brokers.
+    /// Returns the bootstrap list of all brokers.
     pub(super) fn bootstrap(&self) -> String {
         self.nodes.iter().map(Node::address).collect::<Vec<_>>().join(",")
     }
 
-    /// What the node's process is called with.
+    /// Returns the command-line arguments for a node's process.
     pub(super) fn arguments(&self, node: &Node) -> Vec<String> {
         let mut arguments = vec!["serve".to_owned(), "--stop-with-stdin".to_owned()];
         arguments.extend(["--data-dir".to_owned(), node.dir.to_string_lossy().into_owned()]);
@@ -100,7 +101,7 @@ impl Plan {
         arguments
     }
 
-    /// What the person says comes last, and so wins.
+    /// Returns a node's settings. The user's overrides come last and so take precedence.
     fn settings(&self, node: &Node) -> Vec<String> {
         let Ports { kafka, controller, metrics } = node.ports;
         let mut settings = vec![
@@ -108,7 +109,7 @@ impl Plan {
             format!("advertised.listeners=PLAINTEXT://localhost:{kafka}"),
             format!("ottla.metrics.listener=localhost:{metrics}"),
         ];
-        // One console shows all of them.
+        // Only the first node runs a console, which shows the whole cluster.
         if self.nodes.first().is_some_and(|first| first.id != node.id) {
             settings.push("ottla.console.listener=none".to_owned());
         }
@@ -149,7 +150,7 @@ impl Plan {
         Ok(())
     }
 
-    /// Nodes that are new belong to the cluster of those that are not.
+    /// Formats new nodes with the cluster ID of the existing ones.
     fn give_identity(&self) -> Result<(), String> {
         let mut cluster_id = None;
         for node in &self.nodes {
@@ -170,7 +171,7 @@ impl Plan {
     }
 }
 
-/// The directory knows its nodes and their ports; what is asked for must be that.
+/// Checks that the requested node count and port match those saved in the directory.
 fn check_kept(ports: &[Ports], count: u16, port: Option<u16>, dir: &Path) -> Result<(), String> {
     let first = ports.first().map_or(0, |ports| ports.kafka);
     if ports.len() != usize::from(count) {
@@ -199,7 +200,7 @@ fn choose_ports(count: u16, first: u16) -> std::io::Result<Vec<Ports>> {
         };
         return Ok((0..count).map(of).collect());
     }
-    // All are held until the last one is chosen, so that they differ.
+    // Keep all listeners open until the last port is chosen, so that the ports are distinct.
     let mut held = Vec::new();
     let mut free = || -> std::io::Result<u16> {
         let listener = TcpListener::bind("localhost:0")?;

@@ -1,4 +1,4 @@
-//! One dashboard for Grafana. `panels.json` says what is on it, and this how that becomes what Grafana imports.
+//! Converts the panel definitions in `panels.json` into a dashboard that Grafana can import.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 const PANELS: &str = include_str!("panels.json");
 /// Columns of Grafana's grid.
 const COLUMNS: u32 = 24;
-/// What `$f` in a query stands for. Without the label everything fits.
+/// The expansion of `$f` in a query. Series without the label match too.
 const FILTER: &str = "kafka_cluster=~\"$cluster\",instance=~\"$instance\"";
 
 #[derive(Deserialize)]
@@ -18,18 +18,18 @@ struct Row {
 #[derive(Deserialize)]
 struct Panel {
     title: String,
-    /// What it means, and what would be wrong.
+    /// Explains the panel and which values indicate a problem.
     help: String,
-    /// Grafana's name, as `bytes` or `s`.
+    /// A Grafana unit name, such as `bytes` or `s`.
     unit: String,
-    /// `stat` for one number, otherwise a curve.
+    /// `stat` for a single number, otherwise a time series.
     #[serde(default)]
     kind: Kind,
-    /// From this number on it is red.
+    /// The threshold from which the value is shown in red.
     #[serde(default)]
     red: Option<f64>,
     width: u32,
-    /// What is asked, and how it is called.
+    /// Pairs of query and legend.
     queries: Vec<(String, String)>,
 }
 
@@ -80,7 +80,7 @@ pub(super) fn dashboard() -> Result<String, serde_json::Error> {
     Ok(serde_json::to_string_pretty(&dashboard)? + "\n")
 }
 
-/// Something to choose from above the panels; at first everything.
+/// Returns a dashboard variable, shown as a selector above the panels, that defaults to all values.
 fn variable(name: &str, label: &str, query: &str) -> Value {
     json!({
         "name": name, "label": label, "type": "query", "query": query, "refresh": 2, "sort": 1,

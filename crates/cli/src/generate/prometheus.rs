@@ -1,4 +1,4 @@
-//! A configuration of Prometheus: where it scrapes, and the labels by which dashboards filter.
+//! Generates a Prometheus configuration with the scrape targets and the labels that dashboards filter by.
 
 use std::fmt::Write as _;
 
@@ -8,7 +8,7 @@ pub(super) fn config(args: &PrometheusArgs) -> String {
     let PrometheusArgs { targets, cluster, dashboards } = args;
     let (path, jobs): (&str, &[&str]) = match dashboards {
         Dashboards::Ottla => ("/metrics", &["kafka"]),
-        // A node may be both: their dashboards ask each by its own job.
+        // A node may have both roles, and Confluent's dashboards query each role by its own job.
         Dashboards::Confluent => ("/metrics/confluent", &["kafka-broker", "kafka-controller"]),
         Dashboards::Strimzi => ("/metrics", &["kafka-resources-metrics"]),
         Dashboards::StrimziReporter => ("/metrics/strimzi-reporter", &["kafka-resources-metrics"]),
@@ -30,7 +30,7 @@ pub(super) fn config(args: &PrometheusArgs) -> String {
     text
 }
 
-/// What the scrape must add, as the broker does not know it.
+/// Returns the labels that the scrape must add because the broker does not know them.
 fn labels(dashboards: Dashboards, cluster: &str, number: usize) -> Vec<(&'static str, String)> {
     let name = cluster.to_owned();
     match dashboards {
@@ -46,7 +46,7 @@ fn labels(dashboards: Dashboards, cluster: &str, number: usize) -> Vec<(&'static
     }
 }
 
-/// A string of JSON is one of YAML.
+/// Quotes a string as JSON, which is also valid YAML.
 fn quoted(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }

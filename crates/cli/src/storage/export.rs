@@ -46,7 +46,7 @@ impl ExportArgs {
     }
 }
 
-/// Makes the directories ready for Apache Kafka. Returns what was done, line by line.
+/// Prepares the directories for Apache Kafka and returns the lines of a report.
 ///
 /// # Errors
 /// The node runs, was not stopped cleanly, or has something that Kafka could not go on from; nothing is changed then.
@@ -151,7 +151,7 @@ fn make_ready(
     Ok(lines)
 }
 
-/// Copies each directory, and says which settings name the copies.
+/// Copies each directory. Returns report lines and the settings that point to the copies.
 fn copy(
     fs: &dyn Fs,
     config: &Config,

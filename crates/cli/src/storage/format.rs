@@ -1,4 +1,4 @@
-//! Giving log directories an identity: cluster, node, and an id of their own.
+//! Formats log directories: writes the cluster ID, the node ID and a unique directory ID.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,10 +19,10 @@ use super::wish::Wish;
 
 const CLUSTER_ID_BYTES_MAX: usize = 64;
 
-/// Formats the directories that have no identity yet. Returns what was done, line by line.
+/// Formats the unformatted directories and returns the lines of a report.
 ///
 /// # Errors
-/// Something that cannot be had was asked for, or a directory has another identity.
+/// Fails if the options are invalid or a directory belongs to another cluster or node.
 pub(crate) fn format(config: &Config, wish: &Wish) -> Result<Vec<String>, String> {
     let levels = Levels::of(wish, config.feature_levels())?;
     let directory_id = random_id();
@@ -98,7 +98,7 @@ fn begin_log(
     identity.store(&**fs, &dir.join(META_PROPERTIES)).map_err(|error| error.to_string())
 }
 
-/// In Kafka's words.
+/// Describes the metadata directory in the words that Kafka's tool prints.
 fn kind_of_metadata_dir(beginning: &Beginning, node_id: BrokerId) -> &'static str {
     match beginning {
         Beginning::With(voters) if voters.iter().any(|voter| voter.id == node_id) => {
@@ -109,7 +109,7 @@ fn kind_of_metadata_dir(beginning: &Beginning, node_id: BrokerId) -> &'static st
     }
 }
 
-/// The directories of logs and of the metadata log, each once.
+/// Returns the log directories and the metadata directory, without duplicates.
 pub(super) fn directories(config: &Config) -> Vec<PathBuf> {
     let mut directories = config.log_dirs();
     let metadata_dir = config.metadata_log_dir();
@@ -162,7 +162,7 @@ fn check_formatted(
     Ok(())
 }
 
-/// As Kafka makes them: 22 characters of base64, no dash in front.
+/// Generates an ID as Kafka does: 22 base64 characters that do not start with a dash.
 pub(super) fn random_id() -> Uuid {
     loop {
         if let Some(id) = Uuid::from_random(rand::random())

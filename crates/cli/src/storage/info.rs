@@ -1,4 +1,5 @@
-//! `ottla storage info`: as `kafka-storage.sh info` says it, and what the next start would take over of Apache Kafka.
+//! `ottla storage info`: prints the output of `kafka-storage.sh info`, plus what the next start would adopt
+//! from Apache Kafka.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +15,10 @@ use storage::meta_properties::{META_PROPERTIES, MetaProperties};
 use super::format::directories;
 use crate::config_check::certificates;
 
-/// What the directories belong to.
+/// Reports the cluster and node that the directories belong to.
 ///
 /// # Errors
-/// What is wrong with them, as text of several lines.
+/// Fails with a multi-line description of any problems found.
 pub(super) fn info(config: &Config) -> Result<Vec<String>, String> {
     let fs = RealFs::default();
     let directories = directories(config);

@@ -1,4 +1,4 @@
-//! The levels of features that a cluster begins with.
+//! The initial feature levels of a cluster.
 
 use std::path::Path;
 
@@ -12,18 +12,18 @@ use storage::fs::Fs;
 
 use super::wish::Wish;
 
-/// What a format was told, or the newest.
+/// The levels requested when formatting, defaulting to the newest.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Levels {
     metadata_version: MetadataVersion,
     levels: Vec<(&'static str, i16)>,
-    /// Somebody asked for a release or a level.
+    /// Whether a release or level was requested explicitly.
     is_told: bool,
 }
 
 impl Levels {
     /// # Errors
-    /// A release or a level that there is not, or levels that do not go together.
+    /// Fails on an unknown release or level, or on incompatible levels.
     pub(super) fn of(wish: &Wish, allowed: FeatureLevels) -> Result<Self, String> {
         let told = wish.features.iter().map(|pair| parse(pair, allowed)).collect::<Result<Vec<_>, _>>()?;
         let of_feature = told.iter().find(|(feature, _)| feature.name == METADATA_VERSION);
@@ -40,7 +40,7 @@ impl Levels {
         let mut levels = initial_levels(metadata_version);
         for (feature, level) in &told {
             levels.retain(|(name, _)| *name != feature.name);
-            // The log of the quorum says the level of `kraft.version`.
+            // The level of `kraft.version` is recorded in the quorum's log instead.
             if *level == 0 || feature.name == KRAFT_VERSION {
                 continue;
             }
@@ -58,12 +58,13 @@ impl Levels {
         Ok(Self { metadata_version, levels, is_told })
     }
 
-    /// By name, such as `4.4-IV2`.
+    /// Returns the version's name, such as `4.4-IV2`.
     pub(super) fn metadata_version(&self) -> &'static str {
         self.metadata_version.name
     }
 
-    /// Nothing is written where nothing was asked for: the cluster then begins with what its program has.
+    /// Writes the initial records. If no levels or users were requested, nothing is written and the cluster
+    /// starts with the defaults of its binary.
     pub(super) fn store(
         &self,
         fs: &dyn Fs,

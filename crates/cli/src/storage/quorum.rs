@@ -1,7 +1,7 @@
-//! What `ottla storage format` makes of the quorum: nothing, since the configuration says who votes; the first entry of its log,
-//! with the voters that it begins with; or a node that joins it later.
+//! Decides how `ottla storage format` initializes the quorum: static voters from the configuration, initial
+//! voters in the first log entry, or a node that joins later.
 //!
-//! Pure. The messages are those of `kafka-storage.sh`.
+//! Pure. The error messages match those of `kafka-storage.sh`.
 
 use config::listeners::split_address;
 use config::{CONTROLLER, Config, Listener, keys};
@@ -11,21 +11,21 @@ use model::{BrokerId, Uuid};
 
 use super::wish::Wish;
 
-/// How the quorum begins that the node is in.
+/// How the node's quorum is bootstrapped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Beginning {
-    /// As `controller.quorum.voters` says; a node that is alone and names nobody founds it by itself.
+    /// From `controller.quorum.voters`. A standalone node that lists no voters forms the quorum by itself.
     ByConfiguration,
-    /// With these; `kraft.version` is 1.
+    /// With these initial voters, at `kraft.version` 1.
     With(Vec<Voter>),
-    /// Elsewhere. The node follows until it is made a voter.
+    /// By other nodes. This node is an observer until it is added as a voter.
     Elsewhere,
 }
 
-/// `directory_id` is a new one, for the directory of the metadata log.
+/// Chooses how to bootstrap the quorum. `directory_id` is the new ID of the metadata log's directory.
 ///
 /// # Errors
-/// What is asked for contradicts itself, or the configuration.
+/// Fails if the options contradict each other or the configuration.
 pub(super) fn beginning(config: &Config, wish: &Wish, directory_id: Uuid) -> Result<Beginning, String> {
     let has_static_voters = !config.get_list(keys::CONTROLLER_QUORUM_VOTERS).is_empty();
     if has_static_voters && (wish.standalone || wish.initial_controllers.is_some()) {
@@ -61,7 +61,7 @@ pub(super) fn beginning(config: &Config, wish: &Wish, directory_id: Uuid) -> Res
     Ok(beginning)
 }
 
-/// `--feature kraft.version=…` must be what the quorum is anyway.
+/// Checks that `--feature kraft.version=…` matches the kind of quorum.
 fn check_level(wish: &Wish, is_dynamic: bool) -> Result<(), String> {
     let asked =
         wish.features.iter().filter_map(|pair| pair.split_once('=')).find(|(name, _)| *name == KRAFT_VERSION);

@@ -1,4 +1,4 @@
-//! `--add-scram`: users that a cluster begins with, in Kafka's notation.
+//! `--add-scram`: the initial users of a cluster, in Kafka's notation.
 //!
 //! ```text
 //! SCRAM-SHA-512=[name=admin,password=secret]
@@ -10,10 +10,10 @@ use base64::engine::general_purpose::STANDARD;
 use protocol::records::metadata::user_scram_credential_record::UserScramCredentialRecord;
 use security::scram::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
 
-/// The records of all users that were asked for.
+/// Returns the credential records of the requested users.
 ///
 /// # Errors
-/// Something is missing or unknown. Never tells a password.
+/// Fails if a field is missing or unknown. The message never contains a password.
 pub(super) fn users(asked: &[String]) -> Result<Vec<UserScramCredentialRecord>, String> {
     asked.iter().map(|user| parse(user).map_err(|reason| format!("--add-scram: {reason}"))).collect()
 }

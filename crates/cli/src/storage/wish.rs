@@ -1,9 +1,9 @@
-//! What a format is asked for.
+//! Options of `ottla storage format`.
 
-/// What a format is asked for.
+/// Options for formatting a node's directories.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Wish {
-    /// `None`: that of the directories that have one, or a new one.
+    /// If `None`, the ID of the already formatted directories is used, or a new one is generated.
     pub(crate) cluster_id: Option<String>,
     pub(crate) ignore_formatted: bool,
     pub(crate) release_version: Option<String>,

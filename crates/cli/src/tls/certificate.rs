@@ -1,4 +1,4 @@
-//! Makes certificates (X.509, RFC 5280) with keys on the curve P-256.
+//! Generates X.509 certificates (RFC 5280) with P-256 keys.
 
 use std::net::IpAddr;
 use std::ops::Range;
@@ -30,11 +30,11 @@ const ALTERNATIVE_NAMES: u8 = 17;
 const BASIC_CONSTRAINTS: u8 = 19;
 const AUTHORITY_KEY_ID: u8 = 35;
 
-/// Signs certificates.
+/// A certificate authority (CA).
 pub(super) struct Authority {
     name: &'static str,
     key: EcdsaKeyPair,
-    /// In seconds since 1970, for all that it signs.
+    /// Validity period of all certificates that it signs, in seconds since the epoch.
     valid: Range<i64>,
 }
 
@@ -43,18 +43,19 @@ impl Authority {
         Ok(Self { name, key: EcdsaKeyPair::generate(&ECDSA_P256_SHA256_ASN1_SIGNING)?, valid })
     }
 
-    /// Its own certificate, as PEM.
+    /// Returns the CA's self-signed certificate as PEM.
     pub(super) fn certificate(&self) -> Result<String, Unspecified> {
         let extensions = [
             extension(BASIC_CONSTRAINTS, &[YES, &value(SEQUENCE, &[YES])].concat()),
-            // Signs certificates and lists of revoked ones.
+            // The key may sign certificates and revocation lists.
             extension(KEY_USAGE, &[YES, &[BIT_STRING, 2, 1, 0b110]].concat()),
             extension(SUBJECT_KEY_ID, &value(OCTET_STRING, &[&key_id(&self.key)])),
         ];
         self.sign(self.name, &self.key, &extensions.concat())
     }
 
-    /// A key and its certificate, as PEM, for a server with these names and addresses, or a client without any.
+    /// Returns a new key and its certificate as PEM: for a server with these host names and addresses, or for
+    /// a client if there are none.
     pub(super) fn issue(&self, name: &str, hosts: &[String]) -> Result<String, Unspecified> {
         const DNS_NAME: u8 = 0x82;
         const IP_ADDRESS: u8 = 0x87;
@@ -81,7 +82,7 @@ impl Authority {
             &[
                 // Version 3.
                 &value(0xa0, &[&[INTEGER, 1, 2]]),
-                // The first bit of an integer is its sign.
+                // The serial number. The leading 1 keeps the sign bit clear.
                 &value(INTEGER, &[&[1], &rand::random::<[u8; 15]>()]),
                 &algorithm,
                 &common_name(self.name),
@@ -97,7 +98,7 @@ impl Authority {
     }
 }
 
-/// One value of DER, of these parts.
+/// Encodes a DER value whose content is the concatenation of `parts`.
 fn value(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
     let content = parts.concat();
     let len = content.len().to_be_bytes();
@@ -111,7 +112,7 @@ fn value(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
     whole
 }
 
-/// `content`: whether it is critical, if it is, and the value.
+/// Encodes an extension. `content` is the optional critical flag followed by the value.
 fn extension(id: u8, content: &[u8]) -> Vec<u8> {
     let (critical, content) = content.strip_prefix(YES).map_or((&[][..], content), |rest| (YES, rest));
     value(SEQUENCE, &[&[OBJECT_ID, 3, 0x55, 0x1d, id], critical, &value(OCTET_STRING, &[content])])
@@ -127,7 +128,8 @@ fn key_id(key: &EcdsaKeyPair) -> Vec<u8> {
     digest(&SHA256, key.public_key().as_ref()).as_ref()[..20].to_vec()
 }
 
-/// Seconds since 1970 as a date of the Gregorian calendar, whose years begin in March here, so that the leap day is the last.
+/// Encodes seconds since the epoch as a Gregorian date and time. The calculation starts the year in March, so
+/// that the leap day comes last.
 fn time(seconds: i64) -> Vec<u8> {
     const DAY_S: i64 = 24 * 60 * 60;
     const DAYS_OF_400_YEARS: i64 = 146_097;
@@ -141,7 +143,7 @@ fn time(seconds: i64) -> Vec<u8> {
     let year = era * 400 + year + later;
     let (hour, minute, second) = (second / 3600, second / 60 % 60, second % 60);
     let text = format!("{year:04}{month:02}{day:02}{hour:02}{minute:02}{second:02}Z");
-    // Years before 2050 are written with two digits, says the RFC.
+    // RFC 5280 requires two-digit years before 2050.
     if year < 2050 {
         value(0x17, &[&text.as_bytes()[2..]])
     } else {

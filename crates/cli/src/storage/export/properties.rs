@@ -1,4 +1,4 @@
-//! What Apache Kafka needs in `server.properties` and Ottla knows by itself.
+//! Settings that Apache Kafka requires in `server.properties` but Ottla infers.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,7 @@ use config::{CONTROLLER, Config, Origin, keys};
 use controller::{MetadataExport, Voter};
 
 const CONTROLLER_PORT: u16 = 9093;
-/// Kafka asks for three brokers where nobody says otherwise.
+/// Settings whose Kafka defaults assume three brokers.
 const OF_ONE_BROKER: [&str; 5] = [
     keys::OFFSETS_TOPIC_REPLICATION_FACTOR,
     keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
@@ -16,7 +16,7 @@ const OF_ONE_BROKER: [&str; 5] = [
     keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR,
 ];
 
-/// The lines that the node's configuration lacks. `metadata`: of a controller.
+/// Returns the lines that Kafka needs and the node's configuration lacks. `metadata` is set on a controller.
 pub(super) fn missing_for_kafka(config: &Config, metadata: Option<&MetadataExport>) -> Vec<String> {
     let is_set = |key: &str| config.static_value(key).is_some();
     let mut missing = Vec::new();
@@ -59,7 +59,8 @@ pub(super) fn missing_for_kafka(config: &Config, metadata: Option<&MetadataExpor
     missing
 }
 
-/// Where the logs are, if only Ottla knows: by its default, or by `--data-dir`.
+/// Returns a `log.dirs` line if the directories come from Ottla's default or `--data-dir`, which Kafka does
+/// not know.
 pub(super) fn log_dirs(config: &Config) -> Option<String> {
     let is_known = [keys::LOG_DIRS, keys::LOG_DIR]
         .iter()
@@ -69,8 +70,8 @@ pub(super) fn log_dirs(config: &Config) -> Option<String> {
     (!is_known).then(|| format!("log.dirs={}", dirs.join(",")))
 }
 
-/// `id@host:port`. Where the other controllers are stands in the metadata once `kraft.version` was raised, and until then in the
-/// configuration.
+/// Formats a voter as `id@host:port`. The addresses of other controllers are in the metadata once
+/// `kraft.version` has been raised, and in the configuration before that.
 fn quorum_voter(config: &Config, voter: &Voter, own: (&str, u16)) -> String {
     let known = voter.address(&controller_listener(config));
     let address = known.or((voter.id.0 == config.node_id()).then_some(own));

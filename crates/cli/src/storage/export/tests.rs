@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt as _;
 use super::*;
 use crate::storage::{format, wish};
 
-/// A node that was formatted, with a log of two segments, and stopped.
+/// Creates a formatted, stopped node with a log of two segments.
 fn stopped(dir: &Path, more: &[(&str, &str)]) -> Config {
     let data = dir.join("data");
     let pairs = [
