@@ -1,6 +1,6 @@
-//! What ACLs deny is an error where a client asks for it, and not there where it asks for all.
+//! A resource denied by ACLs gives an error when requested by name, and is omitted when the client lists all.
 //!
-//! Nobody logs in here: `User:ANONYMOUS` may do what has no ACL, until there is one.
+//! These tests do not authenticate: `User:ANONYMOUS` may use a resource until it gets an ACL.
 
 use std::time::Duration;
 
@@ -95,7 +95,7 @@ impl Setting {
         produce(&mut self.client, topic, transactional_id, batch)
     }
 
-    /// Names and errors of the topics that are asked for, or of all.
+    /// Returns the name and error code of the given topics, or of all topics.
     fn topics(&mut self, names: Option<&[&str]>) -> Vec<(String, ErrorCode)> {
         let topic = |name: &&str| MetadataRequestTopic { name: Some((*name).into()), ..Default::default() };
         let topics = names.map(|names| names.iter().map(topic).collect());
@@ -110,7 +110,7 @@ fn who_may_not_see_a_topic_neither_finds_nor_writes_it() {
     let mut it = start();
     it.client.create_topic("open", 1);
     it.client.create_topic("secret", 1);
-    // From now on the topic is for those whom its ACLs name.
+    // From now on only principals named in the topic's ACLs may use it.
     it.create(vec![acl((TOPIC, "secret"), "User:alice", (ALLOW, READ))]);
     assert_eq!(it.topics(None), [("open".to_owned(), ErrorCode::None)]);
     let denied = ErrorCode::TopicAuthorizationFailed;
@@ -209,7 +209,7 @@ fn brokers_need_clusteraction_and_what_they_forward_is_their_clients() {
         ..CreateAclsRequest::default()
     };
     assert_eq!(cluster.client(1).answer(&request(CLUSTER_ACTION), 3).results[0].error_code, 0);
-    // From now on nobody may alter the cluster, whichever broker he asks: two of them forward it.
+    // Altering the cluster is now denied on every broker, including the two that forward the request.
     let denied = ErrorCode::ClusterAuthorizationFailed.code();
     for id in cluster.ids() {
         wait::until("the ACL holds", || {

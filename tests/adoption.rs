@@ -5,9 +5,9 @@ use std::path::Path;
 use tests::broker_process::{BrokerProcess, binary};
 use tests::tool::Tool;
 
-/// What clients read from Apache Kafka.
+/// The data that clients read from Apache Kafka.
 pub(crate) const HELD: &str = include_str!("adoption/held.txt");
-/// What they go on to do.
+/// Expected output when the clients resume after the adoption.
 const WENT_ON: &str = "\
 readers reads on at [4]
 newer-readers reads on at [4]
@@ -38,7 +38,7 @@ fn clients_go_on_when_ottla_is_started_on_a_directory_of_apache_kafka() {
             &[
                 "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                 "super.users=User:ANONYMOUS",
-                // The offsets of a group that nobody uses would expire.
+                // Keep the offsets of idle groups from expiring.
                 "offsets.retention.minutes=2147483647",
             ],
         );

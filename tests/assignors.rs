@@ -1,4 +1,4 @@
-//! What the assignors of consumer and share groups are compared with is Apache Kafka's own word.
+//! Checks that the reference results for the consumer and share group assignors match Apache Kafka's own.
 
 #[test]
 fn kafka_itself_says_who_is_assigned_what() {

@@ -1,6 +1,6 @@
-//! Real clients against a real broker process, each assertion on what the client itself reports.
+//! Runs real clients against a broker process, asserting only on what each client reports.
 //!
-//! `SUBJECT=kafka` runs the same tests against Apache Kafka: a test that fails there is wrong.
+//! `SUBJECT=kafka` runs the same tests against Apache Kafka. A test that fails there is wrong.
 
 mod across;
 mod compaction;

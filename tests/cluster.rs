@@ -1,4 +1,4 @@
-//! Several nodes: a metadata quorum over processes, and what becomes of it when they die.
+//! Multi-process clusters with a metadata quorum, and how they handle node failures.
 
 mod brokers;
 mod chaos;

@@ -1,4 +1,4 @@
-//! The commands that act on a cluster, as people and programs call them.
+//! The `ottla` commands that act on a cluster, as used by people and by scripts.
 
 mod answers;
 mod doctor;
@@ -18,13 +18,13 @@ use tempfile::TempDir;
 use tests::broker_process::{BrokerProcess, binary};
 use tests::tool::{Finished, Tool};
 
-/// A command for the cluster there, without a profile.
+/// Returns a command for the cluster at `brokers`, without a profile.
 fn command(brokers: &str, args: &[&str]) -> Tool {
     let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
     tool.env("OTTLA_BROKERS", brokers)
 }
 
-/// A broker, and a home without profiles.
+/// A broker, and a home directory without profiles.
 struct Setting {
     broker: BrokerProcess,
     home: TempDir,
@@ -45,7 +45,7 @@ impl Setting {
         tool.env("OTTLA_BROKERS", &self.address())
     }
 
-    /// What a command that succeeds prints.
+    /// Runs a command that must succeed and returns its stdout.
     fn says(&self, args: &[&str]) -> String {
         self.tool(args).stdout()
     }
@@ -56,14 +56,14 @@ impl Setting {
         finished
     }
 
-    /// The envelope, with its exit code.
+    /// Runs a command and returns its JSON envelope and exit code.
     fn json(&self, args: &[&str]) -> (Value, Option<i32>) {
         let finished = self.tool(&[args, &["-o", "json"]].concat()).run();
         let parsed = serde_json::from_str(&finished.stdout);
         (parsed.unwrap_or_else(|error| panic!("{error}: {finished}")), finished.code)
     }
 
-    /// A topic with these lines in it.
+    /// Creates a topic that contains these lines.
     fn fill(&self, topic: &str, partitions: &str, lines: &str) {
         self.tool(&["topic", "create", topic, "-n", partitions]).succeeds();
         self.tool(&["produce", topic, "-K", ":"]).stdin(lines).succeeds();

@@ -1,10 +1,10 @@
-//! The same requests to Apache Kafka and to Ottla, and what differs in the answers.
+//! Sends the same requests to Apache Kafka and to Ottla, and compares the responses.
 //!
-//! A case is a request for every version that can carry it, see [`pair::Pair::ask_all`]. What must differ (ids, times) is
-//! replaced, and what differs on purpose is listed, both in [`differences`].
+//! A case sends a request in every version that can encode it; see [`pair::Pair::ask_all`]. [`differences`]
+//! normalizes values that must differ, such as IDs and times, and lists the intentional differences.
 //!
-//! `OTTLA_COMPARE=produce,fetch` runs those files of cases alone; `OTTLA_COMPARE_WITH=kafka` compares Apache Kafka with
-//! itself, which shows what the comparison should not look at.
+//! `OTTLA_COMPARE=produce,fetch` runs only those case files. `OTTLA_COMPARE_WITH=kafka` compares Apache Kafka
+//! with itself, which shows what the comparison must ignore.
 
 mod alter_configs;
 mod api_versions;
@@ -42,7 +42,7 @@ use pair::Pair;
 
 type Cases = (&'static str, fn(&mut Pair));
 
-/// One for each file of cases, in the order in which they run: the first ones see a cluster without topics.
+/// One entry per case file, in execution order. The first ones see a cluster without topics.
 const CASES: [Cases; 26] = [
     ("api_versions", api_versions::cases),
     ("metadata", metadata::cases),

@@ -1,4 +1,4 @@
-//! The configuration as a person meets it: files, environment, command line, messages, exit codes.
+//! Configuration from the user's side: files, environment, command line, messages and exit codes.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 
 use tests::broker_process::binary;
 
-/// Runs `ottla` with nothing of this process's environment that could be a setting.
+/// Runs `ottla` without any inherited environment variable that could be a setting.
 fn ottla(args: &[&str], environment: &[(&str, &str)]) -> Output {
     let mut command = Command::new(binary());
     for (name, _) in
@@ -63,7 +63,7 @@ fn the_reference_file_without_its_marks_is_a_configuration_with_the_same_values(
     assert!(set.len() > 200, "{}", set.len());
     let (_dir, path) = file("ottla.toml", &set.join("\n"));
     let output = ottla(&["config", "check", "--config", &path], &[]);
-    // Voters and listener names count as soon as they are written down; everything else is as without the file.
+    // Voters and listener names take effect merely by being set. All other keys behave as without the file.
     assert!(
         output.status.success() || stderr(&output).contains("controller.listener.names"),
         "{}",
@@ -72,7 +72,7 @@ fn the_reference_file_without_its_marks_is_a_configuration_with_the_same_values(
     assert_eq!(stderr(&output).matches("error:").count(), usize::from(!output.status.success()));
 }
 
-/// A key that a part of the broker asks for does something.
+/// A key that the broker's code reads must not be documented as having no effect.
 #[test]
 fn what_has_an_effect_is_not_described_as_without() {
     let mut sources = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates")];
@@ -141,7 +141,7 @@ fn a_server_properties_of_apache_kafka_is_read_as_it_is() {
     );
 }
 
-/// People, Windows and editors save a file in many ways; a node must not run as another one for that.
+/// Editors and Windows save files in many encodings. That must never change a node's identity.
 #[test]
 fn a_file_says_the_same_however_it_was_saved() {
     let text = "node.id=7\r\nbroker.rack=S\u{fc}d\r\nlog.dirs=/data/a\r\n";

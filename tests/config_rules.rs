@@ -1,4 +1,4 @@
-//! The table of settings that Apache Kafka takes and refuses is Kafka's own word.
+//! Checks the table of settings that Apache Kafka accepts and rejects against Kafka itself.
 
 #[test]
 fn kafka_itself_says_which_settings_it_takes() {

@@ -1,4 +1,4 @@
-//! The console: its JSON as programs read it, and its pages in a real browser.
+//! The console's JSON API, and its pages in a real browser.
 
 mod access;
 mod browser;
@@ -23,7 +23,7 @@ use tests::wait;
 use http::Console;
 
 const ON: &str = "ottla.console.listener=127.0.0.1:0";
-/// Somebody's text that would do harm in a page that takes it for HTML.
+/// User-supplied text that would run as a script if a page treated it as HTML.
 const SCRIPT: &str = "<script>document.title='run'</script>";
 const PAGES: [&str; 11] = [
     "/",
@@ -46,7 +46,7 @@ fn start() -> (BrokerProcess, Console) {
     (broker, console)
 }
 
-/// A group that has read `topic` up to `offset` and has no members.
+/// Creates a group without members that has committed `offset` for `topic`.
 fn commit(broker: &BrokerProcess, group: &str, topic: &str, offset: i64) {
     let partition =
         OffsetCommitRequestPartition { committed_offset: offset, ..OffsetCommitRequestPartition::default() };
@@ -63,7 +63,7 @@ fn commit(broker: &BrokerProcess, group: &str, topic: &str, offset: i64) {
     };
     let mut client = RawClient::connect(broker.address(), "console-test", Duration::from_secs(30)).unwrap();
     wait::until("the group has a coordinator that takes offsets", || {
-        // Who asks for it has it made.
+        // FindCoordinator triggers the creation of the offsets topic.
         let wanted = FindCoordinatorRequest {
             coordinator_keys: vec![group.into()],
             ..FindCoordinatorRequest::default()
@@ -98,7 +98,7 @@ fn every_page_is_json_for_programs_and_its_command_runs_in_a_terminal() {
     let own_bin = tests::broker_process::binary().parent().unwrap().display().to_string();
     let path = format!("{}:{own_bin}:/usr/bin:/bin", kafka_home().join("bin").display());
     for command in commands {
-        // ACLs are off here, which the tool calls an error.
+        // ACLs are disabled here, which the tool reports as an error.
         if command.starts_with("kafka-acls.sh") {
             continue;
         }

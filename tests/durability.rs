@@ -1,4 +1,4 @@
-//! The broker is killed at random moments while a producer is at work: what was acknowledged is there afterwards.
+//! Acknowledged records survive when the broker is killed at random moments under load.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -12,7 +12,7 @@ const KILLS: usize = 4;
 
 #[test]
 fn a_record_acknowledged_by_all_survives_kill_9() {
-    // Without retries a record is sent once, so that one whose answer was lost is there once or not at all.
+    // Without retries each record is sent once, so one whose response was lost appears at most once.
     let (acknowledged, log) = produce_while_the_broker_is_killed(&["acks=all", "retries=0"]);
     check_acknowledged(&acknowledged, &log);
 }
@@ -31,7 +31,7 @@ fn an_idempotent_producer_leaves_every_record_once_and_in_order() {
     assert_eq!(log, (0..RECORDS).collect::<Vec<_>>(), "no record twice, none missing, none out of order");
 }
 
-/// What was acknowledged (number by offset), and the numbers in the log in its order.
+/// Returns the acknowledged record numbers by offset, and the numbers in the log in order.
 fn produce_while_the_broker_is_killed(settings: &[&str]) -> (BTreeMap<usize, usize>, Vec<usize>) {
     let mut subject = Subject::start();
     let topic = subject.create_topic("durability", 1, &[]);
@@ -59,7 +59,7 @@ fn produce_while_the_broker_is_killed(settings: &[&str]) -> (BTreeMap<usize, usi
     (acknowledged, output.lines().map(number).collect())
 }
 
-/// The number of a record, which is whole.
+/// Returns a record's number after checking that the record is intact.
 fn number(value: &str) -> usize {
     let parts: Vec<&str> = value.split(':').collect();
     let number: usize = parts[0].parse().unwrap();
@@ -74,7 +74,8 @@ fn check_acknowledged(acknowledged: &BTreeMap<usize, usize>, log: &[usize]) {
     }
 }
 
-/// The standard library seeds its hasher by chance. What came out is printed: the moment decides, not the number.
+/// Uses the standard library's randomly seeded hasher. The result is printed, but the outcome depends on
+/// timing rather than on this number.
 fn random_below(limit: usize) -> usize {
     usize::try_from(RandomState::new().hash_one(0) % limit as u64).unwrap()
 }

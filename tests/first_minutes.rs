@@ -1,4 +1,4 @@
-//! What a person meets first: a start that cannot work says why in one message, and a stop is a stop.
+//! A new user's first experience: a failed start explains itself in one message, and stopping works.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -11,7 +11,7 @@ fn serve(data_dir: &Path, overrides: &[&str]) -> Finished {
     overrides.iter().fold(tool, |tool, pair| tool.args(["--override", pair])).fails()
 }
 
-/// One message for people on stderr, without a panic, and exit code 1 or 2.
+/// Asserts a readable message with these words, no panic, and exit code 1 or 2.
 fn assert_says(finished: &Finished, words: &[&str]) {
     assert!(matches!(finished.code, Some(1 | 2)), "{finished}");
     assert!(!finished.stderr.contains("panicked"), "{finished}");
@@ -39,7 +39,7 @@ fn a_data_directory_held_by_another_process_is_named() {
 
 #[test]
 fn a_data_directory_that_cannot_be_made_is_named() {
-    // A file in its place: permissions do not stop root.
+    // Put a file in the way, because permissions do not stop root.
     let file = tempfile::NamedTempFile::new().unwrap();
     let dir = file.path().join("data");
     assert_says(&serve(&dir, &["listeners=PLAINTEXT://127.0.0.1:0"]), &[dir.to_str().unwrap()]);

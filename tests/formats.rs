@@ -1,12 +1,13 @@
-//! Data directories of earlier releases open whole. `formats/` has one of each format, stopped and killed: what `directory.py write`
-//! made of an empty directory with the release's own program, packed by `tar -czS`.
+//! Data directories of earlier releases open without loss. For each format, `formats/` has one directory from
+//! a stopped broker and one from a killed broker. They were written by `directory.py write` against that
+//! release's binary, starting empty, and packed with `tar -czS`.
 
 use std::path::Path;
 
 use tests::broker_process::BrokerProcess;
 use tests::tool::Tool;
 
-/// What `directory.py read` says of each.
+/// Expected output of `directory.py read` for each directory.
 const HELD: &str = "\
 plain-0: 3 key-3 value-3, 4 key-4 value-4, 5 key-5 value-5, 6 key-6 value-6, 7 key-7 value-7, 8 key-8 value-8, 9 key-9 value-9
 plain-1: 0 key-0 value-0, 1 key-1 value-1, 2 key-2 value-2, 3 key-3 value-3, 4 key-4 value-4, 5 key-5 value-5, 6 key-6 value-6, \
@@ -23,7 +24,7 @@ fn a_directory_of_the_first_format_opens_whole() {
         let dir = tempfile::tempdir().unwrap();
         let packed = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("formats/1-{how}.tar.gz"));
         Tool::new("tar").arg("-xzf").arg(packed).arg("-C").arg(dir.path()).succeeds();
-        // The offsets of a group that nobody uses would expire.
+        // Keep the offsets of idle groups from expiring.
         let broker = BrokerProcess::start_on(dir.path(), &["offsets.retention.minutes=2147483647"]);
         let read = |broker: &BrokerProcess| {
             Tool::python("directory.py").args(["read", &broker.address().to_string()]).stdout()

@@ -1,4 +1,4 @@
-//! Ottla's directories are given back to Apache Kafka, which has everything that was written, and goes on.
+//! Apache Kafka starts on directories exported by Ottla, has all their data and continues to work.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -38,7 +38,7 @@ impl Node {
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer".to_owned(),
             "super.users=User:ANONYMOUS".to_owned(),
             "group.initial.rebalance.delay.ms=0".to_owned(),
-            // The offsets of a group that nobody uses would expire.
+            // Keep the offsets of idle groups from expiring.
             "offsets.retention.minutes=2147483647".to_owned(),
         ];
         for of_one in ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic"] {
@@ -70,7 +70,7 @@ impl Node {
     }
 }
 
-/// Apache Kafka as a process; its log must have no errors when it ends.
+/// An Apache Kafka process, whose log must be free of errors when it stops.
 struct Kafka {
     process: Option<Child>,
     log: std::path::PathBuf,
@@ -103,7 +103,7 @@ impl Kafka {
     fn stop(mut self) {
         self.process.take().into_iter().for_each(end);
         let said = self.said();
-        // Its controller registers with itself, in vain until it leads.
+        // Kafka's controller fails to register with itself until it becomes the leader.
         let is_error = |line: &&str| {
             (line.contains("] ERROR ") || line.contains("] FATAL "))
                 && !line.contains("request RequestHeader(apiKey=CONTROLLER_REGISTRATION")

@@ -1,4 +1,4 @@
-//! What becomes of groups when the broker stops, dies, or loses a topic, and what bounds them.
+//! Groups across broker stops, crashes and topic deletions, and the limits on groups.
 
 mod batches;
 mod clock_steps;
@@ -21,7 +21,7 @@ fn broker() -> BrokerProcess {
     BrokerProcess::start(&["group.initial.rebalance.delay.ms=0"])
 }
 
-/// Joins, is assigned something, commits an offset; then the broker goes and comes back.
+/// Joins, syncs and commits an offset, then checks the group after a broker restart.
 fn survives(group: &str, restart: impl FnOnce(BrokerProcess) -> BrokerProcess) {
     let broker = broker();
     create_topic(&broker, TOPIC);
@@ -71,12 +71,12 @@ fn a_stop_does_not_wait_for_who_waits_for_a_group() {
     create_topic(&broker, TOPIC);
     let address = broker.address();
     let waiting = std::thread::spawn(move || Member::join_at(address, "waits"));
-    // Until the group has its member, which then waits for others.
+    // Wait until the member has joined and is waiting for others.
     let mut looks = Member::stranger(address, "waits");
     while looks.state() != "PreparingRebalance" {
         std::thread::sleep(Duration::from_millis(10));
     }
-    // A connection that is cut with its request in flight would have no answer.
+    // The pending request must get a response before its connection is closed.
     broker.stop();
     let joined = waiting.join().expect("no panic");
     assert!(matches!(joined, Err(ErrorCode::NotCoordinator)), "{joined:?}");

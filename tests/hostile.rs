@@ -1,7 +1,7 @@
-//! Clients that mean harm, one attack after the other, beside one that works all the time.
+//! Runs malicious clients one after another, alongside a well-behaved client.
 //!
-//! The broker must neither end nor grow past a limit, and the good client must not notice. `SUBJECT=kafka` does the same
-//! to Apache Kafka, where memory is not looked at.
+//! The broker must neither exit nor exceed a memory limit, and the well-behaved client must be unaffected.
+//! `SUBJECT=kafka` runs the same tests against Apache Kafka, without the memory check.
 
 mod bombs;
 mod broken_batches;
@@ -21,10 +21,10 @@ use testkit::{Outcome, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::ports::free_ports;
 
-/// What the broker may ever have in memory.
+/// Limit on the broker's peak resident memory, in bytes.
 const RESIDENT_MAX: u64 = 512 << 20;
 
-/// What it is called, and how it goes.
+/// An attack's name and implementation.
 type Attack = (&'static str, fn(&Target));
 
 #[test]

@@ -1,14 +1,14 @@
-//! A broker with nothing to do leaves the processors asleep.
+//! An idle broker does not wake the CPU.
 
 use std::fs;
 use std::time::Duration;
 
 use tests::broker_process::BrokerProcess;
 
-/// How often the threads of a process have gone to sleep so far.
+/// Returns the total number of voluntary context switches of a process's threads.
 fn naps(pid: u32) -> u64 {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).unwrap();
-    // One that ends meanwhile has none.
+    // Skip threads that exit in the meantime.
     let statuses = threads.filter_map(|thread| fs::read_to_string(thread.ok()?.path().join("status")).ok());
     let naps = statuses.filter_map(|status| {
         let line = status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:"))?;

@@ -1,11 +1,11 @@
-//! The crate graph is a decision, not an accident: this table is its home. So is the order of the server's modules.
+//! Defines and enforces the allowed crate dependencies and the order of the server's modules.
 
 mod modules;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Which of our crates each crate may use. Test-only dependencies do not count.
+/// The workspace crates that each crate may depend on. Test-only dependencies do not count.
 const MAY_USE: &[(&str, &[&str])] = &[
     ("base2histogram", &[]),
     ("display-more", &[]),
@@ -91,8 +91,8 @@ const SERVER: &[&str] = &[
     "start",
 ];
 
-/// Where modules still use each other in a circle: the crate and the folder. No others may, and none may stay in this list
-/// without a circle.
+/// The crates and directories whose modules still form cycles. No others may have one, and an entry must be
+/// removed once its cycle is gone.
 const CIRCLES: &[&str] = &["storage", "storage::cleaner", "storage::log", "storage::log_manager"];
 
 #[test]

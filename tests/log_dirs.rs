@@ -105,12 +105,12 @@ fn partitions_in(dir: &Path) -> Vec<i32> {
     found
 }
 
-/// Within half a minute.
+/// Waits up to 30 seconds for a condition.
 fn until(what: &str, is_so: impl FnMut() -> bool) {
     within(1_500, what, is_so);
 }
 
-/// Lets the next checkpoint of a directory fail, as on a broken disk.
+/// Makes a directory's next checkpoint fail, as on a broken disk.
 fn break_dir(dir: &Path) {
     for name in ["recovery-point-offset-checkpoint.tmp", "replication-offset-checkpoint.tmp"] {
         fs::create_dir_all(dir.join(name).join("in-the-way")).unwrap();
@@ -138,7 +138,7 @@ fn a_failed_log_directory_takes_its_own_partitions_offline_and_they_come_back_wi
     break_dir(&dirs[1]);
     until("the metadata has no leader for what is lost", || {
         assert_eq!(produce(&broker, TOPIC, kept[0]), 0, "what is kept is not held up");
-        // There must be something to write.
+        // Produce, so that there is a checkpoint to write.
         produce(&broker, TOPIC, lost[0]);
         metadata(&broker).values().filter(|(_, leader, _)| *leader == -1).count() == lost.len()
     });
@@ -149,7 +149,7 @@ fn a_failed_log_directory_takes_its_own_partitions_offline_and_they_come_back_wi
     create_topic(&broker, "later", 2);
     assert_eq!([produce(&broker, "later", 0), produce(&broker, "later", 1)], [0, 0]);
 
-    // The disk is gone: what was on it must not begin anew on another one.
+    // The disk is missing. Its partitions must not be recreated empty on another one.
     broker.stop();
     mend_dir(&dirs[1]);
     let away = dirs[1].with_extension("away");
@@ -159,7 +159,7 @@ fn a_failed_log_directory_takes_its_own_partitions_offline_and_they_come_back_wi
     check_degraded(&broker, &kept, &lost);
     assert_eq!(partitions_in(&dirs[0]), kept);
 
-    // It is back.
+    // The disk is back.
     broker.stop();
     fs::remove_file(&dirs[1]).unwrap();
     fs::rename(&away, &dirs[1]).unwrap();
@@ -211,7 +211,7 @@ fn the_broker_stops_when_its_last_log_directory_has_failed() {
     create_topic(&broker, TOPIC, 2);
     dirs.iter().for_each(|dir| break_dir(dir));
     until("the end of the broker", || {
-        // There must be something to write.
+        // Produce, so that there is a checkpoint to write.
         for partition in [0, 1] {
             let records = Records::Bytes(RawBatch::of(&["a"], 1_000).encode());
             let partition = PartitionProduceData { index: partition, records, ..Default::default() };
@@ -230,7 +230,7 @@ fn the_broker_stops_when_its_last_log_directory_has_failed() {
     });
 }
 
-/// Partition 0 of the topic: in which directory its log is, and, if it moves, in which its copy is.
+/// Returns the directory of partition 0 and, during a move, that of its future replica.
 fn place(broker: &BrokerProcess) -> (Option<PathBuf>, Option<PathBuf>) {
     let results = ask(broker, &DescribeLogDirsRequest { topics: None, ..Default::default() }, 4).results;
     let mut place = (None, None);
@@ -255,7 +255,7 @@ fn move_to(broker: &BrokerProcess, dir: &str, topic: &str) -> ErrorCode {
     ErrorCode::from_code(ask(broker, &request, 2).results[0].partitions[0].error_code)
 }
 
-/// Sets the limit on what moves, or takes it away.
+/// Sets or lifts the throttle on moves between directories.
 fn limit_moves(broker: &BrokerProcess, bytes_per_second: &str) {
     let name = "replica.alter.log.dirs.io.max.bytes.per.second";
     assert_eq!(set(broker, name, bytes_per_second), ErrorCode::None);
@@ -276,7 +276,7 @@ fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kil
     assert_eq!(move_to(&broker, "/no/such/dir", TOPIC), ErrorCode::LogDirNotFound);
     assert_eq!(move_to(&broker, away, "missing"), ErrorCode::UnknownTopicOrPartition);
 
-    // There and back, while a producer writes.
+    // Move the partition and move it back under load.
     let bootstrap = broker.address().to_string();
     let count = RECORDS.to_string();
     let mut producer =
@@ -291,7 +291,7 @@ fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kil
     assert_eq!(counted + acknowledged.count(), RECORDS);
     assert!(producer.wait().unwrap().success());
 
-    // A move given up for one to where it is, and one that goes on after a kill.
+    // Cancel one move by moving to the current directory, then resume another after a kill.
     limit_moves(&broker, "1000");
     assert_eq!(move_to(&broker, away, TOPIC), ErrorCode::None);
     assert_eq!(place(&broker), (Some(at.clone()), Some(other.clone())));
@@ -327,7 +327,7 @@ fn more_new_partitions_than_file_descriptors_fail_nothing() {
     until("all have a leader", || metadata(&broker).values().all(|(error, ..)| *error == 0));
     let mut connection = connect(&broker).unwrap();
     for index in 0..partitions {
-        // Nobody waits for a flush, and each of them has three files to be synced.
+        // No request waits for a flush, so each partition is left with three files to sync.
         assert_eq!(produce_on(&mut connection, TOPIC, index, 1), 0, "partition {index}");
     }
     assert!(broker.is_running());
@@ -380,7 +380,7 @@ fn a_cordoned_log_directory_keeps_what_it_has_and_gets_nothing_new() {
     until("the cordon is lifted", || try_create(&broker, "after") == ErrorCode::None);
 }
 
-/// Checks only, so that it may be done again and again.
+/// Only validates the request, so that it can be repeated.
 fn try_create(broker: &BrokerProcess, name: &str) -> ErrorCode {
     let topic = CreatableTopic {
         name: name.into(),

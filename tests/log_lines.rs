@@ -1,4 +1,4 @@
-//! What the log says when clients are refused many times: who it was, once, and how often.
+//! Repeated client rejections are logged once, with the client's identity and a count.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -14,7 +14,7 @@ use tests::wait::until;
 
 const REFUSED: usize = 30;
 
-/// Sends what is no request, and waits until the broker has closed the connection.
+/// Sends an invalid request and waits until the broker has closed the connection.
 fn send_nonsense(address: SocketAddr) {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();

@@ -1,4 +1,4 @@
-//! Clients that must say who they are: SASL and TLS, as real clients speak it and as hostile ones do.
+//! Authentication with SASL and TLS, by real clients and by malicious ones.
 
 mod audit;
 mod clients;
@@ -13,7 +13,7 @@ use tests::broker_process::BrokerProcess;
 const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
 
-/// A broker whose only listener wants a login; `admin` may log in with PLAIN.
+/// Starts a broker whose only listener requires SASL. `admin` can authenticate with PLAIN.
 fn start(more: &[&str]) -> BrokerProcess {
     let users = format!(
         "listener.name.sasl_plaintext.plain.sasl.jaas.config={PLAIN_MODULE} required user_admin=\"admin-secret\" \

@@ -1,4 +1,4 @@
-//! Tests of the project as a whole, in one binary.
+//! Whole-program tests, linked into one binary.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod acls;

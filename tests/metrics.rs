@@ -1,4 +1,4 @@
-//! The HTTP listener: health, metrics, and `ottla health`; and what reads them.
+//! The HTTP listener's health and metrics endpoints, `ottla health`, and the programs that read them.
 
 mod cleaner;
 mod clients;

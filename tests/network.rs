@@ -1,4 +1,4 @@
-//! Listeners, connections, and readers who must not be kept busy.
+//! Listeners, connections, and fetches that must not make clients spin.
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs as _};
 use std::time::{Duration, Instant};
@@ -31,14 +31,14 @@ fn topic_id(client: &mut RawClient, name: &str) -> Uuid {
         .topic_id
 }
 
-/// The coordinator says so in its log when it aborts a transaction that takes too long.
+/// The coordinator logs a line when it aborts a timed-out transaction.
 #[test]
 fn a_transaction_is_aborted_though_nobody_reads_the_log() {
     let broker =
         BrokerProcess::start_unheard(&["transaction.abort.timed.out.transaction.cleanup.interval.ms=100"]);
     let mut client = connect(broker.address());
     client.create_topic("t", 1);
-    // Has the topic of transactions made.
+    // FindCoordinator triggers the creation of the transaction state topic.
     let find = FindCoordinatorRequest { key: "x".into(), key_type: 1, ..FindCoordinatorRequest::default() };
     until("a coordinator", || client.answer(&find, 3).error_code == 0);
     let begin = InitProducerIdRequest {
@@ -77,10 +77,11 @@ fn a_transaction_is_aborted_though_nobody_reads_the_log() {
     });
 }
 
-/// Long enough to tell it from an answer at once.
+/// Long enough to be distinguished from an immediate response.
 const WAIT: Duration = Duration::from_millis(200);
 
-/// Fetches the first partitions of `topics`, which are empty: session and error codes, and whether the answer took its time.
+/// Fetches partition 0 of each of the empty `topics`. Returns the session ID, the error codes and whether the
+/// response was delayed.
 #[allow(clippy::disallowed_methods)]
 fn fetch(client: &mut RawClient, topics: &[Uuid], session: (i32, i32)) -> (i32, Vec<i16>, bool) {
     let topic = |id: &Uuid| FetchTopic {
@@ -105,7 +106,7 @@ fn fetch(client: &mut RawClient, topics: &[Uuid], session: (i32, i32)) -> (i32, 
     (answer.session_id, codes.collect(), has_waited)
 }
 
-/// As by Apache Kafka: a client that asks again at once would do so ten thousand times a second.
+/// This matches Apache Kafka. With an immediate response, a client would retry 10,000 times per second.
 #[test]
 fn who_reads_a_topic_that_is_gone_waits_for_the_others() {
     let broker = BrokerProcess::start(&[]);
@@ -126,7 +127,7 @@ fn who_reads_a_topic_that_is_gone_waits_for_the_others() {
     let gone = vec![0, UNKNOWN_TOPIC_ID];
     until("the topic is gone", || fetch(&mut client, &both, (0, -1)).1 == gone);
     assert_eq!(fetch(&mut client, &both, (0, -1)), (0, gone, true));
-    // Within a session the id was known, and is.
+    // Within a session, the topic ID stays known.
     for epoch in 1..3 {
         let answer = fetch(&mut client, &[deleted], (session, epoch));
         assert_eq!(answer, (session, vec![UNKNOWN_TOPIC_OR_PARTITION], true));

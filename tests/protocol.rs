@@ -1,5 +1,4 @@
-//! Proofs of the wire codec: against Apache Kafka's message definitions, against two other codecs, against bytes that
-//! nobody should send.
+//! Tests the wire codec against Apache Kafka's message definitions, two other codecs and malformed input.
 
 pub(super) mod catalog;
 pub(super) mod generate;

@@ -1,6 +1,7 @@
-//! Clients that use more than their quotas: they are told how long to wait, and are made to.
+//! Clients that exceed their quotas receive a throttle time, and the broker enforces it.
 //!
-//! Windows are those of the defaults, ten seconds and the present one, unless a test wants to see more of a quota in less time.
+//! The tests use the default windows, ten seconds plus the current one, unless they need a quota to act
+//! sooner.
 #![allow(clippy::disallowed_methods, reason = "how long clients are made to wait is seen from outside")]
 
 use std::time::{Duration, Instant};
@@ -21,12 +22,12 @@ use tests::tool::Tool;
 use tests::wait::until;
 
 const LIMIT: Duration = Duration::from_secs(30);
-/// Two windows of a second: what is used at once counts as if it had taken one second.
+/// Two one-second windows, so that a burst counts as one second's usage.
 const SHORT_WINDOWS: &str = "quota.window.num=2";
 const THROTTLING_QUOTA_EXCEEDED: i16 = 89;
-/// The one that is no controller.
+/// The node that is not a controller.
 const BROKER: i32 = 1;
-/// The last versions with topics by name.
+/// The last versions that identify topics by name.
 const PRODUCE: i16 = 12;
 const FETCH: i16 = 12;
 
@@ -34,7 +35,7 @@ fn connect(subject: &Subject, client_id: &str) -> RawClient {
     RawClient::connect(subject.bootstrap().parse().unwrap(), client_id, LIMIT).unwrap()
 }
 
-/// `None` takes the quota away.
+/// Sets a quota, or removes it if `value` is `None`.
 fn set(admin: &mut RawClient, (kind, name): (&str, Option<&str>), key: &str, value: Option<f64>) {
     let entity = RequestEntityData {
         entity_type: kind.into(),
@@ -53,7 +54,7 @@ fn set(admin: &mut RawClient, (kind, name): (&str, Option<&str>), key: &str, val
     assert_eq!(answer.entries[0].error_code, 0, "{answer:?}");
 }
 
-/// One record of so many bytes.
+/// Builds a request with one record of `bytes` bytes.
 fn produce(bytes: usize, acks: i16) -> ProduceRequest {
     let records = RawBatch::of(&[&"x".repeat(bytes)], 1_700_000_000_000).encode();
     let partition =
@@ -105,7 +106,8 @@ fn a_producer_over_its_quota_is_answered_at_once_and_read_later() {
     let [mut greedy, mut unanswered] = clients.map(|name| connect(&subject, name));
     let began = Instant::now();
     unanswered.send(&encode_request(&produce(560_000, 0), PRODUCE, 1, "unanswered").unwrap()).unwrap();
-    // 56,000 bytes a second over ten seconds are 12 % too much, which is worth 1.2 s.
+    // 56,000 bytes per second over ten seconds exceeds the quota by 12 %, which gives a throttle time of 1.2
+    // s.
     let throttle_time_ms = produced(&mut greedy, 560_000);
     assert!((1_100..1_600).contains(&throttle_time_ms), "{throttle_time_ms}");
     assert_eq!(produced(&mut connect(&subject, "modest"), 560_000), 0);
@@ -127,7 +129,7 @@ fn a_consumer_over_its_quota_gets_nothing_until_it_is_allowed_more() {
     set(&mut admin, user, "consumer_byte_rate", Some(50_000.0));
     let first = fetch(&mut connect(&subject, "a"), 0);
     assert!(records_len(&first) >= 400_000 && first.throttle_time_ms == 0, "{}", first.throttle_time_ms);
-    // All clients of the user share the quota. 80,000 bytes a second are 60 % too much, which is worth 6 s.
+    // All of the user's clients share the quota. 80,000 bytes per second exceeds it by 60 %, which gives 6 s.
     let second = fetch(&mut connect(&subject, "b"), 1);
     assert_eq!((records_len(&second), second.responses.len()), (0, 0));
     assert!((5_000..7_000).contains(&second.throttle_time_ms), "{}", second.throttle_time_ms);
@@ -136,7 +138,7 @@ fn a_consumer_over_its_quota_gets_nothing_until_it_is_allowed_more() {
     assert!(records_len(&third) >= 400_000 && third.throttle_time_ms == 0, "{}", third.throttle_time_ms);
 }
 
-/// It is larger than all that the quota allows in its windows.
+/// The batch is larger than the quota allows across all its windows.
 #[test]
 fn a_consumer_gets_a_batch_that_is_larger_than_its_quota() {
     let subject = Subject::start_with(&[SHORT_WINDOWS]);
@@ -181,17 +183,17 @@ fn who_has_created_too_many_partitions_is_refused_or_waits_afterwards() {
     set(&mut admin, ("client-id", Some("maker")), "controller_mutation_rate", Some(0.5));
     let first = create(&mut connect(&subject, "maker"), "first", 7);
     assert_eq!((first.topics[0].error_code, first.throttle_time_ms), (0, 0));
-    // There were 5.5 tokens, and ten are gone.
+    // The bucket held 5.5 tokens, and ten were used.
     let refused = create(&mut connect(&subject, "maker"), "second", 7);
     assert_eq!(refused.topics[0].error_code, THROTTLING_QUOTA_EXCEEDED);
     assert!((2_000..=9_000).contains(&refused.throttle_time_ms), "{}", refused.throttle_time_ms);
-    // This version does not know the error.
+    // This older version does not support the error code.
     let throttled = create(&mut connect(&subject, "maker"), "second", 5);
     assert_eq!(throttled.topics[0].error_code, 0);
     assert!(throttled.throttle_time_ms > 10_000, "{}", throttled.throttle_time_ms);
 }
 
-/// The controller counts; the broker that the client talks to has it wait.
+/// The controller tracks the quota, and the client's broker applies the throttling.
 #[test]
 fn what_a_controller_elsewhere_refuses_is_waited_for_here() {
     let cluster = Cluster::start_apart(1, 1, &[]);
@@ -261,7 +263,7 @@ fn java_librdkafka_and_franz_go_report_that_they_are_throttled() {
         .args(["--topic", "t", "--num-records", "600", "--record-size", "1000", "--throughput", "-1"])
         .args(["--print-metrics", "--producer-props", &format!("bootstrap.servers={bootstrap}")])
         .stdout();
-    // 600,000 bytes, of which a second's worth may come at once, and the last batch needs no wait behind it.
+    // One second's quota of the 600,000 bytes may be sent at once, and there is no wait after the last batch.
     assert!(began.elapsed() > Duration::from_secs(1));
     assert!(longest_wait(&written, "produce-throttle-time-max") > 0.0, "{written}");
     let read = Tool::kafka("kafka-consumer-perf-test")
@@ -278,7 +280,7 @@ fn java_librdkafka_and_franz_go_report_that_they_are_throttled() {
     assert_eq!(told.lines().count(), 2, "{told}");
 }
 
-/// What Java's own metrics say, in milliseconds.
+/// Returns a throttle time from the Java client's metrics, in milliseconds.
 fn longest_wait(report: &str, metric: &str) -> f64 {
     let line = report.lines().find(|line| line.contains(metric));
     line.and_then(|line| line.rsplit(':').next()?.trim().parse().ok()).expect(report)

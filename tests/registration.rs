@@ -1,4 +1,4 @@
-//! Brokers that are played by the test, before a real controller: they register, live, stop, fall silent and come back.
+//! Simulated brokers register with a real controller, heartbeat, shut down, time out and return.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -16,14 +16,14 @@ use tests::wait::until;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// A real broker with id 1, whose process holds the controller.
+/// A real broker with ID 1, whose process also runs the controller.
 struct Cluster {
     broker: BrokerProcess,
     controller: SocketAddr,
     cluster_id: String,
 }
 
-/// A broker that only says that it is there.
+/// A simulated broker that only registers and sends heartbeats.
 #[derive(Clone)]
 struct Played {
     id: i32,
@@ -82,7 +82,7 @@ impl Cluster {
         }
     }
 
-    /// The error, or the epoch that the broker has now.
+    /// Registers the broker and stores its new epoch.
     fn register(&self, played: &mut Played) -> Result<(), ErrorCode> {
         let response = self.controller().answer(&self.request(played), 4);
         played.epoch = response.broker_epoch;
@@ -105,7 +105,7 @@ impl Cluster {
         assert!(!self.heartbeat(played, i64::MAX, false).is_fenced);
     }
 
-    /// Ids of brokers, those of fenced ones negative.
+    /// Returns the broker IDs, negated for fenced brokers.
     fn brokers(&self) -> Vec<i32> {
         let request =
             DescribeClusterRequest { include_fenced_brokers: true, ..DescribeClusterRequest::default() };
@@ -165,7 +165,7 @@ fn brokers_register_live_stop_and_fall_silent() {
     let cluster = Cluster::start();
     let mut two = played(2, 20, 2);
 
-    // Registered, but not caught up.
+    // The broker is registered but has not caught up.
     let mut stranger = BrokerRegistrationRequest { cluster_id: "other".into(), ..cluster.request(&two) };
     let answer = cluster.controller().answer(&stranger, 4);
     assert_eq!(refused(answer.error_code), Err(ErrorCode::InconsistentClusterId));
@@ -178,14 +178,14 @@ fn brokers_register_live_stop_and_fall_silent() {
     assert!(answer.is_caught_up && !answer.is_fenced);
     assert_eq!(cluster.brokers(), [1, 2]);
 
-    // Nobody else can be broker 2, or have its disk.
+    // No other broker can register with its ID or its directory.
     assert_eq!(cluster.register(&mut played(2, 21, 9)), Err(ErrorCode::DuplicateBrokerRegistration));
     assert_eq!(cluster.register(&mut played(3, 21, 2)), Err(ErrorCode::InvalidRegistration));
     let stale = Played { epoch: two.epoch - 1, ..two.clone() };
     let answer = cluster.heartbeat(&stale, i64::MAX, false);
     assert_eq!(refused(answer.error_code), Err(ErrorCode::StaleBrokerEpoch));
 
-    // Restarted before anybody noticed.
+    // The broker restarts before its session expires.
     cluster.create("restart", &[2, 1]);
     assert_eq!(cluster.partition("restart"), (2, vec![2, 1]));
     two.incarnation = 22;
@@ -193,14 +193,14 @@ fn brokers_register_live_stop_and_fall_silent() {
     assert_eq!(cluster.partition("restart"), (1, vec![1]));
     cluster.joins(&mut two);
 
-    // Stopped: others lead first.
+    // A controlled shutdown first moves the leaderships.
     cluster.create("stop", &[2, 1]);
     assert!(!cluster.heartbeat(&two, i64::MAX, true).should_shut_down);
     assert_eq!(cluster.partition("stop"), (1, vec![1]));
     until("may stop", || cluster.heartbeat(&two, i64::MAX, true).should_shut_down);
     assert_eq!(cluster.brokers(), [1, -2]);
 
-    // Started again, and silent.
+    // The broker starts again and then stops sending heartbeats.
     two.incarnation = 23;
     cluster.joins(&mut two);
     cluster.create("silent", &[2, 1]);

@@ -1,4 +1,4 @@
-//! A full disk, and a full table of files: the broker goes on, and takes records when it can.
+//! The broker survives a full disk and file descriptor exhaustion, and accepts records again when it can.
 
 use std::fs;
 use std::net::TcpStream;
@@ -40,11 +40,11 @@ fn read(broker: &BrokerProcess, topic: &str) -> Vec<String> {
     output.lines().map(str::to_owned).collect()
 }
 
-/// Apache Kafka's own producer, with one record for the topic.
+/// Starts Apache Kafka's console producer with one record for the topic.
 fn java_producer(broker: &BrokerProcess, topic: &str, record: &str) -> Child {
     let address = broker.address().to_string();
     let producer = Tool::kafka("kafka-console-producer").args(["--bootstrap-server", &address]);
-    // Of a producer, but not of the console's, there are as many by default.
+    // This is the default for the producer library, but not for the console producer.
     let retries = ["--message-send-max-retries", "2147483647"];
     producer.args(["--topic", topic]).args(retries).stdin(format!("{record}\n")).spawn()
 }
@@ -71,7 +71,7 @@ fn a_full_disk_refuses_records_alone_and_a_deleted_topic_makes_room_also_after_a
     assert_eq!(produce(&mut connection, "kept", 0, "refused"), storage_error);
     assert_eq!(read(&broker, "kept"), ["before"]);
     let mut waiting = java_producer(&broker, "kept", "waited");
-    // What belongs to the directory is written as before.
+    // Directory-level files are still written.
     let checkpoint = dir.join("recovery-point-offset-checkpoint");
     until("a checkpoint", || fs::read_to_string(&checkpoint).is_ok_and(|text| text.contains("kept 0 1")));
     assert!(broker.is_running());

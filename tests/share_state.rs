@@ -1,6 +1,6 @@
-//! How far share groups have come, as their coordinators keep it.
+//! The share group state that share coordinators persist.
 //!
-//! `SUBJECT=kafka` runs the same against Apache Kafka.
+//! `SUBJECT=kafka` runs the same tests against Apache Kafka.
 
 mod client;
 mod dead_letters;
@@ -60,7 +60,7 @@ fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
     assert_eq!(client.delete(0), Ok(()));
     assert_eq!(client.summary(0), Ok((0, 0, -1, -1)));
 
-    // With the topic goes its state.
+    // Deleting the topic deletes its state.
     assert_eq!(client.initialize(0, 1, 5), Ok(()));
     client.delete_topic(&topic);
     let message = "Read operation on uninitialized share partition not allowed.".to_owned();

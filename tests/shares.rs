@@ -1,4 +1,4 @@
-//! Share groups, request by request: who gets which records, and what is refused.
+//! Share groups driven by individual requests: record delivery and rejected requests.
 
 mod dead_letters;
 mod member;
@@ -14,7 +14,7 @@ use member::{ACCEPT, Member, REJECT, RELEASE, RENEW, produce, topic};
 const TOPIC: &str = "shares";
 const GROUP: &str = "sharers";
 
-/// A broker with a topic that has these records, in one batch.
+/// Starts a broker with a topic that has these records in one batch.
 fn broker(overrides: &[&str], configs: &[(&str, &str)], keys: &str) -> (BrokerProcess, model::Uuid) {
     let broker = BrokerProcess::start(overrides);
     let id = topic(&broker, TOPIC, GROUP, configs);
@@ -43,15 +43,15 @@ fn a_record_is_with_one_member_until_that_says_what_became_of_it() {
     assert_eq!(a.fetch(&[]), [(0, 3, 1)]);
     assert_eq!(b.fetch(&[]), [(4, 5, 1)]);
     assert_eq!(b.fetch_at_once(&[(4, 5, ACCEPT)]), []);
-    // What is released comes again, what is rejected does not.
+    // Released records are redelivered, and rejected ones are not.
     assert_eq!(a.acknowledge(&[(0, 0, REJECT), (1, 2, RELEASE), (3, 3, ACCEPT)]), Ok(()));
     assert_eq!(b.fetch(&[]), [(1, 2, 2)]);
-    // Whoever waits gets the next records, and those of a member whose connection is lost.
+    // A waiting member receives new records and those of a member that has disconnected.
     produce(&broker, TOPIC, "g");
     assert_eq!(a.fetch(&[]), [(6, 6, 1)]);
     drop(b);
     assert_eq!(a.fetch(&[(6, 6, ACCEPT)]), [(1, 2, 3)]);
-    // The last epoch releases too.
+    // Closing the session also releases records.
     a.epoch = -1;
     assert_eq!(a.acknowledge(&[(1, 1, ACCEPT)]), Ok(()));
     let mut c = Member::join(&broker, GROUP, "c", (TOPIC, id));
@@ -66,7 +66,7 @@ fn nothing_is_forgotten_when_the_broker_is_killed() {
     assert_eq!(member.acknowledge(&[(0, 0, ACCEPT), (2, 2, RELEASE)]), Ok(()));
     let broker = broker.kill_and_restart();
     let mut member = Member::stranger(&broker, GROUP, "a", id);
-    // Only what was written counts as delivered.
+    // Only persisted delivery counts survive the restart.
     assert_eq!(member.fetch(&[]), [(1, 1, 1), (2, 2, 2), (3, 3, 1)]);
     assert_eq!(member.fetch_at_once(&[(1, 3, ACCEPT)]), []);
 }
@@ -85,10 +85,10 @@ fn acknowledgements_of_what_a_member_does_not_have_are_refused() {
     assert_eq!(a.acknowledge(&[(3, 1, ACCEPT)]), Err(ErrorCode::InvalidRequest));
     assert_eq!(a.acknowledge(&[(0, 0, 5)]), Err(ErrorCode::InvalidRequest));
     assert_eq!(a.acknowledge(&[(0, 0, ACCEPT)]), Ok(()));
-    // With a fetch, the error stands beside the records.
+    // A fetch reports the acknowledgement error alongside its records.
     let refused = b.ask(&[(1, 1, ACCEPT)]).expect("no error");
     assert_eq!(refused.acknowledge_error_code, ErrorCode::InvalidRecordState.code());
-    // Its lock has ended while b waited: the records are b's.
+    // The lock of `a` expired while `b` was waiting, so `b` acquired the records.
     assert_eq!(refused.acquired_records.len(), 1);
     assert_eq!(
         (refused.acquired_records[0].first_offset, refused.acquired_records[0].delivery_count),
@@ -143,7 +143,7 @@ fn records_with_one_key_are_with_one_member_at_a_time() {
     assert_eq!(b.fetch(&[]), [(4, 4, 1)]);
     assert_eq!(b.fetch_at_once(&[(4, 4, ACCEPT)]), [], "x is with a");
     assert_eq!(a.acknowledge(&[(0, 0, RELEASE)]), Ok(()));
-    // It waits for its delay, and comes before the other with its key.
+    // The record waits for its retry delay and still precedes the other record with its key.
     assert_eq!(a.fetch_at_once(&[]), []);
     assert_eq!(a.fetch(&[]), [(0, 0, 2)]);
     assert_eq!(a.acknowledge(&[(0, 0, ACCEPT)]), Ok(()));

@@ -1,4 +1,4 @@
-//! Tiered storage: what is copied leaves the disk, and nobody who reads notices.
+//! Tiered storage: uploaded segments are deleted locally without consumers noticing.
 
 mod metadata_topic;
 
@@ -27,7 +27,7 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// A store in a folder, and what a broker must be told to use it, and to be quick about it.
+/// Returns a directory for remote storage and the settings that make a broker upload to it quickly.
 fn store() -> (tempfile::TempDir, Vec<String>) {
     let dir = tempfile::Builder::new().prefix("ottla-test-").tempdir().unwrap();
     fs::create_dir(dir.path().join("store")).unwrap();
@@ -56,7 +56,7 @@ fn connect(broker: &BrokerProcess) -> RawClient {
     RawClient::connect(broker.address(), "tiering", TIMEOUT).unwrap()
 }
 
-/// With segments of a few batches, which leave the disk as soon as they are copied.
+/// Returns a topic with segments of a few batches, which are deleted locally as soon as they are uploaded.
 fn tiered_topic(replicas: i16) -> CreatableTopic {
     let config = |name: &str, value: &str| CreatableTopicConfig {
         name: name.into(),
@@ -69,7 +69,7 @@ fn tiered_topic(replicas: i16) -> CreatableTopic {
         replication_factor: replicas,
         configs: vec![
             config("remote.storage.enable", "true"),
-            // The records are of 1970.
+            // The records' timestamps are in 1970.
             config("retention.ms", "-1"),
             config("internal.segment.bytes", "1000"),
             config("local.retention.bytes", "1"),
@@ -89,7 +89,7 @@ fn value(number: i64) -> String {
     format!("record {number:06} {}", "x".repeat(60))
 }
 
-/// Two records a batch, each with its offset as its timestamp.
+/// Produces two records per batch, with timestamps derived from their offsets.
 fn produce(client: &mut RawClient, from: i64, to: i64) {
     for number in (from..to).step_by(2) {
         let values = [value(number), value(number + 1)];
@@ -120,7 +120,7 @@ fn offset(client: &mut RawClient, timestamp: i64) -> i64 {
     offset
 }
 
-/// The error code, and the offset.
+/// Returns the error code and the offset.
 fn list_offset(client: &mut RawClient, timestamp: i64) -> (i16, i64) {
     let partition =
         ListOffsetsPartition { timestamp, current_leader_epoch: -1, ..ListOffsetsPartition::default() };
@@ -136,7 +136,7 @@ fn list_offset(client: &mut RawClient, timestamp: i64) -> (i16, i64) {
     (answer.error_code, answer.offset)
 }
 
-/// Some batches from `offset` on.
+/// Fetches a few batches starting at `offset`.
 fn fetch(client: &mut RawClient, offset: i64) -> PartitionData {
     let partition = FetchPartition {
         fetch_offset: offset,
@@ -189,7 +189,8 @@ fn files_below(dir: &Path) -> Vec<PathBuf> {
     paths.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
 }
 
-/// Objects of the topic. What a broker that was killed was writing has a `#` in its name; that goes with the next clean-up.
+/// Counts the topic's objects. Partial uploads of a killed broker have `#` in their name and are removed by
+/// the next clean-up.
 fn of_topic(dir: &Path) -> usize {
     let is_object = |path: &String| path.contains(TOPIC) && !path.contains('#');
     files_below(dir).iter().map(|path| path.to_string_lossy().into_owned()).filter(is_object).count()
@@ -251,7 +252,7 @@ fn while_the_store_is_away_all_goes_on_and_nothing_leaves_the_disk() {
     assert_eq!(read(&mut client, 0, 200), expected(0, 200));
 }
 
-/// As if a network file system was not mounted when the broker started.
+/// Simulates a network file system that was not mounted when the broker started.
 #[test]
 fn an_empty_folder_in_the_place_of_the_store_costs_no_record() {
     const KAFKA_STORAGE_ERROR: i16 = 56;
@@ -292,14 +293,14 @@ fn another_leader_goes_on_copying_and_a_replica_begins_where_the_disk_of_its_lea
     overrides.push("broker.session.timeout.ms=2000".to_owned());
     overrides.push("broker.heartbeat.interval.ms=300".to_owned());
     overrides.push("leader.imbalance.check.interval.seconds=1".to_owned());
-    // A copy takes a while.
+    // Throttle uploads so that each takes a while.
     overrides.push("remote.log.manager.copy.max.bytes.per.second=5000".to_owned());
     let mut cluster = Cluster::start(3, &overrides.iter().map(String::as_str).collect::<Vec<_>>());
     let leader_of = |cluster: &Cluster, by| cluster.partitions(by, TOPIC)[0].leader_id;
     cluster.create(1, tiered_topic(3));
     until("the topic has a leader", || leader_of(&cluster, 1) > 0);
     let first = leader_of(&cluster, 1);
-    // Its metadata says so a moment before its partition does; clients try again.
+    // A broker's metadata names it as the leader shortly before its partition is ready. Clients retry.
     let knows_that_it_leads =
         |cluster: &Cluster, id| list_offset(&mut cluster.client(id), EARLIEST_LOCAL).0 == 0;
     until("the leader knows", || knows_that_it_leads(&cluster, first));
@@ -316,7 +317,7 @@ fn another_leader_goes_on_copying_and_a_replica_begins_where_the_disk_of_its_lea
     until("the other one copies", || offset(&mut client, EARLIEST_LOCAL) > 150);
     assert_eq!(read(&mut client, 0, 200), expected(0, 200));
 
-    // It comes back without its log.
+    // The broker returns without its log.
     fs::remove_dir_all(cluster.data_dir(first).join(format!("{TOPIC}-0"))).unwrap();
     cluster.restart(first);
     until("it is in sync", || cluster.partitions(second, TOPIC)[0].isr_nodes.contains(&first));

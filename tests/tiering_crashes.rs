@@ -1,7 +1,7 @@
-//! The broker is killed while it copies segments and deletes them, again and again. Afterwards the log is whole, and the store has what
-//! the records of `__remote_log_metadata` say, and nothing else.
+//! Repeatedly kills the broker while it uploads and deletes segments. Afterwards the log must be complete,
+//! and remote storage must hold exactly the objects listed in `__remote_log_metadata`.
 //!
-//! The moments differ from run to run; what has to hold afterwards does not.
+//! The timing of the kills varies between runs, but the invariants do not.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,14 +23,14 @@ const TOPIC: &str = "killed";
 const METADATA_TOPIC: &str = "__remote_log_metadata";
 const KILLS: usize = 15;
 const SEGMENT_BYTES: u32 = 1_000;
-/// What a segment has room for.
+/// Number of records that fit in a segment.
 const SEGMENT_RECORDS: usize = 5;
-/// Of some twenty segments, while each round produces up to eight.
+/// About twenty segments. Each round produces up to eight.
 const RETENTION_BYTES: usize = 20_000;
-/// A segment takes some 20 ms.
+/// Uploading a segment takes about 20 ms.
 const COPY_BYTES_PER_SECOND: u32 = 50_000;
 
-/// One record, whose value says where it is.
+/// Returns a batch with one record whose value contains its offset.
 fn batch(offset: i64) -> Bytes {
     RawBatch::of(&[&value(offset)], 1_000_000 + offset).encode()
 }
@@ -69,7 +69,7 @@ fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_
 
     let (reader, mut chance, mut end) = (Reader::new(TOPIC), Chance(7), 0);
     for _ in 0..KILLS {
-        // Waits until it leads the partition.
+        // This also waits until the broker leads the partition.
         assert_eq!(reader.offset(&mut client, LATEST), end, "what was acknowledged is there");
         for _ in 0..20 + chance.below(30) {
             produce(&mut client, end);
@@ -82,14 +82,14 @@ fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_
 
     let last = end;
     until("what was there is in remote storage alone", || {
-        // Closes a segment now and then.
+        // Keep producing so that segments roll.
         produce(&mut client, end);
         end += 1;
         reader.offset(&mut client, EARLIEST_LOCAL) > last
     });
     assert_eq!(SEGMENT_BYTES as usize / batch(0).len(), SEGMENT_RECORDS);
     let mut start = -1;
-    // Then no further segment goes: with one less there would be too few.
+    // Retention then stops, because deleting another segment would leave less than the limit.
     until("what is too much is deleted", || {
         start = reader.offset(&mut client, EARLIEST);
         kept_bytes(start, end) < RETENTION_BYTES + SEGMENT_RECORDS * batch(0).len()
@@ -113,22 +113,22 @@ fn kept_bytes(start: i64, end: i64) -> usize {
     usize::try_from(end - start).unwrap() * batch(0).len()
 }
 
-/// The names of all objects but the marker. A file that was being written has another name at first, with `#` in it; what is left of
-/// such files goes with the orphans, once a day.
+/// Returns the names of all objects except the marker. Partial uploads have `#` in their name and are removed
+/// by the daily orphan clean-up.
 fn stored(folder: &Folder) -> BTreeSet<String> {
     let files = folder.files_of(TOPIC).into_iter();
     let names = files.map(|path| path.file_name().unwrap().to_string_lossy().into_owned());
     names.filter(|name| !name.contains('#')).collect()
 }
 
-/// Those that there should be; none while a copy or a deletion is not finished.
+/// Returns the objects that should exist, or none while an upload or deletion is unfinished.
 fn known(client: &mut RawClient) -> BTreeSet<String> {
     let reader = Reader { partition_max_bytes: 1 << 20, ..Reader::new(METADATA_TOPIC) };
     let end = reader.offset(client, LATEST);
     let mut partition = RemotePartition::default();
     for record in reader.read(client, 0, end) {
         let record = RemoteMetadataRecord::decode(record.value.unwrap()).unwrap();
-        // One that was written twice is passed over, as the broker does.
+        // Skip duplicate records, as the broker does.
         partition.replay(&record.event).ok();
     }
     let segments = partition.segments();

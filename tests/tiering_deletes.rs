@@ -1,4 +1,4 @@
-//! Tiered storage: what is deleted there, when, and what is not.
+//! Tiered storage: which remote objects are deleted, and when.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const EARLIEST: i64 = -2;
 const EARLIEST_LOCAL: i64 = -4;
 
-/// A broker that keeps old segments in a folder, and is quick about it, with a topic of small segments.
+/// A broker that quickly uploads old segments to a directory, and a topic with small segments.
 struct Setting {
     dir: TempDir,
     broker: BrokerProcess,
@@ -61,7 +61,7 @@ impl Setting {
         tool.env("OTTLA_BROKERS", &self.broker.address().to_string()).run()
     }
 
-    /// What a command that succeeds prints.
+    /// Runs a command that must succeed and returns its stdout.
     fn says(&self, args: &[&str]) -> String {
         let finished = self.run(args);
         assert_eq!(finished.code, Some(0), "{finished}");
@@ -76,7 +76,7 @@ impl Setting {
         RawClient::connect(self.broker.address(), "tiering", TIMEOUT).unwrap()
     }
 
-    /// A record a batch, each with its offset in it.
+    /// Produces one record per batch, each containing its offset.
     fn produce(&self, from: i64, to: i64) {
         let mut client = self.connect();
         for number in from..to {
@@ -116,7 +116,7 @@ impl Setting {
         self.connect().answer(&request, 11).topics[0].partitions[0].offset
     }
 
-    /// The numbers of all records that there are.
+    /// Returns the numbers of all records in the topic.
     fn read(&self) -> Vec<i64> {
         let read = self.says(&["consume", TOPIC, "-o", "json"]);
         let number = |line: &str| line.split_once("record ").unwrap().1[..6].parse().unwrap();
@@ -127,7 +127,7 @@ impl Setting {
         self.dir.path().join("store")
     }
 
-    /// Objects of the topic.
+    /// Counts the topic's remote objects.
     fn objects(&self) -> usize {
         let objects = files_below(&self.store());
         objects.iter().filter(|path| path.to_string_lossy().contains(TOPIC)).count()
@@ -150,7 +150,7 @@ fn a_topic_gets_remote_storage_again_when_nothing_is_left_of_before() {
     assert!(refused.stderr.contains("without deleting remote data"), "{refused}");
     assert_eq!(setting.set("remote.log.delete.on.disable=true").code, Some(0));
 
-    // As long as the store is away nothing can be deleted in it.
+    // Nothing can be deleted from remote storage while it is unavailable.
     let away = Away::take(&setting.store());
     assert_eq!(setting.set("remote.storage.enable=false").code, Some(0));
     let start = setting.offset(EARLIEST);
@@ -173,7 +173,7 @@ fn a_deleted_topic_keeps_what_it_has_in_remote_storage_as_long_as_it_can_come_ba
     setting.produce(0, 100);
     until("old segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 50);
     setting.says(&["topic", "delete", TOPIC, "--yes"]);
-    // It is looked for such topics ten times a second.
+    // The broker checks for deleted topics ten times per second.
     setting.broker = setting.broker.stop_and_restart();
     setting.says(&["topic", "create", "other", "--set", "remote.storage.enable=true"]);
     assert!(setting.objects() > 0);
@@ -190,7 +190,7 @@ fn uploads_continue_while_the_store_refuses_a_deletion() {
     let setting = Setting::new(&[]);
     setting.produce(0, 100);
     until("old segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 50);
-    // Not even root can delete a directory as if it were a file.
+    // Even root cannot unlink a directory as if it were a file.
     let is_first_segment = |path: &PathBuf| {
         let name = path.file_name().unwrap().to_string_lossy();
         name.starts_with("00000000000000000000") && name.ends_with(".log")

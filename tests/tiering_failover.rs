@@ -1,5 +1,6 @@
-//! Three brokers with one store: leaders die while they copy, and whoever reads from the beginning afterwards gets every record that was
-//! acknowledged: a reader of committed records with librdkafka, and a share group of Apache Kafka's Java client.
+//! Three brokers share one remote store, and leaders are killed during uploads. Afterwards every acknowledged
+//! record must reach a librdkafka `read_committed` consumer and a Java share group that read from the
+//! beginning.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
@@ -19,7 +20,7 @@ const RECORDS: usize = 6_000;
 const KILLS: usize = 3;
 const GROUP_RESOURCE: i8 = 32;
 
-/// Leaders change soon, and are at work at a copy most of the time.
+/// Settings for fast failover and for uploads that are in progress most of the time.
 const SETTINGS: &[&str] = &[
     "broker.session.timeout.ms=2000",
     "broker.heartbeat.interval.ms=300",
@@ -55,7 +56,7 @@ fn every_acknowledged_record_is_read_though_leaders_die_while_they_copy() {
     share(&cluster, &log.into_keys().collect());
 }
 
-/// By offset, the number of each record that was acknowledged.
+/// Returns the acknowledged record numbers by offset.
 fn produce_while_leaders_die(cluster: &mut Cluster) -> BTreeMap<usize, usize> {
     let count = RECORDS.to_string();
     let producer = Tool::python("steady.py").args([&cluster.bootstrap(), TOPIC, &count]);
@@ -67,7 +68,7 @@ fn produce_while_leaders_die(cluster: &mut Cluster) -> BTreeMap<usize, usize> {
         let (offset, number) = line.split_once(' ').unwrap();
         let earlier = acknowledged.insert(offset.parse().unwrap(), number.parse().unwrap());
         assert_eq!(earlier, None, "offset {offset} was given to two records");
-        // Two of three are there at any time.
+        // Two of the three brokers are always running.
         if seen % (RECORDS / (KILLS + 1)) == 0 && seen < RECORDS {
             dead.take().into_iter().for_each(|id| cluster.restart(id));
             let by = leader_of(cluster, 1);
@@ -83,7 +84,7 @@ fn produce_while_leaders_die(cluster: &mut Cluster) -> BTreeMap<usize, usize> {
     acknowledged
 }
 
-/// As broker `by` knows it, once there is one.
+/// Waits for a running leader according to broker `by` and returns its ID.
 fn leader_of(cluster: &Cluster, by: i32) -> i32 {
     let mut leader = -1;
     until("there is a leader", || {
@@ -93,7 +94,7 @@ fn leader_of(cluster: &Cluster, by: i32) -> i32 {
     leader
 }
 
-/// `NUMBER:xxx:NUMBER` behind the offset.
+/// Parses an offset followed by a value of the form `NUMBER:xxx:NUMBER`.
 fn offset_and_number(line: &str) -> (usize, usize) {
     let (offset, value) = line.split_once(' ').unwrap();
     let number: usize = value.split(':').next().unwrap().parse().unwrap();
@@ -101,7 +102,7 @@ fn offset_and_number(line: &str) -> (usize, usize) {
     (offset.parse().unwrap(), number)
 }
 
-/// A share group that begins at the beginning is given all these offsets.
+/// Checks that a share group that starts at the beginning receives all these offsets.
 fn share(cluster: &Cluster, offsets: &BTreeSet<usize>) {
     let group = unique("sharers");
     let config = AlterableConfig {
@@ -136,13 +137,13 @@ fn share(cluster: &Cluster, offsets: &BTreeSet<usize>) {
     assert!(left.is_empty(), "{} records were not delivered, the first at {:?}", left.len(), left.first());
 }
 
-/// Every third transaction is aborted, and comes again.
+/// Every third transaction is aborted and retried.
 #[test]
 fn franz_go_moves_records_between_tiered_topics_in_transactions() {
     let folder = Folder::new();
     let cluster = start(&folder);
     let bootstrap = cluster.bootstrap();
-    // Some records to a segment.
+    // A segment holds only a few records.
     ["input", "output"].into_iter().for_each(|name| cluster.create(1, topic(name, 3, 400)));
     let produce = |name: &str, lines: String| {
         let arguments = ["-b", &bootstrap, "-P", "-q", "-t", name, "-X", "acks=all"];
@@ -163,7 +164,7 @@ fn franz_go_moves_records_between_tiered_topics_in_transactions() {
     let moved = Tool::go_member("franz_transact").args(arguments).stdout();
     let moved: usize = moved.trim().strip_prefix("moved ").unwrap().parse().unwrap();
     until("old output is in remote storage alone", || {
-        // Closes a segment now and then.
+        // Keep producing so that segments roll.
         produce("output", "end\n".to_owned());
         local("output") > 50
     });

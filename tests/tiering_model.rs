@@ -1,6 +1,8 @@
-//! A tiered topic and a flat one get the same records. Whatever a client asks of them then, at any time, their answers are the same.
+//! A tiered topic and a local-only topic receive the same records and must give the same response to any
+//! request at any time.
 //!
-//! A seed decides what happens. `OTTLA_TIERING_SEEDS=500` has so many of them tried, `OTTLA_TIERING_SEED=17` that one.
+//! The steps derive from a seed. `OTTLA_TIERING_SEEDS=500` tries that many seeds, and `OTTLA_TIERING_SEED=17`
+//! only that one.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -24,7 +26,7 @@ const FLAT: &str = "flat";
 const SEEDS: u64 = 20;
 const STEPS: usize = 60;
 const SEGMENT_BYTES: u32 = 1_000;
-/// Of a year to come: those of transaction markers, which differ between the topics, are never found.
+/// In the future, so that lookups never find transaction markers, whose timestamps differ between the topics.
 const FIRST_TIMESTAMP: i64 = 4_000_000_000_000;
 const CODECS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
@@ -39,7 +41,7 @@ fn a_tiered_log_reads_as_a_flat_one_whatever_happens() {
     for seed in seeds {
         println!("OTTLA_TIERING_SEED={seed}");
         let mut logs = Logs::new(seed);
-        // Of the second half of the reads, nearly all cross the border.
+        // In the second half, nearly all reads cross the boundary between remote and local data.
         for _ in 0..2 {
             (0..STEPS / 2).for_each(|_| logs.step());
             logs.wait_until_copied();
@@ -56,15 +58,15 @@ struct Transactions {
     is_open: bool,
 }
 
-/// The two topics, and all that happens to them.
+/// The two topics and the operations on them.
 struct Logs {
     chance: Chance,
-    // Before the folder, which the broker writes to.
+    // Declared first, so that the broker is dropped before the directory that it writes to.
     broker: Option<BrokerProcess>,
     _folder: Folder,
     client: RawClient,
     transactions: Vec<Transactions>,
-    /// Offset and bytes of each batch.
+    /// The offset and size of each batch.
     batches: Vec<(i64, usize)>,
     produced: i64,
 }
@@ -94,7 +96,7 @@ impl Logs {
             Transactions { producer, sequence: 0, is_open: false }
         });
         let mut logs = Self {
-            // Neighbours among the seeds are not to begin alike.
+            // Scramble the seed so that adjacent seeds do not start alike.
             chance: Chance(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1),
             broker: Some(broker),
             _folder: folder,
@@ -118,7 +120,7 @@ impl Logs {
         }
     }
 
-    /// The same batch to both topics, with one request.
+    /// Produces the same batch to both topics in one request.
     fn produce(&mut self, by: Option<usize>) {
         let batch = self.batch();
         let count = i32::try_from(batch.records.len()).unwrap();
@@ -161,7 +163,7 @@ impl Logs {
         self.batches.push((answers[0].1, records.len()));
     }
 
-    /// Some records, with and without keys, whose timestamps nearly ascend.
+    /// Returns a few records, with and without keys, whose timestamps mostly increase.
     fn batch(&mut self) -> RawBatch {
         let mut batch = RawBatch::of(&[], FIRST_TIMESTAMP + 10 * self.produced);
         for _ in 0..1 + self.chance.below(8) {
@@ -190,7 +192,8 @@ impl Logs {
         self.produce(Some(index));
     }
 
-    /// Returns when the markers are in both topics: after a kill the coordinator may write them a second time.
+    /// Ends a transaction and waits for its markers in both topics. Otherwise the coordinator could write
+    /// them again after a kill.
     fn end(&mut self, index: usize) {
         let is_commit = self.chance.is(50);
         let Transactions { producer, is_open, .. } = &mut self.transactions[index];
@@ -230,12 +233,12 @@ impl Logs {
             transactions.producer.connect_again(&broker.address().to_string());
         }
         self.broker = Some(broker);
-        // A kill may bring back what was deleted a moment before, in one of the two alone.
+        // A kill may undo a recent deletion in only one of the topics.
         let starts = [TIERED, FLAT].map(|topic| Reader::new(topic).offset(&mut self.client, EARLIEST));
         if starts[0] != starts[1] {
             self.delete_before(starts[0].max(starts[1]));
         }
-        // Else only one of the two may take the next batch.
+        // Wait for both topics, or only one might accept the next batch.
         self.ends();
     }
 
@@ -245,7 +248,8 @@ impl Logs {
                 self.end(index);
             }
         }
-        // What is behind it does not fit into one segment. A log that is new, or was just opened, closes one late, with what comes next.
+        // Find a batch followed by more than a segment of data. A new or just reopened log rolls late, on the
+        // next append.
         let mut behind = 0;
         let mut batches = self.batches.iter().rev();
         let sealed = batches.find(|(_, bytes)| {
@@ -260,14 +264,14 @@ impl Logs {
         });
     }
 
-    /// What both answer.
+    /// Asserts that both topics give the same response, and returns it.
     fn same<T: Debug + PartialEq>(&mut self, ask: impl Fn(&str, &mut RawClient) -> T) -> T {
         let [tiered, flat] = [TIERED, FLAT].map(|topic| ask(topic, &mut self.client));
         assert!(tiered == flat, "tiered: {tiered:#?}\nflat: {flat:#?}");
         tiered
     }
 
-    /// The first offset, the last stable one and that of the next record.
+    /// Returns the log start offset, the last stable offset and the end offset.
     fn ends(&mut self) -> (i64, i64, i64) {
         self.same(|topic, client| {
             let reader = Reader::new(topic);
@@ -281,7 +285,7 @@ impl Logs {
         let (start, stable, end) = self.ends();
         let is_committed = self.chance.is(50);
         let partition_max_bytes = [1, 200, 1_500, 100_000][self.chance.index(4)];
-        // Also some offsets that are not there.
+        // Include some offsets that are out of range.
         let from = start - 2 + self.chance.below((end - start).cast_unsigned() + 5).cast_signed();
         let last = if is_committed { stable } else { end };
         let to = last.min(from + 1 + self.chance.below(80).cast_signed());
@@ -311,7 +315,8 @@ impl Logs {
             loop {
                 let before = reader.offset(client, EARLIEST_LOCAL);
                 let found = reader.look_up(client, timestamp);
-                // Else the record may have left the disk between the broker's look at the store and that at the disk.
+                // If the local start offset moved, the record may have been deleted locally between the
+                // broker's remote and local lookups.
                 if reader.offset(client, EARLIEST_LOCAL) == before {
                     return (timestamp, found);
                 }

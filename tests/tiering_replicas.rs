@@ -1,4 +1,5 @@
-//! Tiered storage on several brokers, whose disks have let go of different records: whoever leads in the end has all of them.
+//! Tiered storage on replicas that have deleted different records locally. The final leader must still serve
+//! them all.
 
 use std::iter;
 
@@ -13,20 +14,21 @@ use tests::wait::until;
 const TOPIC: &str = "replicated";
 const SEGMENT_BYTES: u32 = 1_000;
 
-/// A copy counts after seven sessions. Leadership changes only when a broker goes.
+/// Short sessions, because replicas rely on an upload only after seven session timeouts. Leadership changes
+/// only when a broker goes down.
 const SETTINGS: &[&str] = &[
     "broker.session.timeout.ms=1000",
     "broker.heartbeat.interval.ms=200",
     "auto.leader.rebalance.enable=false",
 ];
 
-/// So many brokers, and a controller apart, which stays.
+/// Starts `brokers` brokers and a separate controller that stays up.
 fn start(brokers: usize, place: &str) -> Cluster {
     let overrides: Vec<&str> = BUSY.iter().chain(SETTINGS).copied().chain(iter::once(place)).collect();
     Cluster::start_apart(brokers, 1, &overrides)
 }
 
-/// As broker `by` knows it.
+/// Returns the leader according to broker `by`.
 fn leader_of(cluster: &Cluster, by: i32) -> i32 {
     cluster.partitions(by, TOPIC).first().map_or(-1, |partition| partition.leader_id)
 }
@@ -40,7 +42,7 @@ fn value(offset: i64) -> String {
     format!("{offset:0>100}")
 }
 
-/// One record a batch, acknowledged by all who are in sync.
+/// Produces one record per batch with `acks=all`.
 fn produce(cluster: &Cluster, leader: i32, from: i64, to: i64) {
     let mut client = cluster.client(leader);
     for offset in from..to {
@@ -62,7 +64,7 @@ fn produce(cluster: &Cluster, leader: i32, from: i64, to: i64) {
     }
 }
 
-/// All records from the first to `end`, from this broker.
+/// Checks that this broker serves all records from offset 0 to `end`.
 fn read_all(cluster: &Cluster, leader: i32, end: i64) {
     let (reader, client) = (Reader::new(TOPIC), &mut cluster.client(leader));
     assert_eq!(reader.offset(client, EARLIEST), 0);
@@ -70,7 +72,7 @@ fn read_all(cluster: &Cluster, leader: i32, end: i64) {
     assert!(values.eq((0..end).map(|offset| (offset, value(offset).into()))));
 }
 
-/// Whether the disk of the broker has the first record.
+/// Returns whether the broker has the first segment locally.
 fn has_first(cluster: &Cluster, id: i32) -> bool {
     cluster.data_dir(id).join(format!("{TOPIC}-0")).join("00000000000000000000.log").exists()
 }

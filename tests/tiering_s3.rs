@@ -1,4 +1,5 @@
-//! Tiered storage over S3's protocol, with `moto_server` as the peer. The broker always has credentials, so that it asks nobody for any.
+//! Tiered storage over the S3 protocol, against `moto_server`. The broker always has credentials, so that it
+//! never contacts a credential provider.
 
 use bytes::Bytes;
 use protocol::Records;
@@ -56,7 +57,7 @@ fn expected(from: i64, to: i64) -> Vec<Seen> {
 fn a_topic_goes_to_an_s3_store_which_may_be_away_and_leaves_nothing_there_when_it_is_deleted() {
     let moto = Moto::start().unwrap();
     moto.request("PUT", "/logs").unwrap();
-    // What the peer has is gone with its process: so it stays, and cannot be reached.
+    // The server keeps its data in memory, so simulate an outage with a proxy rather than stopping it.
     let proxy = Proxy::start(moto.address());
     let place = format!(
         "ottla.remote.storage=s3://logs/tier/mine?region=us-east-1&allow_http=true&endpoint=http://{}",
@@ -90,7 +91,7 @@ fn a_topic_goes_to_an_s3_store_which_may_be_away_and_leaves_nothing_there_when_i
     assert_eq!(reader.read(client, 0, end), expected(0, end));
 
     let objects = || {
-        // The peer fails now and then when it is asked while something is deleted.
+        // The server sometimes fails a listing during a deletion.
         let mut listed = String::new();
         until("the peer says what it has", || {
             moto.request("GET", "/logs?list-type=2").is_ok_and(|answer| {

@@ -1,4 +1,4 @@
-//! Tiered storage: a hundred consumers that read old records slowly have no more of the broker's memory than a few.
+//! Tiered storage: 100 slow consumers of old records use no more broker memory than a few.
 
 use std::fs;
 use std::time::Duration;
@@ -18,9 +18,9 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const EARLIEST_LOCAL: i64 = -4;
 const READERS: i64 = 100;
 const VALUE_BYTES: usize = 900_000;
-/// What each reader asks for, and would have of the broker's memory: 800 MiB together.
+/// Fetch size of each reader. Without a limit, they would hold 800 MiB of broker memory in total.
 const ASKED_BYTES: i32 = 8 << 20;
-/// How much larger the broker may become for all of them.
+/// Allowed memory growth of the broker for all readers.
 const GROWTH_MAX: u64 = 400 << 20;
 
 fn value(offset: i64) -> String {
@@ -58,7 +58,7 @@ fn resident_bytes(broker: &BrokerProcess) -> u64 {
     line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() << 10
 }
 
-/// Asks for records, and takes them when it likes.
+/// A consumer that sends fetches and reads the responses only on demand.
 struct Reader {
     client: RawClient,
     offset: i64,
@@ -93,7 +93,8 @@ impl Reader {
         self.client.send(&encode_request(&request, 11, 1, "slow").unwrap()).unwrap();
     }
 
-    /// Whether the broker sends records. Takes none of them. An answer without any is taken, and it asks again.
+    /// Returns whether a response with records is waiting, without reading it. An empty response is consumed
+    /// and the fetch is repeated.
     fn has_records(&mut self) -> bool {
         let mut size = [0; 4];
         while self.client.stream().peek(&mut size).unwrap() < size.len() {}
@@ -105,7 +106,7 @@ impl Reader {
         false
     }
 
-    /// Takes what is there. Whether the first record is its.
+    /// Reads the response and returns whether it starts with the expected record.
     fn take(&mut self) -> bool {
         let answer = self.client.receive().unwrap().unwrap();
         let expected = format!("record {:06} ", self.offset);
@@ -127,7 +128,7 @@ fn slow_readers_of_old_records_share_a_bounded_memory_and_all_get_theirs() {
     let before = resident_bytes(&broker);
     let mut readers: Vec<Reader> = (0..READERS).map(|offset| Reader::begin(&broker, offset)).collect();
     let (mut served, mut in_vain) = (0, 0);
-    // Until no more of them get any.
+    // Repeat until no further readers are served.
     while in_vain < 4 {
         let now = readers.iter_mut().map(|reader| usize::from(reader.has_records())).sum();
         in_vain = if now > served { 0 } else { in_vain + 1 };

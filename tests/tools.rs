@@ -1,11 +1,14 @@
-//! Apache Kafka's command-line tools against Ottla: the same exit code and the same output as against Apache Kafka.
+//! Apache Kafka's command-line tools must give the same exit code and output against Ottla as against Kafka.
 //!
-//! `tools/cases` holds the command lines, `tools/expected` what Apache Kafka answers, `docs/tools.md` the outcome.
+//! `tools/cases` holds the command lines, `tools/expected` the output with Kafka, and `docs/tools.md` the
+//! results.
 //!
-//! - `OTTLA_TOOLS=topics,configs`: those files of cases alone.
-//! - `OTTLA_TOOLS_ORACLE=1`: asks Apache Kafka whether what is recorded is true, and runs Ottla's own tools against it.
-//! - `OTTLA_TOOLS_LATER=1`: also runs what is marked `later`, and fails where the answers are equal by now.
-//! - `UPDATE=1`: records the answers of both anew, and writes the page; with `OTTLA_TOOLS_KEEP=1` those of Ottla alone.
+//! - `OTTLA_TOOLS=topics,configs`: runs only those case files.
+//! - `OTTLA_TOOLS_ORACLE=1`: verifies the recordings against Apache Kafka, and runs Ottla's own tools against
+//!   it.
+//! - `OTTLA_TOOLS_LATER=1`: also runs the cases marked `later`, and fails those that now match.
+//! - `UPDATE=1`: records both outputs again and regenerates the page. `OTTLA_TOOLS_KEEP=1` limits this to
+//!   Ottla's output.
 
 mod cases;
 mod normal;
@@ -28,13 +31,13 @@ use runner::Runner;
 use shell::Shell;
 use side::Side;
 
-/// JVMs at the same time: tools wait more than they work.
+/// Number of concurrent JVMs. The tools mostly wait.
 const WORKERS: usize = 2;
 
-/// How often a case that needs time is asked, and how long between.
+/// Number of attempts for an `eventually` case, and the pause between them.
 const TRIES: (usize, Duration) = (40, Duration::from_millis(250));
 
-/// Whether an environment variable is there and not empty.
+/// Returns whether an environment variable is set and not empty.
 fn is_set(name: &str) -> bool {
     std::env::var_os(name).is_some_and(|value| !value.is_empty())
 }
@@ -58,7 +61,7 @@ fn report(failures: &[String]) {
     assert!(failures.is_empty(), "{} differences\n\n{}", failures.len(), failures.join("\n"));
 }
 
-/// What `work` finds wrong with each file.
+/// Runs `work` on each case file and returns all failures.
 fn in_parallel<R: Runner>(start: fn() -> R, work: fn(&mut dyn Runner, &File) -> Vec<String>) -> Vec<String> {
     let files = Mutex::new(cases::files().into_iter());
     let failures = Mutex::new(Vec::new());
@@ -91,7 +94,7 @@ fn record_kafka(shell: &mut dyn Runner, file: &File) -> Vec<String> {
     Vec::new()
 }
 
-/// The answer of a case; of one that needs time, what was answered twice.
+/// Runs a case. An `eventually` case is repeated until it gives the same output twice.
 fn settled(shell: &mut dyn Runner, side: &Side, case: &Case) -> Seen {
     let mut seen = side.ask(shell, case);
     for _ in 0..TRIES.0 {
@@ -151,7 +154,7 @@ fn check_ottla(shell: &mut dyn Runner, file: &File) -> Vec<String> {
     failures
 }
 
-/// What is recorded of a file, and what Ottla answers where it differs.
+/// A file's recorded output from Kafka, and from Ottla where it differs.
 struct Books {
     theirs: Recorded,
     ours: Recorded,
@@ -192,12 +195,12 @@ fn compare(
     }
 }
 
-/// Members and transactions of a file end with it.
+/// Ends the group members and transactions that a file has started.
 fn end(shell: &mut dyn Runner) {
     drop(shell.run(&["@reset".to_owned(), String::new()], ""));
 }
 
-/// Each case with its key in what is recorded.
+/// Pairs each case with its key in the recordings.
 fn keyed(file: &File) -> Vec<(&Case, (usize, String))> {
     let mut times: BTreeMap<&str, usize> = BTreeMap::new();
     let mut out = Vec::new();
@@ -209,7 +212,7 @@ fn keyed(file: &File) -> Vec<(&Case, (usize, String))> {
     out
 }
 
-/// The answer of a case; one that needs time is asked until it is as expected.
+/// Runs a case. An `eventually` case is repeated until its output is as expected.
 fn awaited(shell: &mut dyn Runner, side: &Side, case: &Case, expected: Option<&Seen>) -> Seen {
     let mut seen = side.ask(shell, case);
     for _ in 0..TRIES.0 {
@@ -240,7 +243,7 @@ fn difference(
     (known != seen.1).then(|| failure(file, case, &text))
 }
 
-/// The lines of `all` that `other` does not have.
+/// Appends the lines of `all` that are not in `other`.
 fn only_in(text: &mut String, mark: &str, all: &str, other: &str) {
     let others: Vec<&str> = other.lines().collect();
     for line in all.lines().filter(|line| !others.contains(line)) {
@@ -248,7 +251,7 @@ fn only_in(text: &mut String, mark: &str, all: &str, other: &str) {
     }
 }
 
-/// What is meant to differ does, and as it is recorded.
+/// Checks that a case marked as different does differ, and in the recorded way.
 fn difference_on_purpose(
     file: &File,
     case: &Case,

@@ -1,6 +1,7 @@
-//! Transactions while the broker is killed with -9 again and again: nothing is lost, torn, doubled or seen too early.
+//! Repeatedly kills the broker with SIGKILL during transactions. Nothing may be lost, partially committed,
+//! duplicated or visible too early.
 //!
-//! `SUBJECT=kafka` runs the same against Apache Kafka.
+//! `SUBJECT=kafka` runs the same tests against Apache Kafka.
 
 pub(crate) mod history;
 mod known_bugs;
@@ -28,8 +29,8 @@ fn transactions_are_whole_under_many_kills() {
     survive(5, 2_000, 40);
 }
 
-/// Producers run so many transactions each, over two topics of several partitions, and a group carries what they commit
-/// over to a third one; meanwhile the broker is killed so many times.
+/// Each producer runs `transactions` transactions over two multi-partition topics, and a group copies the
+/// committed records to a third topic. Meanwhile the broker is killed `kills` times.
 fn survive(producers: usize, transactions: usize, kills: usize) {
     let mut subject =
         Subject::start_with(&["group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"]);
@@ -69,7 +70,8 @@ fn survive(producers: usize, transactions: usize, kills: usize) {
     assert!(found.committed > producers * transactions / 2, "{found:?}");
 }
 
-/// The standard library seeds its hasher by chance. What came out is printed: the moment decides, not the number.
+/// Uses the standard library's randomly seeded hasher. The result is printed, but the outcome depends on
+/// timing rather than on this number.
 fn random_below(limit: usize) -> usize {
     usize::try_from(RandomState::new().hash_one(0) % limit.max(1) as u64).unwrap()
 }

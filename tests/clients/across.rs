@@ -1,5 +1,4 @@
-//! One directory, two brokers: a partition that Apache Kafka wrote and closed is served by Ottla record for record,
-//! and the other way round.
+//! Ottla serves a partition that Apache Kafka wrote and closed, record for record, and vice versa.
 
 use std::path::{Path, PathBuf};
 
@@ -60,17 +59,18 @@ fn dump_log_finds_every_file_of_a_closed_partition_sound() {
         let check = ["--index-sanity-check", "--files"];
         let output = Tool::kafka("kafka-dump-log").args(check).arg(join(&files)).stdout();
         assert_eq!(output.matches("passed sanity check.").count(), files.len(), "{output}");
-        // Without the option the tool compares every entry with the log.
+        // Without the sanity-check option, the tool verifies every index entry against the log.
         let output = Tool::kafka("kafka-dump-log").arg("--files").arg(join(&files)).stdout();
         assert!(!output.contains("Found ") && !output.contains("mismatch"), "{output}");
     }
-    // The records are old, and so are their producers: they expire, and a snapshot may name none.
+    // The records are old, so their producers expire and a snapshot may be empty.
     let snapshots = with_extension(&dir, "snapshot");
     let output = Tool::kafka("kafka-dump-log").arg("--files").arg(join(&snapshots)).stdout();
     assert_eq!(output.matches("Dumping ").count(), snapshots.len(), "{output}");
 }
 
-/// Where busy logs end in zeros, a kill leaves them as the tool would meet them while the broker runs.
+/// The segment of a busy log may end in zeros. Killing the broker leaves it as the tool would find it on a
+/// running broker.
 #[test]
 fn dump_log_reads_the_segment_of_a_busy_partition_to_its_end() {
     const RECORDS: usize = 20_000;
@@ -92,7 +92,7 @@ const CONFIGS: [&str; 2] = ["segment.bytes=1048576", "index.interval.bytes=0"];
 
 fn create(bootstrap: &str) {
     Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
-    // One record, so that the partition has its directory and its topic id in it.
+    // Produce one record, so that the partition directory exists and contains the topic ID.
     Tool::python("admin.py").args([bootstrap, "produce", TOPIC, "to be replaced", "1"]).succeeds();
 }
 
@@ -112,7 +112,7 @@ fn read(bootstrap: &str) -> String {
     Tool::new("kcat").args(["-b", bootstrap]).args(args).arg(format).stdout()
 }
 
-/// Puts the partition directory of `from` in the place of that of `to`, whose topic id it takes.
+/// Replaces the partition directory in `to` with the one in `from`, keeping the topic ID of `to`.
 fn adopt(from: &Path, to: &Path) {
     let name = format!("{TOPIC}-0");
     let (from, to) = (from.join(&name), to.join(&name));
@@ -126,7 +126,7 @@ fn adopt(from: &Path, to: &Path) {
     std::fs::write(to.join("partition.metadata"), identity).unwrap();
 }
 
-/// The same records under the same offsets, and the next one after them.
+/// Checks that the same records are at the same offsets, and that a new record follows them.
 fn check(bootstrap: &str, written: &str) {
     assert!(read(bootstrap) == written, "other records than were written");
     Tool::python("admin.py").args([bootstrap, "produce", TOPIC, "next", "1700000001000"]).succeeds();

@@ -1,4 +1,4 @@
-//! Compacted topics as clients see them, and what Apache Kafka makes of the files.
+//! Compacted topics as clients see them, and the compatibility of their files with Apache Kafka.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,7 +10,7 @@ use tests::wait::until;
 
 const TOPIC: &str = "keyed";
 const QUICK: &[&str] = &["log.cleaner.backoff.ms=200"];
-/// Several segments, compacted as soon as there is something to gain; tombstones go soon.
+/// Settings for several segments, eager compaction and short-lived tombstones.
 const CONFIGS: [&str; 5] = [
     "cleanup.policy=compact",
     "segment.bytes=1048576",
@@ -22,7 +22,7 @@ const KEYS: u32 = 300;
 
 type Values = BTreeMap<String, String>;
 
-/// Lines of `key TAB value`, where no value is a tombstone, and what is left of them.
+/// Returns lines of `key TAB value`, where an empty value is a tombstone, and applies them to `values`.
 fn updates(count: u32, salt: u32, values: &mut Values) -> String {
     let mut lines = String::new();
     for number in 0..count {
@@ -50,12 +50,12 @@ fn write(bootstrap: &str, lines: &str, codec: &str) {
     kcat(bootstrap, &produce).args(settings).stdin(lines).succeeds();
 }
 
-/// In transactions, with others between them that are aborted.
+/// Writes the lines in transactions, interleaved with aborted ones.
 fn write_in_transactions(bootstrap: &str, lines: &str) {
     Tool::python("admin.py").args([bootstrap, "transact", TOPIC]).stdin(lines).succeeds();
 }
 
-/// How many records a new consumer gets, and what they come to. Their offsets ascend.
+/// Returns how many records a new consumer reads and the resulting values. Checks that offsets increase.
 fn read(bootstrap: &str) -> (usize, Values) {
     let read = ["-C", "-q", "-e", "-t", TOPIC, "-p", "0", "-o", "beginning", "-X", "check.crcs=true"];
     let text = kcat(bootstrap, &read).args(["-f", "%o\t%k\t%S\t%s\n"]).stdout();
@@ -80,14 +80,14 @@ fn create(bootstrap: &str) {
     Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
 }
 
-/// Reads again and again until few records are left, and compares their values with what was written.
+/// Waits until compaction has left few records, then compares their values with `expected`.
 fn is_compacted_to(bootstrap: &str, expected: &Values) {
-    // What cannot be compacted is in the active segment: a million bytes of records of a hundred.
+    // The active segment cannot be compacted, and holds about 1 MB of 100-byte records.
     until("the topic is compacted", || read(bootstrap).0 < 12_000);
     assert!(read(bootstrap).1 == *expected, "other values than were written");
 }
 
-/// Puts the files of one partition in the place of another's, whose topic id they take.
+/// Replaces the partition files in `to` with those in `from`, keeping the topic ID of `to`.
 fn adopt(from: &Path, to: &Path) {
     let identity = std::fs::read(to.join("partition.metadata")).unwrap();
     std::fs::remove_dir_all(to).unwrap();
@@ -99,7 +99,7 @@ fn adopt(from: &Path, to: &Path) {
     std::fs::write(to.join("partition.metadata"), identity).unwrap();
 }
 
-/// Both take the same updates, and then each the files of the other.
+/// Both brokers receive the same updates and then swap their files.
 #[test]
 fn apache_kafka_and_ottla_compact_to_the_same_and_go_on_with_each_others_files() {
     let (mut ottla, kafka) = (Subject::start_with(QUICK), Oracle::start(QUICK));
@@ -134,7 +134,7 @@ fn apache_kafka_and_ottla_compact_to_the_same_and_go_on_with_each_others_files()
     updates(40_000, 3, &mut values);
     for bootstrap in [&ottla.bootstrap(), &kafka_at] {
         assert!(read(bootstrap).1 == before, "other values than the other one kept");
-        // Compressed, they would all be in the active segment.
+        // If compressed, they would all fit in the active segment.
         write(bootstrap, &lines, "none");
         is_compacted_to(bootstrap, &values);
     }
@@ -152,7 +152,7 @@ fn dump(arguments: &[&str], files: &[String]) -> String {
     Tool::kafka("kafka-dump-log").args(arguments).arg("--files").arg(files.join(",")).stdout()
 }
 
-/// `kafka-dump-log.sh` has nothing to say against the files.
+/// Checks that `kafka-dump-log.sh` finds no problem in the files.
 fn is_sound(dir: &Path) {
     let segments = dump(&["--deep-iteration"], &files(dir, "log"));
     let batches = segments.lines().filter(|line| line.starts_with("baseOffset: "));
@@ -173,7 +173,7 @@ fn is_sound(dir: &Path) {
     assert!(aborted.contains("producerId: "), "{aborted}");
 }
 
-/// Epoch and last sequence of each producer, by the last snapshot.
+/// Returns each producer's epoch and last sequence from the latest snapshot.
 fn producers(dir: &Path) -> Vec<String> {
     let snapshots = files(dir, "snapshot");
     let text = dump(&[], &snapshots[snapshots.len() - 1..]);

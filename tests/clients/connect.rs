@@ -45,7 +45,8 @@ fn connect_carries_a_file_through_a_topic() {
     }
 }
 
-/// Offsets and records are one transaction (KIP-618): a worker that is killed with -9 neither repeats nor loses a line.
+/// Offsets and records share a transaction (KIP-618), so a worker killed with SIGKILL neither duplicates nor
+/// loses a line.
 #[test]
 fn connect_carries_each_line_once_though_its_worker_is_killed() {
     let mut subject =
@@ -68,7 +69,7 @@ fn connect_carries_each_line_once_though_its_worker_is_killed() {
         numbers.map(|number| format!("line {number}\n")).collect()
     };
     std::fs::write(&file, lines(0..500)).unwrap();
-    // Some lines at a time, so that they come in several transactions.
+    // Append a few lines at a time, so that they span several transactions.
     let append = |numbers: std::ops::Range<u32>| {
         let mut source = std::fs::OpenOptions::new().append(true).open(&file).unwrap();
         for from in numbers.step_by(50) {
@@ -81,7 +82,7 @@ fn connect_carries_each_line_once_though_its_worker_is_killed() {
         file.display(),
     );
     let mut worker = Process::start("connect-distributed", &settings, directory.path());
-    // It answers once it has joined.
+    // The worker responds once it has joined its cluster.
     let create = || {
         let post =
             ["-s", "-o", "/dev/null", "-w", "%{http_code}", "-H", "Content-Type: application/json", "-d"];
@@ -90,7 +91,7 @@ fn connect_carries_each_line_once_though_its_worker_is_killed() {
     until("the connector is made", create);
     for round in 1..4u32 {
         let committed = || committed(&subject.bootstrap(), &topic).len();
-        // Before the last lines of the round have come, or after: either must do.
+        // The kill may come before or after the round's last lines. Both must work.
         until("some lines", || committed() > 500 * (round as usize - 1));
         append(500 * round..500 * round + 250);
         drop(worker);
@@ -107,14 +108,14 @@ fn connect_carries_each_line_once_though_its_worker_is_killed() {
     assert_eq!(committed(&subject.bootstrap(), &topic), expected);
 }
 
-/// What a reader of committed records sees.
+/// Returns the records that a `read_committed` consumer sees.
 fn committed(bootstrap: &str, topic: &str) -> Vec<String> {
     let read = ["-b", bootstrap, "-C", "-q", "-u", "-e", "-t", topic, "-o", "beginning"];
     let read = Tool::new("kcat").args(read).args(["-X", "isolation.level=read_committed"]).run();
     read.stdout.lines().map(str::to_owned).collect()
 }
 
-/// With the offsets that groups have committed, so that they can go on there.
+/// Committed offsets are mirrored too, so that groups can resume in the target.
 #[test]
 fn mirror_maker_carries_topics_and_groups_from_one_broker_to_another() {
     let (source, target) = (Subject::start(), Subject::start());
@@ -145,7 +146,8 @@ fn mirror_maker_carries_topics_and_groups_from_one_broker_to_another() {
     produce(&source, &topic, 100..200);
 
     let mirrored = format!("one.{topic}");
-    // Auto-creation by a consumer that is too early would spoil it: the mirror creates it.
+    // Wait for the mirror to create the topic: an early consumer would auto-create it with the wrong
+    // settings.
     let target_address = target.bootstrap();
     let list = || Tool::new("kcat").args(["-b", &target_address, "-L"]).stdout();
     let announced = format!("\"{mirrored}\" with 2 partitions");
@@ -178,7 +180,7 @@ fn mirror_maker_carries_topics_and_groups_from_one_broker_to_another() {
     };
     admin(&source, &["commit", "readers", &topic, "100"]);
     until("the group can go on there", || admin(&target, &["committed", "readers", &mirrored]) == "0 100\n");
-    // What it keeps its own state in.
+    // MirrorMaker's internal state topics.
     for (subject, internal) in
         [(&target, "one.checkpoints.internal"), (&source, "mm2-offset-syncs.two.internal")]
     {
@@ -188,7 +190,7 @@ fn mirror_maker_carries_topics_and_groups_from_one_broker_to_another() {
     }
 }
 
-/// One half to each partition.
+/// Produces half of the numbers to each partition.
 fn produce(subject: &Subject, topic: &str, numbers: std::ops::Range<u32>) {
     let lines: Vec<String> = numbers.map(|number| format!("{number}\n")).collect();
     for (partition, half) in lines.chunks(lines.len() / 2).enumerate() {
@@ -198,7 +200,7 @@ fn produce(subject: &Subject, topic: &str, numbers: std::ops::Range<u32>) {
     }
 }
 
-/// A program of Apache Kafka's that runs until the test ends.
+/// An Apache Kafka program that runs until the test ends.
 struct Process {
     child: Child,
 }
@@ -214,7 +216,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It has no state worth keeping.
+        // The process has no state worth keeping, so kill it.
         drop(self.child.kill());
         drop(self.child.wait());
     }

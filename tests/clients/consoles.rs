@@ -1,7 +1,7 @@
-//! Redpanda Console, by what it asks of a cluster: a program goes through its pages and changes something on most. What it shows is the same
-//! as with Apache Kafka, which `consoles/` has.
+//! Replays the requests of Redpanda Console: a program visits its pages and changes something on most. The
+//! output must match that for Apache Kafka, which is recorded in `consoles/`.
 //!
-//! `UPDATE=1 SUBJECT=kafka` records that anew.
+//! `UPDATE=1 SUBJECT=kafka` refreshes the recording.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! franz-go in a share group (KIP-932). What it does with which record is in `members/go/franz_share`.
+//! franz-go in a share group (KIP-932). See `members/go/franz_share` for how it acknowledges each record.
 
 use tests::subject::{Subject, unique};
 use tests::tool::Tool;
@@ -6,7 +6,7 @@ use tests::tool::Tool;
 use super::members::{Members, produce};
 
 const PARTITIONS: u32 = 4;
-/// Records to each partition at a time.
+/// Records produced to each partition per phase.
 const RECORDS: u64 = 50;
 
 /// A joins and reads ─▶ B joins, both read ─▶ A leaves, B reads ─▶ B is killed ─▶ C reads.
@@ -56,7 +56,7 @@ struct ShareGroup {
 impl ShareGroup {
     fn new(subject: Subject) -> Self {
         let (topic, group) = (subject.create_topic("shared", PARTITIONS, &[]), unique("share"));
-        // Otherwise it begins with what comes after its first member.
+        // Otherwise the group only sees records produced after its first member joined.
         Tool::kafka("kafka-configs")
             .args(["--bootstrap-server", &subject.bootstrap(), "--alter", "--entity-type", "groups"])
             .args(["--entity-name", &group, "--add-config", "share.auto.offset.reset=earliest"])
@@ -69,7 +69,7 @@ impl ShareGroup {
         self.members.start(program.args([&self.subject.bootstrap(), &self.group, &self.topic]))
     }
 
-    /// Produces, and waits until nothing is left that nobody was given.
+    /// Produces records and waits until all have been delivered.
     fn all_is_read(&mut self) {
         produce(&self.subject, &self.topic, PARTITIONS, self.produced..self.produced + RECORDS);
         self.produced += RECORDS;

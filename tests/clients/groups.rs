@@ -1,13 +1,13 @@
-//! Members of groups, of every client, through the life of a group.
+//! Runs group members of every client through a group's life cycle.
 //!
-//! Each client has a member program under `members/`: it joins a group, processes what it is given, commits after each
-//! batch and on leaving, and prints one line for each event. What is checked is the same for all of them:
+//! Each client has a member program under `members/`: it joins a group, processes its records, commits after
+//! each batch and on leaving, and prints one line per event. All clients go through the same scenario:
 //!
 //! ```text
 //! A joins ─▶ B joins, they share ─▶ A is killed ─▶ C joins, B leaves ─▶ the broker is killed and comes back ─▶ C leaves
 //! ```
-//! In each phase records are produced, and all of them must be read (nothing is skipped); after a clean hand-over
-//! nothing is read twice; what was committed survives, and names the end of each partition.
+//! Each phase produces records, and all of them must be read. After a clean handover, none may be read twice.
+//! Committed offsets must survive and point to the end of each partition.
 
 use std::cell::Cell;
 
@@ -18,7 +18,7 @@ use tests::wait::within;
 use super::members::{Members, produce, type_of_group};
 
 const PARTITIONS: u32 = 4;
-/// Records to each partition in each phase.
+/// Records produced to each partition per phase.
 const RECORDS: u64 = 50;
 
 #[test]
@@ -43,7 +43,8 @@ fn java_is_assigned_by_the_broker() {
     assert_eq!(group_type, "consumer");
 }
 
-/// A and C speak the classic protocol, B the newer one: the group is upgraded when B comes, and downgraded when it leaves.
+/// A and C use the classic protocol and B the consumer protocol. The group is upgraded when B joins and
+/// downgraded when it leaves.
 #[test]
 fn a_group_changes_its_protocol_while_it_has_members() {
     let started = Cell::new(0);
@@ -55,7 +56,8 @@ fn a_group_changes_its_protocol_while_it_has_members() {
     assert_eq!(group_type, "classic");
 }
 
-/// As above, with Java's client and its default, which gives up everything in each rebalance.
+/// Like the previous test, with the Java client and its default assignor, which revokes all partitions in
+/// every rebalance.
 #[test]
 fn java_members_change_their_protocol_one_by_one() {
     let started = Cell::new(0);
@@ -81,8 +83,9 @@ fn kafkajs_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::node_member("kafkajs_member.js"));
 }
 
-/// It commits by a timer. What librdkafka has sent so to a broker that dies it sends again later, behind newer commits; and it may
-/// drop its last one while it has no coordinator. So no commit is under way when the broker is killed, or the member leaves.
+/// This client commits on a timer. librdkafka resends such a commit after newer ones if the broker died, and
+/// may drop its last commit while it has no coordinator. The test therefore ensures that no commit is in
+/// flight when the broker is killed or the member leaves.
 #[test]
 fn confluent_kafka_javascript_shares_hands_over_and_survives() {
     let is_committed =
@@ -105,7 +108,7 @@ fn franz_go_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::go_member("franz").arg("classic"));
 }
 
-/// It falls back to the classic protocol without a word where it finds the newer one wanting.
+/// franz-go silently falls back to the classic protocol if it finds the consumer protocol insufficient.
 #[test]
 fn franz_go_is_assigned_by_the_broker() {
     let group_type = life_of_a_group(|| Tool::go_member("franz").arg("consumer"));
@@ -132,12 +135,12 @@ struct Group<'a> {
     produced: u64,
 }
 
-/// The type of the group in the end.
+/// Runs the scenario and returns the group's final type.
 fn life_of_a_group(program: impl Fn() -> Tool) -> String {
     life_with_pauses(program, |_| {})
 }
 
-/// `pause` comes before the broker is killed, and before the last member leaves.
+/// Calls `pause` before the broker is killed and before the last member leaves.
 fn life_with_pauses(program: impl Fn() -> Tool, pause: impl Fn(&Group<'_>)) -> String {
     let subject = Subject::start_with(&[
         "group.initial.rebalance.delay.ms=0",
@@ -160,7 +163,7 @@ fn life_with_pauses(program: impl Fn() -> Tool, pause: impl Fn(&Group<'_>)) -> S
     group.wait_until_shared(&[b]);
     group.produce();
     group.wait_until_read();
-    // What A had read and not committed was read again by B: from here on every record counts anew.
+    // B has reread the records that A did not commit, so reset the read counts.
     group.members.read.values_mut().for_each(|times| *times = 1);
 
     let c = group.start_member();
@@ -192,7 +195,7 @@ impl<'a> Group<'a> {
         self.subject.as_ref().unwrap().bootstrap()
     }
 
-    /// `RECORDS` more to each partition.
+    /// Produces `RECORDS` more records to each partition.
     fn produce(&mut self) {
         let numbers = self.produced..self.produced + RECORDS;
         produce(self.subject.as_ref().unwrap(), &self.topic, PARTITIONS, numbers);
@@ -220,12 +223,12 @@ impl<'a> Group<'a> {
         self.subject = Some(subject.restart());
     }
 
-    /// Asked of the broker by a client of its own: a line for each partition.
+    /// Fetches the committed offsets with a separate client, one line per partition.
     fn committed(&self) -> String {
         Tool::python("admin.py").args([&self.bootstrap(), "committed", &self.group, &self.topic]).stdout()
     }
 
-    /// As `committed` says it when all is.
+    /// Returns the output expected from `committed` once everything is committed.
     fn ends(&self) -> String {
         (0..PARTITIONS).map(|partition| format!("{partition} {}\n", self.produced)).collect()
     }

@@ -1,4 +1,5 @@
-//! `ottla import` from Apache Kafka: every kind of log reads the same on both sides, and Java's consumers go on where they were.
+//! `ottla import` from Apache Kafka: every kind of log reads the same in both clusters, and Java consumers
+//! resume at their offsets.
 
 use tests::broker_process::{BrokerProcess, binary};
 use tests::oracle::Oracle;
@@ -16,7 +17,7 @@ fn ottla(brokers: &str, args: &[&str]) -> Tool {
         .env("XDG_CONFIG_HOME", "")
 }
 
-/// Every record, as it reads with its offset.
+/// Returns every record with its offset.
 fn records(brokers: &str, topic: &str, more: &[&str]) -> Vec<String> {
     let said = ottla(brokers, &[&["consume", topic, "-o", "json"], more].concat()).stdout();
     let mut lines: Vec<String> = said.lines().map(str::to_owned).collect();
@@ -32,7 +33,7 @@ fn a_kafka_cluster_is_copied_with_its_offsets() {
     let broker = BrokerProcess::start(&[]);
     let here = broker.address().to_string();
 
-    // Broken off at any point, it goes on.
+    // An import that is interrupted at any point can be resumed.
     let import = ["import", "--from", &there];
     let first = ottla(&here, &import).spawn();
     wait::until("some records are here", || {
@@ -52,7 +53,7 @@ fn a_kafka_cluster_is_copied_with_its_offsets() {
         assert_eq!(ottla(&here, what).stdout(), ottla(&there, what).stdout(), "{what:?}");
     }
 
-    // What comes meanwhile is copied, groups included.
+    // Follow mode copies new records and group offsets.
     let follower = ottla(&here, &[&import[..], &["--follow"]].concat()).spawn();
     ottla(&there, &["produce", "half", "--value", "11"]).succeeds();
     wait::until("the last record is here", || ottla(&here, &["consume", "half"]).stdout().ends_with("11\n"));
@@ -73,7 +74,8 @@ fn settings_of_all_brokers_are_copied_and_others_named() {
         let configs = Tool::kafka("kafka-configs").args(["--bootstrap-server", &there, "--alter"]);
         configs.args(what).args(["--add-config", settings]).succeeds();
     };
-    // More threads than twice as many as there are here are refused; Kafka has got to 20 in steps.
+    // A thread count may at most double in one change. Kafka reaches 20 in steps, but the target rejects the
+    // jump.
     let all = ["--entity-type", "brokers", "--entity-default"];
     set(&all, "num.io.threads=16");
     set(&all, "num.io.threads=20,log.retention.ms=86400000,message.max.bytes=3000000,plugin.password=1");
@@ -109,7 +111,7 @@ fn settings_of_all_brokers_are_copied_and_others_named() {
     assert!(!import(&[]).contains("all brokers have"), "there is nothing new");
 }
 
-/// By a Java consumer in the group `g`.
+/// Consumes with a Java consumer in the group `g`.
 fn consume(brokers: &str, count: usize) -> String {
     let args = [
         "--bootstrap-server",
@@ -151,7 +153,7 @@ fn fill(there: &str) {
     compact(there);
 }
 
-/// Has a share group, with a setting of its own, take the first records of a topic.
+/// Creates a share group with its own setting and has it consume the first records of a topic.
 fn share(there: &str) {
     ottla(there, &["config", "set", "group:jobs", "share.auto.offset.reset=earliest"]).succeeds();
     let consumer = Tool::kafka("kafka-console-share-consumer").args(["--bootstrap-server", there]);

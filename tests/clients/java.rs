@@ -1,5 +1,5 @@
-//! What a Java consumer does besides reading on (`members/Consuming.java`), and what a Java producer does whose broker's
-//! address leads to another cluster (`members/Rebootstrapping.java`).
+//! Java consumer features beyond sequential reading (`members/Consuming.java`), and a Java producer whose
+//! broker address starts leading to another cluster (`members/Rebootstrapping.java`).
 
 use std::io::{BufRead, BufReader, Write};
 
@@ -24,7 +24,8 @@ fn java_keeps_static_members_follows_patterns_seeks_pauses_and_commits_without_w
 
 #[test]
 fn java_begins_again_when_its_brokers_address_leads_to_another_cluster() {
-    // So that there is a broker at the address at any time: a client that finds none begins again by itself.
+    // The proxy keeps a broker at the address at all times. A client that finds none would rebootstrap by
+    // itself.
     let proxy = Proxy::start(([127, 0, 0, 1], 0).into());
     let address = proxy.address().to_string();
     let advertised = format!("advertised.listeners=PLAINTEXT://{address}");

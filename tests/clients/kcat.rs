@@ -1,4 +1,4 @@
-//! kcat, which is librdkafka behind a command line.
+//! kcat, a command-line client built on librdkafka.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ fn produce(subject: &Subject, topic: &str, lines: &str, args: &[&str]) {
     kcat(subject, &["-P", "-t", topic, "-p", "0"]).args(args).stdin(lines).succeeds();
 }
 
-/// The values of partition 0 from `offset` (in kcat's words) to the end.
+/// Returns the values of partition 0 from `offset`, in kcat's syntax, to the end.
 fn values(subject: &Subject, topic: &str, offset: &str) -> Vec<String> {
     let output = kcat(subject, &["-C", "-q", "-e", "-t", topic, "-p", "0", "-o", offset]).stdout();
     output.lines().map(str::to_owned).collect()
@@ -76,7 +76,7 @@ fn a_reader_at_the_end_gets_what_is_produced_from_then_on() {
     produce(&subject, &topic, "early\n", &[]);
     let mut reader =
         kcat(&subject, &["-C", "-q", "-u", "-t", &topic, "-p", "0", "-o", "end", "-c", "1"]).spawn();
-    // The reader does not say when it has found the end, so that several records may pass before its first.
+    // The reader does not report when it has found the end, so it may miss several records before its first.
     while reader.try_wait().unwrap().is_none() {
         produce(&subject, &topic, "late\n", &[]);
     }
@@ -122,7 +122,7 @@ fn every_codec_is_stored_as_sent_and_read_back() {
     }
 }
 
-/// The codec of each batch in a segment file; a zero length is space allocated ahead.
+/// Returns the codec of each batch in a segment file. A zero length marks preallocated space.
 fn codecs(segment: &Path) -> Vec<u8> {
     let bytes = std::fs::read(segment).unwrap();
     let mut rest = bytes.as_slice();
@@ -167,7 +167,7 @@ fn every_kind_of_acknowledgement_works_and_so_does_idempotence() {
     {
         produce(&subject, &topic, &format!("{value}\n"), &["-X", setting]);
     }
-    // With acks=0 nobody says when the record has arrived.
+    // With acks=0 there is no acknowledgement, so poll for the record.
     while values(&subject, &topic, "beginning").len() < 4 {}
     assert_eq!(values(&subject, &topic, "beginning"), ["one", "all", "once", "none"]);
 }

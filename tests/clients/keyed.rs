@@ -1,4 +1,4 @@
-//! Who keeps a map in a compacted topic: schema registries, and tables whose changes come by the thousand.
+//! Applications that keep a map in a compacted topic: schema registries and frequently changing tables.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
@@ -8,7 +8,7 @@ use tests::subject::{Subject, unique};
 use tests::tool::Tool;
 use tests::wait::until;
 
-/// The topic is compacted all the time.
+/// Settings that keep the cleaner running continuously.
 const BUSY: [&str; 2] = ["log.cleaner.backoff.ms=50", "log.cleaner.threads=2"];
 const CONFIGS: [&str; 4] = [
     "cleanup.policy=compact",
@@ -17,7 +17,7 @@ const CONFIGS: [&str; 4] = [
     "file.delete.delay.ms=0",
 ];
 
-/// A `Registry.java` under way.
+/// A running `Registry.java`.
 struct Registry {
     child: Child,
     input: ChildStdin,
@@ -47,7 +47,7 @@ impl Registry {
 
 impl Drop for Registry {
     fn drop(&mut self) {
-        // Its state is in the topic.
+        // The registry's state is in the topic, so it is safe to kill.
         drop(self.child.kill());
         drop(self.child.wait());
     }
@@ -65,7 +65,7 @@ fn registries_keep_their_schemas_in_a_compacted_topic() {
     for version in 0..200 {
         let value = format!("{{\"version\":{version}}}");
         assert_eq!(first.ask(&format!("put subject-{} {value}", version % 10)), "ok");
-        // Who asks after the answer sees what was written before it.
+        // A read after an acknowledged write sees that write.
         assert_eq!(first.ask(&format!("get subject-{}", version % 10)), value);
         if version == 100 {
             subject.kill();
@@ -82,7 +82,7 @@ fn registries_keep_their_schemas_in_a_compacted_topic() {
     assert_eq!(third.ask("get subject-9"), "{\"version\":199}");
 }
 
-/// Keys and values that a new reader ends up with, and how many records it took.
+/// Returns the map that a new consumer builds, and the number of records it read.
 fn table(bootstrap: &str, topic: &str) -> (BTreeMap<String, String>, usize) {
     let read = ["-b", bootstrap, "-C", "-q", "-e", "-t", topic, "-o", "beginning", "-X", "check.crcs=true"];
     let text = Tool::new("kcat").args(read).args(["-f", "%k\t%S\t%s\n"]).stdout();
@@ -98,14 +98,15 @@ fn table(bootstrap: &str, topic: &str) -> (BTreeMap<String, String>, usize) {
     (values, records)
 }
 
-/// Four tables of a database change all the time, rows come and go, while the topic is compacted and read.
+/// Rows of four database tables are constantly inserted, updated and deleted while the topic is compacted and
+/// read.
 #[test]
 fn tables_that_change_all_the_time_can_be_read_at_any_time() {
     const WRITERS: u32 = 4;
     const CHANGES: u32 = 60_000;
     let subject = Subject::start_with(&BUSY);
     let (bootstrap, topic) = (subject.bootstrap(), subject.create_topic("changes", 2, &CONFIGS));
-    // The same rows over and over; each writer's numbers ascend. An empty value is a tombstone.
+    // Rows are updated repeatedly, and each writer's numbers increase. An empty value is a tombstone.
     let change = |writer: u32, number: u32| {
         let row = number.wrapping_mul(2_654_435_761) >> 20;
         let value = if row.is_multiple_of(5) { String::new() } else { format!("{number:0>80}") };
@@ -124,7 +125,7 @@ fn tables_that_change_all_the_time_can_be_read_at_any_time() {
         .collect();
     let mut newest: BTreeMap<String, String> = BTreeMap::new();
     while !writers.iter().all(std::thread::JoinHandle::is_finished) {
-        // No row goes back to an older value, whatever is compacted meanwhile.
+        // Compaction must never make a row revert to an older value.
         for (row, value) in table(&bootstrap, &topic).0 {
             let before = newest.insert(row.clone(), value.clone()).unwrap_or_default();
             assert!(before <= value, "{row} went from {before} to {value}");
@@ -140,7 +141,7 @@ fn tables_that_change_all_the_time_can_be_read_at_any_time() {
     assert!(table(&bootstrap, &topic).0 == expected, "other rows than were written");
 }
 
-/// Every key is deleted again: what is left of the topic is its active segment.
+/// Every key is deleted, so only the topic's active segment remains.
 #[test]
 fn a_flood_of_tombstones_goes() {
     const KEYS: u32 = 100_000;
@@ -156,7 +157,7 @@ fn a_flood_of_tombstones_goes() {
     for value in ["here", ""] {
         Tool::new("kcat").args(produce).stdin(lines(value)).succeeds();
     }
-    // Each of these begins a segment, so that what is before it can be compacted.
+    // Each of these records rolls a segment, so that the earlier data can be compacted.
     let long = "x".repeat(900_000);
     until("no tombstone is left", || {
         for key in ["a", "b"] {

@@ -1,4 +1,4 @@
-//! The programs of `members/` while they run: what they say, and what they own by it.
+//! Runs the programs in `members/` and tracks their output and assignments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
@@ -13,13 +13,13 @@ use testkit::RawClient;
 use tests::subject::Subject;
 use tests::tool::{Tool, signal};
 
-/// Far beyond what any client needs between two events.
+/// Much longer than any client needs between two events.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// What a member printed.
+/// An event printed by a member.
 #[derive(Debug)]
 enum Event {
-    /// `assigned [PARTITION...]`: what it owns now.
+    /// `assigned [PARTITION...]`: the member's current assignment.
     Assigned(BTreeSet<u32>),
     /// `read PARTITION OFFSET`: it processed this record.
     Read {
@@ -29,15 +29,15 @@ enum Event {
     Ended,
 }
 
-/// The members of one group that reads one topic, by the order of their starts.
+/// The members of a group that reads one topic, indexed in start order.
 #[derive(Debug)]
 pub(super) struct Members {
     children: Vec<Child>,
     events: Receiver<(usize, Event)>,
     sender: Sender<(usize, Event)>,
-    /// What each member owns, without those that were killed or told to leave.
+    /// Each member's partitions, excluding members that were killed or asked to leave.
     owned: BTreeMap<usize, BTreeSet<u32>>,
-    /// Those that have read a record.
+    /// The members that have read a record.
     readers: BTreeSet<usize>,
     /// How often each record was read, by partition and offset.
     pub(super) read: BTreeMap<(u32, u64), u32>,
@@ -66,7 +66,7 @@ impl Members {
         id
     }
 
-    /// Takes in what members say until it is as it should be.
+    /// Processes member events until `is_reached` holds.
     pub(super) fn wait_until(&mut self, what: &str, is_reached: impl Fn(&Self) -> bool) {
         while !is_reached(self) {
             match self.events.recv_timeout(PATIENCE) {
@@ -88,7 +88,7 @@ impl Members {
         }
     }
 
-    /// How many records of each partition were read, and which is the first that was not.
+    /// Describes each partition's number of records read and its first unread offset.
     fn summary(&self) -> String {
         let mut partitions: BTreeMap<u32, (u64, u64)> = BTreeMap::new();
         for &(partition, offset) in self.read.keys() {
@@ -102,7 +102,7 @@ impl Members {
         texts.collect::<Vec<_>>().join("; ")
     }
 
-    /// Whether `members` own all partitions between them, each of them some.
+    /// Returns whether `members` together own all partitions and each owns at least one.
     pub(super) fn share(&self, members: &[usize], partitions: u32) -> bool {
         let owned: Vec<u32> = members.iter().flat_map(|member| self.owned[member].iter().copied()).collect();
         owned.len() == partitions as usize
@@ -128,7 +128,7 @@ impl Members {
         signal(&self.children[member], "KILL");
     }
 
-    /// SIGTERM, and waits until the member has committed, left and ended.
+    /// Sends SIGTERM and waits until the member has committed, left the group and exited.
     pub(super) fn leave(&mut self, member: usize) {
         self.owned.remove(&member);
         signal(&self.children[member], "TERM");
@@ -145,7 +145,7 @@ impl Members {
 impl Drop for Members {
     fn drop(&mut self) {
         for member in &mut self.children {
-            // One that has ended is no process any more.
+            // Do not signal a process that has already exited.
             if member.try_wait().is_ok_and(|status| status.is_none()) {
                 signal(member, "KILL");
                 drop(member.wait());
@@ -166,13 +166,13 @@ fn report(member: usize, stdout: ChildStdout, events: &Sender<(usize, Event)>) {
             }
             _ => continue,
         };
-        // The test may have failed and gone.
+        // The receiver is gone if the test has failed.
         drop(events.send((member, event)));
     }
     drop(events.send((member, Event::Ended)));
 }
 
-/// A record for each of `numbers` to each partition.
+/// Produces one record per number to each partition.
 pub(super) fn produce(subject: &Subject, topic: &str, partitions: u32, numbers: Range<u64>) {
     let lines: String = numbers.map(|number| format!("{number}\n")).collect();
     for partition in 0..partitions {
@@ -182,12 +182,13 @@ pub(super) fn produce(subject: &Subject, topic: &str, partitions: u32, numbers: 
     }
 }
 
-/// `classic` or `consumer`: as the broker has the group, whatever its members were asked to speak.
+/// Returns the group type that the broker reports, `classic` or `consumer`, regardless of the members'
+/// settings.
 pub(super) fn type_of_group(subject: &Subject, group: &str) -> String {
     listed(subject, group).group_type.to_lowercase()
 }
 
-/// All members have what they are to have, and say so.
+/// Returns whether all members have acknowledged their target assignment.
 pub(super) fn is_stable(subject: &Subject, group: &str) -> bool {
     *listed(subject, group).group_state == *"Stable"
 }

@@ -1,4 +1,5 @@
-//! kafkajs and @confluentinc/kafka-javascript. What they do and assert is in `node/`; kcat reads back what they wrote.
+//! kafkajs and @confluentinc/kafka-javascript. The scenarios and assertions are in `node/`; kcat reads back
+//! their records.
 
 use tests::subject::{Subject, unique};
 use tests::tool::Tool;

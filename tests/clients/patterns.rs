@@ -1,4 +1,5 @@
-//! A consumer of the newer protocol that subscribes to a pattern: the broker finds the topics, and only those that it may describe.
+//! Pattern subscriptions in the consumer protocol: the broker matches only topics that the member may
+//! describe.
 
 use std::time::Duration;
 
@@ -21,13 +22,13 @@ fn a_pattern_finds_the_topics_that_the_consumer_may_describe() {
         "super.users=User:admin",
         "group.consumer.min.heartbeat.interval.ms=500",
         "group.consumer.heartbeat.interval.ms=500",
-        // Apache Kafka looks again after this time, Ottla when an ACL is new.
+        // Apache Kafka reevaluates the pattern at this interval, and Ottla when ACLs change.
         "group.consumer.regex.refresh.interval.ms=10000",
     ]);
     let front = unique("seen");
     subject.create_topic_named(&format!("{front}-open"), 1, &[]);
     subject.create_topic_named(&format!("{front}-secret"), 3, &[]);
-    // From now on the topic is for those whom its ACLs name. Nobody logs in here.
+    // From now on only principals named in the topic's ACLs may use it. The client is anonymous.
     let allow = |user: &str| {
         let creation = AclCreation {
             resource_type: TOPIC,
@@ -50,7 +51,7 @@ fn a_pattern_finds_the_topics_that_the_consumer_may_describe() {
         &unique("patterns"),
         &format!("^{front}-.*"),
     ]));
-    // Members tell the numbers of their partitions alone: one topic has one, the other three.
+    // Members report only partition numbers. One topic has one partition and the other has three.
     members.wait_until("it has a topic", |members| members.has_some(member));
     assert!(members.share(&[member], 1), "the topic that it may not describe is not there for it");
     allow("ANONYMOUS");

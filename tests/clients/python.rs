@@ -1,4 +1,4 @@
-//! The three Python clients. What each scenario does and asserts is in `python/<client>.py`.
+//! The three Python clients. The scenarios and assertions are in `python/<client>.py`.
 
 use tests::subject::Subject;
 use tests::tool::Tool;

@@ -1,4 +1,5 @@
-//! Old records go while the broker runs, as a topic's configuration says, and readers are told where the log begins.
+//! Retention deletes old records according to the topic's configuration, and consumers learn the new log
+//! start offset.
 
 use tests::subject::Subject;
 use tests::tool::Tool;
@@ -20,13 +21,13 @@ fn produce(subject: &Subject, topic: &str, values: &[&str]) {
     }
 }
 
-/// What a new consumer reads, with its offsets.
+/// Returns the offsets and values that a new consumer reads.
 fn read(subject: &Subject, topic: &str) -> String {
     let read = ["-C", "-q", "-e", "-t", topic, "-p", "0", "-o", "beginning", "-f", "%o %s\n"];
     Tool::new("kcat").args(["-b", &subject.bootstrap()]).args(read).stdout()
 }
 
-/// Files of segments, those that wait for their removal included.
+/// Counts the segment files, including those awaiting deletion.
 fn segments(subject: &Subject, topic: &str) -> Option<usize> {
     let dir = subject.log_dir()?.join(format!("{topic}-0"));
     let names = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name());
@@ -72,7 +73,7 @@ fn sizes_and_deleted_records_count_and_what_is_deleted_stays_deleted() {
     if segments(&subject, &topic).is_some() {
         until("the files go", || segments(&subject, &topic) == Some(3));
     }
-    // A segment of one batch is 69 bytes or so; one goes if as much as that is left without it.
+    // A segment with one batch has about 69 bytes. It is deleted if at least the limit remains without it.
     let limit = "retention.bytes=130";
     let alter = ["--alter", "--entity-type", "topics", "--entity-name", &topic, "--add-config", limit];
     tool(&subject, "kafka-configs", &alter).succeeds();

@@ -1,5 +1,5 @@
-//! The consumers of a group change from the classic protocol to that of KIP-848 and back, one after the other, while records come
-//! in: none is lost, and none is read twice, since each hand-over is a clean one.
+//! A group's consumers switch one by one from the classic protocol to KIP-848 and back, under load. No record
+//! is lost, and none is read twice because every handover is clean.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,7 +34,7 @@ fn rolling_upgrade(count: usize) {
         "group.consumer.min.heartbeat.interval.ms=500",
         "group.consumer.heartbeat.interval.ms=500",
     ]);
-    // More than consumers, so that each has some whatever the assignor.
+    // More partitions than consumers, so that each gets some with any assignor.
     let partitions = u32::try_from(count).unwrap() + 2;
     let (topic, group) = (subject.create_topic("upgraded", partitions, &[]), unique("upgraded"));
     let start = |members: &mut Members, place, protocol| {
@@ -46,8 +46,8 @@ fn rolling_upgrade(count: usize) {
     members.wait_until("all read", |members| running.iter().all(|member| members.has_read(*member)));
     for protocol in ["consumer", "classic"] {
         for (place, member) in running.iter_mut().enumerate() {
-            // A hand-over in the middle of another one is not clean. All the same the last member of the newer protocol may leave while
-            // others have yet to give up what they read: the group has to let them commit it.
+            // Overlapping handovers are not clean. The last consumer-protocol member may nevertheless leave
+            // while others are still revoking partitions, and the group must let them commit.
             let is_last_of_consumer = protocol == "classic" && place + 1 == count;
             if !is_last_of_consumer {
                 until("the group is stable", || is_stable(&subject, &group));
@@ -56,7 +56,7 @@ fn rolling_upgrade(count: usize) {
             *member = start(&mut members, place, protocol);
             members.wait_until("the new one reads", |members| members.has_read(*member));
         }
-        // A group becomes classic again when its members have caught up.
+        // A group is downgraded to classic once its members have caught up.
         until("the group is of the protocol", || type_of_group(&subject, &group) == protocol);
     }
     let produced = load.stop();
@@ -65,7 +65,7 @@ fn rolling_upgrade(count: usize) {
     assert_eq!(members.read.len() as u64, produced);
 }
 
-/// One in five is a Java program: they take their time to start.
+/// Only one member in five is a Java program, because those start slowly.
 fn program(place: usize, protocol: &str) -> Tool {
     let is_classic = protocol == "classic";
     if place.is_multiple_of(5) {
@@ -82,7 +82,7 @@ struct Load {
     thread: JoinHandle<u64>,
 }
 
-/// Ten minutes or more, so that a test which does not reach its end has one all the same.
+/// Enough for at least ten minutes, while ensuring that a stuck test still ends.
 const BATCHES_MAX: u64 = 60_000;
 const BETWEEN_BATCHES: Duration = Duration::from_millis(10);
 
@@ -109,7 +109,7 @@ impl Load {
         Self { is_enough, thread }
     }
 
-    /// How many records were acknowledged.
+    /// Stops the load and returns the number of acknowledged records.
     fn stop(self) -> u64 {
         self.is_enough.store(true, Ordering::Relaxed);
         self.thread.join().expect("every record was acknowledged")
@@ -122,7 +122,7 @@ fn produce(client: &mut RawClient, topic: &str, index: i32, values: &[&str]) {
     let topic_data =
         vec![TopicProduceData { name: topic.into(), partition_data, ..TopicProduceData::default() }];
     let request = ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data, ..ProduceRequest::default() };
-    // The leader of a new topic may hear of it last.
+    // The leader of a new topic may be the last to learn of it.
     until("a leader takes records", || {
         client.answer(&request, 9).responses[0].partition_responses[0].error_code == 0
     });

@@ -1,4 +1,4 @@
-//! rdkafka and rskafka. What they do and assert is in `members/rust/src/bin/`.
+//! rdkafka and rskafka. The scenarios and assertions are in `members/rust/src/bin/`.
 
 use tests::subject::{Subject, unique};
 use tests::tool::Tool;

@@ -1,10 +1,10 @@
-//! Members of a share group, with Apache Kafka's Java client, through the life of the group.
+//! Runs Apache Kafka's Java client through a share group's life cycle.
 //!
 //! ```text
 //! A and B join ─▶ A is killed ─▶ C joins ─▶ the broker is killed and comes back ─▶ all leave
 //! ```
-//! In each phase records are produced. Each must be delivered, and acknowledged: by what members were told, or, where a kill has cut
-//! that off, by what the broker says of the group.
+//! Each phase produces records, and each record must be delivered and acknowledged. The proof is the members'
+//! output or, if a kill cut that off, the broker's description of the group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
@@ -16,9 +16,9 @@ use tests::subject::{Subject, unique};
 use tests::tool::{Tool, signal};
 
 const PARTITIONS: u32 = 3;
-/// Records to each partition in each phase.
+/// Records produced to each partition per phase.
 const RECORDS: u64 = 200;
-/// Far beyond what a client needs between two events.
+/// Much longer than a client needs between two events.
 const PATIENCE_S: u32 = 120;
 
 #[test]
@@ -27,7 +27,7 @@ fn every_record_is_acknowledged_whoever_dies() {
     let (a, b) = (group.start_member(), group.start_member());
     group.produce_until_shared(&[a, b]);
     group.produce();
-    // What it has comes again.
+    // A's acquired records are redelivered.
     group.kill(a);
     group.wait_until_done("B has what A had");
 
@@ -78,7 +78,7 @@ impl Group {
             "group.share.session.timeout.ms=6000",
             "group.share.min.heartbeat.interval.ms=500",
             "group.share.heartbeat.interval.ms=500",
-            // One broker.
+            // There is only one broker.
             "share.coordinator.state.topic.replication.factor=1",
             "share.coordinator.state.topic.min.isr=1",
         ]);
@@ -107,7 +107,7 @@ impl Group {
         self.subject.as_ref().unwrap().bootstrap()
     }
 
-    /// `RECORDS` more to each partition.
+    /// Produces `RECORDS` more records to each partition.
     fn produce(&mut self) {
         let lines: String =
             (self.produced..self.produced + RECORDS).map(|number| format!("{number}\n")).collect();
@@ -130,7 +130,7 @@ impl Group {
         id
     }
 
-    /// One member may have taken everything before another has joined: there is more until each has some.
+    /// Produces until every member has received a record, since one may take them all before another joins.
     fn produce_until_shared(&mut self, members: &[usize]) {
         for _ in 0..100 {
             self.produce();
@@ -142,12 +142,12 @@ impl Group {
         panic!("members {members:?} do not share: {:?}", self.got);
     }
 
-    /// Whether something has happened within the time.
+    /// Processes one event. Returns false if none arrived in time.
     fn listen(&mut self, what: &str, patience: Duration) -> bool {
         match self.events.recv_timeout(patience) {
             Ok((member, Event::Got(partition, offset))) => {
                 self.delivered.insert((partition, offset));
-                // Not of one that was killed.
+                // Killed members are no longer counted.
                 self.got.get_mut(&member).into_iter().for_each(|got| *got += 1);
             }
             Ok((_, Event::Done(partition, offset))) => drop(self.done.insert((partition, offset))),
@@ -176,14 +176,14 @@ impl Group {
         }
     }
 
-    /// The first ones that were not delivered.
+    /// Returns the first few undelivered records.
     fn missing(&self) -> Vec<(u32, u64)> {
         let all =
             (0..PARTITIONS).flat_map(|partition| (0..self.produced).map(move |offset| (partition, offset)));
         all.filter(|record| !self.delivered.contains(record)).take(20).collect()
     }
 
-    /// Whether the group is done with every record, as its tool shows it.
+    /// Returns whether `kafka-share-groups` shows no lag for the group.
     fn is_nothing_left(&self) -> bool {
         let tool = Tool::kafka("kafka-share-groups").args(["--bootstrap-server", &self.bootstrap()]);
         let described = tool.args(["--describe", "--group", &self.group]).run().stdout;
@@ -197,7 +197,7 @@ impl Group {
         signal(&self.members[member], "KILL");
     }
 
-    /// SIGTERM, and waits until the member has left and ended.
+    /// Sends SIGTERM and waits until the member has left the group and exited.
     fn leave(&mut self, member: usize) {
         self.got.remove(&member);
         signal(&self.members[member], "TERM");
@@ -216,7 +216,7 @@ impl Group {
         self.subject = Some(subject.restart());
     }
 
-    /// Another member, who comes last, is given nothing of what was acknowledged: only the new record.
+    /// Checks that a late member receives only a new record, and none that were acknowledged.
     fn assert_nothing_is_left(&mut self) {
         let arguments = ["-P", "-q", "-t", &self.topic, "-p", "0", "-X", "acks=all"];
         Tool::new("kcat").args(["-b", &self.bootstrap()]).args(arguments).stdin("last\n").succeeds();
@@ -229,7 +229,7 @@ impl Group {
 impl Drop for Group {
     fn drop(&mut self) {
         for member in &mut self.members {
-            // One that has ended is no process any more.
+            // Do not signal a process that has already exited.
             if member.try_wait().is_ok_and(|status| status.is_none()) {
                 signal(member, "KILL");
                 drop(member.wait());
@@ -246,7 +246,7 @@ fn report(member: usize, stdout: ChildStdout, events: &Sender<(usize, Event)>) {
             ["done", partition, offset] => Event::Done(partition.parse().unwrap(), offset.parse().unwrap()),
             _ => continue,
         };
-        // The test may have failed and gone.
+        // The receiver is gone if the test has failed.
         drop(events.send((member, event)));
     }
     drop(events.send((member, Event::Ended)));

@@ -1,5 +1,5 @@
-//! Kafka Streams: an application with a repartition topic and a store, which comes back with its state. In a consumer group of the
-//! classic protocol, which is what applications use if nothing else is said, and in a streams group (KIP-1071).
+//! A Kafka Streams application with a repartition topic and a state store recovers its state after a restart.
+//! Tested with the classic group protocol, which is the default, and with a streams group (KIP-1071).
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
@@ -65,7 +65,7 @@ fn streams_counts_every_word_exactly_once_though_one_broker_of_three_after_the_o
 
 const STREAMS_GROUP: &str = "group.protocol=streams";
 
-/// Members that die are missed soon.
+/// Settings that detect dead members quickly.
 const STREAMS_GROUPS: [&str; 5] = [
     "group.streams.initial.rebalance.delay.ms=0",
     "group.streams.min.session.timeout.ms=1000",
@@ -76,7 +76,7 @@ const STREAMS_GROUPS: [&str; 5] = [
 
 const GROUPS: [&str; 2] = ["group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"];
 
-/// What the application and its data are on.
+/// The brokers that the application runs against.
 enum Brokers {
     One(Option<Subject>),
     Three { cluster: Cluster, killed: usize },
@@ -106,7 +106,7 @@ impl Brokers {
         name
     }
 
-    /// One of them, with -9; it comes back.
+    /// Kills one broker with SIGKILL and restarts it.
     fn kill(&mut self) {
         match self {
             Self::One(subject) => {
@@ -118,7 +118,7 @@ impl Brokers {
                 *killed += 1;
                 let id = i32::try_from(*killed % 3 + 1).unwrap();
                 cluster.kill(id);
-                // Long enough for others to take over, sometimes.
+                // Sometimes long enough for other brokers to take over.
                 std::thread::sleep(Duration::from_millis(400 * (*killed as u64 % 4)));
                 cluster.restart(id);
             }
@@ -126,8 +126,8 @@ impl Brokers {
     }
 }
 
-/// Words come in all the time; in turn the application and the broker are killed with -9. Each word that comes out has the
-/// count that follows the one before it: none is lost, none counted twice.
+/// Kills the application and the broker in turn with SIGKILL, under load. Each word's count must increase by
+/// exactly one per output record, so that none is lost or counted twice.
 fn count_exactly_once(store: &str, kills: usize, mut brokers: Brokers) {
     let (input, output) = (brokers.create_topic("lines", 2), brokers.create_topic("counts", 1));
     let (application, state) = (unique("words"), tempfile::tempdir().unwrap());
@@ -141,7 +141,7 @@ fn count_exactly_once(store: &str, kills: usize, mut brokers: Brokers) {
     let mut running = start();
     for kill in 0..kills {
         produce(&bootstrap, &input, &lines);
-        // Somewhere in its work: how far it has got differs each time, and is of no importance.
+        // Kill at a varying point in the work. The exact point does not matter.
         std::thread::sleep(Duration::from_millis(150 * (kill as u64 % 8)));
         if kill % 2 == 0 {
             running.kill();
@@ -159,12 +159,12 @@ fn count_exactly_once(store: &str, kills: usize, mut brokers: Brokers) {
         assert_eq!(*counts, expected, "{word}");
     }
     assert_eq!(counts.values().map(Vec::len).sum::<usize>(), words);
-    // Nothing comes after what is expected.
+    // No records follow the expected ones.
     assert_eq!(committed(&bootstrap, &output, words).values().map(Vec::len).sum::<usize>(), words);
 }
 
-/// Two instances share the work, while words come in all the time. In turn each is killed with -9, and comes back: the other goes on
-/// with its tasks.
+/// Two instances share the work under load. Each in turn is killed with SIGKILL and restarted, while the
+/// other takes over its tasks.
 fn count_with_two_instances(guarantee: &str, kills: usize) {
     let subject = Subject::start_with(&STREAMS_GROUPS);
     let (input, output) = (subject.create_topic("lines", 4, &[]), subject.create_topic("counts", 1, &[]));
@@ -190,7 +190,7 @@ fn count_with_two_instances(guarantee: &str, kills: usize) {
         counts.values().filter_map(|counts| counts.iter().max()).sum()
     };
     let mut counts = BTreeMap::new();
-    // What was counted twice comes out twice.
+    // A word that was counted twice appears twice in the output.
     within(60, "the last words", || {
         counts = committed(&bootstrap, &output, words);
         last(&counts) >= words
@@ -203,7 +203,7 @@ fn count_with_two_instances(guarantee: &str, kills: usize) {
     assert!(!is_exact || last(&counts) == words, "{} of {words} words", last(&counts));
 }
 
-/// The counts of each word, in their order, as a reader of committed records sees them: at least `at_least` of them.
+/// Waits for `at_least` committed output records and returns each word's counts in order.
 fn committed(bootstrap: &str, topic: &str, at_least: usize) -> BTreeMap<String, Vec<usize>> {
     let mut found = BTreeMap::<String, Vec<usize>>::new();
     within(600, "all words", || {
@@ -234,7 +234,7 @@ fn count_words(store: &str, settings: &[&str]) {
     let mut first = start();
     wait_for(&subject, &output, &[("to", 2), ("be", 2), ("or", 1), ("question", 1)]);
     first.stop();
-    // The counts go on where they were: the store is restored from its changelog or found on disk.
+    // Counting resumes, because the store is restored from its changelog or found on disk.
     produce(&subject.bootstrap(), &input, &["to sleep", "to die", "the rest"]);
     let mut second = start();
     wait_for(&subject, &output, &[("to", 4), ("be", 2), ("the", 2), ("sleep", 1), ("rest", 1)]);
@@ -256,18 +256,18 @@ impl Application {
         let program = Tool::java_member("WordCount.java").arg(store).args(arguments);
         let mut child = program.arg(state.path()).args(more).spawn();
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
-        // What Streams logs stands on the same line.
+        // Log output of Streams may precede the word on the same line.
         assert!(lines.any(|line| line.ends_with("running")), "the application ends");
         Self { child }
     }
 
-    /// kill -9
+    /// Sends SIGKILL.
     fn kill(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();
     }
 
-    /// SIGTERM: it commits and leaves.
+    /// Sends SIGTERM, on which the application commits and leaves its group.
     fn stop(&mut self) {
         signal(&self.child, "TERM");
         self.child.wait().unwrap();
@@ -276,7 +276,7 @@ impl Application {
 
 impl Drop for Application {
     fn drop(&mut self) {
-        // It has ended already unless the test failed.
+        // The process has already exited unless the test failed.
         drop(self.child.kill());
     }
 }
@@ -286,7 +286,7 @@ fn produce(bootstrap: &str, topic: &str, lines: &[&str]) {
     Tool::new("kcat").args(produce).stdin(lines.join("\n")).succeeds();
 }
 
-/// Reads the output until the last count of each word is as expected. A tool's time limit ends a wait in vain.
+/// Reads the output until each word's latest count is as expected. The tool's time limit bounds the wait.
 fn wait_for(subject: &Subject, topic: &str, expected: &[(&str, u64)]) {
     let expected: BTreeMap<String, u64> =
         expected.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect();

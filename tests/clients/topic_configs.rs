@@ -1,4 +1,4 @@
-//! What a topic's configuration does to the records that clients send.
+//! How a topic's configuration affects produced records.
 
 use tests::subject::Subject;
 use tests::tool::Tool;
@@ -7,7 +7,7 @@ fn kcat(subject: &Subject, args: &[&str]) -> Tool {
     Tool::new("kcat").args(["-b", &subject.bootstrap()]).args(args)
 }
 
-/// One record with a timestamp of long ago.
+/// Returns a command that produces one record with a very old timestamp.
 fn produce_dated(subject: &Subject, topic: &str) -> Tool {
     Tool::python("admin.py").args([&subject.bootstrap(), "produce", topic, "value", "1234567890123"])
 }

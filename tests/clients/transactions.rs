@@ -1,4 +1,4 @@
-//! Transactional producers, and readers of committed records.
+//! Transactional producers and `read_committed` consumers.
 
 use std::io::{BufRead, BufReader};
 
@@ -6,7 +6,7 @@ use tests::cluster::Cluster;
 use tests::subject::{Subject, unique};
 use tests::tool::Tool;
 
-/// So that a transaction that takes too long is found soon.
+/// Makes the broker detect timed-out transactions quickly.
 const SOON: &str = "transaction.abort.timed.out.transaction.cleanup.interval.ms=100";
 
 #[test]
@@ -15,7 +15,7 @@ fn java_transacts_at_every_level_of_the_feature() {
     java_transacts(Tool::java("Transacting.java"), &subject.bootstrap());
 }
 
-/// Offsets within a transaction name their topics, which newer clients do not.
+/// Unlike newer clients, this one identifies topics by name in transactional offset commits.
 #[test]
 fn an_older_java_client_transacts() {
     let subject = Subject::start_with(&[SOON, "group.initial.rebalance.delay.ms=0"]);
@@ -38,7 +38,7 @@ fn java_transacts(java: Tool, bootstrap: &str) {
         .into_iter()
         .flat_map(|level| parts.into_iter().chain([level]).map(str::to_owned).collect::<Vec<_>>())
         .collect();
-    // Some clients write their log there, too.
+    // Some clients also write their log to stdout.
     let done: Vec<&str> = done.lines().filter(|line| !line.starts_with('[')).collect();
     assert_eq!(done, expected);
 }
@@ -61,7 +61,7 @@ fn franz_go_moves_records_from_topic_to_topic() {
     assert!(all.lines().count() > 100, "what was aborted is there");
 }
 
-/// The program that Apache Kafka's own system tests copy a topic with, record by record in the same order.
+/// Runs the program that Apache Kafka's system tests use to copy a topic record by record, in order.
 #[test]
 fn the_copier_of_kafkas_system_tests_copies_exactly_once_though_it_and_the_broker_are_killed() {
     const RECORDS: usize = 6_000;
@@ -82,7 +82,7 @@ fn the_copier_of_kafkas_system_tests_copies_exactly_once_though_it_and_the_broke
     for kill in 1.. {
         let mut copier = start();
         let lines = BufReader::new(copier.stdout.take().unwrap()).lines().map_while(Result::ok);
-        // A line for each transaction, and so somewhere in the next one.
+        // The copier prints a line per transaction, so the kill lands somewhere in the next one.
         let has_ended = lines.take(25).count() < 25;
         if has_ended && copier.wait().unwrap().success() {
             assert!(kill > 3, "it was killed some times");

@@ -1,11 +1,11 @@
-//! A broker dies, stops and comes back: others lead what it led.
+//! Leadership moves to other brokers when a broker crashes or stops, and the broker can rejoin.
 
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use tests::cluster::{Cluster, placed_topic};
 use tests::wait;
 
 const TOPIC: &str = "turns";
-/// Each partition is on all brokers and led by another one.
+/// Every partition is on all brokers and has a different leader.
 const REPLICAS: [&[i32]; 3] = [&[1, 2, 3], &[2, 3, 1], &[3, 1, 2]];
 
 /// Leaders and ISRs of the partitions, as node `by` knows them.
@@ -14,7 +14,7 @@ fn partitions(cluster: &Cluster, by: i32) -> Vec<(i32, Vec<i32>)> {
     partitions.map(|partition| (partition.leader_id, partition.isr_nodes)).collect()
 }
 
-/// Ids of brokers as node `by` knows them, those of fenced ones negative.
+/// Returns the broker IDs that node `by` knows, negated for fenced brokers.
 fn brokers(cluster: &Cluster, by: i32) -> Vec<i32> {
     let request =
         DescribeClusterRequest { include_fenced_brokers: true, ..DescribeClusterRequest::default() };
@@ -22,7 +22,7 @@ fn brokers(cluster: &Cluster, by: i32) -> Vec<i32> {
     brokers.map(|broker| if broker.is_fenced { -broker.broker_id } else { broker.broker_id }).collect()
 }
 
-/// Whether every partition has a leader, and `id` leads and is in sync with none.
+/// Returns whether every partition has a leader and broker `id` is neither a leader nor in any ISR.
 fn is_out(cluster: &Cluster, by: i32, id: i32) -> bool {
     partitions(cluster, by)
         .iter()
@@ -43,16 +43,16 @@ fn others_lead_when_a_broker_dies_or_stops() {
     let others: Vec<i32> = cluster.ids().filter(|id| *id != active).collect();
     let (dies, stays) = (others[0], others[1]);
 
-    // Silent: after the session time-out.
+    // A crashed broker is fenced after the session timeout.
     cluster.kill(dies);
     wait::until("others lead", || is_out(&cluster, stays, dies));
     assert!(brokers(&cluster, stays).contains(&-dies));
 
-    // Back at once.
+    // It rejoins right after a restart.
     cluster.restart(dies);
     wait::until("it is back", || brokers(&cluster, stays) == [1, 2, 3]);
 
-    // Stopped, and the active controller is stopped with it: others lead before it is gone.
+    // A graceful stop of the active controller's node hands over its leaderships before it exits.
     let led = partitions(&cluster, stays).iter().filter(|(leader, _)| *leader == active).count();
     assert!(led > 0, "there is something to give away");
     cluster.signal(active, "TERM");

@@ -1,14 +1,15 @@
-//! Three nodes that are killed, stopped, frozen, cut off in one or both directions and slowed down, whose disks fill up and
-//! whose syncs fail, while clients write and read; and what is left in the end: everything that was acknowledged, once, in order,
-//! the same in every replica.
+//! Injects faults into three nodes while clients produce and consume: kills, stops, freezes, one-way and
+//! two-way partitions, slow links, full disks and failing syncs. In the end, every replica must hold all
+//! acknowledged records exactly once and in order.
 //!
-//! A plan follows from a seed, which a failure prints. `OTTLA_CHAOS_SEED` repeats it; the links and processes of a real machine make
-//! each run another all the same. An hour of it, and Apache Kafka under the same:
+//! The fault schedule derives from a seed that is printed on failure. `OTTLA_CHAOS_SEED` replays it, although
+//! real processes and links still make each run differ. For an hour-long run, or the same test against Apache
+//! Kafka:
 //!
 //! ```text
 //! OTTLA_CHAOS_FULL=1 cargo test -p tests --test all -- cluster::chaos --nocapture
 //! OTTLA_CHAOS_ROUNDS=1000 cargo test -p tests --test all -- cluster::chaos --nocapture
-//! OTTLA_CHAOS_TLS=1 cargo test -p tests --test all -- cluster::chaos --nocapture       # nodes talk through TLS, brokers log in
+//! OTTLA_CHAOS_TLS=1 cargo test -p tests --test all -- cluster::chaos --nocapture       # TLS and SASL
 //! SUBJECT=kafka OTTLA_CHAOS_ROUNDS=100 cargo test -p tests --test all -- cluster::chaos --nocapture
 //! ```
 
@@ -27,7 +28,7 @@ use clients::{Ledger, Readers, Transactions};
 use faults::{FAULTS, Fault, Victims};
 use judge::judge;
 
-/// Written by librdkafka and by Apache Kafka's Java client.
+/// The topics that librdkafka and Apache Kafka's Java client write to.
 const TOPICS: [&str; 2] = ["first", "second"];
 const OF_TRANSACTIONS: [&str; 3] = ["input", "side", "output"];
 const ROUNDS: u64 = FAULTS.len() as u64 + 1;
@@ -40,7 +41,7 @@ const SETTINGS: [&str; 7] = [
     "default.replication.factor=3",
     "group.initial.rebalance.delay.ms=0",
 ];
-/// Far beyond what a slow machine needs to be whole again.
+/// Number of polls allowed for recovery, far more than a slow machine needs.
 const LOOKS: u32 = 9_000;
 
 fn is_whole(cluster: &Cluster) -> bool {
@@ -62,7 +63,7 @@ fn what_was_acknowledged_outlives_chaos() {
     let mut victims = Victims::start(dir.path());
     TOPICS.iter().chain(&OF_TRANSACTIONS).for_each(|name| victims.cluster.create(1, topic(name, 1, 3)));
     let bootstrap = victims.cluster.bootstrap();
-    // The newer clients and faults are on demand until they have proved themselves.
+    // The newer clients and faults are opt-in until they have proved stable.
     let is_full = std::env::var_os("OTTLA_CHAOS_FULL").is_some();
     let second = if is_full { Tool::java_member("Ledger.java") } else { Tool::python_member("ledger.py") };
     let producers = [Tool::python_member("ledger.py"), second];
@@ -73,7 +74,7 @@ fn what_was_acknowledged_outlives_chaos() {
     let transactions = is_full.then(|| Transactions::open(&bootstrap, OF_TRANSACTIONS));
     let mut made = 0;
     for round in 0..rounds {
-        // Each kind comes; of the order, and of who is hit, the seed decides.
+        // Every kind of fault occurs. The seed determines the order and the victims.
         let is_last = round + 1 == rounds;
         let at = usize::try_from((round + seed % 1_000) % FAULTS.len() as u64).unwrap();
         let fault = if is_last { Fault::KillAll } else { FAULTS[at] };

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tests::broker_process::binary;
 use tests::tool::{Tool, signal};
 
-/// The process, and the line that says that all nodes are ready.
+/// Starts `ottla dev` and returns the process and the line that reports all nodes ready.
 fn dev(dir: &Path) -> (Child, Value) {
     let mut child = Command::new(binary())
         .args(["dev", "-n", "3", "--port", "0", "--data-dir"])
@@ -41,7 +41,7 @@ fn three_brokers_start_stop_and_come_back_with_what_was_acknowledged() {
     let produce = ["-P", "-t", "orders", "-X", "acks=all"];
     Tool::new("kcat").args(["-b", &bootstrap]).args(produce).stdin(values).succeeds();
 
-    // Nobody is left behind when the parent is killed, and the cluster is there again with the next one.
+    // Killing the parent leaves no broker behind, and the next run restarts the same cluster.
     signal(&child, "KILL");
     child.wait().unwrap();
     let (mut child, ready) = {
@@ -53,13 +53,14 @@ fn three_brokers_start_stop_and_come_back_with_what_was_acknowledged() {
         dev(dir.path())
     };
     assert_eq!(self::bootstrap(&ready), bootstrap, "the ports are kept");
-    // A new leader that does not know the end yet says so, and the client asks again.
+    // A new leader that does not know the end offset yet returns an error, and the client retries.
     let offsets =
         Tool::kafka("kafka-get-offsets").args(["--bootstrap-server", &bootstrap, "--topic", "orders"]);
     let ends: u32 =
         offsets.stdout().lines().map(|line| line.rsplit(':').next().unwrap().parse::<u32>().unwrap()).sum();
     assert_eq!(100, ends);
-    // By number, not to the end: a new leader does not know the high watermark before its followers have fetched.
+    // Read a fixed count rather than to the end, because a new leader does not know the high watermark until
+    // its followers have fetched.
     let read = ["-C", "-q", "-c", "100", "-t", "orders", "-o", "beginning"];
     let mut found: Vec<u32> = Tool::new("kcat")
         .args(["-b", &bootstrap])

@@ -1,9 +1,9 @@
-//! Three nodes agree on the metadata, whichever of them is asked, and whichever dies.
+//! Three nodes agree on the metadata, no matter which one is queried or fails.
 
 use tests::cluster::{Cluster, topic};
 use tests::wait;
 
-/// Voters that have everything that is committed, as a node tells it.
+/// Returns the voters that have reached the high watermark, according to node `by`.
 fn caught_up_voters(cluster: &Cluster, by: i32) -> Vec<i32> {
     let partition = cluster.quorum(by);
     let is_caught_up = |end: i64| end >= partition.high_watermark;
@@ -29,7 +29,7 @@ fn three_nodes_are_one_cluster_and_outlive_their_active_controller() {
     let first = cluster.active_controller();
     cluster.kill(first);
     let others: Vec<i32> = cluster.ids().filter(|id| *id != first).collect();
-    // Waits for the next controller, and is no error.
+    // The request waits for the next controller instead of failing.
     cluster.create(others[0], topic("after", 3, 1));
     let second = cluster.active_controller();
     assert_ne!(second, first);
@@ -52,7 +52,7 @@ fn three_nodes_are_one_cluster_and_outlive_their_active_controller() {
 #[test]
 fn an_active_controller_that_is_gone_is_replaced_whatever_the_fetch_timeout() {
     let settings = ["controller.quorum.fetch.timeout.ms=600000", "controller.quorum.auto.join.enable=true"];
-    // One that is alone needs no time-out to become active, either.
+    // A single voter also becomes active without waiting for a timeout.
     let mut cluster = Cluster::start_standalone(3, &settings);
     cluster.start_all(&[2, 3]);
     wait::until("all vote", || caught_up_voters(&cluster, 1) == [1, 2, 3]);

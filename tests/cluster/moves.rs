@@ -1,4 +1,4 @@
-//! Partitions move between brokers, and leadership goes back to where it is preferred.
+//! Partition reassignment and preferred leader election.
 
 use model::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
@@ -43,14 +43,14 @@ fn is_moving(cluster: &Cluster, by: i32) -> bool {
     !cluster.client(by).answer(&request, 0).topics.is_empty()
 }
 
-/// Bytes of the topic on a broker's disk, as it says.
+/// Returns the topic's size in bytes as reported by broker `by`.
 fn size(cluster: &Cluster, by: i32) -> i64 {
     let answer = cluster.client(by).answer(&DescribeLogDirsRequest { topics: None, ..Default::default() }, 4);
     let topics = answer.results.iter().flat_map(|dir| &dir.topics).filter(|topic| &*topic.name == TOPIC);
     topics.flat_map(|topic| &topic.partitions).map(|partition| partition.partition_size).sum()
 }
 
-/// The error and the low watermark.
+/// Deletes records and returns the error code and the low watermark.
 fn delete_before(cluster: &Cluster, by: i32, offset: i64) -> (ErrorCode, i64) {
     let partition = DeleteRecordsPartition { offset, ..DeleteRecordsPartition::default() };
     let topic = DeleteRecordsTopic {
@@ -90,7 +90,7 @@ fn partitions_move_and_preferred_leaders_lead_again() {
         .stdin(records.as_str())
         .succeeds();
 
-    // To a broker that has nothing yet, which leads then.
+    // Move to a broker without a replica, which then becomes the leader.
     assert_eq!(reassign(&cluster, 3, Some(&[3, 2])), ErrorCode::None);
     wait::until("the move is over everywhere", || {
         cluster
@@ -108,20 +108,20 @@ fn partitions_move_and_preferred_leaders_lead_again() {
     assert_eq!(size(&cluster, 2), size(&cluster, 3), "as large at the follower");
     assert!(size(&cluster, 2) > 0);
 
-    // To a broker that is away: the move waits, and is taken back.
+    // A move to a broker that is down waits, and is then cancelled.
     cluster.kill(1);
     wait::until("it is fenced", || cluster.live_brokers(2) == 2);
     assert_eq!(reassign(&cluster, 2, Some(&[1, 2])), ErrorCode::None);
     assert!(is_moving(&cluster, 2));
     assert_eq!(reassign(&cluster, 2, None), ErrorCode::None);
     assert!(!is_moving(&cluster, 2));
-    // As in Kafka, the order is lost; to set it right nothing is copied.
+    // As in Kafka, cancelling loses the replica order. Restoring it copies no data.
     assert_eq!(partition(&cluster, 2), (3, vec![2, 3], vec![2, 3]));
     assert_eq!(reassign(&cluster, 2, Some(&[3, 2])), ErrorCode::None);
     assert!(!is_moving(&cluster, 2));
     cluster.restart(1);
 
-    // Leadership moves with a restart, and back when somebody asks for it.
+    // Leadership moves on a restart, and moves back on request.
     cluster.stop(3);
     wait::until("2 leads", || partition(&cluster, 2).0 == 2);
     cluster.restart(3);
@@ -136,7 +136,7 @@ fn partitions_move_and_preferred_leaders_lead_again() {
     wait::until("3 leads again", || cluster.ids().all(|id| partition(&cluster, id).0 == 3));
     assert_eq!(Tool::new("kcat").args(["-b", &bootstrap]).args(read).stdout(), records, "and all is there");
 
-    // What is deleted stays so, whoever leads next.
+    // Deleted records stay deleted after a leader change.
     assert_eq!(delete_before(&cluster, 3, 100), (ErrorCode::None, 100));
     cluster.kill(3);
     wait::until("2 leads", || partition(&cluster, 2).0 == 2);

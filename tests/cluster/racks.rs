@@ -8,7 +8,7 @@ use tests::wait;
 
 const TOPIC: &str = "near";
 const SELECTOR: &str = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector";
-/// Before topics have ids.
+/// A version that still uses topic names.
 const VERSION: i16 = 12;
 
 fn fetch(cluster: &Cluster, from: i32, rack: &str, offset: i64) -> PartitionData {
@@ -37,7 +37,7 @@ fn a_consumer_reads_from_a_replica_of_its_rack() {
     let produce = ["-P", "-t", TOPIC, "-X", "acks=all"];
     Tool::new("kcat").args(["-b", &cluster.bootstrap()]).args(produce).stdin(values.as_str()).succeeds();
 
-    // The leader sends who is near a follower there, and nobody else.
+    // The leader redirects only consumers that share a rack with a follower.
     wait::until("the leader knows what the follower has", || {
         fetch(&cluster, 1, "rack-2", 0).preferred_read_replica == 2
     });
@@ -49,7 +49,8 @@ fn a_consumer_reads_from_a_replica_of_its_rack() {
     }
     assert_eq!(fetch(&cluster, 1, "rack-2", 101).preferred_read_replica, -1, "nobody has that");
 
-    // A follower gives what it knows to be committed, whoever asks; who has no replica, nothing.
+    // A follower serves any consumer the records that it knows are committed. A broker without a replica
+    // serves none.
     wait::until("the follower knows that all is committed", || {
         fetch(&cluster, 2, "rack-2", 99).high_watermark == 100
     });

@@ -9,7 +9,7 @@ const BROKERS: [i32; 2] = [1, 2];
 const SETTINGS: [&str; 3] =
     ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "min.insync.replicas=1"];
 
-/// Voters, and those of the observers who have everything.
+/// Returns the voters, and the observers that have caught up.
 fn quorum(cluster: &Cluster, by: i32) -> (Vec<i32>, Vec<i32>) {
     let partition = cluster.quorum(by);
     let caught_up = partition.observers.iter().filter(|one| one.log_end_offset >= partition.high_watermark);
@@ -44,7 +44,7 @@ fn brokers_follow_controllers_apart_and_outlive_them() {
         );
     }
 
-    // A broker refuses by itself what it could not live with.
+    // The broker itself rejects a setting that it could not apply.
     let threads =
         ["--entity-type", "brokers", "--entity-name", "1", "--alter", "--add-config", "num.io.threads=99"];
     let address = cluster.address(1).to_string();
@@ -55,7 +55,7 @@ fn brokers_follow_controllers_apart_and_outlive_them() {
         refused.stderr
     );
 
-    // A controller that is no broker has settings of its own.
+    // A dedicated controller has its own settings.
     let controller =
         ["--bootstrap-controller", &cluster.controller_address(4).to_string()].map(str::to_owned);
     let of_controller = ["--entity-type", "brokers", "--entity-name", "4"];
@@ -65,7 +65,7 @@ fn brokers_follow_controllers_apart_and_outlive_them() {
         Tool::kafka("kafka-configs").args(&controller).args(of_controller).args(["--describe"]).stdout();
     assert!(described.contains("max.connections=55"), "{described}");
 
-    // A controller that dies costs a delay and no error.
+    // A controller failure causes a delay but no error.
     let first = cluster.active_controller();
     assert!(first > 2);
     cluster.kill(first);
@@ -73,7 +73,7 @@ fn brokers_follow_controllers_apart_and_outlive_them() {
     assert_ne!(cluster.active_controller(), first);
     produce(&cluster, 100..200);
 
-    // A broker that was away catches up with the metadata and with its partitions.
+    // A broker that was down catches up on metadata and on its partitions.
     cluster.kill(1);
     wait::until("it is fenced", || cluster.live_brokers(2) == 1);
     produce(&cluster, 200..300);
@@ -91,7 +91,7 @@ fn brokers_follow_controllers_apart_and_outlive_them() {
     let values: Vec<usize> = output.lines().map(|line| line.parse().unwrap()).collect();
     assert_eq!(values, (0..300).collect::<Vec<_>>());
 
-    // All of it stops in good order, brokers first, and comes again.
+    // The whole cluster stops gracefully, brokers first, and restarts.
     for id in cluster.ids() {
         cluster.stop(id);
     }

@@ -1,4 +1,4 @@
-//! Nodes are restarted one after the other while a producer is at work: it notices nothing, and no record is lost.
+//! A rolling restart under load causes no producer errors and loses no records.
 
 use std::io::{BufRead, BufReader};
 
@@ -12,7 +12,7 @@ const TOPIC: &str = "rolling";
 const RECORDS: usize = 12_000;
 const SETTINGS: [&str; 2] = ["broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=300"];
 
-/// One partition on all three nodes, of which two must have a record.
+/// Creates a topic with one partition, three replicas and `min.insync.replicas=2`.
 fn create(cluster: &Cluster) {
     let config = CreatableTopicConfig {
         name: "min.insync.replicas".into(),
@@ -22,22 +22,21 @@ fn create(cluster: &Cluster) {
     cluster.create(1, CreatableTopic { configs: vec![config], ..topic(TOPIC, 1, 3) });
 }
 
-/// The partition's leader and ISR, as a node that runs knows them.
+/// Returns the partition's leader and ISR according to a running node.
 fn partition(cluster: &Cluster) -> (i32, Vec<i32>) {
     let by = cluster.ids().find(|id| cluster.is_running(*id)).unwrap();
     let partition = cluster.partitions(by, TOPIC).remove(0);
     (partition.leader_id, partition.isr_nodes)
 }
 
-/// Lets `disturb` do something to the cluster three times, all replicas being in sync before, and looks at what is in the log
-/// in the end.
+/// Calls `disturb` three times under load, each time with all replicas in sync, and then checks the log.
 fn produce_meanwhile(disturb: impl FnMut(&mut Cluster, i32)) {
     let cluster = Cluster::start(3, &SETTINGS);
     let bootstrap = cluster.bootstrap();
     produce_to(cluster, &bootstrap, &[], disturb);
 }
 
-/// The producer connects to `producing_to` with these settings of its own.
+/// The producer connects to `producing_to` with the additional `settings`.
 fn produce_to(
     mut cluster: Cluster,
     producing_to: &str,
@@ -75,7 +74,7 @@ fn a_rolling_restart_costs_no_record() {
     });
 }
 
-/// Nodes talk through TLS, and so does the producer; it logs in, and so do brokers.
+/// All nodes and the producer use TLS, and the producer and the brokers authenticate.
 #[test]
 fn a_rolling_restart_of_a_secured_cluster_costs_no_record() {
     let certificates = Certificates::new();

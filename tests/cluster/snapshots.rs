@@ -1,4 +1,5 @@
-//! The metadata log is cut where snapshots have what was in it, and whoever needs the old part begins with a snapshot.
+//! The metadata log's prefix is deleted once a snapshot covers it, and nodes that need the prefix load a
+//! snapshot instead.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -19,7 +20,7 @@ use tests::cluster::{Cluster, topic};
 use tests::tool::Tool;
 use tests::wait;
 
-/// A snapshot for each 32 KiB of records, and of old ones none is kept.
+/// Takes a snapshot every 32 KiB of records and retains no old ones.
 const SETTINGS: [&str; 4] = [
     "metadata.log.max.record.bytes.between.snapshots=32768",
     "metadata.max.retention.bytes=1",
@@ -46,7 +47,7 @@ fn set_retention(client: &mut RawClient, topic: &str, value: i64) {
     assert_eq!(client.answer(&request, 1).responses[0].error_code, 0);
 }
 
-/// As the node knows it; nothing if it knows no such topic.
+/// Returns the topic's `retention.ms` according to node `by`, or `None` if it does not know the topic.
 fn retention(cluster: &Cluster, by: i32, topic: &str) -> Option<String> {
     let resource = DescribeConfigsResource {
         resource_type: TOPIC,
@@ -81,7 +82,7 @@ fn who_was_away_for_longer_than_the_log_reaches_back_catches_up() {
     let active = cluster.active_controller();
     let away = if active == 3 { 4 } else { 3 };
     cluster.kill(away);
-    // An observer that is frozen misses as much, and goes on with what it had.
+    // A frozen observer falls just as far behind, but resumes with its in-memory state.
     cluster.signal(2, "STOP");
     for value in 1..=CHANGES {
         set_retention(&mut client, "changing", value * 1000);
@@ -96,7 +97,7 @@ fn who_was_away_for_longer_than_the_log_reaches_back_catches_up() {
     wait::until("both began with a snapshot", || {
         cluster.log(away).contains(LOADED) && cluster.log(2).contains(LOADED)
     });
-    // The one that was away can lead.
+    // The node that was down can become the leader.
     let others = (3..=5).filter(|id| *id != away && *id != active);
     others.for_each(|id| cluster.kill(id));
     cluster.create(1, topic("by-two", 1, 1));
@@ -113,7 +114,8 @@ fn who_was_away_for_longer_than_the_log_reaches_back_catches_up() {
     }
 }
 
-/// A piece of a snapshot from the controller: its error, its bytes, and how long the whole is.
+/// Fetches a snapshot chunk from the controller. Returns the error code, the bytes and the snapshot's total
+/// size.
 fn piece(cluster: &Cluster, id: (i64, i32), leader_epoch: i32, position: i64) -> (ErrorCode, Records, i64) {
     let (end_offset, epoch) = id;
     let partition = RequestPartitionSnapshot {
@@ -165,7 +167,7 @@ fn fetch_in_pieces(cluster: &Cluster, path: &Path) {
 
 #[test]
 fn kafkas_tools_read_log_and_snapshot() {
-    // None is removed while it is looked at.
+    // Keep old snapshots, so that none is deleted while a tool reads it.
     let mut cluster = Cluster::start(1, &SETTINGS[..1]);
     let mut client = cluster.client(1);
     cluster.create(1, topic("seen", 1, 1));

@@ -1,4 +1,4 @@
-//! A quorum that grows from one node, loses the first, and gets a new machine in its place; Apache Kafka's tool asks for it.
+//! A quorum grows from one node, loses that node and replaces its machine, all driven by Apache Kafka's tool.
 
 use protocol::messages::describe_quorum::ReplicaState;
 use tests::cluster::{Cluster, topic};
@@ -11,7 +11,7 @@ fn ids(replicas: &[ReplicaState]) -> Vec<i32> {
     replicas.iter().map(|replica| replica.replica_id).collect()
 }
 
-/// What `kafka-metadata-quorum.sh` does for a node: `add-controller`, from the node's own files.
+/// Returns the `kafka-metadata-quorum.sh add-controller` command for a node, using the node's own files.
 fn add(cluster: &Cluster, by: i32, id: i32) -> Tool {
     let file = cluster.properties_file(id).display().to_string();
     let address = cluster.address(by).to_string();

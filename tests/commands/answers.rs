@@ -1,4 +1,4 @@
-//! Every command answers in one way, whatever comes of it.
+//! All commands report success and failure in the same format.
 
 use super::Setting;
 

@@ -64,7 +64,7 @@ fn members_share_the_partitions_and_take_over_from_each_other() {
         members.iter().map(|member| member["partitions"].as_array().unwrap().len()).collect::<Vec<_>>()
     };
     wait::until("both members have two partitions", || shares() == [2, 2]);
-    // It commits and leaves, and the other one has all at once.
+    // The member commits and leaves, and the other one gets all partitions immediately.
     signal(&members[0], "INT");
     assert!(members[0].wait().unwrap().success());
     wait::until("the other member has all partitions", || shares() == [4]);

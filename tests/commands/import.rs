@@ -8,7 +8,7 @@ use tests::wait;
 
 use super::{Setting, command};
 
-/// A node with some history, and an empty one.
+/// Returns a node with some data and an empty node.
 fn two() -> (Setting, Setting) {
     let (there, here) = (Setting::new(&[]), Setting::new(&[]));
     there.fill("orders", "3", "a:1\nb:2\nc:3\nd:4\ne:5\n");
@@ -46,7 +46,7 @@ fn records_keep_their_offsets_and_logs_their_starts() {
     }
     assert_eq!(here.says(&["consume", "trimmed", "-f", "%o "]), "2 3 ");
     assert!(here.says(&["config", "get", "topic:orders"]).contains("retention.ms"));
-    // Who writes here afterwards goes on behind what was there, whoever had its producer's id there.
+    // New records follow the imported ones, even if their producer ID was also used in the source.
     here.says(&["produce", "trimmed", "--value", "5"]);
     here.says(&["produce", "emptied", "--value", "3"]);
     assert_eq!(here.says(&["consume", "trimmed", "-f", "%o "]), "2 3 4 ");
@@ -86,7 +86,7 @@ fn a_transaction_that_is_open_there_can_be_ended_here() {
     assert_eq!(here.says(&["consume", "t", "--committed"]), "");
     here.says(&["txn", "abort", "t", "--yes"]);
     assert_eq!(here.says(&["consume", "t", "--committed"]), "waits\n");
-    // It is committed there after all: what is here is no copy any more.
+    // The source commits the transaction after all, so the target is no longer a copy.
     drop(input);
     assert!(producer.wait().unwrap().success());
     let done = import(&here, &there, &[]);
@@ -107,7 +107,7 @@ fn groups_and_quotas_come_along() {
     assert_eq!(here.says(&["topic", "list"]), "");
     let done = import(&here, &there, &["--brokers", &here.address()]);
     assert_eq!(done.code, Some(0), "{done}");
-    // Without the brokers the command would go to whoever listens on the default port: the old cluster, maybe.
+    // Without `--brokers`, the command would go to the default port, which may belong to the old cluster.
     let command = format!("ottla user create bob --mechanism SCRAM-SHA-512 --brokers {}", here.address());
     assert!(done.stdout.contains(&command), "{done}");
     assert_eq!(here.says(&["consume", "trimmed", "--group", "billing", "-f", "%o "]), "3 ");
@@ -153,7 +153,7 @@ fn who_follows_a_cluster_without_topics_waits_for_the_first() {
     let (there, here) = (Setting::new(&[]), Setting::new(&[]));
     there.says(&["quota", "set", "--user", "alice", "producer_byte_rate=1048576"]);
     let mut follower = here.tool(&["import", "--from", &there.address(), "--follow"]).spawn();
-    // Topics were looked for before.
+    // Once the quotas are copied, the initial scan for topics has already happened.
     wait::until("quotas are here", || here.says(&["quota", "list"]).contains("1048576"));
     there.fill("first", "1", "a:1\nb:2\n");
     let count = || here.tool(&["consume", "first", "-f", "%o\\n"]).run().stdout.lines().count();

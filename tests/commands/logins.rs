@@ -1,4 +1,4 @@
-//! Clusters that want to know who it is, and profiles that keep how to say it.
+//! Clusters that require authentication, and profiles that store the credentials.
 
 use tests::certificates::Certificates;
 

@@ -43,7 +43,7 @@ fn a_transaction_counts_as_a_whole() {
     let setting = Setting::new(&[]);
     setting.says(&["topic", "create", "t"]);
     setting.tool(&["produce", "t", "--txn", "loader"]).stdin("1\n2\n").succeeds();
-    // The second line is too large for the topic: the first does not count either.
+    // The second line is too large for the topic, so the first is aborted with it.
     setting.says(&["config", "set", "topic:t", "max.message.bytes=1000"]);
     let lines = format!("3\n{}\n", "x".repeat(5_000));
     let failed = setting.tool(&["produce", "t", "--txn", "loader"]).stdin(lines).fails();

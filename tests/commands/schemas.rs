@@ -1,4 +1,4 @@
-//! Records that are written with the schemas of a registry, which is a small one of the test's own.
+//! Records written with schemas from a minimal schema registry that the test runs.
 
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -7,7 +7,7 @@ use super::Setting;
 
 const ORDER: &str = r#"{\"type\": \"record\", \"name\": \"Order\", \"fields\": [{\"name\": \"id\", \"type\": \"int\"}, {\"name\": \"note\", \"type\": [\"null\", \"string\"], \"default\": null}]}"#;
 
-/// Serves for as long as the test runs. Gives its URL.
+/// Starts a registry that runs until the test ends, and returns its URL.
 fn registry() -> String {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", server.local_addr().unwrap());
@@ -54,7 +54,7 @@ fn records_are_written_with_a_schema_and_read_as_json_again() {
     assert_eq!(two, "{\"id\":2,\"note\":\"two\"}");
     assert_eq!(setting.says(&["consume", "orders", "-n", "1", "-f", "%v{hex}"]), "00000000070200");
 
-    // Who names no registry is told that there is one.
+    // Without a registry setting, the command suggests one.
     let bare = setting.tool(&["consume", "orders"]).run();
     assert!(bare.stderr.contains("schema, 7: -X schema.registry.url="), "{bare}");
     let wrong = setting.tool(&produce).stdin("{\"id\": \"one\"}\n").fails();
@@ -63,7 +63,7 @@ fn records_are_written_with_a_schema_and_read_as_json_again() {
     assert!(unknown.stderr.contains("/schemas/ids/9: Schema not found"), "{unknown}");
 }
 
-/// As Confluent's serializers do it with `header_schema_id_serializer`.
+/// Matches Confluent's serializers with `header_schema_id_serializer`.
 #[test]
 fn the_schema_may_be_named_by_a_header() {
     let setting = Setting::new(&[]);
@@ -74,7 +74,7 @@ fn the_schema_may_be_named_by_a_header() {
     assert_eq!(setting.says(&["consume", "orders", "-f", "%v{hex}"]), "0200", "the value has no id");
     let read = setting.says(&["consume", "orders", "-o", "json"]);
     let read: serde_json::Value = serde_json::from_str(&read).unwrap();
-    // 1, and the GUID.
+    // The byte 1, followed by the GUID.
     let header = serde_json::json!(["__value_schema_id", { "base64": "AW+WGf+LhtARtC0Az0/JZP8=" }]);
     assert_eq!(read["headers"], serde_json::json!([header]));
     let bare = setting.tool(&["consume", "orders"]).run();

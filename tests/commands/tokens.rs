@@ -1,4 +1,4 @@
-//! Logins without a password: tokens of an identity provider, and delegation tokens.
+//! Authentication without a password: OAuth tokens and delegation tokens.
 
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -11,7 +11,8 @@ const PLAIN: &str = "listener.name.sasl_plaintext.plain.sasl.jaas.config=\
                      org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"secret\";";
 const CLAIMS: &str = r#"{"sub": "alice", "aud": "kafka", "iss": "https://issuer"}"#;
 
-/// An identity provider that answers the next `answers.len()` clients. Gives its URL, and what they said.
+/// Starts an identity provider that answers the next `answers.len()` clients. Returns its URL and a thread
+/// that yields their requests.
 fn provider(answers: Vec<(&'static str, String)>) -> (String, std::thread::JoinHandle<Vec<String>>) {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/token", server.local_addr().unwrap());
@@ -57,7 +58,7 @@ fn a_token_comes_from_a_file_or_from_the_identity_provider() {
         "sasl.oauthbearer.token.endpoint.url={url}\nsasl.oauthbearer.client.credentials.client.id=me\n\
          sasl.oauthbearer.client.credentials.client.secret=hidden\nsasl.oauthbearer.scope=kafka all"
     );
-    // It exists, which only who has logged in is told.
+    // Only an authenticated client learns that the topic exists.
     let known = list(&login).fails();
     assert!(known.stderr.contains("TOPIC_ALREADY_EXISTS"), "{known}");
     let refused = list(&login).fails();

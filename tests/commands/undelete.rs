@@ -1,4 +1,4 @@
-//! A topic that was deleted by mistake comes back.
+//! Restoring a topic that was deleted by mistake.
 
 use tests::cluster::Cluster;
 use tests::wait::until;
@@ -80,7 +80,7 @@ fn in_a_cluster_every_replica_finds_its_files_under_another_controller_too() {
     says(&cluster, &["topic", "delete", "orders", "--yes"], "");
     let active = cluster.active_controller();
     cluster.stop(active);
-    // What the broker that is away has of it is in its log directory as if nothing had happened.
+    // The stopped broker still has its replica in the log directory, untouched by the deletion.
     says(&cluster, &["topic", "delete", "single", "--yes"], "");
     cluster.restart(active);
     for topic in ["orders", "single"] {

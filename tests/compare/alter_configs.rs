@@ -98,7 +98,7 @@ fn others(pair: &mut Pair) {
     ] {
         for broker in ["", "1"] {
             let change = [(name, SET, Some(value))];
-            // In one version: Apache Kafka takes a second for some of these.
+            // Use only one version, because Apache Kafka takes a second for some of these.
             pair.ask(&format!("broker {broker:?} {name}={value}"), 1, |_| {
                 incremental(4, broker, &change, true)
             });

@@ -1,4 +1,4 @@
-//! ApiVersions: also in versions that no broker knows yet.
+//! ApiVersions, including versions that no broker supports yet.
 
 use protocol::messages::api_versions::ApiVersionsRequest;
 

@@ -8,7 +8,7 @@ use protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQu
 use super::pair::Pair;
 
 type Entity<'a> = &'a [(&'a str, Option<&'a str>)];
-/// `None` removes.
+/// Quota changes. `None` removes a quota.
 type Ops<'a> = &'a [(&'a str, Option<f64>)];
 
 const RATE: Ops<'_> = &[("producer_byte_rate", Some(1000.0))];
@@ -21,7 +21,7 @@ pub(super) fn cases(pair: &mut Pair) {
             &[("user", Some("alice"))],
             &[("producer_byte_rate", Some(1000.0)), ("consumer_byte_rate", Some(2000.0))],
         ),
-        // So much that a slow machine does not reach it: it is in force here, too.
+        // This quota also applies to the test, so it is high enough that a slow machine does not reach it.
         (&[("user", None)], &[("request_percentage", Some(100_000.5))]),
         (&[("client-id", Some("c"))], &[("controller_mutation_rate", Some(0.5))]),
         (&[("client-id", None)], RATE),
@@ -41,7 +41,7 @@ pub(super) fn cases(pair: &mut Pair) {
         pair.ask_all(&what, |_, _| alter(&[(entity, ops)], false));
     }
     describe(pair, "afterwards");
-    // The cases that follow are not to be held up.
+    // Remove the quotas that would throttle later cases.
     for (kind, name, key) in [
         ("user", None, "request_percentage"),
         ("client-id", None, "producer_byte_rate"),

@@ -1,4 +1,4 @@
-//! ConsumerGroupHeartbeat (KIP-848): what members may not say, and what is answered to those that are not what they think.
+//! ConsumerGroupHeartbeat (KIP-848): invalid requests, and members with a wrong identity or epoch.
 
 use std::time::Duration;
 
@@ -18,12 +18,12 @@ use super::pair::{Pair, Side};
 
 const TOPIC: &str = "consumed";
 const GROUP: &str = "consumers";
-/// In which most cases ask: the newest one.
+/// The version that most cases use, which is the newest.
 const VERSION: i16 = 1;
 
 pub(super) fn cases(pair: &mut Pair) {
     create(pair, TOPIC, 2);
-    // Who is asked for it first makes the topic that coordinators keep groups in.
+    // The first FindCoordinator request creates the offsets topic.
     let find = FindCoordinatorRequest { key: GROUP.into(), ..FindCoordinatorRequest::default() };
     pair.settle("the coordinator", 3, &find, |answer| answer.error_code == 0);
     pair.settle("its groups", VERSION, &beat("missing", "m", 1), |answer| {
@@ -100,7 +100,7 @@ fn bad_by_themselves(pair: &mut Pair) {
     pair.ask_all("leaves for a while, without an instance id", |_, _| beat(GROUP, "m", -2));
 }
 
-/// Of a group that is not there.
+/// Requests for a group that does not exist.
 fn strangers(pair: &mut Pair) {
     for epoch in [1, i32::MAX, -1] {
         pair.ask_all(&format!("epoch {epoch} in a missing group"), |_, _| beat("missing", "m", epoch));
@@ -123,7 +123,7 @@ fn patterns(pair: &mut Pair) {
     }
 }
 
-/// Joins until it has both partitions: Apache Kafka assigns them a little later.
+/// Joins until the member has both partitions, which Apache Kafka assigns after a short delay.
 fn member(pair: &mut Pair, what: &str, request: &ConsumerGroupHeartbeatRequest) {
     pair.settle(what, VERSION, request, |answer| {
         let topics = answer.assignment.iter().flat_map(|assignment| &assignment.topic_partitions);
@@ -147,7 +147,7 @@ fn epochs(pair: &mut Pair) {
         pair.ask_all(&format!("{who} with epoch {epoch}"), |_, _| beat(GROUP, who, epoch));
     }
     next_epoch(pair, first);
-    // The one before is taken from who may have missed the answer.
+    // The previous epoch is accepted from a member that may have missed the response.
     for (what, partitions) in [("its own", &[0, 1][..]), ("a foreign", &[0, 1, 7]), ("no", &[])] {
         pair.ask_all(&format!("the epoch before, with {what} partition"), |side, _| {
             let topic_partitions = owned(side, partitions);
@@ -165,7 +165,7 @@ fn epochs(pair: &mut Pair) {
     pair.ask("the member leaves again", VERSION, |_| beat(GROUP, "m", -1));
 }
 
-/// Another subscription is another epoch, as soon as there is an assignment for it.
+/// A changed subscription bumps the epoch once its assignment has been computed.
 fn next_epoch(pair: &mut Pair, first: (i32, i32)) {
     pair.ask("another subscription", VERSION, |side| ConsumerGroupHeartbeatRequest {
         subscribed_topic_names: Some(vec![TOPIC.into(), "not-there".into()]),
@@ -218,10 +218,10 @@ fn instances(pair: &mut Pair) {
 
 const COMMITTERS: &str = "committers";
 
-/// What it is called, and how it comes of the member's own.
+/// A case name, and a function that derives the epoch to send from the member's own.
 type Epoch = (&'static str, fn(i32) -> i32);
 
-/// Whoever commits or fetches has to be a member, in an epoch in which it had the partitions.
+/// Committing or fetching offsets requires a member, with an epoch in which it owned the partitions.
 fn offsets(pair: &mut Pair) {
     member(pair, "a member that commits", &join(COMMITTERS, "m"));
     let Some((kafka, ottla)) = pair.ask("its epoch", VERSION, |_| join(COMMITTERS, "m")) else { return };
@@ -271,7 +271,7 @@ fn commit(side: &Side) -> OffsetCommitRequest {
     OffsetCommitRequest { group_id: COMMITTERS.into(), topics: vec![topic], ..OffsetCommitRequest::default() }
 }
 
-/// By members that do not speak the classic protocol, and by nobody.
+/// Classic protocol requests from consumer-protocol members and from unknown members.
 fn classic_requests(pair: &mut Pair) {
     for who in ["m", "nobody", ""] {
         for generation in [-1, 2, i32::MAX] {
@@ -295,7 +295,7 @@ fn classic_requests(pair: &mut Pair) {
     });
 }
 
-/// Both brokers are told that three are enough.
+/// Both brokers limit groups to three members.
 fn a_full_group(pair: &mut Pair) {
     for member_id in ["a", "b", "c"] {
         pair.settle(member_id, VERSION, &join("full", member_id), |answer| answer.error_code == 0);

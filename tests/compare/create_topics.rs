@@ -7,7 +7,7 @@ use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use super::pair::Pair;
 
-/// Makes a topic on both sides and waits until both brokers know it.
+/// Creates a topic on both sides and waits until both brokers know it.
 pub(super) fn create(pair: &mut Pair, name: &str, partitions: i32) {
     create_with(pair, name, partitions, &[]);
 }

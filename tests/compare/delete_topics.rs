@@ -37,7 +37,7 @@ pub(super) fn cases(pair: &mut Pair) {
     });
 }
 
-/// Since version 6 names come in the same list as ids.
+/// Since version 6, names and IDs share one list.
 fn by_name(version: i16, names: &[&str]) -> DeleteTopicsRequest {
     if version >= 6 {
         return states(&names.iter().map(|name| (Some(*name), Uuid::ZERO)).collect::<Vec<_>>());

@@ -1,5 +1,5 @@
-//! What is denied by ACLs, in the same words. Nobody logs in: a topic, a group and a transactional id are for another user, and
-//! after a while the cluster is, too.
+//! Authorization failures and their messages. The client is anonymous. A topic, a group, a transactional ID
+//! and later the cluster are restricted to another user.
 
 use protocol::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use protocol::messages::alter_configs::{AlterConfigsRequest, AlterConfigsResource as OldResource};
@@ -59,7 +59,7 @@ pub(super) const CONFIG: [&str; 2] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found=true",
 ];
-/// Those of another user.
+/// Resources restricted to another user.
 const TOPIC: &str = "hers";
 const GROUP: &str = "her-group";
 const TXN: &str = "her-id";
@@ -82,7 +82,7 @@ pub(super) fn cases(pair: &mut Pair) {
     pair.ask("ACLs", 3, |_| create_acls(hers.to_vec()));
     let seen = MetadataRequest { topics: None, ..MetadataRequest::default() };
     pair.settle("ACLs", 9, &seen, |answer| answer.topics.len() == 1);
-    // The brokers themselves need it.
+    // The brokers themselves need this permission.
     let of_brokers = acl((4, "kafka-cluster"), "User:ANONYMOUS", CLUSTER_ACTION);
     pair.ask("an ACL of the cluster", 3, |_| create_acls(vec![of_brokers.clone()]));
     let seen = DescribeLogDirsRequest { topics: None, ..DescribeLogDirsRequest::default() };

@@ -18,7 +18,7 @@ pub(super) fn cases(pair: &mut Pair) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("a time after 1970").as_millis();
     let now = i64::try_from(now).expect("a time before the year 292,000,000");
     for (id, epoch, sequence) in [(7, 0, 0), (7, 0, 2), (8, 4, 9), (-1, -1, -1)] {
-        // An older producer is forgotten sooner here than in Kafka, which looks every ten minutes.
+        // Ottla expires an old producer sooner than Kafka, which checks every ten minutes.
         let batch = RawBatch::of(&["a", "b"], now).by(id, epoch, sequence).encode();
         pair.ask("batches", 9, |side| to(side, TOPIC, batch.clone()));
     }

@@ -1,4 +1,4 @@
-//! DescribeConfigs of topics, brokers and what else there is.
+//! DescribeConfigs for topics, brokers and the other resource types.
 
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 

@@ -1,8 +1,8 @@
-//! What may differ between two brokers, and what differs on purpose.
+//! Values that may differ between any two brokers, and Ottla's intentional differences.
 
 use tests::broken_batches::NOW;
 
-/// Fields that hold an id, a time or an amount of the broker's own. Whether there is one is compared.
+/// Fields with a broker-specific ID, time or amount. Only whether they are set is compared.
 const OWN: [&str; 22] = [
     "assignment_epoch",
     "cluster_id",
@@ -28,7 +28,7 @@ const OWN: [&str; 22] = [
     "voter_directory_id",
 ];
 
-/// Arrays in no order that a client could rely on.
+/// Arrays whose order clients cannot rely on.
 pub(super) const UNORDERED: [&str; 23] = [
     "active_producers",
     "api_keys",
@@ -55,8 +55,8 @@ pub(super) const UNORDERED: [&str; 23] = [
     "values",
 ];
 
-/// API, part of the case, the start of the path without the places in arrays (or the names of configurations), and why
-/// we answer something else than Kafka does.
+/// Intentional differences: the API, a substring of the case name, a path prefix without array indices or
+/// configuration names, and the reason.
 pub(super) const ON_PURPOSE: &[(&str, &str, &str, &str)] = &[
     (
         "ApiVersions",
@@ -163,7 +163,7 @@ pub(super) const ON_PURPOSE: &[(&str, &str, &str, &str)] = &[
     ),
 ];
 
-/// A value that is to be equal on both sides.
+/// Normalizes a value so that it should be equal on both sides.
 pub(super) fn replace(name: &str, value: &str) -> String {
     const NOTHING: [&str; 5] = ["0", "-1", "None", "\"\"", "AAAAAAAAAAAAAAAAAAAAAA"];
     if OWN.contains(&name) && !NOTHING.contains(&value) {
@@ -172,7 +172,7 @@ pub(super) fn replace(name: &str, value: &str) -> String {
     if let Some(given) = member_id(value) {
         return given;
     }
-    // The clock's, not one of the cases' own, which are all near one moment.
+    // Detect wall-clock times. The timestamps that cases supply are all close to `NOW`.
     let is_now = value.parse::<i64>().is_ok_and(|time| (NOW + 100_000..NOW + NOW / 2).contains(&time));
     if let Some((start, _)) = value.split_once("doesn't match the cluster id") {
         return format!("{start}doesn't match the cluster id");
@@ -191,7 +191,7 @@ pub(super) fn replace(name: &str, value: &str) -> String {
     }
 }
 
-/// The part of a member's id that every broker chooses alike: what stands before the random part.
+/// Normalizes a member ID to its deterministic prefix, replacing the random UUID.
 fn member_id(value: &str) -> Option<String> {
     const UUID_LEN: usize = 36;
     let text = value.strip_prefix('"')?.strip_suffix('"')?;
@@ -200,9 +200,9 @@ fn member_id(value: &str) -> Option<String> {
     is_uuid.then(|| format!("\"{given}some uuid\""))
 }
 
-/// Whether a difference is one of those that are meant.
+/// Returns whether a difference is intentional.
 pub(super) fn is_on_purpose(api: &str, what: &str, path: &str, values: (&str, &str)) -> bool {
-    // Where one side refuses a broken batch on purpose, what comes later has other offsets.
+    // When one side intentionally rejects an invalid batch, later batches get different offsets.
     let is_offset = |value: &str| value.parse::<i64>().is_ok_and(|offset| offset >= 0);
     if api == "Produce"
         && path.ends_with("base_offset")
@@ -219,7 +219,7 @@ pub(super) fn is_on_purpose(api: &str, what: &str, path: &str, values: (&str, &s
     })
 }
 
-/// `text` without what stands in these brackets, which are never inside one another.
+/// Returns `text` without the bracketed parts. Brackets are never nested.
 fn without(text: &str, open: char, close: char) -> String {
     let mut out = String::new();
     let mut inside = false;

@@ -139,7 +139,7 @@ fn client_metrics(pair: &mut Pair) {
     });
 }
 
-/// Keys of the broker that are set at run time, and taken back.
+/// Sets dynamic broker settings and then removes them.
 fn brokers(pair: &mut Pair) {
     for (name, value) in [
         ("log.retention.ms", "100000000"),
@@ -154,7 +154,7 @@ fn brokers(pair: &mut Pair) {
         ("message.max.bytes", "-1"),
         ("num.io.threads", "9"),
         ("num.io.threads", "100"),
-        // Not fewer: Apache Kafka closes the connections of a thread that goes.
+        // Do not reduce the count: Apache Kafka closes the connections of a removed thread.
         ("num.network.threads", "4"),
         ("background.threads", "21"),
         ("metric.reporters", "no.such.Class"),

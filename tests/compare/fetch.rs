@@ -93,7 +93,7 @@ fn epochs(pair: &mut Pair) {
     }
 }
 
-/// A session's life, in one version with names and one with ids.
+/// The life cycle of a fetch session, in versions with topic names and with topic IDs.
 fn sessions(pair: &mut Pair) {
     for version in [7, 12, 17] {
         let opened =

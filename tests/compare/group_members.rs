@@ -1,4 +1,4 @@
-//! The life of members of classic groups: JoinGroup, SyncGroup, Heartbeat, LeaveGroup.
+//! Classic group membership: JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
 
 use bytes::Bytes;
 use model::ErrorCode;
@@ -37,14 +37,14 @@ pub(super) fn cases(pair: &mut Pair) {
 }
 
 const JOIN_VERSIONS: std::ops::RangeInclusive<i16> = 0..=9;
-/// From here on a member is told its id before it joins.
+/// From this version on, a member receives its ID before it joins.
 const MEMBER_ID_REQUIRED_SINCE: i16 = 4;
-/// The versions in which most cases ask: the newest ones.
+/// The versions that most cases use, which are the newest.
 pub(super) const JOIN: i16 = 9;
 const SYNC: i16 = 5;
 const LEAVE: i16 = 5;
 
-/// A new member, whose ids are learned by `name`; in JoinGroup's `version`.
+/// Joins a new member with JoinGroup `version` and records its IDs under `name`.
 pub(super) fn member(pair: &mut Pair, version: i16, group: &str, name: &str) {
     let joined = pair.ask("a first join", version, |_| join(group, ""));
     let Some((kafka, ottla)) = joined else { return };
@@ -54,7 +54,7 @@ pub(super) fn member(pair: &mut Pair, version: i16, group: &str, name: &str) {
     }
 }
 
-/// A group with one member, which has its assignment. Its generation is 1.
+/// Creates a stable group in generation 1 with one member.
 pub(super) fn stable(pair: &mut Pair, group: &str, name: &str) {
     member(pair, JOIN, group, name);
     pair.ask("the leader's sync", SYNC, |side| {
@@ -119,7 +119,7 @@ pub(super) fn heartbeat(group: &str, generation_id: i32, member_id: &str) -> Hea
     }
 }
 
-/// Since version 3 several may leave at once.
+/// Since version 3, several members can leave in one request.
 pub(super) fn leave(version: i16, group: &str, members: &[(&str, Option<&str>)]) -> LeaveGroupRequest {
     if version < 3 {
         let (member_id, _) = members.first().copied().unwrap_or_default();
@@ -164,11 +164,11 @@ fn bad_joins(pair: &mut Pair) {
             ..join("bad", "nobody")
         });
     }
-    // Apache Kafka has the group by now, without members; from here on both have it.
+    // Apache Kafka has already created an empty group. After this join, both brokers have the group.
     member(pair, JOIN, "bad", "bad");
 }
 
-/// What a group of one answers to its member and to others, in every version.
+/// Requests to a single-member group from its member and from others, in every version.
 fn one_member(pair: &mut Pair) {
     let group = "one";
     member(pair, JOIN, group, "one");
@@ -186,7 +186,7 @@ fn one_member(pair: &mut Pair) {
             pair.ask_all(&format!("{who}, {when}"), |side, _| {
                 heartbeat(group, generation, &side.member_id(name))
             });
-            // The member's own sync comes later, or waits.
+            // Skip the member's own valid sync, which is sent later or would block.
             if generation != 1 || name != "one" {
                 pair.ask_all(&format!("{who}, {when}"), |side, _| {
                     sync(group, generation, &side.member_id(name), &[])
@@ -221,7 +221,7 @@ fn one_member(pair: &mut Pair) {
     });
     pair.ask_all("no group", |_, _| sync("", 1, "x", &[]));
     pair.ask_all("a missing group", |_, _| sync("missing", 1, "x", &[]));
-    // These do not change the group: it goes on with generation 1.
+    // These do not change the group, which stays in generation 1.
     for (what, protocol_type, protocols) in [
         ("another type", "connect", vec![protocol("range", "")]),
         ("protocols that do not meet", "consumer", vec![protocol("sticky", "")]),
@@ -286,7 +286,7 @@ fn big_assignments(pair: &mut Pair) {
     }
 }
 
-/// Whoever joins and never syncs is gone after its rebalance time-out.
+/// A member that joins and never syncs is removed after its rebalance timeout.
 fn nobody_syncs(pair: &mut Pair) {
     let group = "never";
     let hasty = |id: &str| JoinGroupRequest { rebalance_timeout_ms: 300, ..join(group, id) };
@@ -316,7 +316,7 @@ fn static_member(pair: &mut Pair) {
     for (what, name) in [("its old id", "old"), ("its new id", "new"), ("a foreign id", "nobody")] {
         for instance in ["i", "j"] {
             pair.ask(&format!("instance {instance} with {what}"), JOIN, |side| {
-                // The right one would start a new generation.
+                // The valid combination would start a new generation.
                 if (name, instance) == ("new", "i") {
                     join(group, "nobody")
                 } else {

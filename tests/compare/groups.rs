@@ -1,5 +1,4 @@
-//! What is said about groups: FindCoordinator, DescribeGroups, ListGroups, DeleteGroups. Runs behind the cases that made
-//! groups.
+//! FindCoordinator, DescribeGroups, ListGroups and DeleteGroups. Runs after the cases that create groups.
 
 use protocol::messages::delete_groups::DeleteGroupsRequest;
 use protocol::messages::describe_groups::DescribeGroupsRequest;
@@ -70,7 +69,7 @@ pub(super) fn cases(pair: &mut Pair) {
     }
 }
 
-/// Since version 4 several may be asked for at once.
+/// Since version 4, one request can look up several keys.
 fn find(version: i16, key_type: i8, keys: &[&str]) -> FindCoordinatorRequest {
     if version < 4 {
         let key = keys.first().copied().unwrap_or_default().into();

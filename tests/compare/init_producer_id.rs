@@ -1,4 +1,4 @@
-//! InitProducerId without a transactional id, and with odd ones.
+//! InitProducerId without a transactional ID and with unusual ones.
 
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 

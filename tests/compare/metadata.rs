@@ -1,4 +1,5 @@
-//! Metadata: by name, by id, all topics, none; DescribeCluster and DescribeTopicPartitions see the same.
+//! Metadata for topics by name, by ID, all and none. Also DescribeCluster and DescribeTopicPartitions, which
+//! show the same data.
 
 use model::Uuid;
 use protocol::messages::describe_cluster::DescribeClusterRequest;

@@ -173,7 +173,7 @@ fn deletions(pair: &mut Pair) {
     pair.ask_all("what is left", |side, version| fetch(side, version, &[GROUP], None));
 }
 
-/// Of no member, as simple consumers commit.
+/// Builds a commit without a member ID, as simple consumers send it.
 fn commit(side: &Side, group: &str, topics: &[(&str, &[(i32, i64)])]) -> OffsetCommitRequest {
     let partition = |(partition_index, committed_offset): &(i32, i64)| OffsetCommitRequestPartition {
         partition_index: *partition_index,
@@ -220,7 +220,7 @@ fn fetch(side: &Side, version: i16, groups: &[&str], topics: Option<Partitions<'
     OffsetFetchRequest { groups: groups.iter().map(group).collect(), ..OffsetFetchRequest::default() }
 }
 
-/// Of a topic that is not there: one that nobody has.
+/// Returns a topic's ID, or an unused ID if the topic does not exist.
 fn id_of(side: &Side, name: &str) -> Uuid {
     if name == TOPIC { side.topic_id(name) } else { Uuid::from_u128(1 << 70) }
 }

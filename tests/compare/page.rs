@@ -1,4 +1,4 @@
-//! `docs/differences.md`, written from the list of what differs on purpose.
+//! Generates `docs/differences.md` from the list of intentional differences.
 
 use std::fmt::Write as _;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Two brokers that are asked the same things.
+//! Two brokers that receive the same requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -19,16 +19,16 @@ use super::{differences, tree};
 /// Longer than any request here may take.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The same on both sides, so that what depends on it is equal.
+/// Settings shared by both sides, so that dependent results are equal.
 const CONFIG: [&str; 8] = [
     KEEPS_OLD_RECORDS,
     "auto.create.topics.enable=false",
     "num.partitions=4",
     "group.initial.rebalance.delay.ms=0",
-    // One coordinator, so that it is enough to wait for one.
+    // Use a single coordinator, so that there is only one to wait for.
     "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1",
-    // So few that a group can be filled.
+    // Small enough for a test to fill a group.
     "group.consumer.max.size=3",
     "node.id=1",
 ];
@@ -36,16 +36,16 @@ const CONFIG: [&str; 8] = [
 pub(super) struct Pair {
     kafka: Side,
     ottla: Side,
-    /// The APIs that Ottla has; what the others would answer is not asked.
+    /// The APIs that Ottla supports. Requests for other APIs are not sent.
     served: BTreeSet<i16>,
     asked: usize,
-    /// What differs, and in which versions of the API.
+    /// Each difference, with the API versions in which it occurs.
     differences: BTreeMap<String, Vec<i16>>,
 }
 
-/// One broker, and what it was found to call things.
+/// One broker and the IDs that it has assigned.
 pub(super) struct Side {
-    /// The oracle, also where Apache Kafka is compared with itself.
+    /// Whether this side is the reference, even when Apache Kafka is compared with itself.
     is_kafka: bool,
     broker: Broker,
     client: Option<RawClient>,
@@ -53,7 +53,7 @@ pub(super) struct Side {
     member_ids: BTreeMap<String, Str>,
 }
 
-/// A request under way, on connections of its own.
+/// A request in flight to both brokers, on dedicated connections.
 pub(super) struct Asked<R> {
     kafka: JoinHandle<Outcome<R>>,
     ottla: JoinHandle<Outcome<R>>,
@@ -78,7 +78,7 @@ impl Pair {
         Self { kafka, ottla, served, asked: 0, differences: BTreeMap::new() }
     }
 
-    /// Asks in every version that can carry the request.
+    /// Sends the request in every version that can encode it.
     pub(super) fn ask_all<Q: Request + Sync>(&mut self, what: &str, request: impl Fn(&Side, i16) -> Q)
     where
         Q::Response: Send,
@@ -88,7 +88,7 @@ impl Pair {
         }
     }
 
-    /// Asks in one version; returns both answers, if there are two.
+    /// Sends the request in one version. Returns both responses if both brokers responded.
     pub(super) fn ask<Q: Request + Sync>(
         &mut self,
         what: &str,
@@ -102,7 +102,7 @@ impl Pair {
             return None;
         }
         let (to_kafka, to_ottla) = (request(&self.kafka), request(&self.ottla));
-        // At the same time: each of them waits for its disk.
+        // Send in parallel, since each broker waits for its disk.
         let (ottla, kafka) = std::thread::scope(|scope| {
             let kafka = scope.spawn(|| self.kafka.ask(&to_kafka, version));
             (self.ottla.ask(&to_ottla, version), kafka.join().expect("no panic"))
@@ -110,7 +110,8 @@ impl Pair {
         self.judge::<Q>(what, version, kafka, ottla)
     }
 
-    /// Asks until both answer alike, for some seconds: a broker learns a little later what the controller decided.
+    /// Retries for a few seconds until both responses match, because brokers apply controller changes with a
+    /// delay.
     pub(super) fn ask_until_alike<Q: Request>(
         &mut self,
         what: &str,
@@ -135,7 +136,7 @@ impl Pair {
         self.judge::<Q>(what, version, kafka, ottla);
     }
 
-    /// Notes what differs; returns both answers, if there are two.
+    /// Records the differences. Returns both responses if both brokers responded.
     fn judge<Q: Request>(
         &mut self,
         what: &str,
@@ -157,7 +158,7 @@ impl Pair {
         }
     }
 
-    /// Asks what is answered only when something else has happened.
+    /// Sends a request whose response depends on a later event.
     pub(super) fn begin<Q>(&self, version: i16, request: impl Fn(&Side) -> Q) -> Asked<Q::Response>
     where
         Q: Request + Send + 'static,
@@ -172,7 +173,7 @@ impl Pair {
         Asked { kafka: begin(&self.kafka), ottla: begin(&self.ottla), version }
     }
 
-    /// Compares the answers to what was begun.
+    /// Waits for and compares the responses to a request started with `begin`.
     pub(super) fn end<Q: Request>(
         &mut self,
         what: &str,
@@ -183,7 +184,8 @@ impl Pair {
         self.judge::<Q>(what, asked.version, kafka, ottla)
     }
 
-    /// Asks both sides, without comparing, until their answers are `good`: a broker learns what the controller decided.
+    /// Polls both sides, without comparing, until their responses are `good`. Brokers apply controller
+    /// changes with a delay.
     pub(super) fn settle<Q: Request>(
         &mut self,
         what: &str,
@@ -193,7 +195,7 @@ impl Pair {
     ) {
         for (name, side) in [("Kafka", &mut self.kafka), ("Ottla", &mut self.ottla)] {
             let is_good = |side: &mut Side| matches!(side.ask(request, version), Outcome::Answer(answer) if good(&answer));
-            // Five seconds, then the cases themselves tell what is wrong.
+            // Give up after five seconds. The cases themselves will then report the problem.
             let settled = (0..250).any(|_| {
                 let settled = is_good(side);
                 if !settled {
@@ -207,19 +209,19 @@ impl Pair {
         }
     }
 
-    /// Keeps the ids that each side gave a topic.
+    /// Records the IDs that each side gave a topic.
     pub(super) fn learn(&mut self, name: &str, ids: (Uuid, Uuid)) {
         self.kafka.topic_ids.insert(name.to_owned(), ids.0);
         self.ottla.topic_ids.insert(name.to_owned(), ids.1);
     }
 
-    /// Keeps the ids that each side gave a member.
+    /// Records the IDs that each side gave a member.
     pub(super) fn learn_member(&mut self, name: &str, ids: (&Str, &Str)) {
         self.kafka.member_ids.insert(name.to_owned(), ids.0.clone());
         self.ottla.member_ids.insert(name.to_owned(), ids.1.clone());
     }
 
-    /// How many requests were compared, and what differed.
+    /// Returns the number of requests compared and the differences found.
     pub(super) fn finish(self) -> (usize, Vec<String>) {
         let line = |(mut line, versions): (String, Vec<i16>)| {
             write!(line, " (v{})", ranges(&versions)).expect("writing to a string");
@@ -234,22 +236,22 @@ impl Side {
         Self { is_kafka, broker, client: None, topic_ids: BTreeMap::new(), member_ids: BTreeMap::new() }
     }
 
-    /// The id of a topic that was created here; zero if it was not.
+    /// Returns the ID of a topic created on this side, or zero if there is none.
     pub(super) fn topic_id(&self, name: &str) -> Uuid {
         self.topic_ids.get(name).copied().unwrap_or(Uuid::ZERO)
     }
 
-    /// The id of a member that joined here; the name itself if none did.
+    /// Returns the ID of a member that joined on this side, or `name` itself if none did.
     pub(super) fn member_id(&self, name: &str) -> Str {
         self.member_ids.get(name).cloned().unwrap_or_else(|| name.into())
     }
 
-    /// This side's own of two values, Kafka's first.
+    /// Selects this side's value from a pair in which Kafka's comes first.
     pub(super) fn pick<T>(&self, values: (T, T)) -> T {
         if self.is_kafka { values.0 } else { values.1 }
     }
 
-    /// The directory of its partitions.
+    /// Returns the broker's log directory.
     pub(super) fn log_dir(&self) -> String {
         let dir = match &self.broker {
             Broker::Kafka(oracle) => oracle.log_dir(),
@@ -258,7 +260,7 @@ impl Side {
         dir.to_string_lossy().into_owned()
     }
 
-    /// What it says of itself.
+    /// Returns the API keys that the broker advertises.
     fn served(&mut self) -> BTreeSet<i16> {
         match self.ask(&ApiVersionsRequest::default(), 0) {
             Outcome::Answer(answer) => answer.api_keys.iter().map(|api| api.api_key).collect(),
@@ -286,7 +288,7 @@ impl Side {
     }
 }
 
-/// Path, Kafka's value and ours, wherever they are not the same.
+/// Returns the path, Kafka's value and our value for every difference.
 fn compare<R: Message>(kafka: &Outcome<R>, ottla: &Outcome<R>) -> Vec<(String, String, String)> {
     let (Outcome::Answer(kafka), Outcome::Answer(ottla)) = (kafka, ottla) else {
         let (kafka, ottla) = (kind(kafka), kind(ottla));
@@ -314,7 +316,7 @@ fn kind<R: Message>(outcome: &Outcome<R>) -> String {
     }
 }
 
-/// `3,5-7` for 3, 5, 6 and 7.
+/// Formats versions as ranges, such as `3,5-7`.
 fn ranges(versions: &[i16]) -> String {
     let mut out: Vec<(i16, i16)> = Vec::new();
     for version in versions {

@@ -1,4 +1,4 @@
-//! Produce: good batches, and broken ones of every kind.
+//! Produce with valid batches and every kind of invalid one.
 
 use bytes::Bytes;
 use model::Uuid;
@@ -56,7 +56,7 @@ pub(super) fn cases(pair: &mut Pair) {
     idempotence(pair);
 }
 
-/// One batch to partition 0.
+/// Builds a request with one batch for partition 0.
 pub(super) fn to(side: &Side, topic: &str, records: impl Into<Bytes>) -> ProduceRequest {
     request(side.topic_id(topic), topic, vec![(0, Records::Bytes(records.into()))])
 }
@@ -89,14 +89,14 @@ fn shapes(pair: &mut Pair, one: &Bytes) {
     pair.ask_all("a missing topic", |_, _| request(Uuid::from_u128(1 << 90), "missing", vec![(0, batch())]));
     pair.ask_all("a bad name", |_, _| request(Uuid::ZERO, "a b", vec![(0, batch())]));
     pair.ask_all("an internal topic", |_, _| request(Uuid::ZERO, "__consumer_offsets", vec![(0, batch())]));
-    // Not here: records that are null. Apache Kafka never answers those.
+    // Null records are not tested, because Apache Kafka never responds to them.
     pair.ask_all("a transactional id without a transaction", |side, _| ProduceRequest {
         transactional_id: Some("produce-t".into()),
         ..to(side, "produce", one.clone())
     });
 }
 
-/// Sequences of one producer, made up: a broker that never saw an id takes any first sequence.
+/// Sequence checks with an invented producer ID. A broker accepts any first sequence from an unknown ID.
 fn idempotence(pair: &mut Pair) {
     create(pair, "produce-sequence", 1);
     let steps: [(&str, i64, i16, i32, usize); 19] = [

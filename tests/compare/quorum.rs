@@ -1,4 +1,4 @@
-//! DescribeQuorum and what changes the voters.
+//! DescribeQuorum and the APIs that change the voters.
 
 use model::Uuid;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};

@@ -1,5 +1,5 @@
-//! What moves replicas and leaders: ElectLeaders, AlterPartitionReassignments, ListPartitionReassignments,
-//! AlterReplicaLogDirs, UnregisterBroker.
+//! APIs that move replicas and leaders: ElectLeaders, AlterPartitionReassignments,
+//! ListPartitionReassignments, AlterReplicaLogDirs and UnregisterBroker.
 
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,

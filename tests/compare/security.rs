@@ -1,4 +1,4 @@
-//! ACLs, delegation tokens and SCRAM credentials of a cluster that asks nobody who they are.
+//! ACLs, delegation tokens and SCRAM credentials on a cluster without authentication.
 
 use protocol::Str;
 use protocol::messages::alter_user_scram_credentials::{
@@ -26,7 +26,7 @@ pub(super) fn cases(pair: &mut Pair) {
     logins(pair);
 }
 
-/// On a listener that does not ask for them.
+/// SASL requests on a listener that does not use SASL.
 fn logins(pair: &mut Pair) {
     pair.ask_all("a handshake", |_, _| SaslHandshakeRequest {
         mechanism: "PLAIN".into(),
@@ -126,7 +126,7 @@ fn tokens(pair: &mut Pair) {
     }
 }
 
-/// User, mechanism and, unless it is to be deleted, iterations, length of salt and of salted password.
+/// User and mechanism, plus iterations, salt length and salted password length unless this is a deletion.
 type Credential<'a> = (&'a str, i8, Option<(i32, usize, usize)>);
 
 const GOOD: Option<(i32, usize, usize)> = Some((4096, 16, 32));

@@ -32,10 +32,10 @@ pub(super) fn cases(pair: &mut Pair) {
     });
 }
 
-/// What is other than in a good request.
+/// A modification of a valid request.
 type Change = fn(&mut StreamsGroupHeartbeatRequest);
 
-/// A group in which nobody waits for others to come.
+/// Configures a group without rebalance delays.
 fn prepare(pair: &mut Pair, group: &str) {
     let at_once = [
         ("streams.initial.rebalance.delay.ms", SET, Some("0")),
@@ -81,7 +81,7 @@ fn refused(pair: &mut Pair) {
     }
 }
 
-/// What members are told of topologies whose topics are missing, or do not go together.
+/// Responses for topologies with missing or incompatible topics.
 fn topologies(pair: &mut Pair) {
     let changes: [(&str, Change); 5] = [
         ("missing source topics", |request| {
@@ -107,7 +107,7 @@ fn topologies(pair: &mut Pair) {
         prepare(pair, &group);
         pair.ask(what, HEARTBEAT, |_| {
             let mut request = join(&group, "a", &["streams-in", "streams-wide"]);
-            // With one, Kafka falls over a topology that is not ready.
+            // With an endpoint, Kafka fails on a topology that is not ready.
             request.user_endpoint = None;
             change(&mut request);
             request
@@ -120,7 +120,7 @@ fn two_members(pair: &mut Pair) {
     let group = "streams";
     prepare(pair, group);
     pair.ask("a first member", HEARTBEAT, |_| join(group, "a", &["streams-in"]));
-    // The changelog is made meanwhile.
+    // The changelog topic is created in the meantime.
     pair.settle("tasks", HEARTBEAT, &runs(group, "a", 2, &[], &[]), |answer| {
         answer.active_tasks.as_ref().is_some_and(|tasks| !tasks.is_empty())
     });
@@ -217,7 +217,7 @@ fn join(group: &str, member: &str, sources: &[&str]) -> StreamsGroupHeartbeatReq
     }
 }
 
-/// A member says which tasks it runs, and of which it has copies.
+/// Builds a heartbeat that reports a member's active and standby tasks.
 fn runs(
     group: &str,
     member: &str,

@@ -1,6 +1,6 @@
-//! What transactions write: records, offsets of groups, and the markers that end them; and how that is read.
+//! Writing and reading transactional records, group offsets and transaction markers.
 //!
-//! Each version has transactional ids and topics of its own, as what one does changes what the next one finds.
+//! Each version uses its own transactional IDs and topics, so that it does not affect the next.
 
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
@@ -27,7 +27,7 @@ use super::transactions::{
 const ADD: i16 = 3;
 const END: i16 = 4;
 const OFFSET_FETCH: i16 = 7;
-/// The first version of Produce whose producers add no partitions.
+/// The first Produce version that adds partitions to the transaction implicitly.
 const IMPLICIT_ADD: i16 = 12;
 const TRANSACTIONAL: i16 = 0x10;
 
@@ -46,7 +46,7 @@ pub(super) fn cases(pair: &mut Pair) {
     }
 }
 
-/// Creates a topic and waits until its partitions are led.
+/// Creates a topic and waits until its partitions have leaders.
 fn create_led(pair: &mut Pair, topic: &str) {
     create(pair, topic, 2);
     let partitions = (0..2).map(|partition_index| ListOffsetsPartition {
@@ -104,7 +104,7 @@ fn records(pair: &mut Pair, version: i16) {
     read(pair, "when it is aborted", topic);
     write(pair, "after the end", &before, 2);
     write(pair, "of the transaction, again", &before, 1);
-    // Otherwise it would begin the next transaction.
+    // In later versions this write would start the next transaction.
     if version < IMPLICIT_ADD {
         write(pair, "when nothing was added", &producer, 0);
     }
@@ -127,7 +127,7 @@ fn records_of(side: &Side, topic: &str, producer: &Producer, sequence: i32) -> P
     ProduceRequest { transactional_id, ..to(side, topic, batch.encode()) }
 }
 
-/// As readers of either isolation see a topic's first partition.
+/// Reads a topic's first partition at both isolation levels.
 fn read(pair: &mut Pair, what: &str, topic: &str) {
     for isolation_level in [0, 1] {
         let what = format!("isolation {isolation_level}, {what}");
@@ -280,7 +280,7 @@ fn offsets(pair: &mut Pair, version: i16) {
     committed(pair, "when it is aborted", name);
 }
 
-/// Of a group and a topic of that name.
+/// Builds an offset commit for the group and the topic that are both called `name`.
 fn offsets_of(side: &Side, name: &str, producer: &Producer) -> TxnOffsetCommitRequest {
     let partition = TxnOffsetCommitRequestPartition { committed_offset: 5, ..Default::default() };
     TxnOffsetCommitRequest {

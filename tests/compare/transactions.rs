@@ -1,6 +1,7 @@
-//! Transactional ids: InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, and what is told of them.
+//! Transactional IDs: InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, and the APIs that describe
+//! them.
 //!
-//! Each version has a transactional id of its own, as what one does changes what the next one finds.
+//! Each version uses its own transactional ID, so that it does not affect the next.
 
 use protocol::UnknownTags;
 use protocol::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
@@ -20,12 +21,12 @@ const TOPIC: &str = "transactions";
 /// The newest versions that producers without `transaction.version` 2 use.
 const ADD: i16 = 3;
 const END: i16 = 4;
-/// The first one of those that have an epoch for each transaction.
+/// The first EndTxn version that bumps the epoch with each transaction.
 const END_WITH_EPOCH: i16 = 5;
 const ADD_BATCH: i16 = 4;
 const INIT: i16 = 5;
 
-/// A producer, as each side knows it: Kafka's first.
+/// A producer's IDs and epochs on both sides, Kafka's first.
 #[derive(Clone)]
 pub(super) struct Producer {
     pub(super) transactional_id: String,
@@ -75,7 +76,7 @@ fn find(pair: &mut Pair) {
     }
 }
 
-/// Both coordinators answer from here on.
+/// Waits until both coordinators have loaded.
 pub(super) fn load(pair: &mut Pair) {
     let request =
         FindCoordinatorRequest { key: "t".into(), key_type: 1, ..FindCoordinatorRequest::default() };
@@ -113,7 +114,7 @@ fn initialisations(pair: &mut Pair) {
     }
 }
 
-/// Who is not there, or says that he is somebody else.
+/// Requests from unknown producers and from producers with a wrong identity.
 fn strangers(pair: &mut Pair) {
     let known = initialise(pair, "known");
     let with =
@@ -131,7 +132,7 @@ fn strangers(pair: &mut Pair) {
     ask_ends(pair, "without a transaction", &known, false);
 }
 
-/// Everything that a producer may ask for, in every version.
+/// Sends all of a producer's transactional requests, in every version.
 fn ask_everything(pair: &mut Pair, what: &str, producer: &Producer) {
     for version in 0..=ADD {
         pair.ask(what, version, |side| add(side, producer, &[(TOPIC, &[0])]));
@@ -151,7 +152,7 @@ fn ask_everything(pair: &mut Pair, what: &str, producer: &Producer) {
 fn ask_ends(pair: &mut Pair, what: &str, producer: &Producer, with_abort_of_5: bool) {
     for version in 0..=END_WITH_EPOCH {
         for committed in [true, false] {
-            // It ends a transaction that has not begun.
+            // In the newest version, an abort would end a transaction that has not begun.
             if version < END_WITH_EPOCH || committed || with_abort_of_5 {
                 let what = format!("{what}, commit {committed}");
                 pair.ask(&what, version, |side| end(side, producer, committed));
@@ -220,7 +221,7 @@ fn lives_with_epochs(pair: &mut Pair) {
     }
 }
 
-/// With the epoch of the transaction before.
+/// Sends requests with the previous transaction's epoch.
 fn ask_everything_of_fenced(pair: &mut Pair, producer: &Producer) {
     for version in 0..=ADD {
         pair.ask("of the epoch before", version, |side| add(side, producer, &[(TOPIC, &[0])]));
@@ -411,7 +412,7 @@ pub(super) fn end_and_learn(pair: &mut Pair, what: &str, producer: &mut Producer
     completed(pair, producer, committed);
 }
 
-/// Waits until every partition knows.
+/// Waits until the transaction's markers have reached every partition.
 pub(super) fn completed(pair: &mut Pair, producer: &Producer, committed: bool) {
     let name = if committed { "CompleteCommit" } else { "CompleteAbort" };
     let request = DescribeTransactionsRequest {

@@ -1,18 +1,19 @@
-//! A message as paths and values, made of its debug text: `topics[0].partitions[1].error_code` is `3`.
+//! Flattens a message's debug output into paths and values, such as `topics[0].partitions[1].error_code` and
+//! `3`.
 
 use super::differences;
 
-/// A field or an element, and what is in it.
+/// A field or array element, with its contents.
 #[derive(Default)]
 struct Node {
     name: String,
-    /// Of a leaf.
+    /// Set only on leaves.
     value: Option<String>,
     is_array: bool,
     children: Vec<Node>,
 }
 
-/// The paths and values of `message`, without what must differ between two brokers.
+/// Returns the paths and values of `message`, normalizing those that must differ between brokers.
 pub(super) fn flatten(message: &impl std::fmt::Debug) -> Vec<(String, String)> {
     let text = format!("{message:#?}");
     let mut root = parse(&text);
@@ -22,7 +23,7 @@ pub(super) fn flatten(message: &impl std::fmt::Debug) -> Vec<(String, String)> {
     out
 }
 
-/// Reads Rust's own layout of debug text, one field or bracket a line.
+/// Parses pretty-printed debug output, which has one field or bracket per line.
 fn parse(text: &str) -> Node {
     let mut stack = vec![Node::default()];
     for line in text.lines().map(str::trim) {
@@ -33,7 +34,7 @@ fn parse(text: &str) -> Node {
             stack.last_mut().expect("the root is never closed").children.push(done);
         } else if let Some(opening) = line.strip_suffix(['{', '[', '(']) {
             let (name, _) = split(opening);
-            // `Some(` and the like add nothing: what is inside takes the name of the field.
+            // Wrappers such as `Some(` are transparent: their content takes the field's name.
             stack.push(Node { name, is_array: line.ends_with('['), ..Node::default() });
         } else {
             let (name, value) = split(line.trim_end_matches(','));
@@ -43,7 +44,7 @@ fn parse(text: &str) -> Node {
     stack.pop().expect("the root")
 }
 
-/// `name: value`, or a value alone.
+/// Splits `name: value`. A bare value gets an empty name.
 fn split(line: &str) -> (String, String) {
     let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     match line.split_once(": ") {
@@ -53,7 +54,7 @@ fn split(line: &str) -> (String, String) {
 }
 
 impl Node {
-    /// `field` is the name of what this is the content of.
+    /// `field` is the name of the enclosing field.
     fn normalise(&mut self, field: &str) {
         let field = if self.name.is_empty() { field.to_owned() } else { self.name.clone() };
         let field = field.as_str();
@@ -82,7 +83,7 @@ impl Node {
         }
         for (place, child) in self.children.iter().enumerate() {
             let path = match (self.is_array, child.name.is_empty(), path.is_empty()) {
-                // A configuration is better told by its name than by its place.
+                // Identify a configuration by its name rather than its index.
                 (true, _, _) => {
                     match child
                         .children

@@ -1,4 +1,4 @@
-//! UpdateFeatures, checked only: what was finalised stays.
+//! UpdateFeatures in validate-only mode, so that the finalized levels do not change.
 
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 

@@ -1,4 +1,4 @@
-//! ACLs, users and quotas, changed in the console with the rights of who is logged in.
+//! Changing ACLs, users and quotas in the console with the signed-in user's permissions.
 
 use serde_json::{Value, json};
 use tests::broker_process::{BrokerProcess, binary};
@@ -31,7 +31,7 @@ fn rule(operation: &str) -> Value {
     json!({ "principal": "User:alice", "host": "*", "may": true, "operation": operation, "kind": "topic", "name": "orders", "is_prefix": true })
 }
 
-/// Runs what the console gives to copy, as the administrator, who types something.
+/// Runs a command suggested by the console as the administrator, with `typed` as input.
 fn run(command: &Value, typed: &str) {
     let dir = tempfile::tempdir().unwrap();
     let login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=\
@@ -56,14 +56,14 @@ fn acls_are_made_shown_and_deleted_one_by_one() {
     assert_eq!(console.get("/acls")["acls"], json!([rule("read"), rule("describe")]));
     assert_eq!(console.post("/acls", &json!([rule("write")]))["done"], true);
 
-    // What the page shows is what it takes.
+    // An ACL can be deleted in the same form in which the page shows it.
     let read = console.get("/acls")["acls"][0].clone();
     assert_eq!(console.post("/acls/delete", &json!([read]))["deleted"], 1);
     assert_eq!(console.get("/acls")["acls"], json!([rule("write"), rule("describe")]));
     let again = console.post("/acls/delete", &json!([read]));
     assert_eq!((&again["done"], &again["deleted"]), (&json!(false), &json!(0)));
     let command = &console.post("/acls/delete/preview", &json!([rule("write")]))["command"];
-    // Without it, it asks.
+    // Without `--force`, the tool asks for confirmation.
     run(&format!("{} --force", command.as_str().unwrap()).into(), "");
     assert_eq!(console.get("/acls")["acls"], json!([rule("describe")]));
 }
@@ -132,7 +132,7 @@ fn who_may_not_change_them_in_a_program_may_not_here() {
     }
     console.cookie = admin;
     for (path, wish) in &wishes {
-        // As a page of another site would send it.
+        // Send it as a cross-site request would arrive.
         let answer = console.ask("POST", &format!("/api{path}"), &[], &wish.to_string());
         assert_eq!(answer.status, 403, "{path}");
     }

@@ -1,6 +1,6 @@
-//! The pages as people see them, in Chromium.
+//! Renders the pages in Chromium.
 //!
-//! `OTTLA_PICTURES=DIR` keeps a picture of each page in a narrow and a wide window, light and dark.
+//! `OTTLA_PICTURES=DIR` saves screenshots of each page in narrow and wide windows, in light and dark mode.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! The console while a broker is down: it shows what the others know, soon, and says what is missing.
+//! While a broker is down, the console promptly shows what the others know and reports what is missing.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -25,7 +25,7 @@ fn pages_come_and_say_what_is_missing_while_a_broker_is_down() {
             &json!({ "partition": number % 3, "value": number.to_string() }),
         );
     }
-    // Whatever the disk of this machine is like.
+    // Ignore findings about the test machine's disk.
     let complains = |overview: &Value| {
         let findings = overview["findings"].as_array().unwrap();
         findings.iter().any(|finding| finding["page"] != "/log-dirs")
@@ -37,7 +37,7 @@ fn pages_come_and_say_what_is_missing_while_a_broker_is_down() {
         .map(ToString::to_string)
         .chain(PAGES_OF_TOPIC.map(|page| format!("/topics/orders{page}")))
     {
-        // Fails when it takes long.
+        // This fails if the page is slow.
         console.get(&page);
     }
     wait::until("the overview names the broker", || {

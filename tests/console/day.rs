@@ -1,7 +1,7 @@
-//! The lag of a whole day, as its curve looks. No test waits for one: the page is given the points of a made-up day instead of the few
-//! minutes that the console knows.
+//! The lag chart for a whole day. The page is given a synthetic day of data in place of the few minutes that
+//! the console has recorded.
 //!
-//! `OTTLA_PICTURES=DIR` keeps the pictures.
+//! `OTTLA_PICTURES=DIR` saves the screenshots.
 
 use serde_json::{Value, json};
 use tests::browser::Browser;
@@ -10,16 +10,17 @@ use super::browser::{DRAWN, SIZES};
 use super::{commit, start};
 
 const MINUTES: i64 = 24 * 60;
-/// In a list, as the console thins them.
+/// Number of points that the console downsamples to in a list.
 const FEW: usize = 48;
 
-/// Quiet at night, busy by day, with two outages: in the morning the consumer stood still, in the evening nobody knew anything.
+/// Returns a day that is quiet at night and busy by day, with two outages: a stalled consumer in the morning
+/// and missing data in the evening.
 fn day(now_minute: i64) -> Vec<Value> {
     let points = (now_minute - MINUTES..=now_minute).filter_map(|minute| {
         let of_day = minute - (now_minute - MINUTES);
         let (records, seconds) = match of_day {
             0..420 => (0, Some(0)),
-            // Behind by more and more, and then it catches up.
+            // The lag grows, and then the consumer catches up.
             540..600 => ((of_day - 540) * 800, Some((of_day - 540) * 60)),
             600..630 => ((630 - of_day) * 1600, Some((630 - of_day) * 120)),
             1100..1160 => return None,
@@ -76,7 +77,7 @@ fn the_lag_of_a_day_is_a_curve_with_its_peak_its_times_and_its_gap() {
         text.contains("highest 48,000, ") && text.contains("yesterday") && text.contains("highest 1 h"),
         "{text}"
     );
-    // Of both curves. A minute that is missing is no gap.
+    // Count the segments of both curves. A single missing minute is not drawn as a gap.
     let lines = "[...document.querySelectorAll('.chart.wide path')].map((path) => path.getAttribute('d').split('M').length - 1)";
     assert_eq!(browser.run(lines), json!([2, 2]), "nothing is drawn where nothing is known");
     assert_eq!(browser.complaints(), Vec::<String>::new());

@@ -1,4 +1,4 @@
-//! A client of the console as small as its tests need.
+//! A minimal HTTP client for the console tests.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -12,7 +12,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub(super) struct Console {
     address: SocketAddr,
-    /// Of who is logged in.
+    /// The session cookie of the signed-in user.
     pub(super) cookie: Option<String>,
 }
 
@@ -49,14 +49,14 @@ impl Console {
         answer.json()
     }
 
-    /// Changes something as the pages do.
+    /// Sends a change request as the pages do.
     pub(super) fn post(&self, path: &str, body: &Value) -> Value {
         let answer = self.ask("POST", &format!("/api{path}"), &[("x-ottla-console", "1")], &body.to_string());
         assert_eq!(answer.status, 200, "{path}: {answer:?}");
         answer.json()
     }
 
-    /// What a change is refused with.
+    /// Sends a change that must be rejected, and returns the status and error message.
     pub(super) fn refused(&self, path: &str, body: &Value) -> (u16, String) {
         let answer = self.ask("POST", &format!("/api{path}"), &[("x-ottla-console", "1")], &body.to_string());
         let said = answer.json()["error"].as_str().unwrap_or_else(|| panic!("{path}: {answer:?}")).to_owned();
@@ -68,7 +68,7 @@ impl Console {
         self.ask("POST", "/api/login", &[("x-ottla-console", "1")], &body)
     }
 
-    /// From here on everything is asked as this user.
+    /// Signs in, so that later requests are made as this user.
     pub(super) fn log_in(&mut self, user: &str, password: &str) {
         let answer = self.try_login(user, password);
         let cookie = answer.head.lines().find_map(|line| line.strip_prefix("set-cookie: "));

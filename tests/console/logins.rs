@@ -1,4 +1,4 @@
-//! Where brokers want to know their clients, the console does too, and allows what they allow.
+//! If the brokers require authentication, the console does too, and it applies their authorization.
 
 use serde_json::json;
 use tests::broker_process::BrokerProcess;
@@ -23,7 +23,7 @@ fn the_login_goes_through_tls_where_the_listener_speaks_it() {
     let wrong = json!({ "user": "admin", "password": "guess" }).to_string();
     assert_eq!(console.ask("POST", "/api/login", &[("x-ottla-console", "1")], &wrong).status, 401);
 
-    // Browsers get there through TLS as well, on the same port.
+    // The same port also accepts TLS.
     let url = console.url().replace("http:", "https:");
     let curl = |path: &str, args: &[&str], body: String| {
         let tool = Tool::new("curl").args([
@@ -44,7 +44,7 @@ fn the_login_goes_through_tls_where_the_listener_speaks_it() {
     assert!(cookie.contains("; Secure"), "{cookie}");
     let cookie = ["-H", &format!("Cookie: {}", cookie.split(';').next().unwrap())];
     curl("/api/topics", &cookie, json!({ "name": "orders" }).to_string());
-    // Longer than what TLS or a socket takes at once.
+    // Larger than a single TLS or socket write.
     let value = "0123456789".repeat(90_000);
     curl("/api/topics/orders/messages", &cookie, json!({ "value": value }).to_string());
     assert!(curl("/api/topics/orders/messages/0/0", &cookie, String::new()).contains(&value));

@@ -1,4 +1,4 @@
-//! The console behind nginx, with the lines that `docs/console.md` has for it.
+//! The console behind nginx, configured as in `docs/console.md`.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
@@ -25,7 +25,7 @@ const LOGINS: [&str; 3] = [
      org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"admin-secret\";",
 ];
 
-/// Two ports of nginx that lead to the console, with TLS and without.
+/// An nginx that proxies to the console on a TLS port and a plaintext port.
 struct Proxy {
     encrypted: SocketAddr,
     plain: SocketAddr,
@@ -100,7 +100,7 @@ fn people_log_in_read_and_write_through_a_proxy_with_tls() {
     browser.wait_for("document.querySelector('#said').textContent.includes('at offset 1')");
 }
 
-/// Browsers do not say there whether a request comes from the same site, but only its origin.
+/// Without TLS, browsers send only the origin and not whether the request is same-site.
 #[test]
 fn a_proxy_without_tls_leads_to_the_console_by_any_name() {
     let broker = BrokerProcess::start(&[ON]);
@@ -119,7 +119,7 @@ fn a_proxy_without_tls_leads_to_the_console_by_any_name() {
     write!(tail, "GET /api/topics/orders/tail HTTP/1.1\r\nHost: {}\r\n\r\n", called.1).unwrap();
     let mut events = BufReader::new(tail).lines().map(|line| line.expect("the tail goes on"));
     assert!(events.any(|line| line.starts_with("data: ")), "it has begun");
-    // Each sign takes six in JSON: more than proxies let through if nobody tells them to.
+    // Each character takes six bytes in JSON, which exceeds a proxy's default body limit.
     let message = json!({ "key": "first", "value": "\u{1}".repeat(300_000) }).to_string();
     assert_eq!(write("http://console.example:8080", "/api/topics/orders/messages", &message), 200);
     assert!(events.any(|line| line.starts_with("data: ") && line.contains("first")), "it comes at once");

@@ -1,5 +1,5 @@
-//! What a consumer group writes at once may be more than a batch can have: an assignment for ten thousand members is. Here a batch is
-//! small, and the members are few.
+//! One consumer group write, such as an assignment for 10,000 members, can exceed the maximum batch size.
+//! This test uses a small batch size and few members.
 
 use std::net::SocketAddr;
 

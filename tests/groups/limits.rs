@@ -1,6 +1,6 @@
-//! Bounds of groups and the end of offsets that nobody needs, told by Apache Kafka and by Ottla: the same story.
+//! Group limits and offset expiry behave the same in Apache Kafka and in Ottla.
 //!
-//! What is waited for is that something has happened; how long that takes is compared with nothing.
+//! The tests wait for events and never compare how long they take.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -18,7 +18,7 @@ const CONFIG: [&str; 6] = [
     "group.min.session.timeout.ms=1000",
     "group.max.session.timeout.ms=60000",
     "group.max.size=2",
-    // Long enough that a second member that comes along at once is in time.
+    // Long enough for a second member that joins right away.
     "group.initial.rebalance.delay.ms=2000",
     "offsets.retention.check.interval.ms=100",
     "offsets.topic.num.partitions=1",
@@ -33,7 +33,7 @@ fn groups_are_bounded_and_offsets_expire_as_with_apache_kafka() {
     assert_eq!(told, expected.join().expect("the story as Apache Kafka tells it"));
 }
 
-/// One line for everything that could be otherwise.
+/// Runs the scenario and returns one line per observation.
 fn story(address: SocketAddr) -> Vec<String> {
     for topic in ["kept", "gone"] {
         connect(address).create_topic(topic, 1);
@@ -95,7 +95,7 @@ fn offsets_of_members_expire_where_nobody_subscribes(address: SocketAddr) -> Vec
     told
 }
 
-/// The error, the generation, and how many members the answer names.
+/// Joins a group. Returns the error code, the generation and the number of members in the response.
 fn join(
     client: &mut RawClient,
     version: i16,

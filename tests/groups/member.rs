@@ -1,4 +1,4 @@
-//! A member of a classic group, request by request.
+//! A classic group member driven by individual requests.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub(super) struct Member {
 }
 
 impl Member {
-    /// The only member of its group, and so the leader.
+    /// Joins as the only member, and therefore the leader, of a group.
     pub(super) fn join(broker: &BrokerProcess, group: &str) -> Self {
         Self::join_at(broker.address(), group).expect("joined")
     }
@@ -60,7 +60,8 @@ impl Member {
         member.joined(&Bytes::new())
     }
 
-    /// Any broker creates the topic of offsets first, and not all of them have it at once. Each partition of it is loaded by itself.
+    /// Waits until the groups' coordinators are ready. The offsets topic is created on first use, not always
+    /// immediately, and each of its partitions loads separately.
     pub(super) fn find_coordinators(address: SocketAddr, groups: &[&str]) {
         for group in groups {
             let mut stranger = Self::stranger(address, group);
@@ -70,7 +71,7 @@ impl Member {
         }
     }
 
-    /// As a consumer that subscribes to `topic`.
+    /// Joins as a consumer that subscribes to `topic`.
     pub(super) fn join_subscribed(address: SocketAddr, group: &str, topic: &str) -> Result<Self, ErrorCode> {
         let mut subscription = vec![0, 0, 0, 0, 0, 1];
         subscription.extend(u16::try_from(topic.len()).expect("a short name").to_be_bytes());
@@ -103,14 +104,14 @@ impl Member {
         }
     }
 
-    /// Who only looks.
+    /// Returns a client that inspects the group without joining.
     pub(super) fn stranger(address: SocketAddr, group: &str) -> Self {
         Self { client: connect(address), group: group.into(), id: Str::default(), generation: -1 }
     }
 
     pub(super) fn reconnect(&mut self, broker: &BrokerProcess) {
         self.client = connect(broker.address());
-        // Its group may still be loading.
+        // The group may still be loading.
         while self.fetch_error() != 0 {
             std::thread::sleep(Duration::from_millis(10));
         }
@@ -160,7 +161,7 @@ impl Member {
         ErrorCode::from_code(self.client.answer(&request, 9).topics[0].partitions[0].error_code)
     }
 
-    /// An offset that is to be kept for `retention_ms`; −1: as the broker is configured.
+    /// Commits an offset to be kept for `retention_ms`, or for the broker's default if that is −1.
     pub(super) fn commit_for(&mut self, topic: &str, offset: i64, retention_ms: i64) -> ErrorCode {
         let partition = OffsetCommitRequestPartition { committed_offset: offset, ..Default::default() };
         let topic = OffsetCommitRequestTopic {
@@ -188,7 +189,7 @@ impl Member {
         ErrorCode::from_code(self.client.answer(&request, 1).error_code)
     }
 
-    /// −1 if there is none.
+    /// Returns the committed offset, or −1 if there is none.
     pub(super) fn committed(&mut self, topic: &str) -> i64 {
         let topic = OffsetFetchRequestTopic {
             name: topic.into(),
@@ -216,7 +217,7 @@ impl Member {
         self.client.answer(&request, 7)
     }
 
-    /// Of the group, as DescribeGroups has it.
+    /// Returns the group's state from DescribeGroups.
     pub(super) fn state(&mut self) -> String {
         let request =
             DescribeGroupsRequest { groups: vec![self.group.clone()], ..DescribeGroupsRequest::default() };

@@ -14,7 +14,7 @@ use tests::wait::until;
 const DEFAULT_MS: i32 = 5_000;
 const CHANGED_MS: i32 = 7_000;
 
-/// A member as far as this needs one.
+/// A minimal group member.
 struct Consumer {
     client: RawClient,
     group: &'static str,
@@ -37,7 +37,7 @@ impl Consumer {
         consumer
     }
 
-    /// The interval that the answer to a heartbeat names.
+    /// Returns the heartbeat interval from a heartbeat response.
     fn interval_ms(&mut self) -> i32 {
         self.ask(ConsumerGroupHeartbeatRequest::default()).heartbeat_interval_ms
     }

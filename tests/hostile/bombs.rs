@@ -1,4 +1,4 @@
-//! Few bytes that ask for many: counts, and compressed batches.
+//! Small requests that expand to large allocations: inflated counts and compression bombs.
 
 use protocol::Records;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
@@ -12,7 +12,7 @@ use crate::protocol::generate::unsigned_varint;
 
 const MAX: [u8; 4] = [0x7f, 0xff, 0xff, 0xff];
 const COMPACT_MAX: [u8; 5] = [0xff, 0xff, 0xff, 0xff, 0x0f];
-/// What a compressed batch of zero bytes becomes.
+/// Decompressed size of a batch of zero bytes.
 const BOMB: usize = 1 << 30;
 
 pub(super) const ATTACKS: &[Attack] = &[
@@ -45,7 +45,7 @@ pub(super) const ATTACKS: &[Attack] = &[
         target.takes(&frame(3, 9, &body));
     }),
     ("16 MiB of nested counts", |target| {
-        // CreateTopics: topics whose arrays all claim what the frame can hold.
+        // CreateTopics in which every topic's arrays claim as many elements as the frame could hold.
         let mut body = vec![0];
         unsigned_varint(&mut body, 1 << 20);
         while body.len() < 16 << 20 {
@@ -103,13 +103,13 @@ fn zeros(encoder: &mut impl std::io::Write) {
     (0..BOMB >> 20).for_each(|_| encoder.write_all(&block).expect("writing to memory"));
 }
 
-/// A topic that makes the broker look into every batch would decompress this.
+/// Sends a compressed batch that the broker would decompress for a topic that requires inspecting records.
 fn bomb(target: &Target, codec: i16, payload: Vec<u8>) {
     let batch = RawBatch { payload: Some(payload), attributes: codec, ..RawBatch::of(&["a"], NOW) };
     is_refused(target, batch);
 }
 
-/// The batch gets an error, or the connection is closed; nothing else.
+/// Asserts that the batch gets an error or the connection is closed.
 #[allow(clippy::needless_pass_by_value)]
 fn is_refused(target: &Target, batch: RawBatch) {
     match target.client().ask(&produce(batch.encode()), 9) {
@@ -122,7 +122,7 @@ fn is_refused(target: &Target, batch: RawBatch) {
     }
 }
 
-/// One batch to the attacked topic.
+/// Builds a request with one batch for the attacked topic.
 pub(super) fn produce(records: bytes::Bytes) -> ProduceRequest {
     let partition =
         PartitionProduceData { records: Records::Bytes(records), ..PartitionProduceData::default() };

@@ -1,4 +1,4 @@
-//! Each broken batch gets the error that Apache Kafka gives; `UPDATE=1` asks Apache Kafka anew.
+//! Each invalid batch gets the same error as from Apache Kafka. `UPDATE=1` records Kafka's responses again.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use tests::subject::Subject;
 use super::bombs::produce;
 use super::target::TOPIC;
 
-/// Topics that differ in what a broker must look at, each with one config.
+/// Topics that need different validation, each defined by one setting.
 const KINDS: [(&str, &str, &str); 3] = [
     ("delete", "cleanup.policy", "delete"),
     ("compact", "cleanup.policy", "compact"),
@@ -40,14 +40,14 @@ fn broken_batches_get_the_errors_of_apache_kafka() {
     assert_eq!(ours.lines().count(), theirs.lines().count());
 }
 
-/// What we refuse with INVALID_RECORD although Kafka does not: what makes it fail, and what it would write anew.
+/// Returns whether we intentionally return INVALID_RECORD for a batch that Kafka fails on or would rewrite.
 fn is_on_purpose(ours: &str, theirs: &str) -> bool {
     let is_odd =
         ["offset delta", "bytes behind it", "transactional"].iter().any(|what| theirs.contains(what));
     ours.starts_with("INVALID_RECORD") && (theirs.starts_with("UNKNOWN_SERVER_ERROR") || is_odd)
 }
 
-/// A line for each kind of topic and each batch: what the broker says.
+/// Returns the broker's response for each kind of topic and each batch, one per line.
 fn ask(address: std::net::SocketAddr) -> String {
     let connect = || RawClient::connect(address, "broken", Duration::from_secs(60)).expect("a connection");
     let mut out = String::new();

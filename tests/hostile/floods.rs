@@ -1,4 +1,4 @@
-//! Too much of what is allowed: connections, requests, sessions, producers.
+//! Floods of valid connections, requests, sessions and producers.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ pub(super) const ATTACKS: &[Attack] = &[
         let mut client = target.client();
         client.stream().set_write_timeout(Some(Duration::from_millis(500))).expect("a time-out");
         let request = metadata();
-        // Sooner or later the broker stops reading; that is what it should do.
+        // The broker should eventually stop reading.
         for _ in 0..20_000 {
             if client.send(&request).is_err() {
                 break;
@@ -38,7 +38,7 @@ pub(super) const ATTACKS: &[Attack] = &[
                     let mut client = target.client();
                     drop(client.send(&(40i32 << 20).to_be_bytes()));
                     let block = vec![0; 1 << 20];
-                    // All but the last byte, and then never more.
+                    // Send most of the frame and never finish it.
                     (0..39).for_each(|_| drop(client.send(&block)));
                     std::thread::sleep(Duration::from_millis(500));
                 });

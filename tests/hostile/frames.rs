@@ -1,4 +1,4 @@
-//! Sizes that lie, frames that do not end, other protocols.
+//! Wrong frame sizes, unfinished frames and other protocols.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(super) const ATTACKS: &[Attack] = &[
     ("TLS hello", |target| {
         let mut hello = b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03".to_vec();
         hello.resize(517, 0x55);
-        // Ottla answers with a sentence, which is no frame.
+        // Ottla replies with a plain-text message instead of a frame.
         target.takes(&hello);
     }),
     ("HTTP request", |target| target.is_closed_after(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")),
@@ -53,7 +53,7 @@ pub(super) const ATTACKS: &[Attack] = &[
                 client
             })
             .collect();
-        // 30 GB are promised; long enough for a broker that believes it.
+        // The frames announce 30 GB in total. Wait long enough for a naive broker to allocate it.
         std::thread::sleep(Duration::from_millis(500));
         drop(clients);
     }),
@@ -106,7 +106,7 @@ pub(super) fn metadata() -> Vec<u8> {
     encode_request(&request, 9, 1, "hostile").expect("a request").to_vec()
 }
 
-/// A frame with a header of version 1 or 2, as the bytes in `body` are taken for.
+/// Builds a frame whose header is version 1 or 2, depending on how the start of `body` is interpreted.
 pub(super) fn frame(api_key: i16, api_version: i16, body: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::new();
     bytes.extend(api_key.to_be_bytes());

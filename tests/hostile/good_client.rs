@@ -1,4 +1,4 @@
-//! A client that writes a record and reads it back, over and over, and keeps the time.
+//! A client that repeatedly writes a record and reads it back, measuring the latency.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ impl GoodClient {
         Self { stop, thread: std::thread::spawn(move || work(address, &flag)) }
     }
 
-    /// Ends the work; says what it was like.
+    /// Stops the client and returns a latency summary.
     pub(super) fn finish(self, wrong: &mut Vec<String>) -> String {
         self.stop.store(true, Ordering::Relaxed);
         match self.thread.join() {
@@ -52,7 +52,7 @@ impl GoodClient {
     }
 }
 
-/// How long each round took.
+/// Runs until stopped and returns the duration of each round.
 #[allow(clippy::disallowed_methods)]
 fn work(address: SocketAddr, stop: &AtomicBool) -> Vec<Duration> {
     let mut client = RawClient::connect(address, "good", Duration::from_secs(30)).expect("a connection");

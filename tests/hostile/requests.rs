@@ -65,7 +65,7 @@ pub(super) const ATTACKS: &[Attack] = &[
     }),
 ];
 
-/// A frame of each API in each version, made by `body`, each on a connection of its own.
+/// Sends a frame built by `body` for every API version, each on its own connection.
 fn every_api(target: &Target, body: fn(ApiKey, i16, &mut Random) -> Vec<u8>) {
     let mut random = Random::new(7, "hostile");
     for key in ApiKey::ALL {

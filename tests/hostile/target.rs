@@ -27,7 +27,7 @@ impl Target {
         let named = |name: &str| MetadataRequestTopic { name: Some(name.into()), ..Default::default() };
         let topics = Some([TOPIC, super::good_client::TOPIC].map(named).to_vec());
         let request = MetadataRequest { topics, ..MetadataRequest::default() };
-        // The first question creates them.
+        // The first request creates the topics.
         for _ in 0..100 {
             let outcome = target.client().ask(&request, 9);
             let Outcome::Answer(response) = outcome else { panic!("{outcome:?}") };
@@ -47,7 +47,7 @@ impl Target {
         RawClient::connect(self.address, "hostile", TIMEOUT).expect("a connection")
     }
 
-    /// Sends bytes on a new connection, and expects the broker to close it without a word.
+    /// Sends bytes on a new connection and expects the broker to close it without responding.
     pub(super) fn is_closed_after(&self, bytes: &[u8]) {
         let mut client = self.client();
         drop(client.send(bytes));
@@ -61,7 +61,7 @@ impl Target {
         }
     }
 
-    /// Sends bytes on a new connection that ends there, and waits for whatever the broker does.
+    /// Sends bytes on a new connection, shuts down its write side and drains any response.
     pub(super) fn takes(&self, bytes: &[u8]) {
         let mut client = self.client();
         drop(client.send(bytes));
@@ -76,7 +76,8 @@ impl Target {
         }
     }
 
-    /// The most memory that the broker had since [`Self::forget_resident_bytes`]; 0 if it is not ours.
+    /// Returns the broker's peak resident memory since [`Self::forget_resident_bytes`], or 0 for Apache
+    /// Kafka.
     pub(super) fn resident_bytes_max(&self) -> u64 {
         let Subject::Ottla(process) = &self.subject else { return 0 };
         let status = fs::read_to_string(format!("/proc/{}/status", process.pid())).unwrap_or_default();
@@ -85,20 +86,20 @@ impl Target {
         kib.expect("VmHWM in the process's status") << 10
     }
 
-    /// Starts to look for the maximum anew.
+    /// Resets the peak resident memory.
     pub(super) fn forget_resident_bytes(&self) {
         if let Subject::Ottla(process) = &self.subject {
             fs::write(format!("/proc/{}/clear_refs", process.pid()), "5").expect("the peak is reset");
         }
     }
 
-    /// Descriptors of the broker; 0 if it is not ours.
+    /// Returns the number of open file descriptors, or 0 for Apache Kafka.
     pub(super) fn open_files(&self) -> usize {
         let Subject::Ottla(process) = &self.subject else { return 0 };
         fs::read_dir(format!("/proc/{}/fd", process.pid())).map_or(0, Iterator::count)
     }
 
-    /// Waits until the broker has given back what the attacks took.
+    /// Waits until the broker has closed the descriptors opened during the attacks.
     pub(super) fn wait_for_open_files(&self, before: usize, wrong: &mut Vec<String>) {
         // A few files of the log may have been opened meanwhile.
         let limit = before + 16;

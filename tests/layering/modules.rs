@@ -1,30 +1,30 @@
-//! Which module of a crate uses which, as `use` and written-out paths tell.
+//! Derives a crate's module dependencies from `use` declarations and qualified paths.
 //!
-//! Modules are compared where they lie beside each other: what a file in `broker/` uses in `handlers/` is an arrow from
-//! `broker` to `handlers`. A module and what lies within it are one to the outside, and may use each other. Tests do not
-//! count.
+//! Dependencies are recorded between sibling modules: if a file in `broker/` uses something in `handlers/`,
+//! that is an edge from `broker` to `handlers`. A module and its descendants count as one from the outside
+//! and may use each other. Tests are ignored.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 
-/// A module's place in its crate; that of `lib.rs` is empty.
+/// A module's path within its crate. Empty for `lib.rs`.
 type Place = Vec<String>;
 
-/// For each folder: from which module in it to which other, and what a file of the first names in the second.
+/// The edges in each directory: source module, target module, and the path that causes the edge.
 pub(super) type Arrows = BTreeMap<Place, BTreeMap<String, BTreeMap<String, String>>>;
 
-/// More names for one thing than this, one behind the other, are not followed.
+/// Maximum length of a chain of aliases that is followed.
 const ALIASES_MAX: usize = 8;
 
 #[derive(Default)]
 struct Module {
-    /// What it names: the segments of each path.
+    /// The segments of each path that the module mentions.
     paths: Vec<Vec<String>>,
-    /// What its `use` lines bring in, by name: others may take it from here.
+    /// The module's imports by name. Other modules may import them from here.
     names: BTreeMap<String, Vec<String>>,
 }
 
-/// The arrows between the modules of the crate whose sources are in `src`.
+/// Returns the dependency edges of the crate whose sources are in `src`.
 pub(super) fn arrows(src: &Path) -> Arrows {
     let mut modules = BTreeMap::new();
     let mut of_tests = BTreeSet::new();
@@ -52,7 +52,7 @@ pub(super) fn arrows(src: &Path) -> Arrows {
     arrows
 }
 
-/// The shortest way from a module back to itself, one line for each arrow.
+/// Returns the shortest cycle, one line per edge.
 pub(super) fn circle(folder: &BTreeMap<String, BTreeMap<String, String>>) -> Option<Vec<String>> {
     folder.keys().filter_map(|start| way_back(folder, start)).min_by_key(Vec::len)
 }
@@ -88,7 +88,7 @@ fn within(place: &[String], rest: &[String]) -> Place {
     [place, rest].concat()
 }
 
-/// From the crate's root on; `None` for what is of another crate, or a name that was brought in before.
+/// Resolves a path from the crate root. Returns `None` if it starts with another crate or an imported name.
 fn absolute(modules: &BTreeMap<Place, Module>, at: &[String], path: &[String]) -> Option<Place> {
     let (first, rest) = path.split_first()?;
     match first.as_str() {
@@ -102,7 +102,7 @@ fn absolute(modules: &BTreeMap<Place, Module>, at: &[String], path: &[String]) -
     }
 }
 
-/// The module that has what the path names, where that only passes through others.
+/// Returns the module that defines the item at `path`, following re-exports.
 fn owner(modules: &BTreeMap<Place, Module>, path: &[String], aliases: usize) -> Place {
     let len = (0..=path.len()).rev().find(|len| modules.contains_key(&path[..*len])).unwrap_or(0);
     let (place, rest) = path.split_at(len);
@@ -113,7 +113,7 @@ fn owner(modules: &BTreeMap<Place, Module>, path: &[String], aliases: usize) -> 
     }
 }
 
-/// What a file names, and the names of its modules for tests.
+/// Returns the paths that a file mentions and the names of its test modules.
 fn read(text: &str) -> (Module, Vec<String>) {
     let tokens = tokens(text);
     let mut module = Module::default();
@@ -148,7 +148,7 @@ fn read(text: &str) -> (Module, Vec<String>) {
     (module, tests)
 }
 
-/// Behind the item's body, or its semicolon.
+/// Returns the index after the item's body or semicolon.
 fn end_of_item(tokens: &[&str], start: usize) -> usize {
     let mut depth = 0;
     for (at, token) in tokens.iter().enumerate().skip(start) {
@@ -165,7 +165,7 @@ fn end_of_item(tokens: &[&str], start: usize) -> usize {
     tokens.len()
 }
 
-/// `a::{b, c as d}`: all paths in it, and the names that they get.
+/// Records all paths in a tree such as `a::{b, c as d}`, and the names they are imported under.
 fn use_tree<'a>(
     tokens: &mut std::iter::Peekable<impl Iterator<Item = &'a str>>,
     before: &[String],
@@ -205,7 +205,7 @@ fn is_name(token: &str) -> bool {
     token.starts_with(|c: char| c.is_alphabetic() || c == '_')
 }
 
-/// Names, `::`, and single characters; no comments, no literals of text.
+/// Splits source into identifiers, `::` and single characters, dropping comments and string literals.
 fn tokens(text: &str) -> Vec<&str> {
     let mut tokens = Vec::new();
     let mut rest = text;
@@ -241,7 +241,7 @@ fn tokens(text: &str) -> Vec<&str> {
     tokens
 }
 
-/// With both quotes.
+/// Returns the length of a quoted literal, including both quotes.
 fn quoted_len(text: &str, quote: char) -> usize {
     let mut escaped = false;
     for (at, c) in text.char_indices().skip(1) {

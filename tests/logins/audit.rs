@@ -1,4 +1,4 @@
-//! `ottla.audit`: who did what, as a client reads it.
+//! The audit log in `ottla.audit`, as a client reads it.
 
 use super::clients::{ADMIN, python};
 use super::start;

@@ -1,4 +1,4 @@
-//! Real clients that log in, and what they say when they may not.
+//! Authentication of real clients, and the errors they report when it fails.
 
 use tests::certificates::Certificates;
 use tests::tool::Tool;
@@ -8,7 +8,7 @@ use super::{PLAIN_MODULE, SCRAM_MODULE, start};
 pub(super) const ADMIN: [&str; 3] =
     ["sasl.mechanism=PLAIN", "sasl.username=admin", "sasl.password=admin-secret"];
 
-/// confluent-kafka with a login of its own.
+/// Returns a confluent-kafka command with the given SASL settings.
 pub(super) fn python(verb: &[&str], bootstrap: &str, login: &[&str]) -> Tool {
     let address = format!("bootstrap.servers={bootstrap}");
     let tool = Tool::python("secured.py").args(verb).args([&*address, "security.protocol=SASL_PLAINTEXT"]);
@@ -59,7 +59,7 @@ fn java_logs_in_again_on_the_same_connection_before_its_session_ends() {
     assert!(times.parse::<u32>().is_ok_and(|times| times >= 2) && done.ends_with("round 59\n"), "{done}");
 }
 
-/// Each with a wire codec of its own.
+/// Each of these clients has its own protocol implementation.
 #[test]
 fn sarama_kafkajs_and_aiokafka_log_in_through_tls_and_say_what_is_wrong() {
     let certificates = Certificates::new();

@@ -1,4 +1,4 @@
-//! Delegation tokens, from the tool that makes them to a client that logs in with one.
+//! Delegation tokens, from their creation by the tool to authentication by a client.
 
 use tests::tool::Tool;
 

@@ -1,4 +1,4 @@
-//! Logins byte by byte: what real clients do not do, or not any more.
+//! Raw SASL exchanges that current clients do not produce.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use tests::broker_process::BrokerProcess;
 
 use super::start;
 
-/// As many as may be on their way in, and some more.
+/// Slightly more than the limit on unauthenticated connections.
 pub(super) const SILENT: usize = 1100;
 
 fn connect(broker: &BrokerProcess) -> RawClient {
@@ -24,7 +24,7 @@ fn handshake(client: &mut RawClient, mechanism: &str, version: i16) -> i16 {
     client.answer(&request, version).error_code
 }
 
-/// The error code of a PLAIN login, and what is said of it.
+/// Authenticates with PLAIN and returns the error code and message.
 fn token(client: &mut RawClient, token: &'static [u8]) -> (i16, String) {
     let request = SaslAuthenticateRequest {
         auth_bytes: Bytes::from_static(token),

@@ -1,4 +1,4 @@
-//! Certificates that change while the broker runs, and clients that notice nothing, or have to.
+//! Certificate rotation on a running broker, and its effect on clients.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use tests::wait;
 use super::PLAIN_MODULE;
 use super::tls::{python, start};
 
-/// The certificate that a broker shows, as PEM.
+/// Returns the certificate that a broker presents, as PEM.
 fn shown(address: SocketAddr) -> String {
     let call = Tool::new("openssl").args(["s_client", "-connect", &address.to_string()]).run();
     let begin = call.stdout.find("-----BEGIN CERTIFICATE-----").expect("a certificate");
@@ -42,7 +42,7 @@ fn new_certificates_count_without_a_restart_and_wrong_ones_never() {
     wait::until("the new certificate is shown", || is_in_file(&keystore, &shown(broker.address())));
 }
 
-/// As `kafka-configs.sh` does it; gives the error code and what is said of it.
+/// Changes the keystore as `kafka-configs.sh` does. Returns the error code and message.
 fn set_keystore(broker: SocketAddr, path: &str) -> (i16, String) {
     let config = AlterableConfig {
         name: "listener.name.ssl.ssl.keystore.location".into(),

@@ -1,4 +1,4 @@
-//! TLS with real clients: certificates on both sides, in every format, and new ones while the broker runs.
+//! TLS with real clients: mutual authentication, all keystore formats and certificate rotation.
 
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ use tests::tool::Tool;
 
 use super::{PLAIN_MODULE, SCRAM_MODULE};
 
-/// A broker that speaks TLS alone.
+/// Starts a broker with only a TLS listener.
 pub(super) fn start(keystore: &str, more: &[&str]) -> BrokerProcess {
     let keystore = format!("ssl.keystore.location={keystore}");
     BrokerProcess::start(&[&["listeners=SSL://127.0.0.1:0", &keystore], more].concat())
 }
 
-/// Java's client, which finds PEM in files.
+/// Returns a Java client that reads a PEM truststore.
 fn java(bootstrap: &str, settings: &[&str]) -> Tool {
     let bootstrap = format!("bootstrap.servers={bootstrap}");
     Tool::java("Secured.java").args(["1", &bootstrap, "ssl.truststore.type=PEM"]).args(settings)
@@ -81,7 +81,7 @@ fn logins_go_through_tls() {
     assert!(java(&bootstrap, &settings).stdout().ends_with("round 0\n"));
 }
 
-/// Each format is read by a broker, and franz-go trusts what it finds there.
+/// A broker loads each keystore format, and franz-go trusts the resulting certificate.
 #[test]
 fn key_stores_have_any_format() {
     let certificates = Certificates::new();
@@ -162,7 +162,7 @@ fn those_who_never_finish_a_handshake_keep_nobody_out() {
     let begin = |number: usize| {
         let mut client =
             RawClient::connect(broker.address(), "raw", Duration::from_secs(30)).expect("a connection");
-        // Half of them begin to speak TLS.
+        // Half of them start a TLS handshake.
         if number.is_multiple_of(2) {
             client.send(&[22, 3, 1, 2, 0]).expect("sent");
         }
@@ -202,7 +202,7 @@ fn nodes_find_each_other_through_tls_and_logins() {
         format!("sasl.jaas.config={PLAIN_MODULE} required username=\"node\" password=\"node-secret\";");
     let trust = format!("ssl.truststore.location={}", certificates.authority());
     let settings = ["security.protocol=SASL_SSL", &trust, "sasl.mechanism=PLAIN", &login, "acks=all"];
-    // Longer than a session of the replicas' fetchers.
+    // Run for longer than a replica fetcher's SASL session.
     let bootstrap = format!("bootstrap.servers={}", cluster.bootstrap());
     let client =
         Tool::java("Secured.java").args(["50", &bootstrap, "ssl.truststore.type=PEM"]).args(settings);
@@ -210,7 +210,7 @@ fn nodes_find_each_other_through_tls_and_logins() {
     assert!(done.ends_with("round 49\n"), "{done}");
 }
 
-/// As docs/security.md has it: SCRAM cannot do that.
+/// The setup from docs/security.md. SCRAM does not work between controllers.
 #[test]
 fn controllers_log_in_at_each_other_with_plain() {
     let login = format!(

@@ -1,4 +1,4 @@
-//! Tokens of an identity provider (OAUTHBEARER), as librdkafka sends them.
+//! OAUTHBEARER tokens from an identity provider, as librdkafka sends them.
 
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -19,7 +19,7 @@ fn start(jwks: &str) -> BrokerProcess {
     ])
 }
 
-/// Asks for metadata with a token of these claims.
+/// Requests metadata using a token with these claims.
 fn talk(broker: &BrokerProcess, dir: &str, claims: &str) -> Tool {
     Tool::python("bearer.py").args(["talk", &broker.address().to_string(), dir, claims])
 }

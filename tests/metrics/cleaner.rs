@@ -1,4 +1,4 @@
-//! A log whose compaction fails is told of, and harms no other one.
+//! A log whose compaction fails is reported and does not affect other logs.
 
 use std::os::unix::fs::FileExt;
 
@@ -36,9 +36,9 @@ fn a_damaged_segment_is_reported_and_the_rest_goes_on() {
         let due = ["--add-config", "min.cleanable.dirty.ratio=0.01"];
         Tool::kafka("kafka-configs").args(alter).arg(topic).args(due).succeeds();
     }
-    // A segment may grow over its size while its log is new. The next record closes it.
+    // A new log's segment may exceed its size limit. The next record rolls it.
     kcat(&broker, &["-P", "-q", "-t", "whole", "-p", "0", "-K", "\t"]).stdin("0\trecord\n").succeeds();
-    // Logs that nobody asks for are looked at every minute only.
+    // Read the log, because idle logs are checked only once a minute.
     assert_eq!(read(&broker, "damaged", &(RECORDS - 1).to_string()), 1);
     until("one is compacted", || read(&broker, "whole", "beginning") < RECORDS / 2);
     let dir = broker.data_dir().to_str().unwrap();
@@ -49,7 +49,7 @@ fn a_damaged_segment_is_reported_and_the_rest_goes_on() {
     until("the other one is set aside", || set_aside("partitions_count") > 0.0);
     assert_eq!(set_aside("partitions_count"), 1.0);
     assert!(set_aside("bytes") > 2_000_000.0, "{}", set_aside("bytes"));
-    // It takes records, and gives those that are not damaged.
+    // The log still accepts records and serves the undamaged ones.
     kcat(&broker, &["-P", "-q", "-t", "damaged", "-p", "0", "-K", "\t"]).stdin("new\trecord\n").succeeds();
     assert_eq!(read(&broker, "damaged", &(RECORDS - 1_000).to_string()), 1_001);
 }

@@ -1,4 +1,4 @@
-//! What clients push of their own metrics (KIP-714): subscriptions by Kafka's tool, and the clients that push by themselves.
+//! Client telemetry (KIP-714), with subscriptions created by Kafka's tool and metrics pushed by real clients.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ fn pushed(broker: &BrokerProcess) -> Samples {
     Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics/clients").body)
 }
 
-/// Has all clients push what begins so, every second.
+/// Subscribes all clients to push the metrics with this prefix every second.
 fn subscribe(broker: &BrokerProcess, metrics: &str) {
     let args = ["--alter", "--name", "all", "--metrics", metrics, "--interval", "1000"];
     let bootstrap = broker.address().to_string();

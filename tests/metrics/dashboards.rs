@@ -1,5 +1,5 @@
-//! The series that dashboards and alert rules read (`dashboards.txt`): all of them are there, in the path that is for them, or the page
-//! on metrics says why not.
+//! Every series that dashboards and alert rules read (`dashboards.txt`) is either served at the matching path
+//! or explained as missing in `docs/metrics.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -33,7 +33,7 @@ fn dashboards() -> Vec<Dashboard> {
     all
 }
 
-/// A broker that has done a little of everything that is counted.
+/// Returns a broker that has exercised everything that has a metric.
 fn busy_broker() -> BrokerProcess {
     let broker = BrokerProcess::start(&[]);
     let bootstrap = broker.address().to_string();
@@ -64,7 +64,7 @@ fn has(samples: &Samples, series: &str) -> bool {
 fn every_series_that_a_dashboard_reads_is_there_or_explained() {
     let broker = busy_broker();
     let http = broker.metrics_address().unwrap();
-    // Rates are there from the second look on.
+    // Rates appear from the second scrape on.
     drop(get(http, "/metrics"));
     let page =
         std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/metrics.md")).unwrap();
@@ -94,7 +94,7 @@ fn every_series_that_a_dashboard_reads_is_there_or_explained() {
     assert!(both.is_empty(), "said to be missing, and there: {both:?}");
 }
 
-/// How kafka-ui finds its charts: by names of JMX, and by how many labels a sample has.
+/// kafka-ui finds its charts by JMX name and by a sample's number of labels.
 #[test]
 fn a_console_finds_the_rates_of_brokers_and_topics() {
     let broker = busy_broker();

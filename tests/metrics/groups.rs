@@ -1,4 +1,4 @@
-//! Groups as `kafka_exporter` tells of them, and lag in time.
+//! Group metrics compatible with `kafka_exporter`, and lag measured in time.
 
 use std::time::Duration;
 
@@ -60,7 +60,7 @@ fn commit(client: &mut RawClient, group: &str, topic: &str, offset: i64) {
         topics,
         ..OffsetCommitRequest::default()
     };
-    // The coordinator's topic is made when it is asked for first.
+    // The first FindCoordinator request creates the offsets topic.
     until("the offset is committed", || {
         client.answer(&find, 2).error_code == 0
             && client.answer(&request, 8).topics[0].partitions[0].error_code == 0
@@ -114,7 +114,7 @@ fn members_of_a_group_are_counted_while_they_are_there() {
     end(member);
 }
 
-/// Its members are counted, and its lag is told, as with a classic group.
+/// Member count and lag are reported as for a classic group.
 #[test]
 fn a_group_of_the_newer_protocol_is_told_by_type_and_state() {
     let broker = BrokerProcess::start(&[]);

@@ -1,4 +1,4 @@
-//! Whether a broker is well, by HTTP and by `ottla health`.
+//! Health checks over HTTP and with `ottla health`.
 
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
@@ -78,7 +78,7 @@ fn a_taken_port_stops_the_start_only_where_it_was_asked_for() {
     for word in ["ottla.metrics.listener", &address, "in use", "pid"] {
         assert!(refused.stderr.contains(word), "{refused}");
     }
-    // Whoever holds the default port, this test or somebody else: the broker starts.
+    // The broker starts although the default port is taken, by this test or by another process.
     let _holder = TcpListener::bind("127.0.0.1:9644");
     let mut broker = Command::new(binary())
         .args(["serve", "--override", "listeners=PLAINTEXT://127.0.0.1:0", "--data-dir"])

@@ -1,10 +1,10 @@
-//! A client of HTTP/1.1 that is as small as the tests need.
+//! A minimal HTTP/1.1 client.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-/// An answer.
+/// An HTTP response.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
@@ -16,7 +16,7 @@ pub(crate) fn get(address: SocketAddr, path: &str) -> Answer {
     get_by("HTTP/1.1", address, path)
 }
 
-/// With a version of HTTP: in 1.0 nobody cuts an answer into pieces.
+/// Sends a GET with the given HTTP version. HTTP/1.0 avoids chunked responses.
 pub(crate) fn get_by(version: &str, address: SocketAddr, path: &str) -> Answer {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();

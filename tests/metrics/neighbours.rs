@@ -1,4 +1,4 @@
-//! Programs that people have beside their cluster, by what they ask it, with the libraries that they are made with.
+//! Replays the requests of common companion tools, using the libraries that they are built on.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use super::http::get;
 use super::samples::Samples;
 use super::traffic::kcat;
 
-/// Two records in topic `t`, of which group `g` has read and committed one.
+/// Returns a broker with two records in topic `t`, of which group `g` has committed one.
 fn broker_with_a_group_that_lags() -> BrokerProcess {
     let broker = BrokerProcess::start(&[]);
     kcat(&broker, &["-P", "-t", "t", "-p", "0"]).stdin("a\nb\n").succeeds();
@@ -19,7 +19,7 @@ fn broker_with_a_group_that_lags() -> BrokerProcess {
     broker
 }
 
-/// Who has dashboards for `kafka_exporter` can take it away: `/metrics` says the same.
+/// `/metrics` has the same series as `kafka_exporter`, so its dashboards work without the exporter.
 #[test]
 fn what_kafka_exporter_finds_out_is_what_metrics_tell() {
     let broker = broker_with_a_group_that_lags();
@@ -47,7 +47,7 @@ fn kminion_in_its_own_words_finds_the_same_lag() {
 fn redpanda_console_is_answered_whatever_it_asks() {
     let broker = broker_with_a_group_that_lags();
     let answered = Tool::go_member("franz_admin").args([&broker.address().to_string(), "t", "g"]).stdout();
-    // Without an authorizer ACLs are SECURITY_DISABLED, which it knows.
+    // Without an authorizer, DescribeACLs returns SECURITY_DISABLED, which the tool handles.
     let with_errors: Vec<&str> = answered.lines().filter(|line| line.contains(' ')).collect();
     assert_eq!(with_errors, ["DescribeACLs 54"], "{answered}");
     assert!(answered.lines().count() >= 13, "{answered}");

@@ -1,5 +1,5 @@
-//! Prometheus itself with what `ottla generate` gives: it scrapes, every rule can be evaluated, and the panels of the dashboard find
-//! something.
+//! Runs Prometheus with the output of `ottla generate`: scraping works, every rule evaluates, and the
+//! dashboard's queries return data.
 
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
@@ -38,7 +38,7 @@ fn prometheus(dir: &Path) -> (Child, SocketAddr) {
     (child, listening.expect("Prometheus says where it listens"))
 }
 
-/// The answer of Prometheus' API.
+/// Queries the Prometheus API and returns the response's data.
 fn ask(address: SocketAddr, path: &str) -> Value {
     let answer = get_by("HTTP/1.0", address, path);
     assert_eq!(answer.status, 200, "{path}: {}", answer.body);

@@ -1,13 +1,13 @@
-//! Prometheus' text format, as far as a test needs it.
+//! A minimal parser for the Prometheus text format.
 
 use std::collections::BTreeMap;
 
-/// Name and labels, and the value.
+/// The name, labels and value of each sample.
 #[derive(Debug)]
 pub(crate) struct Samples(Vec<(String, BTreeMap<String, String>, f64)>);
 
 impl Samples {
-    /// Panics where a line is not a sample, or a sample is there twice.
+    /// Panics on an invalid line or a duplicate sample.
     pub(crate) fn parse(text: &str) -> Self {
         let lines = text.lines().filter(|line| !line.starts_with('#'));
         let samples: Vec<_> =
@@ -41,7 +41,7 @@ impl Samples {
         self.0.iter().any(|(n, l, _)| is_it(n) && labels.iter().all(|label| l.contains_key(*label)))
     }
 
-    /// Over all samples that have these labels among theirs.
+    /// Sums all samples that have at least these labels.
     pub(crate) fn sum(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
         let found = self.0.iter().filter(|(n, l, _)| n == name && has(l, labels));
         found.map(|(_, _, value)| value).sum()

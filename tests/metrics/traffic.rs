@@ -1,4 +1,4 @@
-//! What is counted under a known load, and that Prometheus' own tool can read it.
+//! Metric values under a known load, and validation of the output with Prometheus' own tool.
 
 use std::net::SocketAddr;
 
@@ -48,7 +48,7 @@ fn a_known_load_is_counted_exactly() {
     assert_eq!(traffic("bytesin", ""), bytes + traffic("bytesin", "b"));
     let size = |topic| samples.sum("kafka_log_log_size", &[("topic", topic)]);
     assert_eq!([size("a"), size("b")], [bytes, traffic("bytesin", "b")], "what came in is what is stored");
-    // How many batches kcat makes of its records, and so how many bytes these take, is a matter of time.
+    // The byte count varies, because kcat's batching depends on timing.
     let read = samples.value("kafka_log_log_size", &[("topic", "a"), ("partition", "1")]);
     assert_eq!(
         [traffic("bytesout", "a"), traffic("bytesout", "b")],
@@ -132,7 +132,7 @@ fn a_consumer_that_waits_is_seen_waiting() {
     until("it is gone", || size() == 0.0);
 }
 
-/// Names and labels that are given by others, though Prometheus' own rules are different.
+/// Names and labels taken from other software, although they break Prometheus' conventions.
 const GIVEN: [&str; 24] = [
     "kafka_consumergroup_current_offset_sum ",
     "kafka_consumergroup_lag_sum ",

@@ -1,4 +1,4 @@
-//! Every message of the codec as a value, so that a test can be a loop.
+//! Describes every message of the codec as a value, so that tests can loop over them.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -10,14 +10,14 @@ use protocol::wire::Result;
 use protocol::{Message, RequestHeader, ResponseHeader};
 
 pub(crate) struct Entry {
-    /// Kafka's name.
+    /// The message's name in Kafka.
     pub(crate) name: &'static str,
     /// −1 for data that is not an API.
     pub(crate) api_key: i16,
     pub(crate) versions: RangeInclusive<i16>,
     pub(crate) flexible_from: i16,
     pub(crate) fields: Vec<FieldSchema>,
-    /// Decodes and throws away.
+    /// Decodes and discards the result.
     pub(crate) decode: fn(Bytes, i16) -> Result<()>,
     /// Decodes and encodes again.
     pub(crate) recode: fn(Bytes, i16) -> Result<Bytes>,

@@ -1,7 +1,8 @@
-//! Random messages, written as bytes straight from the schema: the codec has no part in it.
+//! Generates random messages as bytes directly from the schema, without the codec.
 //!
-//! The bytes are canonical, as every encoder of Kafka's protocol writes them: a tagged field with its default value is
-//! left out, a boolean is 0 or 1, a length has as few bytes as it needs. So decoding and encoding must give them back.
+//! The encoding is canonical, like that of every Kafka encoder: tagged fields with default values are
+//! omitted, booleans are 0 or 1, and lengths use the fewest bytes. Decoding and re-encoding must therefore
+//! reproduce the bytes.
 
 use protocol::schema::FieldSchema;
 
@@ -20,7 +21,7 @@ struct Generator<'a> {
     random: &'a mut Random,
     version: i16,
     flexible: bool,
-    /// Writes the default value of everything instead of a random one.
+    /// Whether to write default values instead of random ones.
     defaults: bool,
 }
 
@@ -182,7 +183,7 @@ impl Generator<'_> {
         }
     }
 
-    /// A length or count that takes `width` bytes where it is not compact.
+    /// Writes a length or count. It takes `width` bytes unless the version is flexible.
     fn length(&self, out: &mut Vec<u8>, length: usize, width: usize) {
         match (self.flexible, width) {
             (true, _) => unsigned_varint(out, length + 1),

@@ -1,4 +1,4 @@
-//! How much heap memory a piece of code takes, counted by the allocator of the test program.
+//! Measures heap usage with a counting allocator.
 #![allow(unsafe_code)]
 
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -14,7 +14,7 @@ static COUNTING: Counting = Counting;
 
 struct Counting;
 
-/// The most that this thread held on the heap at a time while `work` ran, over what it held before.
+/// Runs `work` and returns its result and this thread's peak additional heap usage.
 pub(super) fn peak_bytes<T>(work: impl FnOnce() -> T) -> (T, usize) {
     let before = IN_USE.get();
     PEAK.set(before);
@@ -28,7 +28,7 @@ fn count(bytes: usize, sign: isize) {
         in_use.set(in_use.get() + sign * bytes);
         in_use.get()
     };
-    // A thread that ends may free memory when its counters are gone.
+    // An exiting thread may free memory after its counters are destroyed.
     if let Ok(in_use) = IN_USE.try_with(add) {
         PEAK.try_with(|peak| peak.set(peak.get().max(in_use))).unwrap_or(());
     }
@@ -38,13 +38,13 @@ fn count(bytes: usize, sign: isize) {
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size(), 1);
-        // SAFETY: the caller's promise is passed on.
+        // SAFETY: the caller upholds the same contract as `System` requires.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
         count(layout.size(), -1);
-        // SAFETY: the caller's promise is passed on.
+        // SAFETY: the caller upholds the same contract as `System` requires.
         unsafe { System.dealloc(pointer, layout) }
     }
 }

@@ -1,10 +1,10 @@
-//! Where Apache Kafka's jars lie on this machine.
+//! Locates Apache Kafka's jars.
 
 use std::path::PathBuf;
 
 use tests::tool::kafka_home;
 
-/// The folder of its jars.
+/// Returns the directory that contains the jars.
 pub(super) fn folder() -> PathBuf {
     kafka_home().join("lib")
 }

@@ -1,4 +1,4 @@
-//! The same bytes through Apache Kafka's own classes: what they read and write again is what we wrote.
+//! Apache Kafka's own classes must decode and re-encode our bytes unchanged.
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader, Write};
@@ -10,7 +10,7 @@ use super::generate::message;
 use super::random::Random;
 use super::{hex, jars};
 
-/// Random messages of each name and version.
+/// Number of random messages per message type and version.
 const CASES: usize = 30;
 
 #[test]
@@ -30,7 +30,7 @@ fn apache_kafka_reads_and_writes_the_same_bytes() {
     let mut wrong = String::new();
     let mut last = ("", -1);
     for ((name, version, bytes), answer) in questions.iter().zip(answers) {
-        // One example of each is enough.
+        // Report only one example per message type and version.
         if *bytes != answer && last != (name, *version) {
             writeln!(wrong, "{name} {version}\n ours   {bytes}\n theirs {answer}")
                 .expect("writing to a string");
@@ -41,7 +41,7 @@ fn apache_kafka_reads_and_writes_the_same_bytes() {
     assert!(wrong.is_empty(), "\n{wrong}");
 }
 
-/// The answer to each question (name, version, hexadecimal digits), in order, from one JVM.
+/// Re-encodes each message (name, version, hex bytes) in a single JVM and returns the results in order.
 fn ask(questions: &[(&str, i16, String)]) -> Vec<String> {
     let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("protocol/Recode.java");
     let mut child = Command::new("java")

@@ -1,6 +1,6 @@
-//! The same bytes through another codec, the crate `kafka-protocol`: what it reads and writes again is what we wrote.
+//! The `kafka-protocol` crate must decode and re-encode our bytes unchanged.
 //!
-//! It trusts every length that it reads, so it only ever gets valid messages.
+//! That crate trusts every length it reads, so it is only given valid messages.
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
@@ -40,7 +40,8 @@ fn the_crate_kafka_protocol_reads_and_writes_the_same_bytes() {
 }
 
 fn knows(entry: &Entry, version: i16) -> bool {
-    // Listed by the crate, but not to be decoded: they were unstable in the Kafka release that it follows.
+    // The crate lists these versions but cannot decode them, because they were unstable in the Kafka release
+    // that it follows.
     let unstable = [(ApiKey::OffsetCommit, 10), (ApiKey::OffsetFetch, 10), (ApiKey::InitProducerId, 6)];
     ApiKey::try_from(entry.api_key).is_ok_and(|key| {
         let range = key.valid_versions();

@@ -1,4 +1,4 @@
-//! Bytes that nobody should send: decoding must refuse or accept them, without a panic and within its heap budget.
+//! Decoding malformed input may succeed or fail, but must not panic or exceed its heap budget.
 
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,7 +12,7 @@ use super::generate::message;
 use super::random::Random;
 use super::{heap, hex};
 
-/// A growing array is for a moment there twice, the new one twice as large as what is in it.
+/// While a vector grows, the old buffer and a new one of twice the size exist together.
 const GROWTH: usize = 3;
 
 #[test]
@@ -54,7 +54,8 @@ fn large_frames_of_the_smallest_elements_stay_within_the_budget() {
         for version in entry.versions.clone() {
             for filler in [0, 1, 2] {
                 let mut random = Random::new(6, &format!("{} {version}", entry.name));
-                // Every place of a real message may be the count of an array: the largest that the frame can hold.
+                // Any position in a valid message may be an array count. Insert the largest count that the
+                // frame can hold.
                 let start = message(&entry, version, &mut random);
                 let place = random.below(start.len() + 1);
                 let mut bytes = start.get(..place).unwrap().to_vec();
@@ -110,7 +111,7 @@ fn damaged_messages_for_a_long_time() {
     }
 }
 
-/// Decodes; what is accepted can be written and then reads as the same bytes again.
+/// Decodes within the heap budget. An accepted message must re-encode to bytes that round-trip unchanged.
 fn check(entry: &Entry, version: i16, bytes: &[u8]) {
     let frame = Bytes::copy_from_slice(bytes);
     let (decoded, peak) = heap::peak_bytes(|| (entry.decode)(frame.clone(), version));
@@ -124,7 +125,7 @@ fn check(entry: &Entry, version: i16, bytes: &[u8]) {
     }
 }
 
-/// A valid message with one to four mistakes in it.
+/// Returns a valid message with one to four mutations applied.
 fn damaged(entry: &Entry, version: i16, random: &mut Random) -> Vec<u8> {
     let mut bytes = message(entry, version, random);
     for _ in 0..=random.below(4) {

@@ -1,4 +1,4 @@
-//! Every message against Apache Kafka's own definitions, field by field.
+//! Compares every message with Apache Kafka's definitions, field by field.
 
 mod definition;
 
@@ -119,7 +119,7 @@ impl Comparison {
     }
 }
 
-/// A struct of the same name in the request and in the response has a prefix here.
+/// We prefix the name of a struct that exists in both the request and the response.
 fn is_same_type(ours: &str, theirs: &str) -> bool {
     ours == theirs || ["Request", "Response"].iter().any(|prefix| ours.replacen(prefix, "", 1) == theirs)
 }
@@ -139,7 +139,7 @@ fn our_default(field: &FieldSchema) -> DefaultValue {
     }
 }
 
-/// Kafka's name in snake case, as it stands in a struct.
+/// Converts a Kafka name to the snake case of our struct fields.
 fn snake_case(name: &str) -> String {
     let mut out = String::new();
     for character in name.chars() {
@@ -151,7 +151,7 @@ fn snake_case(name: &str) -> String {
     out
 }
 
-/// Whether a range holds any version.
+/// Returns the range unless it is empty.
 fn not_empty(versions: Versions) -> Option<Versions> {
     (versions.0 <= versions.1).then_some(versions)
 }

@@ -1,4 +1,4 @@
-//! Asks a share coordinator as brokers do.
+//! A client that sends a share coordinator the requests that brokers send.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -24,10 +24,10 @@ const SHARE: i8 = 2;
 
 /// First and last offset, state and delivery count.
 pub(super) type Batch = (i64, i64, i8, i16);
-/// What went wrong, and the coordinator's words.
+/// An error code and the coordinator's message.
 type Refused = (ErrorCode, String);
 
-/// A connection, and one group in one topic.
+/// A connection for one group and one topic.
 pub(super) struct Client {
     raw: RawClient,
     group_id: Str,
@@ -55,7 +55,7 @@ impl Client {
         self.topic_id
     }
 
-    /// The node that coordinates what the key names.
+    /// Returns the coordinator of `key`.
     pub(super) fn find(&mut self, key: &str) -> Result<i32, ErrorCode> {
         let request = FindCoordinatorRequest {
             key_type: SHARE,
@@ -100,7 +100,7 @@ impl Client {
         checked(result.error_code, result.error_message.as_ref())
     }
 
-    /// State epoch, start offset and batches.
+    /// Returns the state epoch, start offset and batches.
     pub(super) fn read(
         &mut self,
         partition: i32,
@@ -164,7 +164,7 @@ impl Client {
         checked(result.error_code, result.error_message.as_ref())
     }
 
-    /// State epoch, leader epoch, start offset, and how many records are done with.
+    /// Returns the state epoch, leader epoch, start offset and number of completed records.
     pub(super) fn summary(&mut self, partition: i32) -> Result<(i32, i32, i64, i32), Refused> {
         let partition = summary::PartitionData { partition, ..summary::PartitionData::default() };
         let topic = summary::ReadStateSummaryData {
@@ -209,7 +209,7 @@ impl Client {
         assert_eq!(self.raw.answer(&request, 5).responses[0].error_code, 0);
     }
 
-    /// How many offsets lie before the logs of a topic.
+    /// Returns the sum of a topic's log start offsets.
     pub(super) fn log_starts(&mut self, topic: &str, partitions: i32) -> i64 {
         const EARLIEST: i64 = -2;
         let partition = |partition_index| ListOffsetsPartition {

@@ -1,4 +1,4 @@
-//! Dead-letter queues: what becomes of records that a share group rejects.
+//! Dead-letter queues for the records that a share group rejects.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -48,7 +48,7 @@ fn what_a_share_group_rejects_goes_to_its_dead_letter_topic() {
     set(leader, "bare", &[("topic.name", "dlq.auto")]);
     until("all know the topics", || cluster.ids().all(|id| cluster.knows(id, "dlq.orders")));
 
-    // The partition of the queue is that of the source; broker 2 leads the second one.
+    // A dead letter keeps its partition number. Broker 2 leads the queue's second partition.
     for partition in 0..2 {
         produce(leader, partition, &["a", "b", "c"]);
         Member::fetch(&cluster, "copies", partition).reject((0, 1));
@@ -68,7 +68,7 @@ fn what_a_share_group_rejects_goes_to_its_dead_letter_topic() {
     let headers = format!("{SOURCE} 1 2 bare 1 Offset rejected by client.");
     assert_eq!(letters(queue, "dlq.auto", 0), [(headers, None)]);
 
-    // The leader of the queue is gone: another broker gets the letter when it leads.
+    // When the queue's leader dies, the dead letter goes to the new leader.
     let mut member = Member::fetch(&cluster, "copies", 1);
     cluster.kill(2);
     member.reject((2, 2));
@@ -83,7 +83,7 @@ pub(super) fn connect(address: SocketAddr) -> RawClient {
     RawClient::connect(address, "dead-letters", Duration::from_secs(90)).unwrap()
 }
 
-/// Settings of a group's dead-letter queue.
+/// Configures a group's dead-letter queue.
 fn set(address: SocketAddr, group: &str, configs: &[(&str, &str)]) {
     const GROUP: i8 = 32;
     let configs = configs.iter().map(|(name, value)| AlterableConfig {
@@ -116,7 +116,7 @@ pub(super) fn produce(leader: SocketAddr, partition: i32, values: &[&str]) {
     assert_eq!(answer.responses[0].partition_responses[0].error_code, 0, "{answer:?}");
 }
 
-/// A member that has the records of a partition of broker 1.
+/// A member that has acquired the records of a partition on broker 1.
 struct Member {
     client: RawClient,
     group: String,
@@ -191,7 +191,7 @@ impl Member {
     }
 }
 
-/// The values of the headers of each record in a queue, and its value.
+/// Returns the header values and the value of each record in a queue.
 fn letters(leader: SocketAddr, topic: &str, partition: i32) -> Vec<(String, Option<String>)> {
     let partition = FetchPartition {
         partition,

@@ -1,4 +1,4 @@
-//! A member of a share group, request by request.
+//! A share group member driven by individual requests.
 
 use std::time::Duration;
 
@@ -31,10 +31,10 @@ pub(super) const RENEW: i8 = 4;
 
 /// First offset, last offset, type.
 pub(super) type Ack = (i64, i64, i8);
-/// First offset, last offset, deliveries.
+/// First offset, last offset, delivery count.
 pub(super) type Acquired = (i64, i64, i16);
 
-/// A topic with one partition, and a group that begins at its start.
+/// Creates a topic with one partition and configures a group to read it from the start.
 pub(super) fn topic(broker: &BrokerProcess, name: &str, group: &str, configs: &[(&str, &str)]) -> Uuid {
     let mut client = connect(broker);
     client.create_topic(name, 1);
@@ -58,7 +58,7 @@ pub(super) fn topic(broker: &BrokerProcess, name: &str, group: &str, configs: &[
     client.answer(&request, 12).topics[0].topic_id
 }
 
-/// One batch, with a record for each letter, which is its key.
+/// Produces one batch with a record for each letter of `keys`, keyed by that letter.
 pub(super) fn produce(broker: &BrokerProcess, topic: &str, keys: &str) {
     let values: Vec<String> = keys.chars().map(String::from).collect();
     let values: Vec<&str> = values.iter().map(String::as_str).collect();
@@ -93,7 +93,7 @@ pub(super) struct Member {
 }
 
 impl Member {
-    /// Joins the group, and waits until it has the topic.
+    /// Joins the group and waits until the topic is assigned.
     pub(super) fn join(broker: &BrokerProcess, group: &str, id: &str, topic: (&str, Uuid)) -> Self {
         let mut member = Self::stranger(broker, group, id, topic.1);
         let mut heartbeat = ShareGroupHeartbeatRequest {
@@ -115,7 +115,7 @@ impl Member {
         member
     }
 
-    /// Who fetches without having joined.
+    /// Returns a client that fetches without joining the group.
     pub(super) fn stranger(broker: &BrokerProcess, group: &str, id: &str, topic_id: Uuid) -> Self {
         let request = ShareFetchRequest {
             max_wait_ms: 20_000,
@@ -128,7 +128,7 @@ impl Member {
         Self { client: connect(broker), group, id, topic_id, epoch: 0, request }
     }
 
-    /// What comes of a fetch as a whole, or for the partition.
+    /// Fetches, and returns the partition's data or the top-level error.
     pub(super) fn ask(&mut self, acks: &[Ack]) -> Result<PartitionData, ErrorCode> {
         let partition = FetchPartition {
             acknowledgement_batches: acks
@@ -159,7 +159,7 @@ impl Member {
         Ok(response.responses.into_iter().flat_map(|topic| topic.partitions).next().unwrap_or_default())
     }
 
-    /// The records that it gets; what it acknowledges must be right.
+    /// Fetches and returns the acquired records. The acknowledgements must succeed.
     pub(super) fn fetch(&mut self, acks: &[Ack]) -> Vec<Acquired> {
         let data = self.ask(acks).expect("no error");
         assert_eq!((data.error_code, data.acknowledge_error_code), (0, 0), "{data:?}");
@@ -168,7 +168,7 @@ impl Member {
         data.acquired_records.iter().map(|it| (it.first_offset, it.last_offset, it.delivery_count)).collect()
     }
 
-    /// As [`Self::fetch`], of what is there now.
+    /// Like [`Self::fetch`], but does not wait for records.
     pub(super) fn fetch_at_once(&mut self, acks: &[Ack]) -> Vec<Acquired> {
         let wait = std::mem::replace(&mut self.request.max_wait_ms, 0);
         let fetched = self.fetch(acks);
@@ -176,7 +176,7 @@ impl Member {
         fetched
     }
 
-    /// Without a fetch.
+    /// Acknowledges without fetching.
     pub(super) fn acknowledge(&mut self, acks: &[Ack]) -> Result<(), ErrorCode> {
         let batches = acks.iter().map(|(first_offset, last_offset, kind)| ToAcknowledge {
             first_offset: *first_offset,

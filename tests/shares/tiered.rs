@@ -1,4 +1,4 @@
-//! Share groups read what is in remote storage alone as all other records, and so does who copies what they reject.
+//! Share groups and their dead-letter copying read remote-only records like any others.
 
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use testkit::RawClient;

@@ -1,14 +1,14 @@
-//! Record batches that a broker must refuse, or may accept only as Apache Kafka does.
+//! Record batches that a broker must reject, or may accept only if Apache Kafka does.
 
 use std::io::Write as _;
 
 use bytes::Bytes;
 use testkit::{RawBatch, RawRecord};
 
-/// The time of the records: any, but always the same, and near enough for every topic (it is 2026).
+/// The records' timestamp: an arbitrary fixed time in 2026, recent enough for every topic.
 pub const NOW: i64 = 1_790_000_000_000;
 
-/// What is wrong with each, in words.
+/// Returns each batch with a description of its defect.
 #[must_use]
 pub fn broken_batches() -> Vec<(&'static str, Bytes)> {
     let mut batches = headers();
@@ -181,10 +181,10 @@ fn bytes() -> Vec<(&'static str, Bytes)> {
     ]
 }
 
-/// Number, name and compressor.
+/// A codec's ID, name and compression function.
 pub type Codec = (i16, &'static str, fn(&[u8]) -> Vec<u8>);
 
-/// Every codec of Kafka.
+/// Returns all of Kafka's compression codecs.
 #[must_use]
 pub fn codecs() -> [Codec; 4] {
     [(1, "gzip", gzip), (2, "snappy", snappy), (3, "lz4", lz4), (4, "zstd", zstd)]
@@ -196,7 +196,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
     encoder.finish().expect("writing to memory")
 }
 
-/// As Java does it: a header and blocks, each with its size.
+/// Compresses with the Java client's framing: a header followed by length-prefixed blocks.
 fn snappy(bytes: &[u8]) -> Vec<u8> {
     let mut out = b"\x82SNAPPY\x00\x00\x00\x00\x01\x00\x00\x00\x01".to_vec();
     for block in bytes.chunks(32 << 10) {

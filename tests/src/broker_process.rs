@@ -37,7 +37,7 @@ impl BrokerProcess {
         Self::launch(DataDir::Owned(dir), overrides.iter().map(ToString::to_string).collect(), 0)
     }
 
-    /// As [`Self::start`], with so many file descriptors; a restart has as many as the test.
+    /// Like [`Self::start`], limited to `count` file descriptors. A restart inherits the test's limit.
     #[must_use]
     pub fn start_with_descriptors(count: u32, overrides: &[&str]) -> Self {
         Self::start_with_limit(&format!("--nofile={count}"), overrides)
@@ -53,7 +53,7 @@ impl BrokerProcess {
         Self::launch_by(limited, DataDir::Owned(dir), overrides, 0)
     }
 
-    /// As [`Self::start`]. Once the broker is ready nobody reads what it says any more: its pipes are closed.
+    /// Like [`Self::start`], but closes the broker's output pipes once it is ready.
     #[must_use]
     pub fn start_unheard(overrides: &[&str]) -> Self {
         let dir = tempfile::Builder::new().prefix("ottla-test-").tempdir().expect("a temporary directory");
@@ -83,7 +83,7 @@ impl BrokerProcess {
         broker
     }
 
-    /// The broker, once it is ready, and what it says from then on.
+    /// Starts a broker and waits until it is ready. Returns it with its remaining output.
     fn spawn(
         mut command: Command,
         data: DataDir,
@@ -92,7 +92,7 @@ impl BrokerProcess {
     ) -> (Self, Lines<BufReader<ChildStdout>>, ChildStderr) {
         command.arg("serve").arg("--data-dir").arg(data.path());
         command.arg("--override").arg(format!("listeners=PLAINTEXT://127.0.0.1:{port}"));
-        // A free port, unless the test says something else.
+        // Use a free port unless the test overrides this.
         command.arg("--override").arg("ottla.metrics.listener=127.0.0.1:0");
         command.arg("--override").arg("ottla.console.listener=none");
         for pair in &overrides {
@@ -120,13 +120,13 @@ impl BrokerProcess {
         self.address
     }
 
-    /// Of the HTTP listener, unless it is off.
+    /// Returns the address of the HTTP listener, unless it is disabled.
     #[must_use]
     pub fn metrics_address(&self) -> Option<SocketAddr> {
         self.metrics
     }
 
-    /// Of the console, if a test has asked for one.
+    /// Returns the console's address, if the test has enabled it.
     #[must_use]
     pub fn console_address(&self) -> Option<SocketAddr> {
         self.console
@@ -147,36 +147,36 @@ impl BrokerProcess {
         matches!(self.child.try_wait(), Ok(None))
     }
 
-    /// A start on the same directory and port, after [`BrokerProcess::stop`] or [`BrokerProcess::kill`].
+    /// Restarts on the same directory and port, after [`BrokerProcess::stop`] or [`BrokerProcess::kill`].
     #[must_use]
     pub fn restart(self) -> Self {
         self.relaunch()
     }
 
-    /// kill -9, then a start on the same directory and port.
+    /// Sends SIGKILL and restarts on the same directory and port.
     #[must_use]
     pub fn kill_and_restart(mut self) -> Self {
         self.kill();
         self.relaunch()
     }
 
-    /// SIGTERM, waits for the end, then a start on the same directory and port.
+    /// Stops gracefully and restarts on the same directory and port.
     #[must_use]
     pub fn stop_and_restart(mut self) -> Self {
         self.stop();
         self.relaunch()
     }
 
-    /// kill -9.
+    /// Sends SIGKILL and waits for the exit.
     pub fn kill(&mut self) {
         drop(self.child.kill());
         drop(self.child.wait());
     }
 
-    /// SIGTERM, and waits for the end.
+    /// Sends SIGTERM and waits for the exit.
     ///
     /// # Panics
-    /// When the broker ends with another code than 0.
+    /// When the exit code is not 0.
     pub fn stop(&mut self) {
         signal(&self.child, "TERM");
         let status = self.child.wait().expect("wait");
@@ -220,7 +220,8 @@ pub fn binary() -> PathBuf {
     path
 }
 
-/// The addresses of Kafka, of metrics and of the console in the ready line, which is one JSON object when the output is not a terminal.
+/// Parses the Kafka, metrics and console addresses from the ready line, which is a JSON object when the
+/// output is not a terminal.
 fn ready_addresses(line: &str) -> Option<(SocketAddr, Option<SocketAddr>, Option<SocketAddr>)> {
     let ready: serde_json::Value = serde_json::from_str(line).ok()?;
     let address = ready.get("kafka")?.as_str()?.parse().ok()?;

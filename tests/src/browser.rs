@@ -1,4 +1,4 @@
-//! A real browser without a window: Chromium, told by its own protocol over two pipes what to do.
+//! Headless Chromium, controlled through the DevTools protocol over two pipes.
 //!
 //! ```text
 //! test ── {"id":1,"method":"Page.navigate",…}\0 ──▶ chromium
@@ -14,12 +14,12 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// A page may take long on a busy machine; what waits longer has failed.
+/// Generous timeout, because a page can be slow on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// As long, between looks at a page.
+/// Number of polls of a page that add up to the same timeout.
 const LOOKS: u32 = 1200;
 const PAUSE: Duration = Duration::from_millis(50);
-/// The browser's end of the pipes is where it looks for them: descriptors 3 and 4. It runs in a container without a sandbox of its own.
+/// Chromium expects the pipes on descriptors 3 and 4. Its sandbox is disabled because it runs in a container.
 const START: &str = "exec chromium --headless=new --no-sandbox --hide-scrollbars --disable-gpu --disable-dev-shm-usage --no-first-run \
                      --disable-background-networking --disable-component-update --disable-sync --no-proxy-server \
                      --host-resolver-rules='MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost' \
@@ -33,7 +33,7 @@ pub struct Browser {
     output: Receiver<Value>,
     session: String,
     last: u64,
-    /// What pages complained about since they were asked last.
+    /// Errors and warnings from pages that have not been retrieved yet.
     complaints: Vec<String>,
     _profile: TempDir,
 }
@@ -78,13 +78,13 @@ impl Browser {
         browser
     }
 
-    /// Opens an address in the page.
+    /// Navigates to a URL.
     pub fn open(&mut self, url: &str) {
         let opened = self.tell("Page.navigate", &json!({ "url": url }));
         assert!(opened["errorText"].is_null(), "{url}: {opened}");
     }
 
-    /// A window of this size, in light or dark.
+    /// Sets the window size and the colour scheme.
     pub fn shape(&mut self, width: u32, height: u32, is_dark: bool) {
         let size = json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": false });
         self.tell("Emulation.setDeviceMetricsOverride", &size);
@@ -93,10 +93,10 @@ impl Browser {
         self.tell("Emulation.setEmulatedMedia", &json!({ "features": [scheme] }));
     }
 
-    /// The value of an expression of JavaScript.
+    /// Evaluates a JavaScript expression.
     ///
     /// # Panics
-    /// It throws.
+    /// When the expression throws.
     pub fn run(&mut self, script: &str) -> Value {
         let asked = json!({ "expression": script, "returnByValue": true, "awaitPromise": true });
         let answer = self.tell("Runtime.evaluate", &asked);
@@ -104,7 +104,7 @@ impl Browser {
         answer["result"]["value"].clone()
     }
 
-    /// What the page shows.
+    /// Returns the page's visible text.
     pub fn text(&mut self) -> String {
         self.run("document.body.innerText").as_str().unwrap_or_default().to_owned()
     }
@@ -112,9 +112,9 @@ impl Browser {
     /// Waits until the expression is true.
     ///
     /// # Panics
-    /// It does not become so; what the page shows then is part of the message.
+    /// On timeout. The message includes the page's text.
     pub fn wait_for(&mut self, script: &str) {
-        // A page that is being replaced has no answer.
+        // The expression may throw while the page is being replaced.
         let look = format!("(() => {{ try {{ return Boolean({script}) }} catch {{ return false }} }})()");
         for _ in 0..LOOKS {
             if self.run(&look) == json!(true) {
@@ -132,39 +132,39 @@ impl Browser {
         self.tell("Input.insertText", &json!({ "text": text }));
     }
 
-    /// Errors and warnings of the console, and requests that were refused, since the last call.
+    /// Returns the browser console's errors and warnings, and the rejected requests, since the last call.
     pub fn complaints(&mut self) -> Vec<String> {
-        // Those that are on their way come before this answer.
+        // A round trip ensures that pending events have arrived.
         self.run("0");
         std::mem::take(&mut self.complaints)
     }
 
-    /// A picture of the whole page.
+    /// Saves a screenshot of the whole page.
     pub fn picture(&mut self, path: &Path) {
         let taken =
             self.tell("Page.captureScreenshot", &json!({ "format": "png", "captureBeyondViewport": true }));
         std::fs::write(path, decoded(taken["data"].as_str().expect("a picture"))).expect("a file");
     }
 
-    /// A picture in the directory that `OTTLA_PICTURES` names; none without it.
+    /// Saves a screenshot in the directory named by `OTTLA_PICTURES`, if that is set.
     pub fn picture_for_people(&mut self, name: &str) {
         if let Some(dir) = std::env::var_os("OTTLA_PICTURES") {
             self.picture(&Path::new(&dir).join(format!("{name}.png")));
         }
     }
 
-    /// Also one that is signed by nobody it knows.
+    /// Accepts even certificates from unknown CAs.
     pub fn trust_every_certificate(&mut self) {
         self.tell("Security.setIgnoreCertificateErrors", &json!({ "ignore": true }));
     }
 
-    /// Of the page's address, as objects with `name`, `secure` and others.
+    /// Returns the page's cookies, as objects with `name`, `secure` and other fields.
     pub fn cookies(&mut self) -> Vec<Value> {
         let found = self.tell("Network.getCookies", &json!({}));
         found["cookies"].as_array().cloned().unwrap_or_default()
     }
 
-    /// Runs a script in each page that is opened from now on, before those of the page.
+    /// Runs a script in every page opened from now on, before the page's own scripts.
     pub fn prepare_pages(&mut self, script: &str) {
         self.tell("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": script }));
     }
@@ -191,7 +191,7 @@ impl Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // Its helpers end with it.
+        // Its child processes exit with it.
         drop(self.child.kill());
         drop(self.child.wait());
     }
@@ -211,7 +211,7 @@ fn complaint(event: &Value) -> Option<String> {
     }
 }
 
-/// Base64, of which this is the only use in the tests.
+/// Decodes base64, which the tests need nowhere else.
 fn decoded(text: &str) -> Vec<u8> {
     let digit = |sign: u8| match sign {
         b'A'..=b'Z' => sign - b'A',

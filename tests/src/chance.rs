@@ -1,9 +1,9 @@
-//! Random numbers that a seed decides.
+//! Seeded random numbers.
 
 use std::thread;
 use std::time::Duration;
 
-/// The seed is not 0.
+/// The seed must not be 0.
 #[derive(Clone, Debug)]
 pub struct Chance(pub u64);
 
@@ -15,12 +15,12 @@ impl Chance {
         (self.0 >> 11) % bound
     }
 
-    /// As [`Self::below`], for the number of something in memory.
+    /// Like [`Self::below`], for an index.
     pub fn index(&mut self, bound: usize) -> usize {
         usize::try_from(self.below(bound as u64)).unwrap_or_default()
     }
 
-    /// True in `percent` of 100 cases.
+    /// Returns true with a probability of `percent` %.
     pub fn is(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }

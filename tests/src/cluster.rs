@@ -1,6 +1,6 @@
-//! Several nodes as child processes: a metadata quorum and brokers, on free loopback ports, each in a directory of its own.
+//! A metadata quorum and brokers as child processes, each on free loopback ports and in its own directory.
 //!
-//! They are Ottla's. [`Cluster::start_subject`] takes Apache Kafka's if `SUBJECT=kafka` asks for them.
+//! The nodes run Ottla, except that [`Cluster::start_subject`] runs Apache Kafka if `SUBJECT=kafka` is set.
 
 mod apache;
 mod ask;
@@ -31,10 +31,10 @@ pub struct Cluster {
     dir: TempDir,
     nodes: Vec<Node>,
     overrides: Vec<String>,
-    /// The voters are told by the quorum's log, and not by the configuration.
+    /// Whether the voters come from the quorum's log rather than the configuration.
     is_dynamic: bool,
     is_apache: bool,
-    /// Variables of every node's environment, `{id}` for the node's.
+    /// Environment variables for every node. `{id}` is replaced with the node ID.
     environment: Vec<(String, String)>,
 }
 
@@ -45,32 +45,32 @@ struct Node {
     roles: &'static str,
     broker: SocketAddr,
     controller: SocketAddr,
-    /// Where other nodes reach it, if not there.
+    /// The proxies through which other nodes reach this one, if any.
     proxies: Option<Proxies>,
     child: Option<Child>,
 }
 
-/// In front of what a node has for the others.
+/// Proxies in front of a node's inter-node listeners.
 #[derive(Debug)]
 struct Proxies {
-    /// Of brokers among themselves.
+    /// The inter-broker listener.
     internal: SocketAddr,
     of_internal: Proxy,
     of_controller: Proxy,
 }
 
 impl Cluster {
-    /// Starts `count` nodes that are broker and controller, each with `overrides` (`key=value`, `{id}` for the node's), and waits until all of them are
-    /// ready.
+    /// Starts `count` combined broker and controller nodes and waits until all are ready. `overrides` are
+    /// `key=value` pairs in which `{id}` is replaced with the node ID.
     ///
     /// # Panics
-    /// When a node does not come up; its log is part of the message.
+    /// When a node does not come up. The message includes its log.
     #[must_use]
     pub fn start(count: usize, overrides: &[&str]) -> Self {
         Self::start_as(&vec![COMBINED; count], overrides)
     }
 
-    /// The same with brokers first, and then controllers.
+    /// Starts separate brokers and controllers. The brokers get the lower IDs.
     ///
     /// # Panics
     /// As [`Self::start`].
@@ -79,9 +79,9 @@ impl Cluster {
         Self::start_as(&[vec![BROKER; brokers], vec![CONTROLLER; controllers]].concat(), overrides)
     }
 
-    /// As [`Self::start`], with links between the nodes that [`Self::set_link`] can cut, with these variables in every node's
-    /// environment (`{id}` for the node's), and of the program that `SUBJECT` names. `prepare` is given every node's data
-    /// directory before.
+    /// Like [`Self::start`], but runs the program that `SUBJECT` names, with links between the nodes that
+    /// [`Self::set_link`] can cut. `environment` is set on every node, with `{id}` replaced by the node ID.
+    /// `prepare` is called with each node's data directory before the start.
     ///
     /// # Panics
     /// As [`Self::start`].
@@ -106,7 +106,7 @@ impl Cluster {
         cluster.started()
     }
 
-    /// What the links from one node to another do from now on; only of a cluster that has such.
+    /// Sets the behaviour of the links from one node to another. Has no effect on a cluster without proxies.
     pub fn set_link(&self, from: i32, to: i32, link: Link) {
         if let Some(proxies) = &self.node(to).proxies {
             proxies.of_internal.set(from, link);
@@ -133,8 +133,8 @@ impl Cluster {
         }
     }
 
-    /// As [`Self::start_subject`], but nodes talk to each other through TLS, and brokers log in as well. Clients can do so too, at
-    /// [`Self::internal`].
+    /// Like [`Self::start_subject`], but the nodes use TLS and the brokers also authenticate with SASL.
+    /// Clients can do the same at [`Self::internal`].
     ///
     /// # Panics
     /// As [`Self::start`].
@@ -164,7 +164,7 @@ impl Cluster {
         Self::start_subject(count, &overrides, environment, prepare)
     }
 
-    /// Where brokers connect to each other, if there are links between them.
+    /// Returns the proxied inter-broker addresses, if the cluster has proxies.
     #[must_use]
     pub fn internal(&self) -> String {
         let proxies = self.nodes.iter().filter_map(|node| node.proxies.as_ref());
@@ -212,8 +212,8 @@ impl Cluster {
         Self { dir, nodes, overrides, is_dynamic: false, is_apache: false, environment: Vec::new() }
     }
 
-    /// `count` nodes that are broker and controller, of which the first is a quorum by itself and runs. The others follow it
-    /// once they are started, and vote when they are added.
+    /// Prepares `count` combined nodes and starts the first as a standalone quorum. The others become
+    /// observers when they are started, and voters when they are added.
     ///
     /// # Panics
     /// As [`Self::start`].
@@ -227,7 +227,7 @@ impl Cluster {
         cluster
     }
 
-    /// The program with what it is to do, and the configuration of a node.
+    /// Returns an `ottla` command with these arguments and a node's configuration.
     ///
     /// # Panics
     /// When there is no such node.
@@ -241,7 +241,7 @@ impl Cluster {
         command
     }
 
-    /// The configuration of a node as a file, as Kafka's tools read it.
+    /// Writes a node's configuration to a properties file for Kafka's tools.
     ///
     /// # Panics
     /// When it cannot be written.
@@ -278,25 +278,25 @@ impl Cluster {
         self.start_all(&[id]);
     }
 
-    /// kill -9.
+    /// Sends SIGKILL and waits for the exit.
     ///
     /// # Panics
-    /// When the node does not run.
+    /// When the node is not running.
     pub fn kill(&mut self, id: i32) {
         let mut child = self.node_mut(id).child.take().expect("the node runs");
         drop(child.kill());
         drop(child.wait());
     }
 
-    /// SIGTERM, and waits for the end.
+    /// Sends SIGTERM and waits for the exit.
     ///
     /// # Panics
-    /// When the node does not run, or ends with another code than 0.
+    /// When the node is not running or its exit code is not 0.
     pub fn stop(&mut self, id: i32) {
         let mut child = self.node_mut(id).child.take().expect("the node runs");
         signal(&child, "TERM");
         let status = child.wait().expect("wait");
-        // A JVM ends with the signal's number.
+        // A JVM exits with 128 plus the signal number.
         let is_clean = status.success() || self.is_apache && status.code() == Some(128 + 15);
         assert!(is_clean, "node {id} ended with {status}:\n{}", self.log(id));
     }
@@ -318,7 +318,7 @@ impl Cluster {
         signal(self.node(id).child.as_ref().expect("the node runs"), name);
     }
 
-    /// Whether a node that was started has ended by itself; it can be started again then.
+    /// Returns whether a started node has exited by itself, in which case it can be started again.
     ///
     /// # Panics
     /// When it was stopped or killed.
@@ -336,13 +336,13 @@ impl Cluster {
         self.node(id).child.is_some()
     }
 
-    /// Where a node's clients connect to.
+    /// Returns a node's client address.
     #[must_use]
     pub fn address(&self, id: i32) -> SocketAddr {
         self.node(id).broker
     }
 
-    /// Of a node's controller.
+    /// Returns a node's controller address.
     #[must_use]
     pub fn controller_address(&self, id: i32) -> SocketAddr {
         self.node(id).controller
@@ -361,7 +361,7 @@ impl Cluster {
         self.dir.path().join(format!("node-{id}"))
     }
 
-    /// What a node has written to its log so far.
+    /// Returns a node's log output so far.
     #[must_use]
     pub fn log(&self, id: i32) -> String {
         std::fs::read_to_string(self.log_path(id)).unwrap_or_default()
@@ -376,7 +376,8 @@ impl Cluster {
         RawClient::connect(self.address(id), "cluster-test", CLIENT_TIMEOUT).expect("connect")
     }
 
-    /// The active controller, as the first running node says that answers; waits until there is one.
+    /// Waits for an active controller and returns its ID, according to the first running broker that
+    /// responds.
     ///
     /// # Panics
     /// When there is none for a minute.
@@ -449,7 +450,7 @@ impl Cluster {
         settings
     }
 
-    /// Starts a node; the receiver gets a word when it is ready, and an error when it ends before.
+    /// Starts a node. The receiver gets a message when it is ready, or an error if it exits first.
     fn spawn(&mut self, id: i32) -> std::sync::mpsc::Receiver<()> {
         let of_node =
             |(name, value): &(String, String)| (name.clone(), value.replace("{id}", &id.to_string()));
@@ -464,7 +465,7 @@ impl Cluster {
         let log = open_log(&self.log_path(id));
         let mut command = self.command(id, &["serve"]);
         command.envs(environment);
-        // The log goes to stderr, and so to its file; the line that says "ready" to stdout.
+        // The log goes to stderr and thus to its file. The ready line goes to stdout.
         command.env("OTTLA_LOG_FORMAT", "text").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(log);
         let mut child = command.spawn().expect("spawn ottla");
         let lines = BufReader::new(child.stdout.take().expect("stdout")).lines();
@@ -498,9 +499,9 @@ impl Drop for Cluster {
     }
 }
 
-/// Apache Kafka has none.
+/// An Ottla-only setting.
 const METRICS: &str = "ottla.metrics.listener=127.0.0.1:0";
-/// Nor this.
+/// An Ottla-only setting.
 const CONSOLE: &str = "ottla.console.listener=none";
 const BROKER: &str = "broker";
 const CONTROLLER: &str = "controller";

@@ -1,9 +1,9 @@
-//! Disks that fill up and syncs that fail, for processes of tests.
+//! Fault injection for child processes: full disks and failing syncs.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// A file system in memory over a directory, whose size can change. Only root can have one. Gone when it is dropped.
+/// A resizable tmpfs mounted over a directory and unmounted on drop. Requires root.
 #[derive(Debug)]
 pub struct SmallDisk {
     path: PathBuf,
@@ -11,11 +11,11 @@ pub struct SmallDisk {
 
 const LARGE: &str = "size=4g";
 const PAGE_BYTES: u64 = 4096;
-/// Others write meanwhile, and a disk cannot be made smaller than what is on it.
+/// Shrinking is retried, because other processes keep writing and a tmpfs cannot shrink below its contents.
 const ATTEMPTS: u32 = 50;
 
 impl SmallDisk {
-    /// `None` where this process may not mount anything.
+    /// Mounts the disk. Returns `None` if this process may not mount file systems.
     ///
     /// # Panics
     /// When the directory cannot be made.
@@ -26,7 +26,7 @@ impl SmallDisk {
         mounted.then(|| Self { path: path.to_owned() })
     }
 
-    /// Leaves room for little more than what is there.
+    /// Shrinks the disk to little more than its contents.
     ///
     /// # Panics
     /// When that is not possible.
@@ -40,7 +40,7 @@ impl SmallDisk {
         panic!("{} was not made smaller", self.path.display());
     }
 
-    /// There is room again.
+    /// Restores the disk's full size.
     ///
     /// # Panics
     /// When that is not possible.
@@ -59,7 +59,7 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        // Lazily, as a node may still have files open.
+        // Unmount lazily, because a node may still have files open.
         run("umount", &["-l"], &self.path);
     }
 }
@@ -70,7 +70,7 @@ fn run(program: &str, arguments: &[&str], path: &Path) -> bool {
     command.status().is_ok_and(|status| status.success())
 }
 
-/// Lets the syncs of processes fail that have the library preloaded.
+/// Makes syncs fail in processes that preload a small library.
 #[derive(Debug)]
 pub struct FailingSyncs {
     dir: PathBuf,
@@ -114,14 +114,14 @@ impl FailingSyncs {
         compiled.is_ok_and(|status| status.success()).then_some(this)
     }
 
-    /// The environment of the node `{id}`.
+    /// Returns the environment for a node, with `{id}` standing for its ID.
     #[must_use]
     pub fn environment(&self) -> [(&'static str, String); 2] {
         let flag = self.dir.join("failing-{id}").display().to_string();
         [("LD_PRELOAD", self.library().display().to_string()), ("OTTLA_TEST_FAILING_SYNCS", flag)]
     }
 
-    /// From now on every sync of this node fails, or none does.
+    /// Makes all further syncs of this node fail, or succeed again.
     ///
     /// # Panics
     /// When the directory cannot be written.

@@ -1,4 +1,5 @@
-//! Tables of questions with the answers of Apache Kafka's own classes. Unit tests of the crates compare with them.
+//! Tables of inputs with the results from Apache Kafka's own classes. The crates' unit tests compare against
+//! them.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -6,8 +7,8 @@ use std::process::{Command, Stdio};
 
 use crate::tool::kafka_home;
 
-/// Asks a program of `tests/kafka` each line of a table anew, and compares with the answer that the line has behind `=>`.
-/// `UPDATE=1` writes them.
+/// Feeds each line of a table to a program in `tests/kafka` and compares its output with the result after
+/// `=>`. `UPDATE=1` rewrites the results.
 pub fn compare(program: &str, table: &str) {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let path = here.join(table);

@@ -1,4 +1,4 @@
-//! What the tests of the whole program share: brokers as processes of their own.
+//! Shared helpers for whole-program tests, which run brokers as separate processes.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use crate::ports::free_ports;
 
-/// A running Apache Kafka broker on a free loopback port, or several; stopped when dropped.
+/// One or more running Apache Kafka brokers on free loopback ports. Stopped on drop.
 #[derive(Debug)]
 pub struct Oracle {
     dir: TempDir,
@@ -22,13 +22,13 @@ impl Oracle {
     /// Starts one node with `config` (lines of `server.properties`) added to its configuration.
     ///
     /// # Panics
-    /// When Apache Kafka cannot be brought or does not come up.
+    /// When Apache Kafka cannot be installed or does not come up.
     #[must_use]
     pub fn start(config: &[&str]) -> Self {
         Self::start_formatted(config, "")
     }
 
-    /// The same, formatted with more arguments of `kafka-storage.sh format`.
+    /// Starts one node, passing extra arguments to `kafka-storage.sh format`.
     ///
     /// # Panics
     /// As [`Oracle::start`].
@@ -37,7 +37,7 @@ impl Oracle {
         Self::start_cluster(1, config, format_args)
     }
 
-    /// `count` nodes, each broker and controller.
+    /// Starts `count` combined broker and controller nodes.
     ///
     /// # Panics
     /// As [`Oracle::start`].
@@ -48,7 +48,7 @@ impl Oracle {
         std::fs::write(&extra, config.join("\n")).expect("extra configuration");
         let address = SocketAddr::from(([127, 0, 0, 1], 0));
         let mut oracle = Self { dir, address, count, format_args: format_args.to_owned() };
-        // Another process may take a port between the look and the start.
+        // Another process may take a port between the check and the start.
         for _ in 0..5 {
             let ports = PORTS_BETWEEN_NODES * u16::try_from(count).expect("a handful of nodes");
             oracle.address.set_port(free_ports(ports));
@@ -61,7 +61,7 @@ impl Oracle {
         panic!("Apache Kafka did not come up");
     }
 
-    /// Starts the node, or says what it wrote on the standard error stream.
+    /// Starts the node. On failure, returns its stderr.
     fn launch(&self) -> Result<(), String> {
         let output = broker_sh()
             .args(["start", &self.nodes().to_string_lossy(), &self.address.port().to_string()])
@@ -90,13 +90,13 @@ impl Oracle {
         ports.map(|port| format!("127.0.0.1:{port}")).collect::<Vec<_>>().join(",")
     }
 
-    /// The directory of its partitions.
+    /// Returns the first node's log directory.
     #[must_use]
     pub fn log_dir(&self) -> PathBuf {
         self.nodes().join("1/log")
     }
 
-    /// The same of each node.
+    /// Returns each node's log directory.
     #[must_use]
     pub fn log_dirs(&self) -> Vec<PathBuf> {
         (1..=self.count).map(|id| self.nodes().join(id.to_string()).join("log")).collect()
@@ -106,7 +106,7 @@ impl Oracle {
         self.dir.path().join("nodes")
     }
 
-    /// SIGTERM, and waits for the end.
+    /// Sends SIGTERM and waits for the exit.
     ///
     /// # Panics
     /// When the script that stops it fails.
@@ -115,10 +115,10 @@ impl Oracle {
         assert!(status.expect("broker.sh").success(), "Apache Kafka did not stop");
     }
 
-    /// SIGTERM to one node, and waits for its end.
+    /// Sends SIGTERM to one node and waits for it to exit.
     ///
     /// # Panics
-    /// When it cannot be told.
+    /// When the signal cannot be sent.
     pub fn stop_node(&self, id: i32) {
         let path = self.nodes().join(id.to_string()).join("pid");
         let pid = std::fs::read_to_string(path).expect("the file with its pid");
@@ -131,7 +131,8 @@ impl Oracle {
         crate::wait::until("a node has ended", || !is_told("-0"));
     }
 
-    /// Starts one node again, after [`Oracle::stop_node`], and waits until it has had the time to catch up: it does not tell.
+    /// Restarts one node after [`Oracle::stop_node`]. Then sleeps so that it can catch up, which it does not
+    /// report.
     ///
     /// # Panics
     /// When the script fails.
@@ -146,7 +147,7 @@ impl Oracle {
         std::thread::sleep(Duration::from_secs(5));
     }
 
-    /// kill -9.
+    /// Sends SIGKILL.
     ///
     /// # Panics
     /// When it cannot be killed.
@@ -172,7 +173,7 @@ impl Drop for Oracle {
     }
 }
 
-/// The script that runs Apache Kafka, which here is to start soon and not to run for long.
+/// Returns the script that runs Apache Kafka, tuned for fast startup rather than long runs.
 fn broker_sh() -> Command {
     let mut command = Command::new("bash");
     command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("kafka/broker.sh"));
@@ -180,5 +181,5 @@ fn broker_sh() -> Command {
     command
 }
 
-/// As broker.sh has them.
+/// Must match `broker.sh`.
 const PORTS_BETWEEN_NODES: u16 = 10;

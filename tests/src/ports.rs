@@ -1,4 +1,5 @@
-//! Ports that nobody else gets, also while a broker that had them is away: below those that the system hands out.
+//! Allocates ports below the ephemeral range, so that the system does not reuse them while their broker is
+//! down.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -6,16 +7,16 @@ use std::sync::atomic::{AtomicU16, Ordering};
 const FIRST: u16 = 20_000;
 const COUNT: u16 = 12_000;
 
-/// How many were given away in this process.
+/// Number of ports allocated by this process.
 static GIVEN: AtomicU16 = AtomicU16::new(0);
 
-/// The first of `count` ports in a row on which nobody listens.
+/// Returns the first of `count` consecutive free ports.
 ///
 /// # Panics
-/// When `count` is out of all proportion.
+/// When `count` is far too large.
 #[must_use]
 pub fn free_ports(count: u16) -> u16 {
-    // Another process begins elsewhere.
+    // Each process starts at a different port.
     let begin = std::process::id().wrapping_mul(97) % u32::from(COUNT);
     let is_free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
     loop {

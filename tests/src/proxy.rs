@@ -1,7 +1,7 @@
-//! A proxy in front of one listener: links to it are cut, slowed down and mended, each by who calls.
+//! A proxy for one listener that can cut, delay and restore links per calling node.
 //!
-//! Nodes tell who they are with the client id of their first request, so one proxy serves all links to its listener. Through TLS
-//! nobody can be told from another, and who speaks HTTP says nothing of it: all are [`ANYBODY`].
+//! Nodes are identified by the client ID of their first request, so one proxy serves all links to its
+//! listener. TLS and HTTP clients cannot be identified and count as [`ANYBODY`].
 
 use std::collections::HashMap;
 use std::io::{Read, Write};
@@ -11,18 +11,18 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::Duration;
 
-/// What a link does.
+/// The behaviour of a link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Link {
     /// Nothing goes through, in either direction; connections stay open, as when a cable is pulled.
     pub is_cut: bool,
-    /// Whoever connects or says something is hung up on, as when nobody listens.
+    /// Connections are closed when they open or send data, as if nothing were listening.
     pub is_refused: bool,
-    /// Each piece of data waits so long.
+    /// Delay for each chunk of data.
     pub delay_ms: u64,
 }
 
-/// See the module's description. Stops when it is dropped.
+/// A fault-injecting proxy. Stops when it is dropped.
 #[derive(Debug)]
 pub struct Proxy {
     address: SocketAddr,
@@ -32,21 +32,21 @@ pub struct Proxy {
 #[derive(Debug)]
 struct Shared {
     target: Mutex<SocketAddr>,
-    /// By the number of the calling node.
+    /// Links by the ID of the calling node.
     links: Mutex<HashMap<i32, Link>>,
     is_stopped: AtomicBool,
 }
 
-/// Who does not say which node it is.
+/// The ID of callers that do not identify themselves as a node.
 pub const ANYBODY: i32 = -1;
-/// What a connection through TLS begins with: a handshake.
+/// The first byte of a TLS connection: the handshake record type.
 const HANDSHAKE: u8 = 22;
-/// How often a link that is cut is looked at.
+/// Poll interval while a link is cut.
 const LOOK: Duration = Duration::from_millis(10);
 const CHUNK: usize = 64 << 10;
 
 impl Proxy {
-    /// In front of `target`, which need not listen yet.
+    /// Starts a proxy for `target`, which need not be listening yet.
     ///
     /// # Panics
     /// When no port is free.
@@ -83,12 +83,12 @@ impl Proxy {
         *self.shared.target() = target;
     }
 
-    /// What the link from node `from` does from now on.
+    /// Sets the behaviour of the link from node `from`.
     pub fn set(&self, from: i32, link: Link) {
         self.shared.links().insert(from, link);
     }
 
-    /// All links are as they should be.
+    /// Restores all links.
     pub fn mend(&self) {
         self.shared.links().clear();
     }
@@ -111,7 +111,7 @@ impl Shared {
         self.links.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// Returns once the link lets data through; false: it does not, or the proxy is gone.
+    /// Waits until the link passes data. Returns false if it is refused or the proxy has stopped.
     fn pass(&self, from: i32) -> bool {
         let link = self.links().get(&from).copied().unwrap_or_default();
         if link.is_refused {
@@ -145,7 +145,7 @@ fn serve(shared: &Arc<Shared>, mut caller: TcpStream) {
     drop(answering.join());
 }
 
-/// Until one side ends; then the other is ended too.
+/// Copies data until one side closes, and then closes the other.
 fn copy(shared: &Shared, from: i32, mut source: TcpStream, mut sink: TcpStream) {
     let mut chunk = vec![0; CHUNK];
     while let Ok(count @ 1..) = source.read(&mut chunk) {
@@ -158,18 +158,18 @@ fn copy(shared: &Shared, from: i32, mut source: TcpStream, mut sink: TcpStream) 
     drop(sink.shutdown(Shutdown::Both));
 }
 
-/// The number in the client id of the first request, [`ANYBODY`] without one, and what was read.
+/// Returns the node ID in the first request's client ID, or [`ANYBODY`] if there is none, and the bytes read.
 fn first_request(caller: &mut TcpStream) -> Option<(i32, Vec<u8>)> {
     let mut frame = vec![0; 4];
     caller.read_exact(&mut frame).ok()?;
-    // A frame that begins as the name of a method of HTTP does would have a gigabyte.
+    // No real frame starts like an HTTP method, since it would be over a gigabyte long.
     if frame.first().is_some_and(|first| *first == HANDSHAKE || first.is_ascii_uppercase()) {
         return Some((ANYBODY, frame));
     }
     let len = u32::from_be_bytes(frame.get(..4)?.try_into().ok()?);
     let mut rest = vec![0; usize::try_from(len).ok()?.min(CHUNK)];
     caller.read_exact(&mut rest).ok()?;
-    // API key, version and correlation id come before.
+    // The client ID follows the API key, version and correlation ID.
     let len = usize::from(u16::from_be_bytes(rest.get(8..10)?.try_into().ok()?));
     let id = String::from_utf8_lossy(rest.get(10..10 + len).unwrap_or_default()).into_owned();
     frame.extend(rest);

@@ -1,4 +1,4 @@
-//! What a consumer sees of the first partition of a topic, request by request.
+//! A consumer of a topic's first partition, driven by individual requests.
 
 use std::collections::BTreeSet;
 
@@ -23,10 +23,10 @@ pub const LATEST_TIERED: i64 = -5;
 
 const FETCH_VERSION: i16 = 12;
 const LIST_OFFSETS_VERSION: i16 = 11;
-/// Of a control record's key.
+/// The key of an abort marker.
 const ABORT: &[u8] = &[0, 0, 0, 0];
 
-/// A record as a consumer is given it.
+/// A record as a consumer receives it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Seen {
     pub offset: i64,
@@ -35,13 +35,13 @@ pub struct Seen {
     pub value: Option<Bytes>,
 }
 
-/// What one request brings.
+/// The result of one fetch.
 #[derive(Clone, Debug, Default)]
 pub struct Fetched {
     pub records: Vec<Seen>,
-    /// Where to go on.
+    /// The offset for the next fetch.
     pub next_offset: i64,
-    /// Of the whole batches.
+    /// Total size of the complete batches.
     pub bytes: usize,
 }
 
@@ -55,19 +55,19 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Sees committed records only, some at a time.
+    /// Returns a reader of committed records that fetches a few at a time.
     #[must_use]
     pub fn new(topic: &'a str) -> Self {
         Self { topic, is_committed: true, partition_max_bytes: 1_500 }
     }
 
-    /// One request, which waits half a second where nothing is there.
+    /// Sends one fetch, which waits half a second if there are no records.
     ///
     /// # Errors
-    /// What the partition answers.
+    /// Returns the partition's error code.
     ///
     /// # Panics
-    /// When the answer has batches that are not whole and valid.
+    /// When the response has incomplete or invalid batches.
     pub fn fetch(&self, client: &mut RawClient, offset: i64) -> Result<Fetched, ErrorCode> {
         let partition = FetchPartition {
             fetch_offset: offset,
@@ -93,10 +93,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// All that is there from `from` to `to`.
+    /// Reads all records from `from` to `to`.
     ///
     /// # Panics
-    /// When it does not come within a minute, or something else than a temporary error comes.
+    /// When they do not arrive within a minute, or on an error that is not retriable.
     #[must_use]
     pub fn read(&self, client: &mut RawClient, from: i64, to: i64) -> Vec<Seen> {
         let (mut records, mut next) = (Vec::new(), from);
@@ -116,7 +116,7 @@ impl<'a> Reader<'a> {
         records
     }
 
-    /// The offset and timestamp that are found for a timestamp, or a special one such as [`EARLIEST`].
+    /// Returns the offset and timestamp found for a timestamp, which may be a sentinel such as [`EARLIEST`].
     ///
     /// # Panics
     /// As [`Self::read`].
@@ -146,7 +146,7 @@ impl<'a> Reader<'a> {
         found
     }
 
-    /// As [`Self::look_up`], the offset alone.
+    /// Like [`Self::look_up`], but returns only the offset.
     #[must_use]
     pub fn offset(&self, client: &mut RawClient, timestamp: i64) -> i64 {
         self.look_up(client, timestamp).0
@@ -182,7 +182,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// What clients try again after.
+/// Returns whether clients retry after this error.
 #[must_use]
 pub fn is_temporary(error: ErrorCode) -> bool {
     matches!(
@@ -205,9 +205,10 @@ fn uncompressed(header: &BatchHeader, batch: &[u8]) -> Vec<u8> {
     block
 }
 
-/// Tells aborted records from others, as clients do: by where the broker says that their transactions begin, up to their markers.
+/// Identifies aborted records as clients do: from each aborted transaction's reported first offset up to its
+/// marker.
 struct Aborted {
-    /// The last one first.
+    /// Aborted transactions not reached yet, in reverse order.
     to_come: Vec<AbortedTransaction>,
     open: BTreeSet<i64>,
 }

@@ -1,6 +1,7 @@
-//! The broker that a client test talks to: Ottla, or Apache Kafka to find out whether the test itself is right.
+//! The broker that a client test runs against: Ottla, or Apache Kafka to validate the test itself.
 //!
-//! `SUBJECT` chooses: unset means Ottla, `kafka` an Apache Kafka started for each test, `HOST:PORT` one that runs.
+//! `SUBJECT` selects it: unset for Ottla, `kafka` for a new Apache Kafka per test, or `HOST:PORT` for a
+//! running broker.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -9,10 +10,10 @@ use crate::broker_process::BrokerProcess;
 use crate::oracle::Oracle;
 use crate::tool::Tool;
 
-/// For tests whose records have timestamps of long ago: retention would delete them in the middle of a test.
+/// For tests with very old record timestamps, which retention would otherwise delete during the test.
 pub const KEEPS_OLD_RECORDS: &str = "log.retention.ms=-1";
 
-/// A broker under test, stopped when dropped (unless it ran before).
+/// A broker under test. Stopped on drop, unless it was already running before the test.
 #[derive(Debug)]
 pub enum Subject {
     Ottla(BrokerProcess),
@@ -47,7 +48,7 @@ impl Subject {
         }
     }
 
-    /// The directory of its partitions; nothing is known of that of a broker that ran before.
+    /// Returns the log directory, which is unknown for an external broker.
     #[must_use]
     pub fn log_dir(&self) -> Option<PathBuf> {
         match self {
@@ -71,7 +72,7 @@ impl Subject {
         call.args(configs).succeeds();
     }
 
-    /// kill -9.
+    /// Sends SIGKILL.
     pub fn kill(&mut self) {
         match self {
             Self::Ottla(broker) => broker.kill(),
@@ -80,7 +81,7 @@ impl Subject {
         }
     }
 
-    /// SIGTERM, and waits for the end.
+    /// Sends SIGTERM and waits for the exit.
     pub fn stop(&mut self) {
         match self {
             Self::Ottla(broker) => broker.stop(),
@@ -89,7 +90,7 @@ impl Subject {
         }
     }
 
-    /// A start on the same files and port, after [`Subject::stop`] or [`Subject::kill`].
+    /// Restarts on the same files and port, after [`Subject::stop`] or [`Subject::kill`].
     #[must_use]
     pub fn restart(self) -> Self {
         match self {

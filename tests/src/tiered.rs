@@ -1,4 +1,4 @@
-//! Remote storage in a folder, and topics whose segments are there soon.
+//! Remote storage in a local directory, and topics whose segments are uploaded quickly.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use crate::cluster;
 
-/// Of a broker that looks after remote storage, and after its own disk, all the time.
+/// Settings that make a broker run its remote storage and local retention tasks constantly.
 pub const BUSY: &[&str] = &[
     "remote.log.storage.system.enable=true",
     "remote.log.manager.task.interval.ms=50",
@@ -19,7 +19,7 @@ pub const BUSY: &[&str] = &[
     "log.segment.delete.delay.ms=0",
 ];
 
-/// A folder as remote storage; gone when it is dropped.
+/// A directory used as remote storage. Deleted on drop.
 #[derive(Debug)]
 pub struct Folder {
     dir: TempDir,
@@ -27,7 +27,7 @@ pub struct Folder {
 
 impl Folder {
     /// # Panics
-    /// When there is no place for it.
+    /// When the directory cannot be created.
     #[must_use]
     #[expect(clippy::new_without_default, reason = "it makes a folder")]
     pub fn new() -> Self {
@@ -41,7 +41,7 @@ impl Folder {
         self.dir.path()
     }
 
-    /// `ottla.remote.storage`
+    /// Returns the `ottla.remote.storage` setting.
     #[must_use]
     pub fn setting(&self) -> String {
         format!("ottla.remote.storage=file://{}", self.dir.path().display())
@@ -58,7 +58,8 @@ impl Folder {
     }
 }
 
-/// A folder that is away: there is a file in its place, from one moment to the next. So what is being copied cannot make the folder anew.
+/// Makes a directory unavailable by atomically swapping a file into its place, so that an upload in progress
+/// cannot recreate it.
 #[derive(Debug)]
 pub struct Away {
     folder: PathBuf,
@@ -77,7 +78,7 @@ impl Away {
     }
 
     /// # Panics
-    /// When somebody else has moved it.
+    /// When the directory has been moved in the meantime.
     pub fn bring_back(self) {
         self.exchange();
         fs::remove_file(&self.aside).expect("the file that was in the way");
@@ -89,7 +90,7 @@ impl Away {
     }
 }
 
-/// All files in a folder and its folders. What is removed meanwhile may be missing.
+/// Lists the files under a directory recursively. Files that are removed concurrently may be missing.
 #[must_use]
 pub fn files_below(dir: &Path) -> Vec<PathBuf> {
     let Ok(entries) = fs::read_dir(dir) else { return Vec::new() };
@@ -97,13 +98,13 @@ pub fn files_below(dir: &Path) -> Vec<PathBuf> {
     paths.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
 }
 
-/// With one partition, as [`tiered`].
+/// Like [`tiered`], for a new topic with one partition.
 #[must_use]
 pub fn topic(name: &str, replicas: i16, segment_bytes: u32) -> CreatableTopic {
     tiered(cluster::topic(name, 1, replicas), segment_bytes)
 }
 
-/// The topic with segments that leave the disk as soon as they are copied. Old timestamps do no harm.
+/// Configures a topic to delete local segments as soon as they are uploaded, and to retain old timestamps.
 #[must_use]
 pub fn tiered(topic: CreatableTopic, segment_bytes: u32) -> CreatableTopic {
     let segment_bytes = segment_bytes.to_string();
@@ -116,7 +117,7 @@ pub fn tiered(topic: CreatableTopic, segment_bytes: u32) -> CreatableTopic {
     with_configs(topic, &configs)
 }
 
-/// The topic with these settings, besides or instead of those that it has.
+/// Adds these settings to a topic, replacing existing values.
 #[must_use]
 pub fn with_configs(mut topic: CreatableTopic, configs: &[(&str, &str)]) -> CreatableTopic {
     topic.configs.retain(|it| !configs.iter().any(|(name, _)| it.name == *name));

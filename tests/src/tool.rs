@@ -1,4 +1,4 @@
-//! Running other people's programs: clients and command-line tools, with a limit on how long they may take.
+//! Runs third-party clients and command-line tools with a time limit.
 
 use std::ffi::OsStr;
 use std::fs::File;
@@ -9,17 +9,17 @@ use std::sync::OnceLock;
 
 use crate::java;
 
-/// Far beyond what any tool needs, so that a slow machine fails no test; a tool that hangs ends all the same.
+/// Far more than any tool needs, so that a slow machine fails no test but a hung tool is still stopped.
 const LIMIT_S: &str = "120";
 
-/// One call of a program.
+/// One invocation of a program.
 #[derive(Debug)]
 pub struct Tool {
     command: Command,
     stdin: Vec<u8>,
 }
 
-/// What a program that ended left behind.
+/// The output and exit code of a finished program.
 #[derive(Debug)]
 pub struct Finished {
     pub stdout: String,
@@ -32,7 +32,7 @@ impl Tool {
         let mut command = Command::new("timeout");
         command.args(["--kill-after=5", LIMIT_S]).arg(program.as_ref());
         if program.as_ref() == "kcat" {
-            // It waits for five seconds otherwise, which is little on a busy machine.
+            // The default timeout of five seconds is too short on a busy machine.
             command.args(["-m", "60"]);
         }
         Self { command, stdin: Vec::new() }
@@ -78,13 +78,13 @@ impl Tool {
         Self::member(&kafka_home().join("bin").join(format!("{name}.sh")))
     }
 
-    /// The same of Kafka Connect, with the newest connectors that can be had.
+    /// A long-running Kafka Connect program, with the newest available connectors.
     #[must_use]
     pub fn connect_member(name: &str) -> Self {
         Self::older_kafka_member(name)
     }
 
-    /// The same of Apache Kafka 4.3.1.
+    /// A long-running program of Apache Kafka 4.3.1.
     #[must_use]
     pub fn older_kafka_member(name: &str) -> Self {
         static HOME: OnceLock<PathBuf> = OnceLock::new();
@@ -110,13 +110,13 @@ impl Tool {
         Self::member(Path::new("java")).java_source(source)
     }
 
-    /// The same for a program that ends by itself.
+    /// A Java program that exits by itself.
     #[must_use]
     pub fn java(source: &str) -> Self {
         Self::new("java").java_source(source)
     }
 
-    /// The same with Kafka's client 4.3.1, whose jars are there for Kafka's own tests.
+    /// A Java program that uses Kafka's 4.3.1 client, whose jars are installed for Kafka's own tests.
     #[must_use]
     pub fn older_java(source: &str) -> Self {
         let java = Self::new("java").args(java::BRIEF).arg("-cp").arg(cache().join("kafka-tests/lib/*"));
@@ -128,7 +128,7 @@ impl Tool {
         self.args(java::arguments(kafka_home(), &members_dir(), &cache())).arg(class)
     }
 
-    /// A program that is started, watched and killed by its test: no other process stands between them.
+    /// A program that the test starts, watches and kills directly, without a wrapper process.
     fn member(program: &Path) -> Self {
         Self { command: Command::new(program), stdin: Vec::new() }
     }
@@ -164,19 +164,20 @@ impl Tool {
         let mut child = self.command.spawn().unwrap_or_else(|e| panic!("{:?}: {e}", self.command));
         let mut pipe = child.stdin.take().expect("stdin");
         let input = self.stdin;
-        // A thread, since a program may print more than a pipe holds before it has read all. It may also end early.
+        // Write from a thread, because the program may fill its output pipe before reading all input. It may
+        // also exit early.
         std::thread::spawn(move || drop(pipe.write_all(&input)));
         child
     }
 
-    /// Starts the program and leaves it running, its input and output for the test to keep.
+    /// Starts the program and leaves it running, with its stdin and stdout piped to the test.
     #[must_use]
     pub fn spawn_with_input(mut self) -> Child {
         self.command.stdin(Stdio::piped()).stdout(Stdio::piped());
         self.command.spawn().unwrap_or_else(|e| panic!("{:?}: {e}", self.command))
     }
 
-    /// Starts the program and leaves it running; what it prints goes to `log`.
+    /// Starts the program and leaves it running, with its output going to `log`.
     #[must_use]
     pub fn spawn_logging(mut self, log: File) -> Child {
         let errors = log.try_clone().expect("a second handle");
@@ -190,10 +191,10 @@ impl Tool {
         Finished::from(self.spawn().wait_with_output().expect("wait"))
     }
 
-    /// Runs the program and returns what it printed.
+    /// Runs the program and returns its stdout.
     ///
     /// # Panics
-    /// When its exit code is not 0; all that it printed is part of the message.
+    /// When its exit code is not 0. The message includes all its output.
     #[must_use]
     pub fn stdout(self) -> String {
         let call = format!("{:?}", self.command);
@@ -202,7 +203,7 @@ impl Tool {
         finished.stdout
     }
 
-    /// [`Tool::stdout`] of a call that is made for its effect.
+    /// Like [`Tool::stdout`], but discards the output.
     pub fn succeeds(self) {
         drop(self.stdout());
     }
@@ -220,8 +221,8 @@ impl Tool {
     }
 }
 
-/// Ends a program that [`Tool::spawn`] started, and waits for it. SIGTERM, since what runs it passes that on: SIGKILL
-/// would leave the program itself behind.
+/// Stops a program started by [`Tool::spawn`] and waits for it. Uses SIGTERM, which the wrapper process
+/// forwards; SIGKILL would leave the program itself running.
 pub fn end(mut child: Child) {
     signal(&child, "TERM");
     drop(child.wait());
@@ -252,7 +253,7 @@ impl std::fmt::Display for Finished {
     }
 }
 
-/// Where `install.sh` puts what is not a Debian package.
+/// Returns the directory in which `install.sh` puts everything but Debian packages.
 fn cache() -> PathBuf {
     std::env::var_os("OTTLA_CACHE").map_or_else(
         || PathBuf::from(std::env::var_os("HOME").expect("HOME")).join(".cache/ottla"),
@@ -268,17 +269,17 @@ fn members_dir() -> PathBuf {
     tests_dir().join("clients/members")
 }
 
-/// The folder of Apache Kafka's jars and scripts, brought here if need be.
+/// Returns the directory of Apache Kafka's jars and scripts, installing them if necessary.
 ///
 /// # Panics
-/// When it cannot be brought.
+/// When the installation fails.
 #[must_use]
 pub fn kafka_home() -> &'static Path {
     static HOME: OnceLock<PathBuf> = OnceLock::new();
     HOME.get_or_init(|| brought(&[]))
 }
 
-/// Where `kafka/setup.sh` puts Apache Kafka.
+/// Runs `kafka/setup.sh` and returns the directory in which it installed Apache Kafka.
 fn brought(version: &[&str]) -> PathBuf {
     let setup = tests_dir().join("kafka/setup.sh");
     let output = Command::new("bash").arg(setup).args(version).output().expect("setup.sh");

@@ -1,22 +1,21 @@
-//! Waiting for what a broker does by itself.
+//! Polling for asynchronous changes in a broker.
 
 use std::time::Duration;
 
 const BETWEEN_LOOKS: Duration = Duration::from_millis(20);
 
-/// Looks again and again, for a minute or more, until something that is sure to come is so. That is far beyond what a
-/// slow machine takes.
+/// Polls until a condition holds. Allows at least a minute, far more than a slow machine needs.
 ///
 /// # Panics
-/// When it does not come.
+/// On timeout.
 pub fn until(what: &str, is_so: impl FnMut() -> bool) {
     within(3_000, what, is_so);
 }
 
-/// As [`until`], with so many looks, 20 ms apart, at most.
+/// Like [`until`], with at most `looks` polls 20 ms apart.
 ///
 /// # Panics
-/// When it does not come.
+/// On timeout.
 pub fn within(looks: u32, what: &str, mut is_so: impl FnMut() -> bool) {
     for _ in 0..looks {
         if is_so() {

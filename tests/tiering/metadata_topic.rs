@@ -1,4 +1,4 @@
-//! Nobody can do to `__remote_log_metadata` what would cost the records that are in remote storage.
+//! Changes to `__remote_log_metadata` that would lose records in remote storage are rejected.
 
 use protocol::messages::alter_configs::{self, AlterConfigsRequest};
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
@@ -27,7 +27,7 @@ const WRONG: [(&str, &str); 6] = [
 const RIGHT: [(&str, &str); 3] =
     [("retention.ms", "-1"), ("retention.bytes", "-1"), ("cleanup.policy", "delete")];
 
-/// The right settings but for one.
+/// Returns valid settings except for one.
 fn with<'a>(wrong: (&'a str, &'a str)) -> Vec<(&'a str, &'a str)> {
     let mut settings: Vec<_> = RIGHT.into_iter().filter(|(name, _)| *name != wrong.0).collect();
     settings.push(wrong);
@@ -41,7 +41,7 @@ fn said(message: Option<protocol::Str>) -> String {
     message.map(|message| message.to_string()).unwrap_or_default()
 }
 
-/// Changes one setting; without a value it is removed.
+/// Sets one setting, or removes it if `value` is `None`.
 fn set(client: &mut RawClient, name: &str, value: Option<&str>) -> Answer {
     let config = incremental_alter_configs::AlterableConfig {
         name: name.into(),
@@ -60,7 +60,7 @@ fn set(client: &mut RawClient, name: &str, value: Option<&str>) -> Answer {
     (answer.error_code, said(answer.error_message))
 }
 
-/// Changes all settings.
+/// Replaces all settings.
 fn replace(client: &mut RawClient, settings: &[(&str, &str)]) -> Answer {
     let config = |(name, value): &(&str, &str)| alter_configs::AlterableConfig {
         name: (*name).into(),

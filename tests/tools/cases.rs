@@ -1,30 +1,30 @@
-//! The command lines to compare, as text: `cases/NAME.txt`, each file with a broker of its own.
+//! The command lines to compare. Each file `cases/NAME.txt` gets its own broker.
 //!
 //! ```text
-//! tool kafka-topics --bootstrap-server {bootstrap}    what a command line starts with if it names no tool
-//! config auto.create.topics.enable=false              configuration of the broker, on both sides; may name {dir}
-//! nodes 3                                             so many brokers, each a controller as well
+//! tool kafka-topics --bootstrap-server {bootstrap}    prefix of command lines that name no tool
+//! config auto.create.topics.enable=false              broker setting for both sides; may use {dir}
+//! nodes 3                                             number of combined broker/controller nodes
 //! # A comment.
 //! > produce orders a b k=c                            a step of Steps.java, before the next case
 //! > kafka-topics ... --create --topic x               or a tool that has to succeed
 //! > file moves.json {"version":1}                     or a file in {dir}, its lines separated by \n
-//! > stop                                              or the end of the broker, in good order; of a cluster, `stop 3`
-//! > start 3                                           and its return
+//! > stop                                              or a graceful stop; in a cluster, `stop 3`
+//! > start 3                                           or a restart of that node
 //! $ --describe --topic orders                         a case: its exit code and its output are compared
-//! < a line                                            of its standard input (or of that of a step)
+//! < a line                                            standard input of the case or step
 //! : sorted                                            how its output is compared, see `Rules`
-//! : eventually                                        again until it is as it should be, at most ten seconds
-//! : limit 3000                                        ended after so many milliseconds; its exit code is then -1
-//! : script                                            the real script has to say the same
-//! : differs WHY                                       Ottla is to answer something else, which is recorded as well
+//! : eventually                                        retried until it matches, for up to ten seconds
+//! : limit 3000                                        time limit in ms; the exit code is then -1
+//! : script                                            the real script must give the same output
+//! : differs WHY                                       intentional difference; both are recorded
 //! : later WHY                                         Ottla lacks something; not run
 //! later WHY                                           the same for all that follows, until `now`
 //! : java WHY                                          Ottla's own tool is not compared
 //! java WHY                                            the same for all that follows
 //! ```
 //!
-//! `{bootstrap}` is the broker's address, or all of them, `{dir}` a directory of the file's own, `{log}` that of the broker's partitions,
-//! `{token}` and `{hmac}` the delegation token that an answer has shown last, if it was the only one in it.
+//! `{bootstrap}` is the list of broker addresses, `{dir}` the file's own directory and `{log}` the broker's
+//! log directory. `{token}` and `{hmac}` are from the last output that showed exactly one delegation token.
 
 use std::path::Path;
 
@@ -39,7 +39,7 @@ pub(super) struct File {
 
 pub(super) struct Case {
     pub(super) steps: Vec<Line>,
-    /// As written in the file, which is its name too.
+    /// The command line as written in the file, which also serves as its name.
     pub(super) text: String,
     pub(super) command: Line,
     pub(super) rules: Rules,
@@ -47,29 +47,29 @@ pub(super) struct Case {
     pub(super) has_script: bool,
     pub(super) limit_ms: Option<u64>,
     pub(super) verdict: Verdict,
-    /// Why Ottla's own tool is not compared.
+    /// The reason Ottla's own tool is not compared, if any.
     pub(super) only_java: Option<String>,
 }
 
-/// A tool or a step, its arguments, and what it reads.
+/// A tool or step with its arguments and standard input.
 #[derive(Clone, Default)]
 pub(super) struct Line {
     pub(super) words: Vec<String>,
     pub(super) stdin: String,
 }
 
-/// What is not looked at.
+/// Aspects of the output that the comparison ignores.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Rules {
     /// The order of the lines.
     pub(super) sorted: bool,
     /// The width of columns.
     pub(super) columns: bool,
-    /// Which numbers there are.
+    /// The values of numbers.
     pub(super) numbers: bool,
-    /// The order in arrays of JSON, and where its lines break.
+    /// The order of JSON arrays, and line breaks in JSON.
     pub(super) json: bool,
-    /// All but the exit code.
+    /// Everything except the exit code.
     pub(super) code: bool,
 }
 
@@ -80,7 +80,7 @@ pub(super) enum Verdict {
     Later(String),
 }
 
-/// All files of cases, or those that `OTTLA_TOOLS` names, by name.
+/// Returns all case files, or those listed in `OTTLA_TOOLS`, sorted by name.
 pub(super) fn files() -> Vec<File> {
     let chosen = std::env::var("OTTLA_TOOLS").unwrap_or_default();
     let is_chosen = |file: &File| chosen.is_empty() || chosen.split(',').any(|name| name == file.name);
@@ -181,7 +181,7 @@ fn rule(case: &mut Case, text: &str) {
     }
 }
 
-/// As a shell splits: at spaces outside of quotes.
+/// Splits at spaces outside quotes, as a shell does.
 fn words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

@@ -1,4 +1,4 @@
-//! An answer without what no two brokers have in common: ids, times, ports, paths.
+//! Normalizes output by replacing broker-specific IDs, times, ports and paths.
 
 use std::sync::LazyLock;
 
@@ -7,16 +7,16 @@ use regex::{Captures, Regex};
 use super::cases::Rules;
 use super::runner::Answer;
 
-/// What one side calls things.
+/// The addresses and paths of one side.
 pub(super) struct Names {
     /// The addresses of its brokers.
     pub(super) bootstrap: String,
     pub(super) dir: String,
-    /// Where the partitions of each broker are.
+    /// Each broker's log directory.
     pub(super) logs: Vec<String>,
 }
 
-/// What is compared, and recorded.
+/// Normalized output, as it is compared and recorded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Seen {
     pub(super) code: i64,
@@ -46,17 +46,17 @@ fn lines(text: &str, names: &Names, rules: Rules) -> Vec<String> {
         .map(|line| words(&line, rules))
         .collect();
     if rules.sorted {
-        // What separates the lines stands before each but the first.
+        // A separator precedes every line but the first.
         lines.iter_mut().for_each(|line| *line = line.trim_start().to_owned());
         lines.sort_unstable();
     }
     lines
 }
 
-/// Of a delegation token: 64 bytes in base 64.
+/// Matches a delegation token's HMAC: 64 bytes in base64.
 static HMAC: LazyLock<Regex> = LazyLock::new(|| regex("[A-Za-z0-9+/]{86}=="));
 
-/// Id and HMAC of the one delegation token in a table.
+/// Returns the ID and HMAC from a table that has exactly one delegation token.
 pub(super) fn delegation_token(text: &str) -> Option<[String; 2]> {
     let columns = text.lines().map(|line| line.split_whitespace().take(2).collect::<Vec<_>>());
     let mut rows = columns.filter(|row| row.get(1).is_some_and(|hmac| HMAC.is_match(hmac)));
@@ -71,13 +71,13 @@ fn words(line: &str, rules: Rules) -> String {
     static DATE: LazyLock<Regex> = LazyLock::new(|| {
         regex("202[0-9]-[0-9]{2}-[0-9]{2}([T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.,:][0-9]+)?)?)?([+][0-9]{4}|Z)?")
     });
-    // Milliseconds of these years. Records that the cases write are older.
+    // Recent millisecond timestamps. The records that cases write are older.
     static TIME: LazyLock<Regex> = LazyLock::new(|| regex("[0-9]+"));
-    // That of the controller.
+    // The controller's port.
     static PORT: LazyLock<Regex> = LazyLock::new(|| regex("127[.]0[.]0[.]1:[0-9]{4,5}"));
-    // A process counts its clients.
+    // Client IDs end with a per-process counter.
     static CLIENT: LazyLock<Regex> = LazyLock::new(|| regex("(clientId=[A-Za-z0-9._-]*-)[0-9]+"));
-    // Of the features: an offset of the metadata log.
+    // The features epoch, which is an offset in the metadata log.
     static EPOCH: LazyLock<Regex> = LazyLock::new(|| regex("( |\\t)Epoch: [0-9]+"));
     static NUMBER: LazyLock<Regex> = LazyLock::new(|| regex("-?[0-9]+([.,][0-9]+)*(E-?[0-9]+)?|NaN"));
     static SPACES: LazyLock<Regex> = LazyLock::new(|| regex(" {2,}"));
@@ -101,10 +101,10 @@ fn words(line: &str, rules: Rules) -> String {
     configs_in_order(&line)
 }
 
-/// TopicCommand prints configurations in the order in which a hash map of the broker yields them.
+/// Sorts the configurations, which TopicCommand prints in the broker's hash map order.
 fn configs_in_order(line: &str) -> String {
     let Some((head, configs)) = line.split_once("\tConfigs: ") else { return line.to_owned() };
-    // Values have commas too.
+    // Values can contain commas too.
     let mut pairs: Vec<String> = Vec::new();
     for part in configs.split(',') {
         match pairs.last_mut() {
@@ -119,7 +119,8 @@ fn configs_in_order(line: &str) -> String {
     format!("{head}\tConfigs: {}", pairs.join(","))
 }
 
-/// 16 random bytes in base 64. One in forty has letters only: it has more capitals than a name of that length.
+/// Detects 16 random bytes in base64. One ID in forty has only letters, and is recognized by having more
+/// capitals than a name of that length.
 fn is_id(word: &str) -> bool {
     let count = |is: fn(&char) -> bool| word.chars().filter(is).count();
     let capitals = count(char::is_ascii_uppercase);
@@ -127,7 +128,7 @@ fn is_id(word: &str) -> bool {
     word.len() == 22 && count(char::is_ascii_lowercase) > 0 && capitals > if is_spelt { 5 } else { 0 }
 }
 
-/// A line of JSON over several lines, its arrays in an order that does not depend on the broker.
+/// Pretty-prints a line of JSON with its arrays sorted.
 fn json(line: &str) -> Vec<String> {
     match serde_json::from_str::<serde_json::Value>(line) {
         Ok(mut value) if value.is_object() || value.is_array() => {

@@ -1,4 +1,5 @@
-//! Ottla's own tools, compared with what is recorded of Apache Kafka's. No JVM runs: what goes before a case is done here too.
+//! Compares Ottla's own tools with the recorded output of Apache Kafka's. No JVM runs, so the setup steps are
+//! implemented here too.
 
 mod steps;
 
@@ -15,7 +16,7 @@ use super::runner::{Answer, Runner};
 use super::side::Side;
 use super::{awaited, difference, end, failure, is_set, keyed, recorded};
 
-/// How often is looked whether a tool has ended.
+/// Interval between checks whether a tool has exited.
 const POLL: Duration = Duration::from_millis(2);
 
 pub(super) const TOOLS: [&str; 12] = [
@@ -33,7 +34,7 @@ pub(super) const TOOLS: [&str; 12] = [
     "kafka-topics",
 ];
 
-/// Whether Ottla's own tool has to answer as Java's.
+/// Returns whether Ottla's own tool must match the Java tool in this case.
 pub(super) fn is_compared(case: &Case) -> bool {
     let is_ours = TOOLS.contains(&&*case.command.words[0]);
     is_ours && case.only_java.is_none() && !matches!(case.verdict, Verdict::Later(_))
@@ -44,13 +45,13 @@ pub(super) fn check(runner: &mut dyn Runner, file: &File) -> Vec<String> {
         return Vec::new();
     }
     let theirs = recorded::load(&file.name);
-    // What Java's tools say of Ottla where it is not what they say of Apache Kafka.
+    // The Java tools' output against Ottla, where it differs from that against Apache Kafka.
     let of_ottla = recorded::load(&format!("{}.ottla", file.name));
     let is_of_kafka = is_set("OTTLA_TOOLS_ORACLE");
     let mut side = if is_of_kafka { Side::kafka(file) } else { Side::ottla(file) };
     let (mut failures, mut count) = (Vec::new(), 0);
     for (case, key) in keyed(file) {
-        // The steps of a case that is left out may be needed by others.
+        // Later cases may depend on the steps of a skipped case.
         let prepared = side.prepare(runner, case);
         if !is_compared(case) {
             continue;
@@ -70,7 +71,7 @@ pub(super) fn check(runner: &mut dyn Runner, file: &File) -> Vec<String> {
     failures
 }
 
-/// Runs the program by the name of a tool.
+/// Runs the `ottla` binary under a tool's name.
 #[derive(Default)]
 pub(super) struct OwnTools {
     steps: steps::Steps,
@@ -86,17 +87,17 @@ impl Runner for OwnTools {
     }
 }
 
-/// A call of a tool that goes on.
+/// Starts a tool without waiting for it.
 fn start_tool(words: &[String]) -> Child {
     let mut command = Command::new(binary());
-    // What the log says depends on time.
+    // Log output depends on timing.
     command.arg0(format!("{}.sh", words[0])).args(&words[1..]).env("OTTLA_LOG", "off");
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("ottla")
 }
 
 fn run_tool(limit_ms: u64, words: &[String], stdin: &str) -> Answer {
     let mut child = start_tool(words);
-    // One that does not read it closes its end.
+    // A tool that does not read its input closes the pipe.
     drop(child.stdin.take().expect("stdin").write_all(stdin.as_bytes()));
     let out = read(child.stdout.take().expect("stdout"));
     let err = read(child.stderr.take().expect("stderr"));

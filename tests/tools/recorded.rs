@@ -1,5 +1,5 @@
-//! The answers that are kept: `expected/NAME.txt` what Apache Kafka answers, `expected/NAME.ottla.txt` what Ottla answers
-//! where it differs on purpose.
+//! Recorded output: `expected/NAME.txt` for Apache Kafka, and `expected/NAME.ottla.txt` for Ottla where it
+//! intentionally differs.
 //!
 //! ```text
 //! $ --list                 the case
@@ -14,14 +14,14 @@ use std::path::PathBuf;
 
 use super::normal::Seen;
 
-/// By the place of the case in its file and its text.
+/// Output by case, keyed by the occurrence number and the command line.
 pub(super) type Recorded = BTreeMap<(usize, String), Seen>;
 
 pub(super) fn load(name: &str) -> Recorded {
     let text = std::fs::read_to_string(path(name)).unwrap_or_default();
     let mut recorded = Recorded::new();
     let mut last: Option<((usize, String), Seen)> = None;
-    // A case that stands in the file twice is told apart by how often it came before.
+    // Identical command lines in a file are distinguished by their occurrence number.
     let mut times: BTreeMap<String, usize> = BTreeMap::new();
     for line in text.lines() {
         if let Some(case) = line.strip_prefix("$ ") {
@@ -59,7 +59,7 @@ pub(super) fn store<'a>(name: &str, answers: impl Iterator<Item = (&'a str, &'a 
     }
 }
 
-/// The lines of one answer.
+/// Formats one case's output for the recording.
 pub(super) fn shown(seen: &Seen) -> String {
     let mut text = format!("exit {}\n", seen.code);
     for (mark, lines) in [("|", &seen.out), ("!", &seen.err)] {

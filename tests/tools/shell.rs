@@ -1,4 +1,4 @@
-//! A JVM that runs tools one after another (`Shell.java`): a start of its own costs each of them a second of a processor.
+//! One JVM (`Shell.java`) runs all tools in turn, because starting a JVM for each costs a second of CPU time.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -10,7 +10,7 @@ use tests::tool::kafka_home;
 
 use super::runner::{Answer, Runner};
 
-/// From here on a call is worth a line.
+/// Calls slower than this are logged.
 const SLOW_MS: u64 = 2000;
 
 pub(super) struct Shell {
@@ -34,7 +34,7 @@ impl Shell {
             .arg(format!("-XX:SharedArchiveFile={}", home.join("config/tools.jsa").display()))
             .arg(format!("-Dlog4j2.configurationFile={}", home.join("config/log4j2.yaml").display()))
             .args(["--add-opens=java.base/java.lang=ALL-UNNAMED", "-Xlog:class+path=off"])
-            // What the clients log depends on time.
+            // Client log output depends on timing.
             .args(["-Dkafka.log.level=OFF", "-Duser.timezone=UTC", "-cp"])
             .arg(format!("{}:{}", home.join("lib/*").display(), classes.display()))
             .arg("Shell")
@@ -75,7 +75,7 @@ impl Drop for Shell {
     }
 }
 
-/// The class that a script of Apache Kafka runs; the script says it.
+/// Reads a tool's main class from its Apache Kafka script.
 fn main_class(tool: &str) -> String {
     let path = kafka_home().join("bin").join(format!("{tool}.sh"));
     let script = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));

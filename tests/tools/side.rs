@@ -1,4 +1,4 @@
-//! One broker or a cluster, and what the cases of one file find there.
+//! The broker or cluster that one file's cases run against, and its state.
 
 use std::cell::RefCell;
 use std::path::Path;
@@ -14,7 +14,8 @@ use super::cases::{Case, File, Line};
 use super::normal::{Names, Seen, delegation_token, normal};
 use super::runner::{Answer, Runner};
 
-/// The same on both sides, so that what depends on it is equal. Records of the cases are old and have to stay.
+/// Settings shared by both sides, so that dependent results are equal. The cases' records are old and must be
+/// retained.
 const CONFIG: [&str; 9] = [
     "log.retention.ms=-1",
     "num.partitions=4",
@@ -27,7 +28,7 @@ const CONFIG: [&str; 9] = [
     "share.coordinator.state.topic.min.isr=1",
 ];
 
-/// The same for a cluster of three.
+/// The equivalent settings for a three-node cluster.
 const CLUSTER_CONFIG: [&str; 8] = [
     "log.retention.ms=-1",
     "num.partitions=4",
@@ -47,7 +48,7 @@ pub(super) struct Side {
     broker: Broker,
     dir: TempDir,
     names: Names,
-    /// Id and HMAC.
+    /// The latest delegation token's ID and HMAC.
     token: RefCell<[String; 2]>,
 }
 
@@ -92,7 +93,7 @@ fn disable_eligible_leader_replicas(address: std::net::SocketAddr) {
 }
 
 impl Side {
-    /// Apache Kafka; the script that starts it sets the same but for the first.
+    /// Starts Apache Kafka. Its start script already applies all shared settings except the first.
     pub(super) fn kafka(file: &File) -> Self {
         Self::new(&CONFIG[..1], file, |config| {
             Broker::Kafka(Oracle::start_cluster(file.nodes, config, FORMAT_ARGS))
@@ -141,10 +142,10 @@ impl Side {
         Self { broker, dir, names, token: RefCell::default() }
     }
 
-    /// The steps of a case.
+    /// Runs a case's setup steps.
     ///
     /// # Errors
-    /// What went wrong, in words.
+    /// Fails with a description if a step fails.
     pub(super) fn prepare(&mut self, runner: &mut dyn Runner, case: &Case) -> Result<(), String> {
         for step in &case.steps {
             let words = self.filled(step);
@@ -176,7 +177,7 @@ impl Side {
         Ok(())
     }
 
-    /// What the command line answers.
+    /// Runs the case's command line and returns the normalized output.
     pub(super) fn ask(&self, runner: &mut dyn Runner, case: &Case) -> Seen {
         let (words, stdin) = (self.filled(&case.command), &case.command.stdin);
         let answer = match case.limit_ms {
@@ -189,7 +190,7 @@ impl Side {
         normal(&answer, &self.names, case.rules)
     }
 
-    /// What the real script answers.
+    /// Runs the case with the real script and returns the normalized output.
     pub(super) fn ask_script(&self, case: &Case) -> Seen {
         let words = self.filled(&case.command);
         let tool = Tool::kafka(&words[0]).args(&words[1..]).stdin(case.command.stdin.as_str());

@@ -1,4 +1,4 @@
-//! `docs/tools.md`: which command lines answer as they do against Apache Kafka. Written from the cases.
+//! Generates `docs/tools.md`, which lists the command lines that behave as they do against Apache Kafka.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -100,7 +100,7 @@ fn section(page: &mut String, file: &File) {
     }
 }
 
-/// What was not compared.
+/// Describes what the comparison ignores.
 fn apart_from(rules: Rules) -> &'static str {
     match rules {
         Rules { code: true, .. } => ", the exit code",

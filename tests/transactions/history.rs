@@ -1,11 +1,11 @@
-//! What happened to transactions, and what must never happen: the judge of the events that `Transactions.java` prints.
+//! Checks the events printed by `Transactions.java` for these anomalies:
 //!
-//! - lost: a record of a committed transaction is not there at the end
-//! - aborted: a record of an aborted transaction was read, at the end or on the way
-//! - torn: of a transaction some records are there and some are not
-//! - unseen: a record is there at the end that the reader who read along has not come by, or the other way round
-//! - doubled: a record is there more than once
-//! - carried: the third topic does not have exactly what the first one has
+//! - lost: a record of a committed transaction is missing at the end
+//! - aborted: a record of an aborted transaction was read, during or after the run
+//! - torn: only some of a transaction's records are present
+//! - unseen: a record is present at the end but the concurrent reader missed it, or vice versa
+//! - doubled: a record is present more than once
+//! - carried: the third topic does not hold exactly the records of the first
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,16 +30,16 @@ type Place = (String, i32, i64);
 #[derive(Debug)]
 pub(crate) struct History {
     topics: Topics,
-    /// By name: how many records, and what became of it.
+    /// The record count and outcome of each transaction, by name.
     transactions: BTreeMap<String, (usize, Fate)>,
     seen: BTreeMap<Place, String>,
     last: BTreeMap<Place, String>,
-    /// The same place held two records.
+    /// Offsets at which two different records were read.
     changed: Vec<String>,
     is_done: bool,
 }
 
-/// What was found; the lists hold what must not be.
+/// The result of the check. The lists hold anomalies and must be empty.
 #[derive(Debug, Default)]
 pub(crate) struct Found {
     pub(crate) committed: usize,
@@ -52,7 +52,7 @@ pub(crate) struct Found {
     unseen: Vec<String>,
     doubled: Vec<String>,
     carried: Vec<String>,
-    /// The program did not end as it should.
+    /// Abnormal terminations of the program.
     broken: Vec<String>,
 }
 
@@ -77,7 +77,7 @@ impl History {
         Self { topics, transactions, seen, last, changed: Vec::new(), is_done: false }
     }
 
-    /// Takes note of an event; says whether a transaction has ended with it.
+    /// Records an event. Returns whether it ends a transaction.
     pub(crate) fn add(&mut self, line: &str) -> bool {
         let (event, rest) = line.split_once(' ').unwrap_or((line, ""));
         let fate = match event {
@@ -175,7 +175,7 @@ fn difference(a: &BTreeMap<Place, String>, b: &BTreeMap<Place, String>, what: &s
     only.map(|(place, value)| format!("{place:?} {value}: {what}")).collect()
 }
 
-/// A history of two transactions, one committed and one aborted, in which `change` makes a mistake.
+/// Checks a history of one committed and one aborted transaction, after `change` has introduced an anomaly.
 fn found_in(change: impl Fn(&mut Vec<String>)) -> Found {
     let topics = Topics { input: "in".into(), side: "side".into(), output: "out".into() };
     let mut lines: Vec<String> =

@@ -1,5 +1,5 @@
-//! Bugs that Apache Kafka had with transactions. `docs/reliability.md` lists them, with the tests that look for them here
-//! and elsewhere.
+//! Regression tests for transaction bugs that Apache Kafka had. `docs/reliability.md` lists each bug with its
+//! tests, here and elsewhere.
 
 use std::path::Path;
 use std::time::Duration;
@@ -22,13 +22,13 @@ const INVALID_PRODUCER_EPOCH: i16 = 47;
 const INVALID_TXN_STATE: i16 = 48;
 const PRODUCER_FENCED: i16 = 90;
 
-/// What readers of both isolations find at the end of a topic's partition: the same, when nothing is open.
+/// Returns the partition's end offset at both isolation levels. They are equal if no transaction is open.
 pub(super) fn ends(subject: &Subject, topic: &str) -> (i64, i64) {
     let mut wire = Wire::connect(&subject.bootstrap(), topic);
     (wire.latest(1), wire.latest(0))
 }
 
-/// A batch that comes when its transaction is over would begin one that nobody ever ends.
+/// A batch that arrives after its transaction has ended would start a hanging transaction.
 #[test]
 fn kafka_14402_a_late_batch_does_not_begin_a_transaction_that_hangs() {
     let subject = Subject::start();
@@ -56,7 +56,7 @@ fn kafka_14402_a_late_batch_does_not_begin_a_transaction_that_hangs() {
     }
 }
 
-/// An EndTxn that comes late would commit half of the next transaction.
+/// A delayed EndTxn would commit half of the next transaction.
 #[test]
 fn kip_890_a_late_end_does_not_end_the_next_transaction() {
     let subject = Subject::start();
@@ -78,7 +78,8 @@ fn kip_890_a_late_end_does_not_end_the_next_transaction() {
     until("the marker is there", || ends(&subject, &topic) == (7, 7));
 }
 
-/// Epochs are used up after 32,766 transactions: the producer goes on with another id, and nothing is lost or doubled.
+/// Epochs run out after 32,766 transactions. The producer continues with a new ID, and nothing is lost or
+/// duplicated.
 #[test]
 fn kafka_18660_a_producer_whose_epochs_run_out_goes_on() {
     let mut subject = Subject::start_with(&["transaction.state.log.num.partitions=1"]);
@@ -88,7 +89,7 @@ fn kafka_18660_a_producer_whose_epochs_run_out_goes_on() {
     for producer in &producers {
         set_epoch(&bootstrap, producer, 32_760);
     }
-    // The coordinator believes the records of its topic when it loads them.
+    // The coordinator trusts the records in its topic when it loads them.
     subject.kill();
     let subject = subject.restart();
     let mut values = Vec::new();
@@ -122,7 +123,7 @@ pub(super) fn committed(subject: &Subject, topic: &str) -> Vec<String> {
     read.args(["-X", "isolation.level=read_committed"]).stdout().lines().map(str::to_owned).collect()
 }
 
-/// Writes a record to `__transaction_state` that says so, as an administrator may.
+/// Sets a producer's epoch by writing directly to `__transaction_state`, as an administrator may.
 fn set_epoch(bootstrap: &str, producer: &Producer, epoch: i16) {
     let encode = |number: i16, write: &dyn Fn(&mut Encoder)| {
         let mut out = Encoder::default();
@@ -160,7 +161,8 @@ fn set_epoch(bootstrap: &str, producer: &Producer, epoch: i16) {
     assert_eq!(answer.responses[0].partition_responses[0].error_code, 0, "{answer:?}");
 }
 
-/// While a partition waits for the coordinator's word, another request used the buffer of its compressed batch.
+/// In Kafka, another request reused the buffer of a compressed batch that was awaiting the coordinator's
+/// verification.
 #[test]
 fn kafka_15653_compressed_batches_come_through_the_verification_whole() {
     const PARTITIONS: i32 = 4;
@@ -203,7 +205,7 @@ fn kafka_15653_compressed_batches_come_through_the_verification_whole() {
     assert!(committed(&subject, &topic).iter().all(whole));
 }
 
-/// The page names tests that there are.
+/// Every test named in the list of known bugs exists.
 #[test]
 fn the_page_of_known_bugs_names_tests_that_exist() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();

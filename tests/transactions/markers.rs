@@ -1,6 +1,6 @@
-//! Transactions without a coordinator: batches and markers are written by hand, as a leader of partitions gets them.
+//! Transactions without a coordinator: the test sends batches and markers directly to the partition leader.
 //!
-//! `SUBJECT=kafka` runs the same against Apache Kafka.
+//! `SUBJECT=kafka` runs the same tests against Apache Kafka.
 
 pub(super) mod wire;
 
@@ -13,13 +13,13 @@ use tests::wait::until;
 
 use wire::{Marker, Wire};
 
-/// Nobody knows of these transactions.
+/// Disables verification, because no coordinator knows these transactions.
 const UNVERIFIED: &str = "transaction.partition.verification.enable=false";
 
 #[test]
 fn a_reader_of_committed_records_is_woken_by_the_marker_and_leaves_out_what_was_aborted() {
     let subject = Subject::start_with(&[UNVERIFIED]);
-    // The records are old, the markers are not: they would begin a segment of their own.
+    // The markers are much newer than the records and would otherwise roll a new segment.
     let topic = subject.create_topic("marked", 1, &["segment.ms=9223372036854775807"]);
     let mut wire = Wire::connect(&subject.bootstrap(), &topic);
     assert_eq!(wire.write(Some((1, 0)), 0, &["a", "b"]), Ok(0));
@@ -63,10 +63,10 @@ fn late_markers_and_zombies_are_refused() {
     assert_eq!(wire.mark(Marker { coordinator_epoch: 9, ..Marker::commit(7, 4) }), 0);
     assert_eq!(wire.describe(), [(7, 4, 0, 9, -1)]);
     assert_eq!(wire.mark(Marker { coordinator_epoch: 8, ..Marker::abort(7, 4) }), COORDINATOR_FENCED);
-    // A producer that has written nothing here is fenced all the same.
+    // A producer is fenced even if it has written nothing to this partition.
     assert_eq!(wire.mark(Marker::abort(8, 5)), 0);
     assert_eq!(wire.write(Some((8, 4)), 0, &["zombie"]), Err(INVALID_PRODUCER_EPOCH));
-    // From version 2 on each transaction has its own epoch, and its marker the next one.
+    // From transaction version 2 on, each transaction has its own epoch and its marker carries the next one.
     assert_eq!(wire.write(Some((8, 5)), 0, &["b"]), Ok(3));
     assert_eq!(wire.mark(Marker { version: 2, coordinator_epoch: 9, ..Marker::commit(8, 6) }), 0);
     assert_eq!(wire.write(Some((8, 5)), 1, &["late"]), Err(INVALID_PRODUCER_EPOCH));
@@ -100,7 +100,7 @@ fn offsets_of_a_transaction_wait_for_its_marker_across_kills() {
     let offsets = "__consumer_offsets";
     assert_eq!(wire.mark_in(offsets, Marker::commit(1, 0)), 0);
     assert_eq!(wire.committed_offset(&group, true), (0, 10));
-    // What is aborted is as if it had never been.
+    // An aborted offset commit has no effect.
     commit(&mut wire, 2, 20);
     assert_eq!(wire.committed_offset(&group, false), (0, 10));
     assert_eq!(wire.mark_in(offsets, Marker::abort(2, 0)), 0);
@@ -140,17 +140,17 @@ fn apache_kafka_goes_on_with_transactions_that_ottla_has_begun() {
 }
 
 const TOPIC: &str = "exchanged";
-/// Several segments, with transactions that reach over them.
+/// Settings for several segments, so that transactions span them.
 const CONFIGS: [&str; 2] = ["segment.bytes=1048576", "index.interval.bytes=0"];
 const ROUNDS: i32 = 30;
 
 fn create(bootstrap: &str) {
     Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
-    // One record, so that the partition has its directory and its topic id in it.
+    // Produce one record, so that the partition directory exists and contains the topic ID.
     Tool::python("admin.py").args([bootstrap, "produce", TOPIC, "to be replaced", "1"]).succeeds();
 }
 
-/// What a broker knows of a partition's transactions.
+/// A partition's transaction state as a broker reports it.
 #[derive(Debug, PartialEq)]
 struct Known {
     aborted: Vec<(i64, i64)>,
@@ -169,7 +169,7 @@ fn known(wire: &mut Wire) -> Known {
     }
 }
 
-/// Three producers whose transactions lie within one another; the last one of the third is open at the end.
+/// Writes interleaved transactions of three producers, leaving the third producer's last one open.
 fn begin(bootstrap: &str) -> Known {
     Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
     let mut wire = Wire::connect(bootstrap, TOPIC);
@@ -187,13 +187,13 @@ fn begin(bootstrap: &str) -> Known {
         }
     }
     let known = known(&mut wire);
-    // Those that ended before the open one began.
+    // Only the aborted transactions that ended before the open one began.
     assert_eq!(known.aborted.len(), 7, "{known:?}");
     assert!(known.last_stable_offset < known.high_watermark, "{known:?}");
     known
 }
 
-/// Another broker knows as much, and ends what is open.
+/// Checks that another broker has the same state, and ends the open transaction there.
 fn go_on(bootstrap: &str, written: &Known) {
     let mut wire = Wire::connect(bootstrap, TOPIC);
     until("the partition has a leader", || wire.is_led());
@@ -228,7 +228,7 @@ fn dump(log_dir: &Path) {
     assert!(segments.contains("isControl: true") && !segments.contains("isvalid: false"), "{segments}");
 }
 
-/// Puts the partition directory of `from` in the place of that of `to`, whose topic id it takes.
+/// Replaces the partition directory in `to` with the one in `from`, keeping the topic ID of `to`.
 fn adopt(from: &Path, to: &Path) {
     let name = format!("{TOPIC}-0");
     let (from, to) = (from.join(&name), to.join(&name));

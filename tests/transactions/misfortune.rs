@@ -1,4 +1,4 @@
-//! What may befall a transaction: its topic is deleted, its id is used by two producers at once, it takes too long.
+//! Disrupted transactions: a deleted topic, two producers with one ID, and a timeout.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -18,7 +18,7 @@ fn delete(subject: &Subject, topic: &str) {
     Tool::kafka("kafka-topics").args(delete).succeeds();
 }
 
-/// The markers that it would need are left out; the others are written, and the producer goes on.
+/// Markers for the deleted topic are skipped, the others are written, and the producer continues.
 #[test]
 fn a_transaction_ends_though_one_of_its_topics_is_deleted() {
     let subject = Subject::start();
@@ -43,8 +43,8 @@ fn a_transaction_ends_though_one_of_its_topics_is_deleted() {
     }
 }
 
-/// Two that take the id from each other all the time: each transaction is whole or not there, and those that were acknowledged
-/// are there.
+/// Two producers keep fencing each other. Every transaction must be atomic, and every acknowledged one must
+/// be present.
 #[test]
 fn producers_that_share_an_id_fence_each_other_and_tear_nothing() {
     const TRANSACTIONS: usize = 40;
@@ -68,7 +68,7 @@ fn producers_that_share_an_id_fence_each_other_and_tear_nothing() {
                     ended.fetch_add(1, Ordering::Relaxed);
                     acknowledged.extend(values);
                 }
-                // The other one has taken over.
+                // The other producer has taken over.
                 INVALID_PRODUCER_EPOCH | PRODUCER_FENCED | INVALID_TXN_STATE => producer.init(),
                 other => panic!("error {other}"),
             }

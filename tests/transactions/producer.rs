@@ -1,4 +1,4 @@
-//! A transactional producer that sends what a test wants, when it wants, to a real coordinator.
+//! A transactional producer that gives the test control over each request to a real coordinator.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,22 +16,22 @@ use tests::broken_batches::NOW;
 use tests::wait::until;
 
 pub(crate) const CONCURRENT_TRANSACTIONS: i16 = 51;
-/// What old clients are told instead.
+/// The error that old clients receive instead.
 const NOT_ENOUGH_REPLICAS: i16 = 19;
 const NOT_COORDINATOR: i16 = 16;
 const COORDINATOR_NOT_AVAILABLE: i16 = 15;
 const COORDINATOR_LOAD_IN_PROGRESS: i16 = 14;
-/// The bit of a batch's attributes.
+/// The transactional bit in a batch's attributes.
 pub(crate) const TRANSACTIONAL: i16 = 0x10;
-/// None ends because a test is slow.
+/// Long enough that a slow test never times out a transaction.
 const TRANSACTION_TIMEOUT_MS: i32 = 600_000;
 
-/// What the versions of its requests say of a client.
+/// The client generation, as implied by its request versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Client {
-    /// It adds partitions by itself, and keeps its epoch.
+    /// Adds partitions explicitly and keeps its epoch.
     Old,
-    /// Its broker adds partitions, and each transaction has an epoch of its own.
+    /// The broker adds partitions implicitly, and each transaction has its own epoch.
     New,
 }
 
@@ -41,7 +41,7 @@ pub(crate) struct Producer {
     pub(crate) transactional_id: String,
     pub(crate) id: i64,
     pub(crate) epoch: i16,
-    /// Of the first partition of each topic, in the epoch that goes with it.
+    /// The epoch and next sequence number for each topic's first partition.
     sequences: BTreeMap<String, (i16, i32)>,
 }
 
@@ -50,7 +50,7 @@ impl Producer {
         let transactional_id = transactional_id.to_owned();
         let (client, sequences) = (connect(bootstrap), BTreeMap::new());
         let mut producer = Self { client, kind, transactional_id, id: -1, epoch: -1, sequences };
-        // Has the topic of transactions made, if it is the first one that asks.
+        // The first FindCoordinator request creates the transaction state topic.
         let find = FindCoordinatorRequest {
             key: (&*producer.transactional_id).into(),
             key_type: 1,
@@ -61,12 +61,12 @@ impl Producer {
         producer
     }
 
-    /// To a broker that was away meanwhile.
+    /// Reconnects after a broker restart.
     pub(crate) fn connect_again(&mut self, bootstrap: &str) {
         self.client = connect(bootstrap);
     }
 
-    /// Whether nothing is left to do for the last transaction.
+    /// Returns whether the last transaction is complete.
     pub(crate) fn is_over(&mut self) -> bool {
         let request = DescribeTransactionsRequest {
             transactional_ids: vec![(&*self.transactional_id).into()],
@@ -76,7 +76,7 @@ impl Producer {
         state.error_code == 0 && state.transaction_state.starts_with("Complete")
     }
 
-    /// Asks until the coordinator is there and has ended what was open.
+    /// Retries InitProducerId until the coordinator is available and has ended any open transaction.
     pub(crate) fn init(&mut self) {
         let request = InitProducerIdRequest {
             transactional_id: Some((&*self.transactional_id).into()),
@@ -91,7 +91,8 @@ impl Producer {
         });
     }
 
-    /// Adds the first partitions of a topic to the transaction. Waits for the end of the one before.
+    /// Adds a topic's first `partitions` partitions to the transaction, waiting for the previous one to
+    /// complete.
     pub(crate) fn add(&mut self, topic: &str, partitions: i32) {
         let topic = AddPartitionsToTxnTopic {
             name: topic.into(),
@@ -115,7 +116,7 @@ impl Producer {
         });
     }
 
-    /// Offset or error code for each of the first `partitions`, all of which get the same batch.
+    /// Writes the same batch to the first `partitions` partitions and returns each offset or error code.
     pub(crate) fn try_write(
         &mut self,
         (topic, partitions): (&str, i32),
@@ -153,7 +154,7 @@ impl Producer {
         partitions.iter().map(|partition| outcome(partition.error_code, partition.base_offset)).collect()
     }
 
-    /// Writes to the first partition. While the transaction before is being ended, it is tried again.
+    /// Writes to the first partition, retrying while the previous transaction completes.
     pub(crate) fn write(&mut self, topic: &str, sequence: i32, values: &[&str]) -> Result<i64, i16> {
         let mut outcome = Err(CONCURRENT_TRANSACTIONS);
         until("the last transaction has ended", || {
@@ -165,12 +166,12 @@ impl Producer {
         outcome
     }
 
-    /// What the next batch to the first partition of a topic begins with.
+    /// Returns the next sequence number for a topic's first partition.
     pub(crate) fn next_sequence(&self, topic: &str) -> i32 {
         self.sequences.get(topic).filter(|(epoch, _)| *epoch == self.epoch).map_or(0, |(_, next)| *next)
     }
 
-    /// Ends the transaction, and learns its next epoch where it gets one. Gives the error code.
+    /// Ends the transaction, adopts the new epoch if there is one, and returns the error code.
     pub(crate) fn end(&mut self, is_commit: bool) -> i16 {
         let request = EndTxnRequest {
             transactional_id: (&*self.transactional_id).into(),

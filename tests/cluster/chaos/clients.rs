@@ -1,4 +1,4 @@
-//! Who writes and reads meanwhile, and what they were told.
+//! The clients that run during the faults, and the acknowledgements they receive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
@@ -13,7 +13,7 @@ use tests::wait;
 use super::LOOKS;
 use crate::transactions::history::{Found, History, Topics};
 
-/// A producer, and what it was told of its records: offset → number.
+/// A producer and its acknowledged records, as a map from offset to record number.
 pub(super) struct Ledger {
     child: Child,
     acknowledged: JoinHandle<BTreeMap<usize, usize>>,
@@ -71,7 +71,7 @@ impl Readers {
         Self { topic, members: (0..2).map(member).collect(), read }
     }
 
-    /// Every record up to `end` comes to the group, and its committed offset there.
+    /// Checks that the group reads every record up to `end_offset` and commits that offset.
     pub(super) fn close(self, cluster: &Cluster, end_offset: usize) {
         let wanted = i64::try_from(end_offset).unwrap();
         wait::within(LOOKS, "the group has read everything", || {
@@ -86,7 +86,7 @@ impl Readers {
     }
 }
 
-/// Transactional producers, and a group that carries what they commit to another topic.
+/// Transactional producers, and a group that copies their committed records to another topic.
 pub(super) struct Transactions {
     child: Child,
     history: JoinHandle<History>,

@@ -1,4 +1,4 @@
-//! What breaks, for how long, and how it is mended.
+//! The injected faults, their durations and their repair.
 
 use std::path::Path;
 
@@ -18,9 +18,9 @@ pub(super) enum Fault {
     Stop,
     Freeze,
     Isolate,
-    /// The others do not reach it.
+    /// Other nodes cannot reach the victim.
     CutIn,
-    /// It does not reach the others.
+    /// The victim cannot reach other nodes.
     CutOut,
     Slow,
     FullDisk,
@@ -40,21 +40,21 @@ pub(super) const FAULTS: [Fault; 10] = [
     Fault::Stop,
 ];
 
-/// The others write to a real disk, with real syncs.
+/// The node that runs on a small disk. The others write to a real disk with real syncs.
 const ON_SMALL_DISK: i32 = 3;
 
-/// A cluster, and what its disks can be made to do.
+/// A cluster and the fault injectors for its disks.
 pub(super) struct Victims {
     pub(super) cluster: Cluster,
-    /// That of node [`ON_SMALL_DISK`], where one can be mounted.
+    /// The disk of node [`ON_SMALL_DISK`], if one can be mounted on this machine.
     disk: Option<SmallDisk>,
     syncs: Option<FailingSyncs>,
-    /// Read at every start.
+    /// Kept alive because nodes read the files on every start.
     _certificates: Option<Certificates>,
 }
 
 impl Victims {
-    /// `dir` is for what the faults need.
+    /// `dir` holds the files that the fault injectors need.
     pub(super) fn start(dir: &Path) -> Self {
         let is_full = std::env::var_os("OTTLA_CHAOS_FULL").is_some();
         let syncs = if is_full { FailingSyncs::compile(dir) } else { None };
@@ -75,7 +75,7 @@ impl Victims {
         Self { cluster, disk, syncs, _certificates: certificates }
     }
 
-    /// Makes one thing break, and mends it; `false` if that is not possible here.
+    /// Injects one fault and repairs it. Returns `false` if the fault is not available on this machine.
     pub(super) fn disturb(&mut self, fault: Fault, victim: i32, chance: &mut Chance) -> bool {
         let cluster = &mut self.cluster;
         match fault {
@@ -113,7 +113,7 @@ impl Victims {
         true
     }
 
-    /// The node takes no records, and goes on when there is room.
+    /// The node must reject records while its disk is full and resume once there is space.
     fn fill_disk(&mut self, chance: &mut Chance) -> bool {
         let Some(disk) = &self.disk else { return false };
         disk.fill();
@@ -123,7 +123,7 @@ impl Victims {
         true
     }
 
-    /// The node must end: nothing that it writes from then on is worth anything.
+    /// The node must exit, because nothing that it writes after a failed sync can be trusted.
     fn fail_syncs(&mut self, victim: i32) -> bool {
         let Some(syncs) = &self.syncs else { return false };
         syncs.set(victim, true);
@@ -145,7 +145,7 @@ fn cut(cluster: &Cluster, fault: Fault, victim: i32, chance: &mut Chance) {
             cluster.set_link(other, victim, cut);
         }
     }
-    // Through TLS they cannot be told apart.
+    // With TLS, the source of a connection cannot be identified.
     cluster.set_link(ANYBODY, victim, cut);
     chance.pause(500, 5_000);
     cluster.mend_links();

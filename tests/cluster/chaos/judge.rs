@@ -1,4 +1,4 @@
-//! What is left in the end.
+//! Checks the logs after the faults have ended.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use tests::wait;
 
 use super::LOOKS;
 
-/// Before topics have ids, and since followers answer consumers.
+/// A version that still uses topic names and lets consumers fetch from followers.
 const FETCH_VERSION: i16 = 12;
 const FETCH_BYTES: i32 = 4 << 20;
 
@@ -30,7 +30,7 @@ fn fetch(cluster: &Cluster, from: i32, topic: &str, offset: i64) -> PartitionDat
     cluster.client(from).answer(&request, FETCH_VERSION).responses.remove(0).partitions.remove(0)
 }
 
-/// All batches of a replica, and where they end.
+/// Returns all batches of a replica and their end offset.
 fn content(cluster: &Cluster, from: i32, topic: &str) -> (Vec<u8>, i64) {
     let (mut bytes, mut offset) = (Vec::new(), 0);
     loop {
@@ -50,8 +50,8 @@ fn content(cluster: &Cluster, from: i32, topic: &str) -> (Vec<u8>, i64) {
     }
 }
 
-/// Every replica has the same, and the log all that was acknowledged, where it was said to be, nothing twice or out of order.
-/// Gives the number of its records.
+/// Checks that all replicas are identical and hold every acknowledged record at its acknowledged offset,
+/// without duplicates or reordering. Returns the number of records.
 pub(super) fn judge(cluster: &Cluster, topic: &str, acknowledged: &BTreeMap<usize, usize>) -> usize {
     let mut replicas = BTreeMap::new();
     wait::within(LOOKS, "all replicas know that all is committed", || {

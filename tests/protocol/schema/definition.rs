@@ -18,7 +18,7 @@ const MODULES: [&str; 7] = [
     "kafka-transaction-coordinator",
 ];
 
-/// First and last.
+/// An inclusive range of versions.
 pub(super) type Versions = (i16, i16);
 
 pub(super) struct Definition {
@@ -26,7 +26,7 @@ pub(super) struct Definition {
     /// `request`, `response`, `header`, `data`, `metadata`, `coordinator-key`, `coordinator-value`.
     pub(super) kind: String,
     pub(super) api_key: Option<i16>,
-    /// `None` for what Kafka removed.
+    /// `None` for messages that Kafka has removed.
     pub(super) versions: Option<Versions>,
     pub(super) flexible: Option<Versions>,
     pub(super) listeners: Vec<String>,
@@ -56,7 +56,7 @@ pub(super) enum DefaultValue {
     Text(String),
 }
 
-/// All of them, by name.
+/// Returns all definitions by name.
 pub(super) fn definitions() -> BTreeMap<String, Definition> {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut definitions = BTreeMap::new();
@@ -112,7 +112,7 @@ fn field(json: &Value, common: &BTreeMap<String, &Value>) -> Field {
     let tagged = versions(&json["taggedVersions"]);
     let default = match &json["default"] {
         Value::Null if kind == "records" => DefaultValue::Null,
-        // Kafka's generator takes a default that is a bare null for none at all.
+        // Kafka's generator treats a bare null default as no default.
         Value::Null | Value::Bool(false) => DefaultValue::Zero,
         Value::Bool(true) => DefaultValue::Number(1),
         Value::Number(number) => default(&number.to_string()),
@@ -134,7 +134,7 @@ fn field(json: &Value, common: &BTreeMap<String, &Value>) -> Field {
 }
 
 impl Field {
-    /// The type that carries such a field here.
+    /// Returns the Rust type that we use for this field.
     pub(super) fn rust_type(&self) -> String {
         let of = |kind: &str| match kind {
             "int8" | "int16" | "int32" | "int64" => kind.replace("int", "i"),

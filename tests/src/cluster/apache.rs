@@ -1,4 +1,4 @@
-//! Nodes of Apache Kafka in place of Ottla's, with the same settings.
+//! Runs Apache Kafka nodes instead of Ottla, with the same settings.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use crate::tool::kafka_home;
 
-/// All nodes must have the same one, so it is fixed.
+/// Fixed, because all nodes must have the same cluster ID.
 const CLUSTER_ID: &str = "b3R0bGEtY2hhb3MtdGVzdA";
 const STARTED: &str = "Kafka Server started";
 
-/// Starts a node, on a directory that is formatted if it is new.
+/// Starts a node, first formatting its directory if it is new.
 pub(super) fn spawn(
     data_dir: &Path,
     settings: &[String],
@@ -36,7 +36,7 @@ pub(super) fn spawn(
             .status();
         assert!(format.expect("kafka-storage.sh").success(), "not formatted");
     }
-    // That of the life before says already that it has started.
+    // Truncate the log, which may contain the start message of an earlier run.
     let output = File::create(log).expect("a log file");
     let errors = output.try_clone().expect("a second handle");
     Command::new(bin.join("kafka-server-start.sh"))
@@ -51,7 +51,7 @@ pub(super) fn spawn(
         .expect("kafka-server-start.sh")
 }
 
-/// Gets a word when the node is ready, and an error when it has ended before.
+/// Returns a receiver that gets a message when the node is ready, or an error if it exits first.
 pub(super) fn ready(log: &Path, pid: u32) -> Receiver<()> {
     let (ready, is_ready) = sync_channel(1);
     let log = log.to_owned();

@@ -1,4 +1,4 @@
-//! What tests ask the nodes of a cluster about its metadata, and have them change.
+//! Helpers that query and change a cluster's metadata.
 
 use model::ErrorCode;
 use protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
@@ -14,10 +14,10 @@ use super::Cluster;
 const CREATE_TOPICS_VERSION: i16 = 7;
 const METADATA_VERSION: i16 = 9;
 const DESCRIBE_QUORUM_VERSION: i16 = 2;
-/// Far beyond what a slow machine needs.
+/// Request timeout, far more than a slow machine needs.
 const TIMEOUT_MS: i32 = 60_000;
 
-/// A topic that is placed by the controller.
+/// Returns a topic whose replicas the controller assigns.
 #[must_use]
 pub fn topic(name: &str, partitions: i32, replication_factor: i16) -> CreatableTopic {
     CreatableTopic {
@@ -40,7 +40,7 @@ pub fn placed_topic(name: &str, replicas: &[&[i32]]) -> CreatableTopic {
 }
 
 impl Cluster {
-    /// Has node `by` create a topic.
+    /// Creates a topic through node `by`.
     ///
     /// # Panics
     /// When it is refused.
@@ -68,16 +68,16 @@ impl Cluster {
         !self.partitions(by, topic).is_empty()
     }
 
-    /// How many brokers live, as node `by` knows it.
+    /// Returns the number of live brokers according to node `by`.
     #[must_use]
     pub fn live_brokers(&self, by: i32) -> usize {
         self.client(by).answer(&MetadataRequest::default(), METADATA_VERSION).brokers.len()
     }
 
-    /// The metadata quorum as node `by` tells it.
+    /// Describes the metadata quorum through node `by`.
     ///
     /// # Panics
-    /// When it has no answer.
+    /// When the response has no partition.
     #[must_use]
     pub fn quorum(&self, by: i32) -> ResponsePartitionData {
         let answer = self.client(by).answer(&describe_quorum(), DESCRIBE_QUORUM_VERSION);
@@ -85,7 +85,7 @@ impl Cluster {
     }
 }
 
-/// The active controller as a node tells that may not even run.
+/// Returns the active controller according to a node, which may be down.
 pub(super) fn leader_by(client: &mut RawClient) -> Option<i32> {
     let Outcome::Answer(answer) = client.ask(&describe_quorum(), DESCRIBE_QUORUM_VERSION) else {
         return None;

@@ -18,10 +18,11 @@ use tests::tool::signal;
 
 use super::{Answer, run_tool, start_tool};
 
-/// The time of the first record; one millisecond more for each that follows. Not near the present, which is replaced.
+/// Timestamp of the first record, increased by 1 ms per record. It is far in the past because recent times
+/// are normalized away.
 const FIRST_TIMESTAMP: i64 = 1_000_000_000_000;
 const PATIENCE: Duration = Duration::from_secs(10);
-/// How often is looked whether a member has partitions.
+/// Number of polls for a member's assignment.
 const LOOKS: usize = 200;
 
 #[derive(Default)]
@@ -108,7 +109,7 @@ impl Steps {
         let mut seen = String::new();
         for _ in 0..LOOKS {
             seen = run_tool(10_000, &look, "").out;
-            // Who reads a partition stands in the seventh column.
+            // The seventh column is the partition's consumer.
             let reader = |line: &str| line.split_whitespace().nth(6).map(ToOwned::to_owned);
             let of_group = seen.lines().filter(|line| line.starts_with(&**group));
             if of_group.filter_map(reader).any(|reader| reader != "-") {

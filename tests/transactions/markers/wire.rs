@@ -19,10 +19,10 @@ use protocol::messages::write_txn_markers::{
 use testkit::{RawBatch, RawClient};
 use tests::broken_batches::NOW;
 
-/// The bit of a batch's attributes.
+/// The transactional bit in a batch's attributes.
 const TRANSACTIONAL: i16 = 0x10;
 
-/// A connection, and the topic whose only partition is asked about.
+/// A connection for requests about a single-partition topic.
 pub(in crate::transactions) struct Wire {
     client: RawClient,
     pub(in crate::transactions) topic: String,
@@ -46,7 +46,7 @@ impl Marker {
     }
 }
 
-/// What a fetch brought.
+/// The result of a fetch.
 #[derive(Debug)]
 pub(in crate::transactions) struct Fetched {
     pub(in crate::transactions) high_watermark: i64,
@@ -66,7 +66,7 @@ impl Wire {
         Self { client, topic: topic.to_owned() }
     }
 
-    /// Gives the offset, or the error code.
+    /// Produces a batch and returns its offset or the error code.
     pub(in crate::transactions) fn write(
         &mut self,
         producer: Option<(i64, i16)>,
@@ -188,7 +188,8 @@ impl Wire {
         self.fetch_data(0, 0, 0).error_code == 0
     }
 
-    /// Id, epoch, last sequence, coordinator's epoch and first offset of the open transaction of each producer.
+    /// Returns each producer's ID, epoch, last sequence, coordinator epoch and open transaction's first
+    /// offset.
     pub(in crate::transactions) fn describe(&mut self) -> Vec<(i64, i32, i32, i32, i64)> {
         let topic = TopicRequest {
             name: (&*self.topic).into(),
@@ -208,7 +209,7 @@ impl Wire {
         producers
     }
 
-    /// Where a reader with this isolation ends.
+    /// Returns the end offset at this isolation level.
     pub(in crate::transactions) fn latest(&mut self, isolation_level: i8) -> i64 {
         let partition = ListOffsetsPartition {
             current_leader_epoch: -1,
@@ -262,7 +263,7 @@ impl Wire {
         self.client.answer(&request, 3).topics[0].partitions[0].error_code
     }
 
-    /// Error code and offset.
+    /// Returns the error code and the committed offset.
     pub(in crate::transactions) fn committed_offset(
         &mut self,
         group: &str,
