@@ -1,4 +1,4 @@
-//! Topics for measurements: create, wait until they can be used, delete.
+//! Creates benchmark topics, waits until they are usable, and deletes them.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -25,7 +25,7 @@ const DELETE_TOPICS_VERSION: i16 = 4;
 const INCREMENTAL_ALTER_CONFIGS_VERSION: i16 = 0;
 const TOPIC_RESOURCE: i8 = 2;
 const GROUP_RESOURCE: i8 = 32;
-/// Operations and the permission of an ACL.
+/// Protocol codes of ACL operations and permissions.
 const READ: i8 = 3;
 const WRITE: i8 = 4;
 const ALLOW: i8 = 3;
@@ -34,7 +34,7 @@ const TOPIC_ALREADY_EXISTS: i16 = 36;
 const USABLE_WITHIN: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_millis(5);
 
-/// When `acks=all` is acknowledged.
+/// The point at which an `acks=all` write is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
     /// Written to the page cache: Kafka's default.
@@ -63,18 +63,18 @@ pub struct Topic {
 }
 
 impl Topic {
-    /// One replica.
+    /// Returns a topic with one replica.
     #[must_use]
     pub fn new(name: &str, partitions: i32, durability: Durability) -> Self {
         let configs = vec![
             ("flush.messages", durability.flush_messages().to_owned()),
-            // So that the space is free again before the next measurement.
+            // Free the disk space before the next measurement.
             ("file.delete.delay.ms", "500".to_owned()),
         ];
         Self { name: name.to_owned(), partitions, replicas: 1, configs }
     }
 
-    /// On three brokers; two of them must have a record before it is acknowledged with acks=all.
+    /// Returns a topic with three replicas and `min.insync.replicas=2`.
     #[must_use]
     pub fn replicated(name: &str, partitions: i32, durability: Durability) -> Self {
         let mut topic = Self { replicas: 3, ..Self::new(name, partitions, durability) };
@@ -83,7 +83,7 @@ impl Topic {
     }
 }
 
-/// Creates `topic`; one that exists already is taken as it is.
+/// Creates `topic`. An existing topic is accepted unchanged.
 ///
 /// # Errors
 /// When the broker refuses.
@@ -110,8 +110,8 @@ pub fn create_topic(address: SocketAddr, topic: &Topic) -> anyhow::Result<()> {
     }
 }
 
-/// Creates `topic` and produces one record to each partition, again until it is acknowledged. The log of each partition
-/// then ends at offset 1 or behind it.
+/// Creates `topic` and produces one record to each partition, retrying until it is acknowledged. Each
+/// partition's end offset is then at least 1.
 ///
 /// # Errors
 /// When that does not succeed within a minute.
@@ -124,7 +124,7 @@ pub fn create_usable_topic(address: SocketAddr, topic: &Topic) -> anyhow::Result
     Ok(())
 }
 
-/// Produces one record and waits for the acknowledgement, however often the partition has no leader yet.
+/// Produces one record and waits for the acknowledgement, retrying while the partition has no leader.
 ///
 /// # Errors
 /// When that does not succeed within a minute.
@@ -161,7 +161,7 @@ pub fn try_produce_one(
     Ok(read_i16(connection.receive()?, frame::produce_error_at(topic)?))
 }
 
-/// The length of the records that a fetch at `offset` gets, without waiting.
+/// Fetches at `offset` without waiting and returns the size of the records.
 ///
 /// # Errors
 /// When the connection breaks or the broker answers with an error.
@@ -227,7 +227,7 @@ fn alter(
     Ok(())
 }
 
-/// Allows everybody to write to `topic`, and `count` other users to read topics of theirs.
+/// Allows all users to write to `topic`, and `count` other users to read their own topics.
 ///
 /// # Errors
 /// When the broker refuses.

@@ -1,22 +1,22 @@
-//! Builds one record batch (magic 2, not compressed, no producer id) of exact size, which is then sent again and again; and
-//! batches of keyed records, and of a transaction.
+//! Builds record batches: a reusable batch of an exact size (magic 2, uncompressed, no producer ID), keyed
+//! batches and transactional batches.
 
 /// Bytes before the first record.
 const BATCH_HEADER_LEN: usize = 61;
-/// Where the CRC lies, and where what it covers begins.
+/// The position of the CRC, followed by the start of the range that it covers.
 const CRC_AT: usize = 17;
 const CRC_FROM: usize = 21;
 const ATTRIBUTES_AT: usize = 21;
-/// Producer id, producer epoch and base sequence lie one behind the other.
+/// The position of the adjacent producer ID, producer epoch and base sequence.
 const PRODUCER_AT: usize = 43;
 const IS_TRANSACTIONAL: i16 = 0x10;
 
-/// What a batch should look like.
+/// The record and batch sizes to generate.
 #[derive(Clone, Copy, Debug)]
 pub struct BatchShape {
     /// Bytes of a record's value.
     pub record_bytes: usize,
-    /// Bytes of the whole batch. Too small for a second record, the batch has one of `record_bytes`.
+    /// Size of the whole batch. If a second record does not fit, the batch has one record of `record_bytes`.
     pub batch_bytes: usize,
 }
 
@@ -28,20 +28,20 @@ pub struct Batch {
 }
 
 impl BatchShape {
-    /// One record a batch.
+    /// Returns a shape with one record per batch.
     #[must_use]
     pub fn single(record_bytes: usize) -> Self {
         Self { record_bytes, batch_bytes: 0 }
     }
 
-    /// So many records a batch, the last of them a little longer.
+    /// Returns a shape with `records` records per batch, the last of which may be slightly longer.
     #[must_use]
     pub fn of_records(records: i32, record_bytes: usize) -> Self {
         let body: usize = (0..records).map(|offset_delta| record_len(offset_delta, record_bytes)).sum();
         Self { record_bytes, batch_bytes: BATCH_HEADER_LEN + body }
     }
 
-    /// Records of the wished size, the last one stretched until the batch has the wished size.
+    /// Builds records of the requested size, padding the last one so that the batch has the requested size.
     #[must_use]
     pub fn build(self, timestamp_ms: i64) -> Batch {
         let mut records = Vec::with_capacity(self.batch_bytes);
@@ -62,7 +62,7 @@ impl BatchShape {
     }
 }
 
-/// Makes `batch` one of a transaction.
+/// Marks `batch` as transactional and sets its producer fields.
 pub fn stamp(batch: &mut [u8], producer_id: i64, producer_epoch: i16, base_sequence: i32) {
     batch[ATTRIBUTES_AT..ATTRIBUTES_AT + 2].copy_from_slice(&IS_TRANSACTIONAL.to_be_bytes());
     batch[PRODUCER_AT..PRODUCER_AT + 8].copy_from_slice(&producer_id.to_be_bytes());
@@ -71,7 +71,7 @@ pub fn stamp(batch: &mut [u8], producer_id: i64, producer_epoch: i16, base_seque
     set_crc(batch);
 }
 
-/// So many records with the keys `first_key`, `first_key + 1` and so on, of eight bytes each.
+/// Builds `count` records with the eight-byte keys `first_key`, `first_key + 1` and so on.
 #[must_use]
 pub fn keyed(first_key: u64, count: i32, record_bytes: usize, timestamp_ms: i64) -> Batch {
     let mut records = Vec::with_capacity(count.unsigned_abs() as usize * (record_bytes + 32));
@@ -89,7 +89,7 @@ pub fn keyed(first_key: u64, count: i32, record_bytes: usize, timestamp_ms: i64)
     Batch { bytes: with_header(&records, count, timestamp_ms), records: count }
 }
 
-/// The longest value with which record `offset_delta` takes at most `len` bytes.
+/// Returns the longest value length for which record `offset_delta` takes at most `len` bytes.
 fn stretched(offset_delta: i32, len: usize) -> usize {
     (0..=len).rev().find(|value_len| record_len(offset_delta, *value_len) <= len).unwrap_or(0)
 }
@@ -110,7 +110,7 @@ fn put_record(out: &mut Vec<u8>, offset_delta: i32, value_len: usize) {
     put_varint(out, zigzag(offset_delta.unsigned_abs() as usize));
     out.push(1); // no key: zigzag of -1
     put_varint(out, zigzag(value_len));
-    // Neither constant nor random: what a value holds must not matter to a broker.
+    // A repeating pattern, neither constant nor random. The content must not matter to a broker.
     out.extend((0..value_len).map(|i| b'a' + (i % 23) as u8));
     out.push(0); // no headers
 }

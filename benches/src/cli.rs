@@ -1,4 +1,4 @@
-//! The commands.
+//! The command line.
 
 mod single;
 
@@ -97,10 +97,10 @@ struct Fdatasync {
 }
 
 impl Cli {
-    /// Runs the command; its result goes to standard output.
+    /// Runs the command and prints its result to standard output.
     ///
     /// # Errors
-    /// Whatever the command fails at.
+    /// When the command fails.
     pub fn run(self) -> anyhow::Result<()> {
         match self.command {
             Command::Compare(args) => args.run(),
@@ -129,7 +129,7 @@ impl Compare {
         settings.group = self.group;
         settings.limit =
             self.minutes_max.map_or(self.group.limit(), |minutes| Duration::from_secs(60 * minutes));
-        // No single row takes longer than the rest of this.
+        // The extra time is enough for any single row to finish.
         end_after(settings.limit + Duration::from_secs(300));
         settings.pairs = self.pairs.unwrap_or(settings.pairs);
         settings.recovery_bytes = self.recovery_gib.map_or(settings.recovery_bytes, |gib| gib << 30);

@@ -1,4 +1,4 @@
-//! The one place of this package that asks the system for the time.
+//! The only module of this package that reads the system clock.
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 

@@ -1,5 +1,5 @@
-//! Floor, Ottla and Apache Kafka side by side: every row is measured in turn on each of them, several times, so that
-//! what else the machine does meets all three alike.
+//! Compares the floor, Ottla and Apache Kafka. Each row is measured several times on each system in turn, so
+//! that background load affects all three alike.
 
 mod bench;
 mod group;
@@ -24,17 +24,17 @@ use bench::Bench;
 use rows::Row;
 use table::Measured;
 
-/// A measurement during which the host took more of the processors away is repeated, as often as the settings allow; the one that was disturbed
-/// least counts.
+/// A measurement with more CPU steal time than this is repeated, as often as the settings allow. The least
+/// disturbed one is used.
 const STOLEN_PERCENT_MAX: f64 = 1.0;
 
-/// Measures all rows that `settings` choose and returns the report as Markdown. Progress goes to standard error; what
-/// one system fails at is a gap in the table, with the reason below it, and so is what there was no time for.
+/// Measures the rows selected by `settings` and returns the report as Markdown. Progress goes to standard
+/// error. A measurement that fails or runs out of time leaves a gap in the table, with the reason below it.
 ///
 /// # Errors
 /// When a server that all rows need does not come up.
 pub fn run(settings: &Settings) -> anyhow::Result<String> {
-    // Nothing holds more than one produce run and what a deleted topic has not given back yet.
+    // At most one produce run and one deleted topic awaiting removal are on disk at a time.
     ensure_disk_holds(2 * settings.produce_bytes)?;
     let load_before = load_average();
     for system in [System::Ottla, System::Baseline].into_iter().filter(|it| settings.systems.contains(it)) {
@@ -65,7 +65,7 @@ pub fn run(settings: &Settings) -> anyhow::Result<String> {
             }
             Err(error) => {
                 eprintln!("{error:#}");
-                // Nobody knows which of its brokers still run.
+                // After a failure it is unknown which brokers are still running.
                 bench.stop_cluster();
                 measured[turn.row].fail(turn.system, format!("{error:#}"));
             }
@@ -79,13 +79,13 @@ pub fn run(settings: &Settings) -> anyhow::Result<String> {
     Ok(table::render(settings, &measured, &conditions))
 }
 
-/// What was measured once.
+/// The result of one measurement.
 struct Sample {
     figures: Vec<f64>,
     stolen_percent: f64,
 }
 
-/// Measures a row until the host leaves the processors alone meanwhile, within reason.
+/// Measures a row, repeating a limited number of times while the CPU steal time is high.
 fn undisturbed(
     row: &Row,
     system: System,
@@ -98,7 +98,7 @@ fn undisturbed(
         if repetition > 0 && clock::now() >= deadline {
             break;
         }
-        // What the one before left unwritten is not this one's to wait for.
+        // Flush the previous measurement's dirty pages, so that this one does not wait for them.
         rustix::fs::sync();
         filler.fill()?;
         let before = Processors::now()?;
@@ -123,7 +123,8 @@ struct Turn {
     system: System,
 }
 
-/// Systems alternate in each row; where brokers are kept, they alternate with all their rows.
+/// Orders the measurements. Systems alternate within each row, except that a system whose brokers are reused
+/// runs all its rows before the next.
 fn turns(settings: &Settings, measured: &[Measured<'_>]) -> Vec<Turn> {
     let mut turns = Vec::new();
     for (row, measured) in measured.iter().enumerate() {

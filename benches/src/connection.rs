@@ -11,9 +11,9 @@ use protocol::{ApiKey, Decoder, Message, ResponseHeader};
 use crate::frame;
 use crate::tls::Stream;
 
-/// A peer that is silent for this long has failed the measurement.
+/// A peer that is silent for this long fails the measurement.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Small responses are read with one call, many at once when they are there.
+/// Large enough that one read receives several small responses.
 const BUFFER_LEN: usize = 16 << 10;
 const SIZE_LEN: usize = 4;
 
@@ -22,14 +22,14 @@ const SIZE_LEN: usize = 4;
 pub struct Connection {
     stream: Stream,
     buffer: Vec<u8>,
-    /// What of the buffer has been received and not been handed out.
+    /// The range of the buffer that has been received but not returned yet.
     start: usize,
     end: usize,
 }
 
 impl Connection {
     /// # Errors
-    /// When nobody accepts.
+    /// When the connection cannot be established.
     pub fn open(address: SocketAddr) -> io::Result<Self> {
         let stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
@@ -42,7 +42,7 @@ impl Connection {
         Self { stream, buffer: vec![0; BUFFER_LEN], start: 0, end: 0 }
     }
 
-    /// A second handle for the thread that only sends; this one is then for receiving.
+    /// Returns a second handle for a sending thread, leaving this one for receiving.
     ///
     /// # Errors
     /// When there is no descriptor left.
@@ -57,7 +57,7 @@ impl Connection {
         self.stream.flush()
     }
 
-    /// The next response without its size, whole.
+    /// Returns the next complete response, without its size prefix.
     ///
     /// # Errors
     /// When the peer has closed or is silent for too long.
@@ -69,8 +69,8 @@ impl Connection {
         Ok(&self.buffer[body])
     }
 
-    /// The first `head_len` bytes of the next response (fewer if it is shorter); the rest is read and thrown away.
-    /// Also returns the length of the whole response.
+    /// Stores up to `head_len` bytes of the next response in `head` and discards the rest. Returns the length
+    /// of the whole response.
     ///
     /// # Errors
     /// When the peer has closed or is silent for too long.
@@ -105,7 +105,7 @@ impl Connection {
     /// Sends one request and decodes its response.
     ///
     /// # Errors
-    /// When either is not possible.
+    /// When sending, receiving or decoding fails.
     pub fn call<Q: Message, R: Message>(&mut self, version: i16, request: &Q) -> anyhow::Result<R> {
         self.send(&frame::request(version, request)?)?;
         let api_key = ApiKey::from_code(Q::API_KEY).context("a request")?;
@@ -145,13 +145,13 @@ impl Connection {
     }
 }
 
-/// Four bytes at `at`; 0 where there are none.
+/// Reads an `i32` at `at`, or returns 0 if that is out of bounds.
 #[must_use]
 pub fn read_i32(bytes: &[u8], at: usize) -> i32 {
     bytes.get(at..).and_then(<[u8]>::first_chunk).map_or(0, |bytes| i32::from_be_bytes(*bytes))
 }
 
-/// Two bytes at `at`; 0 where there are none.
+/// Reads an `i16` at `at`, or returns 0 if that is out of bounds.
 #[must_use]
 pub fn read_i16(bytes: &[u8], at: usize) -> i16 {
     bytes.get(at..).and_then(<[u8]>::first_chunk).map_or(0, |bytes| i16::from_be_bytes(*bytes))

@@ -1,4 +1,4 @@
-//! Members of consumer groups of the newer protocol (KIP-848), simulated: they say what they have to, read nothing, and share
+//! Simulated KIP-848 consumer group members. They send only the required requests, fetch nothing and share
 //! connections.
 
 use std::time::Duration;
@@ -14,19 +14,19 @@ use crate::connection::Connection;
 
 const HEARTBEAT_VERSION: i16 = 1;
 const LEAVE_EPOCH: i32 = -1;
-/// The coordinator of a group is loading, not there yet, or another one.
+/// Error codes for a coordinator that is loading, unavailable or on another broker.
 const COORDINATOR_ERRORS: std::ops::RangeInclusive<i16> = 14..=16;
 const LIMIT: Duration = Duration::from_secs(120);
 const RETRY_PAUSE: Duration = Duration::from_millis(5);
 
-/// One member, as it knows itself.
+/// The client-side state of one member.
 #[derive(Clone, Debug)]
 pub struct ConsumerMember {
     group: Str,
     member_id: Str,
     pub epoch: i32,
     owned: Vec<RequestTopicPartitions>,
-    /// The coordinator has not heard yet that this is what it owns.
+    /// Whether the current assignment still has to be reported to the coordinator.
     has_news: bool,
 }
 
@@ -62,7 +62,7 @@ impl ConsumerMember {
     }
 
     /// # Errors
-    /// When it is no member any more.
+    /// When the member is no longer in the group.
     pub fn beat(&mut self, connection: &mut Connection) -> anyhow::Result<()> {
         let news = std::mem::take(&mut self.has_news).then(|| self.owned.clone());
         let request = ConsumerGroupHeartbeatRequest { topic_partitions: news, ..self.request() };
@@ -72,7 +72,7 @@ impl ConsumerMember {
     }
 
     /// # Errors
-    /// When it is no member any more.
+    /// When the member is no longer in the group.
     pub fn leave(mut self, connection: &mut Connection) -> anyhow::Result<()> {
         self.epoch = LEAVE_EPOCH;
         let request = self.request();
@@ -81,13 +81,13 @@ impl ConsumerMember {
         Ok(())
     }
 
-    /// How many partitions it may read.
+    /// Returns the number of assigned partitions.
     #[must_use]
     pub fn partition_count(&self) -> usize {
         self.owned.iter().map(|topic| topic.partitions.len()).sum()
     }
 
-    /// Of the one topic that it reads.
+    /// Returns the assigned partitions of the member's only topic.
     pub fn partitions(&self) -> impl Iterator<Item = i32> {
         self.owned.iter().flat_map(|topic| topic.partitions.iter().copied())
     }
@@ -101,7 +101,7 @@ impl ConsumerMember {
         }
     }
 
-    /// The error code.
+    /// Sends a heartbeat and returns the error code.
     fn ask(
         &mut self,
         connection: &mut Connection,

@@ -1,7 +1,8 @@
-//! The floor: programs that move the same bytes as a broker and do nothing else. No broker on this machine can be
-//! cheaper, so a broker is judged by its ratio to them, measured in the same minutes.
+//! The floor: minimal servers that move the same bytes as a broker and do nothing else. No broker on this
+//! machine can be cheaper, so brokers are judged by their ratio to the floor, measured within minutes of it.
 //!
-//! They accept the load generator's own frames. An answer is a size, the request's correlation id, and for fetch the bytes.
+//! They accept the load generator's frames. A response consists of a size, the request's correlation ID and,
+//! for a fetch, the data.
 
 mod echo;
 mod fdatasync;
@@ -52,7 +53,7 @@ impl Mode {
 /// Serves `mode` on a free loopback port until the process is killed. Prints the address as a broker does.
 ///
 /// # Errors
-/// When the port or the file in `dir` cannot be had.
+/// When the port or the file in `dir` cannot be opened.
 pub fn serve(mode: Mode, dir: &Path, fetch_bytes: usize) -> anyhow::Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     match mode {
@@ -90,7 +91,7 @@ fn receive_frame<'a>(stream: &TcpStream, buffer: &'a mut Vec<u8>) -> io::Result<
     Ok(receive_exact(stream, body)?.then_some(&*body))
 }
 
-/// One system call where the bytes are there, and no wake-up before all of them are.
+/// Fills `bytes` with a single system call if possible, without waking up before all have arrived.
 fn receive_exact(stream: &TcpStream, bytes: &mut [u8]) -> io::Result<bool> {
     let mut filled = 0;
     while filled < bytes.len() {
@@ -104,12 +105,12 @@ fn receive_exact(stream: &TcpStream, bytes: &mut [u8]) -> io::Result<bool> {
     Ok(true)
 }
 
-/// Behind API key and version.
+/// Returns the correlation ID, which follows the API key and version.
 fn correlation_id(frame: &[u8]) -> [u8; 4] {
     frame.get(4..).and_then(<[u8]>::first_chunk).copied().unwrap_or_default()
 }
 
-/// An answer that holds nothing but the correlation id.
+/// Returns a response that contains only the correlation ID.
 fn answer(frame: &[u8]) -> [u8; 8] {
     let [a, b, c, d] = correlation_id(frame);
     [0, 0, 0, 4, a, b, c, d]

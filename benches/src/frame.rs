@@ -1,7 +1,7 @@
-//! Request frames that are encoded once and then only patched, and where to look in the responses.
+//! Request frames that are encoded once and then patched in place, and field positions in responses.
 //!
-//! Versions without compact lengths are used, so that every field that changes has a fixed place. The places are found
-//! by encoding the same message with two values, so no layout is written down here.
+//! The versions used have no compact lengths, so every variable field has a fixed position. Positions are
+//! found by encoding a message with two different values, so no layout is hard-coded here.
 
 use anyhow::Context as _;
 use bytes::Bytes;
@@ -18,7 +18,7 @@ use protocol::{ApiKey, Context, Encoder, Message, Records, RequestHeader, Str};
 pub const PRODUCE_VERSION: i16 = 8;
 pub const FETCH_VERSION: i16 = 11;
 const CLIENT_ID: &str = "benches";
-/// Size, API key and API version come before it.
+/// Position of the correlation ID, which follows the size, API key and API version.
 const CORRELATION_AT: usize = 8;
 
 /// A request with its size in front.
@@ -26,7 +26,7 @@ const CORRELATION_AT: usize = 8;
 pub struct Frame {
     pub bytes: Vec<u8>,
     partition_at: usize,
-    /// Fetch only.
+    /// Position of the fetch offset. Used only in fetch requests.
     offset_at: usize,
 }
 
@@ -56,7 +56,7 @@ pub fn produce(topic: &str, acks: i16, batch: &[u8]) -> anyhow::Result<Frame> {
     produce_as(None, topic, acks, batch)
 }
 
-/// The same of a transactional producer. The batch is the end of the frame.
+/// Like `produce`, with an optional transactional ID. The batch is at the end of the frame.
 ///
 /// # Errors
 /// When the request cannot be encoded.
@@ -102,7 +102,7 @@ pub fn fetch(topic: &str, min_bytes: i32, max_bytes: i32) -> anyhow::Result<Fram
     fetch_isolated(topic, min_bytes, max_bytes, 0)
 }
 
-/// The same with an isolation level: 0 is read_uncommitted, 1 is read_committed.
+/// Like `fetch`, with an isolation level: 0 is read_uncommitted, 1 is read_committed.
 ///
 /// # Errors
 /// When the request cannot be encoded.
@@ -142,10 +142,10 @@ pub fn fetch_isolated(
     })
 }
 
-/// Size, header (correlation id 0) and message.
+/// Encodes a frame: size, header with correlation ID 0, and message.
 ///
 /// # Errors
-/// When the message has no such version or a value that it cannot carry.
+/// When the message has no such version or a value cannot be encoded in it.
 pub fn request<M: Message>(version: i16, message: &M) -> anyhow::Result<Vec<u8>> {
     let api_key = ApiKey::from_code(M::API_KEY).context("a request")?;
     let mut out = Encoder::with_capacity(128);
@@ -162,7 +162,8 @@ pub fn request<M: Message>(version: i16, message: &M) -> anyhow::Result<Vec<u8>>
     Ok(out.into_bytes().to_vec())
 }
 
-/// Where the error code of the only partition lies in a produce response. Positions count from the correlation id.
+/// Returns the position of the only partition's error code in a produce response, counted from the
+/// correlation ID.
 ///
 /// # Errors
 /// When the response cannot be encoded.
@@ -179,12 +180,12 @@ pub fn produce_error_at(topic: &str) -> anyhow::Result<usize> {
     differs_at(&encode(0)?, &encode(-1)?)
 }
 
-/// Where things lie in a fetch response for one partition. Positions count from the correlation id.
+/// Field positions in a fetch response for one partition, counted from the correlation ID.
 #[derive(Clone, Copy, Debug)]
 pub struct FetchHead {
     pub request_error_at: usize,
     pub partition_error_at: usize,
-    /// Length of the records; they follow at once.
+    /// Position of the records' length, which the records directly follow.
     pub records_len_at: usize,
 }
 

@@ -1,4 +1,4 @@
-//! A client of groups, as small as the coordinator allows.
+//! A minimal classic group client.
 
 use std::net::SocketAddr;
 use std::ops::Range;
@@ -21,7 +21,7 @@ use crate::connection::Connection;
 use crate::server::connect_within;
 
 const FIND_COORDINATOR_VERSION: i16 = 3;
-/// The last version in which a new member joins at once.
+/// The last version in which a new member joins with a single request.
 const JOIN_GROUP_VERSION: i16 = 3;
 const SYNC_GROUP_VERSION: i16 = 3;
 const HEARTBEAT_VERSION: i16 = 3;
@@ -41,7 +41,7 @@ pub struct Member {
     pub generation_id: i32,
 }
 
-/// The first group of a broker has its internal topic created.
+/// Waits for a group coordinator. The first lookup on a broker creates the offsets topic.
 ///
 /// # Errors
 /// When that takes two minutes.
@@ -104,10 +104,11 @@ pub fn commit(
     }
 }
 
-/// Joins, and if it leads, gives every member an assignment of a few bytes. `member_id` is empty for a new member.
+/// Joins the group and, as its leader, gives every member a small assignment. `member_id` is empty for a new
+/// member.
 ///
 /// # Errors
-/// When it is not in a generation within two minutes.
+/// When the member has not joined a generation within two minutes.
 pub fn join_and_sync(
     connection: &mut Connection,
     group: &str,
@@ -163,10 +164,10 @@ pub fn join_and_sync(
     }
 }
 
-/// The error code that a heartbeat is answered with.
+/// Sends a heartbeat and returns the error code.
 ///
 /// # Errors
-/// When it is not answered.
+/// When there is no response.
 pub fn heartbeat(connection: &mut Connection, member: &Member) -> anyhow::Result<i16> {
     let request = HeartbeatRequest {
         group_id: Str::from(member.group.as_str()),

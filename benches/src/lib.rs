@@ -1,4 +1,5 @@
-//! Measures a broker from outside: load generators, the floor to judge by, and the comparison with Apache Kafka.
+//! Black-box broker benchmarks: load generators, minimal reference servers (the floor) and the comparison
+//! with Apache Kafka.
 //!
 //! `benches/README.md` says what each figure means.
 

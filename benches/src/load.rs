@@ -1,4 +1,4 @@
-//! The load: what a client does to a server, and what it saw of it.
+//! Load generators and their client-side results.
 
 pub mod end_to_end;
 pub mod fetch;
@@ -15,7 +15,7 @@ use hdrhistogram::Histogram;
 /// Latencies in nanoseconds, three significant digits.
 pub type Latencies = Histogram<u64>;
 
-/// A longer latency counts as this one, in nanoseconds.
+/// Latencies are clamped to this many nanoseconds.
 const LATENCY_MAX_NS: u64 = 120_000_000_000;
 
 /// An empty histogram.
@@ -26,12 +26,12 @@ pub fn latencies() -> anyhow::Result<Latencies> {
     Histogram::new_with_max(LATENCY_MAX_NS, 3).context("histogram")
 }
 
-/// Adds one latency; one that does not fit counts as the highest that does.
+/// Records one latency, clamped to the histogram's range.
 pub fn record(latencies: &mut Latencies, latency: Duration) {
     latencies.saturating_record(u64::try_from(latency.as_nanos()).unwrap_or(u64::MAX));
 }
 
-/// Who answers: the floor program's responses have a correlation id and nothing else to look at.
+/// The kind of server. The floor's responses have only a correlation ID and no fields to check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Peer {
     Kafka,
@@ -45,7 +45,7 @@ pub struct Route {
     pub partitions: Vec<i32>,
 }
 
-/// What one load run amounts to.
+/// The result of one load run.
 #[derive(Debug)]
 pub struct Report {
     pub requests: u64,
@@ -55,7 +55,7 @@ pub struct Report {
     pub latencies: Latencies,
 }
 
-/// Waits for all threads and puts their reports together; `elapsed` is set by the caller.
+/// Joins all threads and merges their reports. The caller sets `elapsed`.
 fn join(threads: Vec<std::thread::JoinHandle<anyhow::Result<Report>>>) -> anyhow::Result<Report> {
     let mut sum = Report { requests: 0, bytes: 0, elapsed: Duration::ZERO, latencies: latencies()? };
     for thread in threads {

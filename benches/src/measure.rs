@@ -1,4 +1,4 @@
-//! One measurement of one server: runs a load and reads from the kernel what it cost the server.
+//! Runs a load against one server and reads the server's resource usage from the kernel.
 
 mod cluster;
 mod cluster_partitions;

@@ -1,21 +1,22 @@
-//! Memory as on a machine whose broker has run for a while: the page cache has all of it.
+//! Fills free memory with page cache, as on a machine whose broker has been running for a while.
 //!
-//! A hypervisor may take back what a virtual machine does not use, and gives it back page by page when something is written there: an append to
-//! the page cache then costs four times as much, until all memory was used once. Which of two brokers meets it is chance.
+//! A hypervisor may reclaim a virtual machine's unused memory and return it page by page on first write.
+//! Until all memory has been touched, appending to the page cache then costs four times as much, and it is
+//! random which broker pays for that.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 
 use anyhow::Context as _;
 
-/// So much may stay free: the kernel begins to make room earlier.
+/// Amount of memory that may stay free, because the kernel starts reclaiming before memory is full.
 const FREE_KIB_MAX: u64 = 768 << 10;
 const STEP_BYTES: usize = 1 << 20;
-/// Between two looks at what is free.
+/// Number of reads between two checks of free memory.
 const STEPS: u64 = 512;
 
-/// Zeros of a file without content, which cost nothing but their place in the page cache. It is given up when the file is dropped, and
-/// taken by whoever needs it.
+/// A sparse file whose zero pages cost nothing but page cache. They are freed when the file is dropped, and
+/// can be reclaimed at any time.
 #[derive(Debug)]
 pub struct Filler {
     file: File,
@@ -25,7 +26,7 @@ pub struct Filler {
 
 impl Filler {
     /// # Errors
-    /// There is no temporary file, or no `/proc/meminfo`.
+    /// When the temporary file cannot be created or `/proc/meminfo` is missing.
     pub fn new() -> anyhow::Result<Self> {
         let len = 2 * 1024 * field("MemTotal:")?;
         let file = tempfile::tempfile()?;
@@ -33,7 +34,7 @@ impl Filler {
         Ok(Self { file, len, position: 0 })
     }
 
-    /// Fills what is free.
+    /// Fills the free memory with page cache.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -47,7 +48,8 @@ impl Filler {
                 left = left.saturating_sub(STEP_BYTES as u64);
             }
             let before = std::mem::replace(&mut free_kib, field("MemFree:")?);
-            // The rest is not for us: a control group has a limit, or the kernel makes room as fast.
+            // Free memory has stopped shrinking, because of a cgroup limit or because the kernel reclaims
+            // just as fast.
             if before.saturating_sub(free_kib) < STEPS * (STEP_BYTES as u64 >> 10) / 2 {
                 break;
             }
@@ -56,7 +58,7 @@ impl Filler {
     }
 }
 
-/// In KiB.
+/// Returns a field of `/proc/meminfo` in KiB.
 fn field(name: &str) -> anyhow::Result<u64> {
     let path = "/proc/meminfo";
     let text = std::fs::read_to_string(path).context(path)?;

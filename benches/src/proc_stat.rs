@@ -1,4 +1,4 @@
-//! What the kernel knows of another process: CPU time and memory, from `/proc/PID`.
+//! Reads a process's CPU time and memory from `/proc/PID`.
 
 use std::fs;
 use std::time::Duration;
@@ -14,7 +14,8 @@ pub struct Memory {
     pub threads: u64,
 }
 
-/// User plus system time that the process has used so far, all threads, dead ones included. Resolution: one tick (10 ms).
+/// Returns the user plus system time of all the process's threads, including exited ones. The resolution is
+/// one tick (10 ms).
 ///
 /// # Errors
 /// When the process is gone.
@@ -57,11 +58,11 @@ pub fn bytes_written(pid: u32) -> anyhow::Result<u64> {
     written.with_context(|| format!("{path} is not understood"))
 }
 
-/// What the processors have done since the system started, in ticks of all of them together.
+/// CPU time since boot in ticks, summed over all cores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Processors {
     total: u64,
-    /// They had something to do, and a hypervisor ran others on them.
+    /// Steal time: the cores had work, but the hypervisor ran other guests.
     stolen: u64,
 }
 
@@ -74,14 +75,15 @@ impl Processors {
         Self::parse(&stat).with_context(|| format!("{path} is not understood"))
     }
 
-    /// From the first line: user, nice, system, idle, iowait, irq, softirq, steal; what follows is part of the first two.
+    /// Parses the first line: user, nice, system, idle, iowait, irq, softirq, steal. Later fields are
+    /// included in the first two.
     fn parse(stat: &str) -> Option<Self> {
         let ticks = stat.lines().next()?.strip_prefix("cpu ")?.split_ascii_whitespace().take(8);
         let ticks: Vec<u64> = ticks.map(str::parse).collect::<Result<_, _>>().ok()?;
         Some(Self { total: ticks.iter().sum(), stolen: *ticks.get(7)? })
     }
 
-    /// The part of the time since then that was stolen, in percent.
+    /// Returns the steal time since `before`, in percent.
     #[must_use]
     pub fn stolen_percent_since(self, before: Self) -> f64 {
         let (stolen, total) =
@@ -90,7 +92,7 @@ impl Processors {
     }
 }
 
-/// Whether the process exists and is more than an entry that nobody has collected.
+/// Returns whether the process exists and is not a zombie.
 #[must_use]
 pub fn is_running(pid: u32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();

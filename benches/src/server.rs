@@ -1,4 +1,5 @@
-//! The servers that are measured: each a child process with a temporary data directory, gone when dropped.
+//! The servers under test. Each is a child process with a temporary data directory, and both are removed on
+//! drop.
 
 mod cleanup;
 mod cluster;
@@ -65,7 +66,7 @@ impl Broker {
         Self::start_with(system, &[])
     }
 
-    /// The same with these lines of configuration (`key=value`), in which `{address}` is where clients connect.
+    /// Like `start`, with extra `key=value` settings, in which `{address}` stands for the client address.
     ///
     /// # Errors
     /// When it does not come up.
@@ -93,7 +94,7 @@ impl Broker {
         }
     }
 
-    /// When the current process was executed.
+    /// Returns the time at which the current process was launched.
     #[must_use]
     pub fn started(&self) -> Instant {
         match self {
@@ -102,7 +103,8 @@ impl Broker {
         }
     }
 
-    /// kill -9, then a start on the same directory and port, without waiting until it accepts connections.
+    /// Sends SIGKILL and restarts on the same directory and port, without waiting for the broker to accept
+    /// connections.
     ///
     /// # Errors
     /// When the process cannot be started.
@@ -114,10 +116,10 @@ impl Broker {
     }
 }
 
-/// Connects as soon as somebody accepts.
+/// Connects, retrying until the server accepts.
 ///
 /// # Errors
-/// When nobody does within `limit`.
+/// When it does not accept within `limit`.
 pub fn connect_within(address: SocketAddr, limit: Duration) -> anyhow::Result<Connection> {
     let deadline = clock::now() + limit;
     loop {
@@ -129,7 +131,8 @@ pub fn connect_within(address: SocketAddr, limit: Duration) -> anyhow::Result<Co
     }
 }
 
-/// Reads `child`'s output up to the line that says where it listens, and goes on reading it so that it never blocks.
+/// Reads the listen address from `child`'s output, and keeps draining the output so that the child never
+/// blocks.
 fn ready_address(child: &mut Child) -> anyhow::Result<SocketAddr> {
     let mut lines = BufReader::new(child.stdout.take().context("stdout")?).lines();
     let address = lines.by_ref().map_while(Result::ok).find_map(|line| parse_ready_line(&line));

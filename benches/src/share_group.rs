@@ -1,5 +1,5 @@
-//! Members of share groups (KIP-932): each with a connection of its own, as a real one has. They accept what they get with the
-//! next fetch.
+//! Share group members (KIP-932), each with its own connection like a real consumer. They accept their
+//! records with the next fetch.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -22,12 +22,12 @@ const HEARTBEAT_VERSION: i16 = 1;
 const FETCH_VERSION: i16 = 1;
 const ACKNOWLEDGE_VERSION: i16 = 1;
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
-/// What the Java consumer asks for at most (`max.poll.records`).
+/// The Java consumer's default for `max.poll.records`.
 const RECORDS_MAX: i32 = 500;
 const ACCEPT: i8 = 1;
 const CLOSES_SESSION: i32 = -1;
 const LEAVES: i32 = -1;
-/// The coordinator of a group, or of its state, is loading, not there yet, or another one.
+/// Error codes for a group or share coordinator that is loading, unavailable or on another broker.
 const COORDINATOR_ERRORS: std::ops::RangeInclusive<i16> = 14..=16;
 const LIMIT: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_millis(5);
@@ -39,21 +39,21 @@ pub struct ShareMember {
     group: Str,
     member_id: Str,
     member_epoch: i32,
-    /// Of its share session.
+    /// The epoch of the share session.
     session_epoch: i32,
     topic_id: Uuid,
-    /// Got, and not accepted yet.
+    /// Records acquired but not yet accepted.
     acquired: Vec<AcquiredRecords>,
     next_heartbeat: Instant,
 }
 
 impl ShareMember {
-    /// Joins; `number` tells the members of a group apart.
+    /// Joins the group. `number` distinguishes its members.
     ///
     /// # Errors
     /// When the coordinator refuses for a minute.
     pub fn join(address: SocketAddr, group: &str, number: u128, topic: &str) -> anyhow::Result<Self> {
-        // Apache Kafka wants an id of its own kind.
+        // Apache Kafka requires a member ID in its own UUID format.
         let member_id = Uuid::from_random(number << 64 | u128::from(std::process::id()) | 1 << 127);
         let mut member = Self {
             connection: Connection::open(address)?,
@@ -77,7 +77,7 @@ impl ShareMember {
         }
     }
 
-    /// Waits until it may read the partition.
+    /// Waits until the partition is assigned.
     ///
     /// # Errors
     /// When the coordinator assigns nothing for a minute.
@@ -92,7 +92,7 @@ impl ShareMember {
         Ok(())
     }
 
-    /// Accepts what it got before, and waits up to half a second for more.
+    /// Accepts the previously acquired records and waits up to half a second for more.
     ///
     /// # Errors
     /// When the broker answers with an error.
@@ -135,7 +135,7 @@ impl ShareMember {
         Ok(&self.acquired)
     }
 
-    /// Accepts what it got last, and leaves.
+    /// Accepts the last acquired records and leaves the group.
     ///
     /// # Errors
     /// When the broker answers with an error.
@@ -175,7 +175,7 @@ impl ShareMember {
         self.acquired.iter().map(|records| (records.first_offset, records.last_offset))
     }
 
-    /// The error code.
+    /// Sends a heartbeat and returns the error code.
     fn beat(&mut self, subscribed_topic_names: Option<Vec<Str>>) -> anyhow::Result<i16> {
         let request = ShareGroupHeartbeatRequest {
             group_id: self.group.clone(),

@@ -1,4 +1,4 @@
-//! TLS for measurements: certificates as `ottla tls dev-certs` makes them, and which servers are spoken to through it.
+//! TLS for benchmarks: certificates from `ottla tls dev-certs`, and a registry of the servers that use TLS.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -17,10 +17,10 @@ use tempfile::TempDir;
 
 use crate::server::ottla_binary;
 
-/// Every connection to one of these addresses is through TLS, whoever opens it.
+/// Every connection to one of these addresses uses TLS.
 static SERVERS: Mutex<BTreeMap<SocketAddr, Arc<ClientConfig>>> = Mutex::new(BTreeMap::new());
 
-/// An authority, and a certificate of a server on the loopback address.
+/// A CA and a server certificate for the loopback address.
 #[derive(Debug)]
 pub struct Certificates {
     dir: TempDir,
@@ -28,7 +28,7 @@ pub struct Certificates {
 
 impl Certificates {
     /// # Errors
-    /// When Ottla's program cannot make them.
+    /// When `ottla` fails to generate them.
     pub fn new() -> anyhow::Result<Self> {
         let dir = tempfile::tempdir()?;
         let output = Command::new(ottla_binary()?).args(["tls", "dev-certs"]).arg(dir.path()).output()?;
@@ -37,22 +37,22 @@ impl Certificates {
         Ok(Self { dir })
     }
 
-    /// Key and certificate of a server, PEM.
+    /// Returns the path of the server's PEM key and certificate.
     #[must_use]
     pub fn node(&self) -> PathBuf {
         self.dir.path().join("node.pem")
     }
 
-    /// Certificate of the authority, PEM.
+    /// Returns the path of the CA's PEM certificate.
     #[must_use]
     pub fn authority(&self) -> PathBuf {
         self.dir.path().join("ca.pem")
     }
 
-    /// Has every later connection to `address` speak TLS 1.3. No session is resumed.
+    /// Makes all later connections to `address` use TLS 1.3, without session resumption.
     ///
     /// # Errors
-    /// When the authority's certificate cannot be read.
+    /// When the CA's certificate cannot be read.
     pub fn speak_with(&self, address: SocketAddr) -> anyhow::Result<()> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_file_iter(self.authority())? {
@@ -72,10 +72,10 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(aws_lc_rs::default_provider())
 }
 
-/// Of a server that has what is in `node`, PEM.
+/// Returns a server configuration with the key and certificate in the PEM file `node`.
 ///
 /// # Errors
-/// When there is no key and certificate in it.
+/// When the file lacks a key or certificate.
 pub fn server_config(node: &Path) -> anyhow::Result<Arc<ServerConfig>> {
     let chain = CertificateDer::pem_file_iter(node)?.collect::<Result<_, _>>()?;
     let config = ServerConfig::builder_with_provider(provider())
@@ -86,7 +86,7 @@ pub fn server_config(node: &Path) -> anyhow::Result<Arc<ServerConfig>> {
     Ok(Arc::new(config))
 }
 
-/// The bytes of a connection, through TLS or not.
+/// A plaintext or TLS stream.
 #[derive(Debug)]
 pub enum Stream {
     Plain(TcpStream),
@@ -94,10 +94,10 @@ pub enum Stream {
 }
 
 impl Stream {
-    /// Shakes hands, where the address wants TLS.
+    /// Performs the TLS handshake if `address` is registered for TLS.
     ///
     /// # Errors
-    /// When the server is not who it should be, or breaks off.
+    /// When the server's certificate is invalid or the server closes the connection.
     pub fn new(address: SocketAddr, mut stream: TcpStream) -> io::Result<Self> {
         let config = SERVERS.lock().unwrap_or_else(PoisonError::into_inner).get(&address).cloned();
         let Some(config) = config else { return Ok(Self::Plain(stream)) };
@@ -109,10 +109,10 @@ impl Stream {
         Ok(Self::Tls(Box::new(StreamOwned::new(connection, stream))))
     }
 
-    /// A second handle.
+    /// Returns a second handle.
     ///
     /// # Errors
-    /// When there is no descriptor left; through TLS there can be only one.
+    /// When no file descriptor is available, or the stream uses TLS and so cannot be cloned.
     pub fn try_clone(&self) -> io::Result<Self> {
         match self {
             Self::Plain(stream) => stream.try_clone().map(Self::Plain),

@@ -1,5 +1,5 @@
-//! A transactional producer, as small as the coordinator allows: AddPartitionsToTxn, Produce, EndTxn, as clients before Apache
-//! Kafka 4.0 do it and librdkafka still does.
+//! A minimal transactional producer. It sends AddPartitionsToTxn, Produce and EndTxn, like librdkafka and
+//! clients before Apache Kafka 4.0.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -26,7 +26,7 @@ const TRANSACTION_KEY: i8 = 1;
 const COORDINATOR_LOAD_IN_PROGRESS: i16 = 14;
 const COORDINATOR_NOT_AVAILABLE: i16 = 15;
 const NOT_COORDINATOR: i16 = 16;
-/// The markers of the transaction before are still on their way.
+/// The previous transaction's markers are still being written.
 const CONCURRENT_TRANSACTIONS: i16 = 51;
 const RETRIABLE: [i16; 4] =
     [COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, CONCURRENT_TRANSACTIONS];
@@ -41,7 +41,7 @@ pub struct TransactionalProducer {
     topic: String,
     producer_id: i64,
     producer_epoch: i16,
-    /// The next one of each partition.
+    /// The next sequence number of each partition.
     sequences: Vec<i32>,
     error_at: usize,
 }
@@ -61,7 +61,7 @@ impl TransactionalProducer {
             key_type: TRANSACTION_KEY,
             ..FindCoordinatorRequest::default()
         };
-        // The first of a broker has its internal topic created.
+        // The first lookup on a broker creates the transaction state topic.
         again("FindCoordinator", || {
             let found: FindCoordinatorResponse = connection.call(FIND_COORDINATOR_VERSION, &find)?;
             Ok((found.error_code, ()))
@@ -86,7 +86,7 @@ impl TransactionalProducer {
         })
     }
 
-    /// A batch that [`Self::send`] can send again and again.
+    /// Returns a batch that [`Self::send`] can send repeatedly.
     ///
     /// # Errors
     /// When the request cannot be encoded.
@@ -96,7 +96,7 @@ impl TransactionalProducer {
         Ok(PreparedBatch { batch_at: frame.bytes.len() - batch.bytes.len(), frame, records: batch.records })
     }
 
-    /// All partitions take part in the transaction.
+    /// Begins a transaction that includes all partitions.
     ///
     /// # Errors
     /// When the coordinator refuses.
@@ -137,7 +137,7 @@ impl TransactionalProducer {
         Ok(self.connection.send(&batch.frame.bytes)?)
     }
 
-    /// Waits for the answer to the oldest batch that has none.
+    /// Waits for the response to the oldest batch in flight.
     ///
     /// # Errors
     /// When the broker refused it.
@@ -147,7 +147,7 @@ impl TransactionalProducer {
         Ok(())
     }
 
-    /// Returns how long it took until the coordinator had answered.
+    /// Commits the transaction and returns the coordinator's response time.
     ///
     /// # Errors
     /// When the coordinator refuses.
@@ -183,7 +183,7 @@ impl PreparedBatch {
     }
 }
 
-/// Asks until the answer is no error, for a minute where the error passes.
+/// Repeats a request until it succeeds, retrying retriable errors for up to a minute.
 fn again<T>(what: &str, mut ask: impl FnMut() -> anyhow::Result<(i16, T)>) -> anyhow::Result<T> {
     let deadline: Instant = clock::now() + LIMIT;
     loop {

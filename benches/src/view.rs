@@ -1,4 +1,4 @@
-//! What brokers say about their cluster: who leads which partition, who is in sync, who is the active controller.
+//! Cluster state as brokers report it: leaders, in-sync replicas and the active controller.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -23,14 +23,14 @@ const RETRY_PAUSE: Duration = Duration::from_millis(20);
 #[derive(Clone, Debug)]
 pub struct View {
     pub brokers: BTreeMap<i32, SocketAddr>,
-    /// Of all topics asked for, by topic and index.
+    /// The partitions of all requested topics, ordered by topic and index.
     pub partitions: Vec<PartitionView>,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub struct PartitionView {
     pub index: i32,
-    /// -1 where there is none.
+    /// The leader's ID, or -1 if there is none.
     pub leader: i32,
     pub in_sync: usize,
 }
@@ -79,7 +79,7 @@ impl View {
         self.brokers.get(&partition.leader).copied()
     }
 
-    /// `connections` to each leader, which share its partitions of the one topic of this view.
+    /// Returns `connections` routes per leader, which divide up its partitions of this view's only topic.
     ///
     /// # Errors
     /// When a partition has no leader.
@@ -90,7 +90,7 @@ impl View {
         }
         let mut routes = Vec::new();
         for connection in 0..connections {
-            // By connection first, so that requests go to the leaders in turn.
+            // Interleave the leaders, so that requests go to them in turn.
             for (leader, partitions) in &led {
                 let address = *self.brokers.get(leader).context("a partition without a leader")?;
                 let mut own: Vec<i32> =
@@ -105,7 +105,7 @@ impl View {
     }
 }
 
-/// Waits until `address` answers and its view of `topics` is as wished.
+/// Waits until `address` responds and its view of `topics` satisfies `is_wished`.
 ///
 /// # Errors
 /// When that takes longer than `limit`.

@@ -1,4 +1,4 @@
-//! One measurement at a time, of a broker that runs already or is started for it.
+//! Single measurements of a broker that is already running or is started for the purpose.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::load::paced::PacedLoad;
 use crate::measure::{self, Cost, FetchPlan, ProducePlan, RecoveryPlan, Target};
 use crate::server::{System, end_after, end_on_interrupt};
 
-/// No single measurement may take longer.
+/// Time limit of a single measurement.
 const LIMIT: Duration = Duration::from_secs(1_800);
 
 #[derive(Debug, Args)]
@@ -139,7 +139,7 @@ impl LoadArgs {
     }
 }
 
-/// A name of its own for every run, so that a broker can be measured again without a restart.
+/// Returns a unique topic name, so that a broker can be measured again without a restart.
 fn topic() -> String {
     format!("bench-{}", clock::unix_ms())
 }

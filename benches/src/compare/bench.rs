@@ -1,4 +1,4 @@
-//! Gives each measurement the server that it runs against.
+//! Provides the server for each measurement.
 
 use std::time::Duration;
 
@@ -12,11 +12,12 @@ use crate::load::Peer;
 use crate::measure::{self, FetchPlan, ProducePlan, Target};
 use crate::server::{ClusterServers, FloorServer, KafkaServer, OttlaServer, System};
 
-/// Until the files of a deleted topic are gone, in a broker that goes on running.
+/// Time for a running broker to remove the files of a deleted topic.
 const DELETED_WITHIN: Duration = Duration::from_secs(2);
 
-/// Floor and Ottla are started anew for each measurement, on an empty directory. Apache Kafka needs gigabytes until its
-/// code is compiled, so one instance is warmed and kept; its topics are deleted after each measurement.
+/// The floor and Ottla start on an empty directory for each measurement. Apache Kafka needs gigabytes of
+/// traffic to warm up its JIT compiler, so one instance is reused and its topics are deleted after each
+/// measurement.
 #[derive(Debug)]
 pub(super) struct Bench {
     pub(super) settings: Settings,
@@ -38,13 +39,14 @@ impl Bench {
         self.cluster = None;
     }
 
-    /// A name that no topic has yet.
+    /// Returns an unused topic name.
     pub(super) fn topic(&mut self) -> String {
         self.runs += 1;
         format!("bench-{}", self.runs)
     }
 
-    /// Three brokers, those that run already if they are of this system. Apache Kafka's are warmed up.
+    /// Returns a three-broker cluster, reusing the running one if it is the same system. Apache Kafka is
+    /// warmed up first.
     pub(super) fn cluster(&mut self, system: System) -> anyhow::Result<&mut ClusterServers> {
         if self.cluster.as_ref().is_some_and(|(running, _)| *running != system) {
             self.cluster = None;
@@ -59,7 +61,7 @@ impl Bench {
         self.cluster.as_mut().map(|(_, cluster)| cluster).context("a cluster")
     }
 
-    /// Runs `measure` with a target and a topic name that is new to it.
+    /// Runs `measure` with a target and an unused topic name.
     pub(super) fn with_target<T>(
         &mut self,
         system: System,
@@ -99,13 +101,13 @@ fn target(server: &KafkaServer) -> Target {
     Target { address: server.address(), pid: server.pid(), peer: Peer::Kafka }
 }
 
-/// A topic that was never created, because the measurement failed early, is no matter.
+/// Deletes a topic, ignoring errors: a measurement that failed early may not have created it.
 fn delete(target: Target, topic: &str) {
     admin::delete_topic(target.address, topic).ok();
     std::thread::sleep(DELETED_WITHIN);
 }
 
-/// Large and small requests, which followers fetch.
+/// Warms up a cluster with large and small replicated requests.
 fn warm_up_cluster(cluster: &ClusterServers, settings: &Settings) -> anyhow::Result<()> {
     eprintln!("warming up three brokers of Apache Kafka with {} MiB", settings.cluster_warm_up_bytes >> 20);
     measure::produce_replicated(cluster, "warm-up", settings.cluster_warm_up_bytes)?;
@@ -117,7 +119,7 @@ fn warm_up_cluster(cluster: &ClusterServers, settings: &Settings) -> anyhow::Res
     Ok(())
 }
 
-/// Large and small requests and fetches, a quarter of the bytes at a time so that the disk does not fill.
+/// Warms up with large and small requests and with fetches, in four rounds so that the disk does not fill.
 fn warm_up(target: Target, bytes: u64) -> anyhow::Result<()> {
     eprintln!("warming up Apache Kafka with {} GiB", bytes >> 30);
     let shape = BatchShape { record_bytes: 1024, batch_bytes: 64 << 10 };

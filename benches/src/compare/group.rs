@@ -1,4 +1,4 @@
-//! Rows that are measured by one command.
+//! Groups of rows, each measured by one command.
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ impl Group {
     pub(super) fn rows(self) -> &'static [Row] {
         match self {
             Self::Single => rows::SINGLE,
-            // Has its own loads and report: see `perf_test.rs`.
+            // This group has its own loads and report: see `perf_test.rs`.
             Self::PerfTest => &[],
             Self::Librdkafka => rows::LIBRDKAFKA,
             Self::Transactions => rows::TRANSACTIONS,
@@ -54,7 +54,7 @@ impl Group {
         }
     }
 
-    /// Rows that begin later than this are left out, and the report says so.
+    /// Returns the time limit. Rows that would start later are skipped and noted in the report.
     #[must_use]
     pub fn limit(self) -> Duration {
         Duration::from_secs(
@@ -62,8 +62,8 @@ impl Group {
         )
     }
 
-    /// Whether all such rows of a system are measured before the next one: three brokers take long to start and to warm up, so
-    /// they are kept.
+    /// Returns whether a system runs all such rows before the next system. Three brokers are slow to start
+    /// and warm up, so they are reused.
     pub(super) fn keeps_brokers(self, row: &Row) -> bool {
         match self {
             Self::Single => false,
@@ -75,7 +75,7 @@ impl Group {
     pub(super) fn has(self, system: System) -> bool {
         match self {
             Self::Single | Self::Security | Self::Librdkafka => true,
-            // Apache Kafka comes without a store.
+            // Apache Kafka ships without a remote storage implementation.
             Self::Tiered => system == System::Ottla,
             _ => system != System::Floor,
         }

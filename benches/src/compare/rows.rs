@@ -17,22 +17,23 @@ use crate::load::paced::PacedLoad;
 use crate::measure::{self, CommitPlan, Cost, FetchPlan, ProducePlan, RecoveryPlan};
 use crate::server::{Broker, System};
 
-/// What a measurement yields.
+/// One figure that a measurement reports.
 #[derive(Debug)]
 pub(super) struct Figure {
     pub(super) name: &'static str,
     pub(super) unit: &'static str,
-    /// What Ottla should reach; empty where the figure only informs.
+    /// Ottla's target, or empty if the figure is only informational.
     pub(super) aim: &'static str,
 }
 
 /// One measurement, which gives one value for each figure.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Row {
-    /// For `--rows`.
+    /// The row's name for `--rows`.
     pub(super) key: &'static str,
     pub(super) figures: &'static [Figure],
-    /// Needs fresh brokers and much disk: at most three pairs, no floor, and the warmed Apache Kafka is stopped before.
+    /// Whether the row needs fresh brokers and a lot of disk. It then runs at most three pairs, skips the
+    /// floor, and first stops the warmed-up Apache Kafka.
     pub(super) fresh_brokers: bool,
     pub(super) measure: fn(&mut Bench, System) -> anyhow::Result<Vec<f64>>,
 }
@@ -58,7 +59,7 @@ pub(super) use share_groups::SHARE_GROUPS;
 pub(super) use tiered::TIERED;
 pub(super) use transactions::TRANSACTIONS;
 
-/// One broker.
+/// Rows for a single broker.
 pub(super) const SINGLE: &[Row] = &[
     Row {
         key: "produce",
@@ -324,7 +325,7 @@ fn group_heartbeats(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64
     })
 }
 
-/// What has no floor.
+/// Runs a measurement that has no floor equivalent.
 fn with_broker(
     bench: &mut Bench,
     system: System,

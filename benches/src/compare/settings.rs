@@ -1,4 +1,4 @@
-//! How much is measured.
+//! The sizes and durations of measurements.
 
 use std::time::Duration;
 
@@ -10,49 +10,50 @@ use crate::server::System;
 pub struct Settings {
     pub name: &'static str,
     pub group: Group,
-    /// Rows that begin later are left out.
+    /// Rows that would start after this time are skipped.
     pub limit: Duration,
     pub systems: Vec<System>,
     /// Keys of the rows to measure; empty for all.
     pub rows: Vec<String>,
     pub pairs: usize,
-    /// Of a measurement that the host has disturbed.
+    /// Maximum repetitions of a measurement disturbed by CPU steal.
     pub repetitions_max: usize,
     /// Bytes of each produce run.
     pub produce_bytes: u64,
-    /// Bytes that each consume run receives, of a log of `log_bytes`.
+    /// Bytes that each consume run receives from a log of `log_bytes`.
     pub fetch_bytes: u64,
     pub log_bytes: u64,
-    /// Requests of each run with one record a request.
+    /// Number of requests in each run with one record per request.
     pub small_requests: u64,
     pub latency_duration: Duration,
     pub latency_warm_up: Duration,
     pub recovery_bytes: u64,
     pub idle_partitions: i32,
-    /// Commits of each run, of 1,000 groups in turn.
+    /// Number of commits in each run, spread over 1,000 groups.
     pub commits: u64,
     pub heartbeats_duration: Duration,
     pub groups: usize,
-    /// That each run of a share group reads.
+    /// Number of records that each share group run reads.
     pub shared_records: u64,
-    /// Groups of 1,000 committed offsets each.
+    /// Number of groups with 1,000 committed offsets each.
     pub groups_with_offsets: usize,
-    /// Of the log that is compacted, and of the one that is compacted while a load runs, which has to last longer than it.
+    /// Size of the compacted log, followed by that of the log compacted under load, whose compaction must
+    /// outlast the load.
     pub compaction_bytes: u64,
     pub compaction_beside_bytes: u64,
-    /// Bytes that three brokers get, and that a broker catches up with.
+    /// Bytes produced to three brokers, and bytes that a broker catches up on.
     pub cluster_bytes: u64,
-    /// Of each of three brokers.
+    /// Partition counts for each of the three brokers.
     pub cluster_partitions: [i32; 2],
     pub cluster_warm_up_bytes: u64,
-    /// What Apache Kafka's compiler gets to see before the first measurement.
+    /// Bytes sent to Apache Kafka to warm up its JIT compiler before the first measurement.
     pub kafka_warm_up_bytes: u64,
 }
 
 const GIB: u64 = 1 << 30;
 
 impl Settings {
-    /// What the documented figures come from: about half an hour.
+    /// Returns the settings behind the documented figures. A run takes about half an hour.
     #[must_use]
     pub fn full() -> Self {
         Self {
@@ -85,7 +86,7 @@ impl Settings {
         }
     }
 
-    /// A look: a few minutes, two pairs.
+    /// Returns settings for a quick check, with two pairs in a few minutes.
     #[must_use]
     pub fn quick() -> Self {
         Self {
@@ -110,7 +111,7 @@ impl Settings {
         }
     }
 
-    /// Shows that everything runs; its figures mean nothing.
+    /// Returns settings that only show that everything runs. The figures are meaningless.
     #[must_use]
     pub fn smoke() -> Self {
         Self {

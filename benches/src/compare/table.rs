@@ -6,14 +6,14 @@ use super::Settings;
 use super::rows::{Figure, Row};
 use crate::server::System;
 
-/// Each has a column, measured or not; a baseline has one if it was asked for.
+/// These systems always have a column. The baseline has one only if it was requested.
 const SYSTEMS: [System; 3] = [System::Floor, System::Ottla, System::Kafka];
 
 /// All values of one row.
 #[derive(Debug)]
 pub(super) struct Measured<'a> {
     row: &'a Row,
-    /// By system, then by pair: the row's figures.
+    /// The row's figures, indexed by system and then by pair.
     samples: [Vec<Vec<f64>>; 4],
     failures: Vec<(System, String)>,
 }
@@ -39,7 +39,7 @@ impl<'a> Measured<'a> {
         self.samples[system as usize].iter().filter_map(|figures| figures.get(figure).copied()).collect()
     }
 
-    /// The median of what Ottla took by what the other took in the same pair.
+    /// Returns the median over all pairs of Ottla's value divided by the other system's.
     fn ratio(&self, other: System, figure: usize) -> Option<f64> {
         let (ottla, other) = (self.values(System::Ottla, figure), self.values(other, figure));
         let ratios: Vec<f64> = ottla.iter().zip(&other).map(|(ottla, other)| ottla / other).collect();
@@ -65,7 +65,7 @@ fn others(systems: &[System]) -> impl Iterator<Item = System> {
     systems.iter().copied().filter(|system| *system != System::Ottla)
 }
 
-/// `conditions`: what else the machine did.
+/// `conditions` describes the machine's background load.
 pub(super) fn render(settings: &Settings, measured: &[Measured], conditions: &str) -> String {
     let mut out = String::new();
     let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();

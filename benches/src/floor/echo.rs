@@ -1,4 +1,4 @@
-//! Receives a frame and answers at once: what a request costs at the least, wake-ups and all.
+//! Responds to each frame immediately. This is the minimum cost of a request, including wake-ups.
 
 use std::net::TcpListener;
 
@@ -23,7 +23,7 @@ pub(super) fn serve(listener: TcpListener) -> anyhow::Result<()> {
     })
 }
 
-/// A small frame takes one read; a longer one is read on until it is whole.
+/// A small frame takes one read. A longer one is read until it is complete.
 async fn connection(mut stream: TcpStream) -> std::io::Result<()> {
     let mut buffer = vec![0; BUFFER_LEN];
     let mut filled = 0;
@@ -47,7 +47,7 @@ async fn connection(mut stream: TcpStream) -> std::io::Result<()> {
     }
 }
 
-/// Of the frame at the front, its size included.
+/// Returns the length of the first frame, including its size prefix.
 fn frame_len(buffer: &[u8]) -> Option<usize> {
     buffer.first_chunk().map(|size| u32::from_be_bytes(*size) as usize + 4)
 }

@@ -7,10 +7,10 @@ use std::path::Path;
 use crate::clock;
 use crate::load::{Latencies, latencies, record};
 
-/// Writes `bytes` behind each other and flushes each, `count` times.
+/// Appends `bytes` bytes and flushes them, `count` times.
 ///
 /// # Errors
-/// What the file reports.
+/// When a file operation fails.
 pub fn measure(dir: &Path, bytes: usize, count: u64) -> anyhow::Result<Latencies> {
     let file = File::create(dir.join("fdatasync.log"))?;
     let block = vec![b'a'; bytes];

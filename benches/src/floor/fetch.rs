@@ -1,4 +1,4 @@
-//! Answers with the next part of a file by sendfile: what consuming costs at the least.
+//! Responds with the next part of a file through sendfile. This is the minimum cost of consuming.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -10,11 +10,12 @@ use rustix::net::{SendFlags, send};
 
 use super::{correlation_id, receive_frame};
 
-/// Of the file that is sent over and over: too large for the caches of a processor, small enough for the page cache.
+/// Size of the file that is sent repeatedly: too large for the CPU caches, but small enough for the page
+/// cache.
 const FILE_LEN: u64 = 1 << 30;
 
-/// A batch at a time, behind one with a single record, as in the log that brokers send from: how a file was written
-/// decides how large the pieces of page cache are that it consists of, and so what sending it costs.
+/// The file is written like the brokers' log: a single-record batch, then one batch at a time. The write
+/// pattern determines the size of the page cache's chunks, and thus the cost of sending.
 const FIRST_LEN: usize = 78;
 const BATCH_LEN: usize = 64 << 10;
 

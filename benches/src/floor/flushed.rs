@@ -1,6 +1,6 @@
-//! Receive, CRC, pwrite, fdatasync, answer: what a durable acknowledgement costs at the least.
+//! Receive, CRC, pwrite, fdatasync, respond: the minimum cost of a durable acknowledgement.
 //!
-//! One thread flushes: it takes everything that was written since it last looked, flushes once, and answers all of it.
+//! One thread collects all writes since its last flush, flushes once and responds to all of them.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -58,7 +58,7 @@ fn flush(file: &File, to_flush: &Receiver<Written>) {
             return;
         }
         for one in all {
-            // A client that has gone needs no answer.
+            // Ignore clients that have disconnected.
             (&*one.stream).write_all(&one.answer).ok();
         }
     }

@@ -1,4 +1,4 @@
-//! Receive, CRC, pwrite, answer: what produce with `acks=1` costs at the least.
+//! Receive, CRC, pwrite, respond: the minimum cost of producing with `acks=1`.
 
 use std::fs::File;
 use std::io::{self, Write as _};

@@ -1,4 +1,5 @@
-//! Receives frames through TLS and answers: what the encryption costs at the least. A longer answer is what consumers get.
+//! Receives frames over TLS and responds. This is the minimum cost of encryption. A longer response models a
+//! fetch.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -10,8 +11,8 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use super::correlation_id;
 use crate::tls::server_config;
 
-/// One thread for each connection. `body_len` bytes follow the correlation id of each answer. Key and certificate are in
-/// `node.pem` of the directory.
+/// Serves each connection on its own thread. Each response has `body_len` bytes after the correlation ID. The
+/// key and certificate are read from `node.pem` in `dir`.
 pub(super) fn serve(listener: &TcpListener, dir: &Path, body_len: usize) -> anyhow::Result<()> {
     let config = server_config(&dir.join("node.pem"))?;
     for stream in listener.incoming() {

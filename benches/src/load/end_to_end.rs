@@ -1,8 +1,8 @@
-//! From when a record was due at its producer until a consumer has it.
+//! End-to-end latency, from a record's scheduled send time until a consumer receives it.
 //!
-//! One thread sends a batch when it is due, to the partitions in turn; each partition has a consumer that waits in a long
-//! poll. A partition's batches arrive in the order in which they were sent, so its n-th batch was due at a time that both sides
-//! compute: nothing is written into the records.
+//! One thread sends batches on schedule to the partitions in turn, and each partition has a long-polling
+//! consumer. A partition's batches arrive in order, so both sides can compute when its n-th batch was due,
+//! and the records need not carry a timestamp for it.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ use crate::clock;
 use crate::connection::{Connection, read_i16, read_i32};
 use crate::frame::{self, FetchHead};
 
-/// What to send. The topic holds one record in each partition.
+/// An end-to-end load. Each partition must already hold one record.
 #[derive(Clone, Debug)]
 pub struct EndToEndLoad {
     pub topic: String,
@@ -103,7 +103,7 @@ struct Consumer {
     partition: i32,
     batch: Batch,
     first_due: Instant,
-    /// Between two batches of this partition.
+    /// The interval between two batches for this partition.
     interval: Duration,
     count_from: Instant,
 }
@@ -116,7 +116,7 @@ impl Consumer {
         let mut report = Report { requests: 0, bytes: 0, elapsed: Duration::ZERO, latencies: latencies()? };
         let mut received = 0;
         while received < batches {
-            // The record that proved the topic usable comes first.
+            // Offset 0 is the record that proved the topic usable.
             frame.set_fetch_offset(1 + received as i64 * i64::from(self.batch.records));
             self.connection.send(&frame.bytes)?;
             let response = self.connection.receive()?;

@@ -1,5 +1,5 @@
-//! Fetches one partition from its beginning, over and over, one request in flight for each connection. Record bytes are
-//! received into one small buffer and thrown away.
+//! Repeatedly fetches one partition from its start, with one request in flight per connection. Record data is
+//! received into a small buffer and discarded.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -13,8 +13,8 @@ use crate::frame::{self, FetchHead};
 
 const DISCARD_LEN: usize = 256 << 10;
 
-/// What to fetch. The partition is full of batches of one size with one number of records, as
-/// [`super::produce::ProduceLoad`] leaves it, behind `first_offset`.
+/// A fetch load. From `first_offset` on, the partition must hold batches of equal size and record count, as
+/// written by [`super::produce::ProduceLoad`].
 #[derive(Clone, Debug)]
 pub struct FetchLoad {
     pub address: SocketAddr,
@@ -25,7 +25,7 @@ pub struct FetchLoad {
     pub batch_bytes: usize,
     pub batch_records: i32,
     pub first_offset: i64,
-    /// Where to begin anew.
+    /// The offset at which reading wraps around.
     pub end_offset: i64,
     /// Bytes to receive in all.
     pub bytes: u64,
@@ -72,7 +72,7 @@ impl FetchLoad {
         Ok(report)
     }
 
-    /// Behind the last whole batch of the response.
+    /// Returns the offset after the response's last complete batch.
     fn next_offset(&self, offset: i64, head: &[u8], at: FetchHead) -> anyhow::Result<i64> {
         let (request, partition) =
             (read_i16(head, at.request_error_at), read_i16(head, at.partition_error_at));

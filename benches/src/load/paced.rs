@@ -1,7 +1,8 @@
-//! Open loop: requests are sent when they are due, whether or not earlier ones have been answered, and latency counts
-//! from when a request was due. So a server that stalls is charged for everything that queued up meanwhile.
+//! Open-loop load: requests are sent on schedule whether or not earlier ones have been answered, and latency
+//! is measured from the scheduled time. A server that stalls is therefore charged for everything that queues
+//! up.
 //!
-//! One thread sends for all connections; each connection has a thread that waits for its answers.
+//! One thread sends on all connections, and each connection has a thread that receives its responses.
 
 use std::net::SocketAddr;
 use std::sync::mpsc;
@@ -16,7 +17,7 @@ use crate::clock;
 use crate::connection::{Connection, read_i16};
 use crate::frame;
 
-/// What to send, and how often.
+/// A produce load at a fixed request rate.
 #[derive(Clone, Debug)]
 pub struct PacedLoad {
     pub address: SocketAddr,
@@ -41,7 +42,7 @@ impl PacedLoad {
         self.run_on(&partitions.map(route).collect::<Vec<_>>())
     }
 
-    /// The same on these connections; `address`, `connections` and `partitions` do not count.
+    /// Runs the load on these routes, ignoring `address`, `connections` and `partitions`.
     ///
     /// # Errors
     /// When a connection breaks or a partition answers with an error.
@@ -70,7 +71,7 @@ impl PacedLoad {
                 sleep_until(due);
                 frame.set_correlation(request as i32);
                 frame.set_partition(route.partitions[request as usize % route.partitions.len()]);
-                // A receiver that has ended has found an error, which joining it gives.
+                // A receiver exits early only on an error, which joining its thread reports.
                 if dues.send(due).is_err() {
                     break 'sending;
                 }
@@ -90,7 +91,7 @@ impl PacedLoad {
 
 struct Receiver {
     connection: Connection,
-    /// When the requests sent so far were due, in their order.
+    /// The scheduled times of the requests sent so far, in order.
     dues: mpsc::Receiver<Instant>,
     error_at: Option<usize>,
     count_from: Instant,
@@ -102,8 +103,8 @@ impl Receiver {
             let mut report =
                 Report { requests: 0, bytes: 0, elapsed: Duration::ZERO, latencies: latencies()? };
             for _ in 0..requests {
-                // Waits here and never for the sender, so that an answer costs one wake-up: when the request was
-                // due is in the channel before the request is sent.
+                // Block on the socket and never on the sender, so that each response costs one wake-up. The
+                // scheduled time is put into the channel before the request is sent.
                 let response = self.connection.receive()?;
                 let now = clock::now();
                 if let Some(at) = self.error_at {
@@ -129,7 +130,7 @@ pub(super) fn sleep_until(due: Instant) {
     }
 }
 
-/// The kernel rounds sleeps up by 50 µs unless told otherwise, half of the interval between two requests. Best effort.
+/// Minimizes the timer slack, if possible. The default of 50 µs is half the interval between two requests.
 pub(super) fn set_timer_slack() {
     let Ok(link) = std::fs::read_link("/proc/thread-self") else { return };
     let Some(thread) = link.file_name().and_then(|name| name.to_str()) else { return };

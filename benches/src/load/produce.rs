@@ -12,7 +12,7 @@ use crate::clock;
 use crate::connection::{Connection, read_i16, read_i32};
 use crate::frame::{self, Frame};
 
-/// What to produce. Every request carries one batch for one partition.
+/// A closed-loop produce load. Every request carries one batch for one partition.
 #[derive(Clone, Debug)]
 pub struct ProduceLoad {
     pub address: SocketAddr,
@@ -22,7 +22,7 @@ pub struct ProduceLoad {
     pub acks: i16,
     pub shape: BatchShape,
     pub connections: u32,
-    /// Unanswered requests of each connection.
+    /// Maximum requests in flight per connection.
     pub in_flight: usize,
     pub requests: u64,
 }
@@ -37,7 +37,7 @@ impl ProduceLoad {
         self.run_on((0..self.connections).map(route).collect())
     }
 
-    /// The same on these connections; `address`, `connections` and `partitions` do not count.
+    /// Runs the load on these routes, ignoring `address`, `connections` and `partitions`.
     ///
     /// # Errors
     /// When a connection breaks or a partition answers with an error.
@@ -78,7 +78,8 @@ impl ProduceLoad {
         Ok(Report { elapsed: started.elapsed(), ..report })
     }
 
-    /// Connections share out the partitions among themselves; with more connections than partitions they share them.
+    /// Divides the partitions among the connections. With more connections than partitions, they share
+    /// partitions.
     fn partitions_of(&self, connection: u32) -> Vec<i32> {
         let connections = i32::try_from(self.connections).unwrap_or(i32::MAX);
         let connection = i32::try_from(connection).unwrap_or(0);
@@ -92,7 +93,8 @@ impl ProduceLoad {
 struct Producer {
     connection: Connection,
     frame: Frame,
-    /// Asks for an answer even where `frame` does not, so that the end of the run is known.
+    /// The final request. It asks for a response even if `frame` does not, so that the end of the run is
+    /// known.
     last: Frame,
     error_at: Option<usize>,
     partitions: Vec<i32>,

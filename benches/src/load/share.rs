@@ -14,19 +14,20 @@ use crate::connection::Connection;
 use crate::frame;
 use crate::share_group::ShareMember;
 
-/// Records that are produced one by one, when they are due.
+/// A schedule for producing single records.
 #[derive(Clone, Copy, Debug)]
 pub struct Schedule {
-    /// Offset of the first one.
+    /// The offset of the first record.
     first_offset: i64,
     first_due: Instant,
     interval: Duration,
-    /// What was due earlier is not counted.
+    /// Records scheduled before this time are not counted.
     count_from: Instant,
 }
 
 impl Schedule {
-    /// From now on, `records_per_second`; what is due within `warm_up` is not counted. The partition holds one record.
+    /// Returns a schedule that starts now and excludes the first `warm_up` from the results. The partition
+    /// must already hold one record.
     #[must_use]
     pub fn new(records_per_second: u64, warm_up: Duration) -> Self {
         let first_due = clock::now() + Duration::from_millis(100);
@@ -62,8 +63,8 @@ impl Schedule {
     }
 }
 
-/// Has `members` read and accept until they have had `records` between them. The report's requests are records; latencies,
-/// from when a record was due until a member has it, are those of `schedule`.
+/// Lets `members` read and accept `records` records in total. The report counts records as requests. Its
+/// latencies run from a record's time in `schedule` until a member receives it.
 ///
 /// # Errors
 /// When a connection breaks or a broker answers with an error.

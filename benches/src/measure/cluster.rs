@@ -1,5 +1,4 @@
-//! What three brokers take for the same load: every partition has three replicas, two of which must have a record before it
-//! is acknowledged.
+//! Load on three brokers. Every partition has three replicas and `min.insync.replicas=2`.
 
 use std::time::Duration;
 
@@ -39,7 +38,7 @@ pub fn create_replicated(cluster: &ClusterServers, topic: &Topic) -> anyhow::Res
         view.partitions.len() == count && view.partitions.iter().all(|partition| partition.in_sync == NODES)
     })?;
     for partition in 0..topic.partitions {
-        // A broker that has just come back gets its leaderships back, and may not know yet.
+        // A restarted broker regains its leaderships and may not know that yet.
         while let Err(error) = produce_to_leader(&view, &topic.name, partition) {
             anyhow::ensure!(clock::now() < deadline, "{}-{partition} is not usable: {error:#}", topic.name);
             std::thread::sleep(Duration::from_millis(50));
@@ -56,7 +55,8 @@ fn produce_to_leader(view: &View, topic: &str, partition: i32) -> anyhow::Result
     Ok(())
 }
 
-/// As fast as answers come: four connections to each leader of twelve partitions, four requests of 64 KiB in flight on each.
+/// Produces as fast as possible to twelve partitions, with four connections per leader and four 64 KiB
+/// requests in flight on each.
 ///
 /// # Errors
 /// When the topic cannot be made or the load fails.
@@ -70,7 +70,7 @@ pub fn produce_replicated(cluster: &ClusterServers, topic: &str, bytes: u64) -> 
     cost(cluster, || load.run_on(routes))
 }
 
-/// One record a request, 16 connections to each of three leaders, as fast as answers come.
+/// Produces one record per request as fast as possible, with 16 connections to each of three leaders.
 ///
 /// # Errors
 /// When the topic cannot be made or the load fails.
@@ -95,14 +95,15 @@ fn closed_loop(cluster: &ClusterServers, topic: &str, shape: BatchShape) -> Prod
     }
 }
 
-/// How long a load lasts, and how much of its beginning does not count.
+/// The duration of a load and of its uncounted warm-up.
 #[derive(Clone, Copy, Debug)]
 pub struct Span {
     pub duration: Duration,
     pub warm_up: Duration,
 }
 
-/// 10,000 requests a second of one record of 1 KiB, acks=all, in turn to 200 partitions, over 16 connections to each broker.
+/// Sends 10,000 requests per second with one 1 KiB record and acks=all, to 200 partitions in turn, over 16
+/// connections per broker.
 ///
 /// # Errors
 /// When the topic cannot be made or the load fails.
@@ -129,7 +130,8 @@ pub fn paced_replicated(
     cost(cluster, || load.run_on(&routes))
 }
 
-/// 50,000 records a second of 100 bytes, 50 a batch, acks=all, over 12 partitions, until a consumer has them.
+/// Measures end-to-end latency at 50,000 records of 100 bytes per second, with 50 per batch, acks=all and 12
+/// partitions.
 ///
 /// # Errors
 /// When the topic cannot be made or the load fails.

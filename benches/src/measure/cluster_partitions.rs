@@ -1,5 +1,5 @@
-//! Many partitions on three brokers, all of them with a replica on each: memory, what they take while nothing happens, and
-//! how long it takes until the partitions of a broker that died have other leaders.
+//! Many partitions, each replicated on all three brokers: memory, idle CPU, and failover time after a broker
+//! dies.
 
 use std::time::Duration;
 
@@ -16,22 +16,22 @@ use crate::view;
 const PARTITIONS_PER_TOPIC: i32 = 2_000;
 const CREATED_WITHIN: Duration = Duration::from_secs(120);
 const LEADERS_WITHIN: Duration = Duration::from_secs(90);
-/// All that comes from time to time comes within it.
+/// Long enough to include every periodic task.
 const IDLE_SPAN: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug)]
 pub struct PartitionsReport {
-    /// Until all replicas of all partitions are in sync.
+    /// Time until all replicas of all partitions are in sync.
     pub created: Duration,
-    /// Of one broker, in MiB; the mean of three.
+    /// Mean resident memory per broker, in MiB.
     pub rss_mib: f64,
-    /// Of one broker, as a share of a processor; the mean of three.
+    /// Mean idle CPU usage per broker, as a fraction of a core.
     pub idle_cpu: f64,
-    /// kill -9 of a broker until every partition has a leader that lives.
+    /// Time from killing a broker until every partition has a live leader.
     pub failover: Duration,
 }
 
-/// On a cluster that has just been started. One broker is dead when this returns.
+/// Runs the measurement on a freshly started cluster. Leaves one broker dead.
 ///
 /// # Errors
 /// When a broker refuses, or the partitions do not get leaders.
@@ -70,7 +70,7 @@ pub fn many_partitions(cluster: &mut ClusterServers, partitions: i32) -> anyhow:
     })
 }
 
-/// The broker that dies is not the active controller.
+/// Kills a broker that is not the active controller, and measures the failover.
 fn failover(cluster: &mut ClusterServers, topics: &[String]) -> anyhow::Result<Duration> {
     let active = usize::try_from(view::active_controller(cluster.address(1))?)?;
     let node = (1..=NODES).find(|node| *node != active).context("another node")?;

@@ -1,4 +1,4 @@
-//! What groups of the newer protocol (KIP-848) cost a broker, and how soon they are as they should be.
+//! Broker cost and convergence time of KIP-848 consumer groups.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -16,13 +16,13 @@ use crate::proc_stat;
 use crate::server::{Broker, System};
 
 const LIMIT: Duration = Duration::from_secs(120);
-/// Changes of a group that follow each other within this time are worth one assignment.
+/// Group changes within this interval result in a single assignment.
 const ASSIGNMENT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Members that share connections.
 struct Consumers {
     connections: Vec<Connection>,
-    /// By connection, in turn.
+    /// Members are assigned to connections round-robin.
     members: Vec<ConsumerMember>,
 }
 
@@ -40,7 +40,8 @@ impl Consumers {
         Ok(())
     }
 
-    /// A heartbeat of each member in each `interval`, evenly spread, for about `duration` or until it is enough.
+    /// Sends one heartbeat per member and `interval`, evenly spread, for about `duration` or until
+    /// `is_enough` holds.
     fn beat(
         &mut self,
         interval: Duration,
@@ -79,10 +80,10 @@ impl Consumers {
     }
 }
 
-/// CPU of a broker for members that only send heartbeats, each in a group of its own, every five seconds as by default.
+/// Measures broker CPU for idle members, each in its own group and heartbeating at the default five seconds.
 ///
 /// # Errors
-/// When a member cannot join or is thrown out.
+/// When a member cannot join or is removed.
 pub fn idle_consumers(
     target: Target,
     topic: &str,
@@ -95,24 +96,24 @@ pub fn idle_consumers(
     for number in 0..members {
         consumers.join(&format!("{topic}-{number}"), topic)?;
     }
-    // Each says once what it owns.
+    // Let each member acknowledge its assignment first.
     consumers.beat(Duration::from_secs(1), Duration::from_secs(1), |_| false)?;
     cost_of(target, || consumers.beat(Duration::from_secs(5), duration, |_| false))
 }
 
-/// How a member ends.
+/// How a member goes away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MemberEnd {
     Leaves,
-    /// Without a word: its session, of a second, has to end first.
+    /// The member goes silent, so its one-second session must expire first.
     Dies,
 }
 
-/// From a member's end until the other one of its group has the first record of the partition that it had. Both send heartbeats
-/// every 100 ms.
+/// Measures the time from one member's departure until the group's other member receives the first record of
+/// its partition. Both send heartbeats every 100 ms.
 ///
 /// # Errors
-/// When the group does not get that far.
+/// When the handover does not complete.
 pub fn hand_over(system: System, end: MemberEnd) -> anyhow::Result<Duration> {
     const INTERVAL: Duration = Duration::from_millis(100);
     let broker = Broker::start_with(
@@ -144,16 +145,17 @@ pub fn hand_over(system: System, end: MemberEnd) -> anyhow::Result<Duration> {
     Ok(ended.elapsed())
 }
 
-/// One more member joins a large group.
+/// The cost of one more member joining a large group.
 #[derive(Clone, Copy, Debug)]
 pub struct LargeGroupReport {
-    /// Until every member has what it is to have.
+    /// Time until every member has its target assignment.
     pub until_stable: Duration,
-    /// Of the broker for that, without what as many heartbeats cost it before.
+    /// Broker CPU time, minus the cost of the same number of heartbeats before the join.
     pub cpu: Duration,
 }
 
-/// `members` share `partitions`, with heartbeats every half a second, when another one joins.
+/// Adds a member to a group in which `members` members share `partitions` partitions and heartbeat every 500
+/// ms.
 ///
 /// # Errors
 /// When the group does not become stable.

@@ -1,4 +1,4 @@
-//! What clients see when one of three brokers ends, and what it takes until it is back.
+//! Client-visible downtime when one of three brokers stops, and the time until it has recovered.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,11 +20,11 @@ use crate::view::{self, View};
 
 const LIMIT: Duration = Duration::from_secs(90);
 const RETRY_PAUSE: Duration = Duration::from_millis(2);
-/// How long the load runs before and after what happens to a broker.
+/// How long the load runs before and after the fault.
 const CALM: Duration = Duration::from_secs(1);
 const PARTITIONS: i32 = 12;
 
-/// How a broker ends.
+/// How a broker is stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
     Killed,
@@ -32,17 +32,17 @@ pub enum End {
     Controlled,
 }
 
-/// Which broker ends.
+/// The role of the broker that is stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Victim {
     LeaderOnly,
-    /// It is the active controller, too.
+    /// A leader that is also the active controller.
     ActiveController,
 }
 
-/// The longest time between two acknowledgements of one partition while its leader ends. A producer sends one record after the
-/// other with acks=all, asks any broker for the leader after an error, and tries again after 2 ms. The broker is started again,
-/// and has all its replicas in sync, before this returns.
+/// Measures the longest gap between two acknowledgements of a partition while its leader stops. A producer
+/// sends one record at a time with acks=all; after an error it asks any broker for the leader and retries
+/// after 2 ms. The broker is restarted and back in sync before this returns.
 ///
 /// # Errors
 /// When no other broker becomes leader within 90 s.
@@ -110,7 +110,7 @@ struct Prober {
     addresses: Vec<SocketAddr>,
     leader: SocketAddr,
     stop: AtomicBool,
-    /// When records were acknowledged.
+    /// The time of each acknowledgement.
     acknowledged: Mutex<Vec<Instant>>,
 }
 
@@ -140,7 +140,7 @@ impl Prober {
         Ok(())
     }
 
-    /// As the first broker says that answers.
+    /// Returns the leader according to the first broker that responds.
     fn leader_by_any(&self) -> Option<SocketAddr> {
         let topics = [self.topic.clone()];
         let mut views = self.addresses.iter().filter_map(|address| View::of(*address, &topics).ok());
@@ -157,12 +157,12 @@ impl Prober {
     }
 }
 
-/// kill -9 of the active controller, until another one has carried out a command: a topic is created.
+/// Measures the time from killing the active controller until its successor has created a topic.
 ///
 /// # Errors
 /// When that takes longer than 90 s.
 pub fn time_to_new_controller(cluster: &mut ClusterServers, prefix: &str) -> anyhow::Result<Duration> {
-    // All replicas in sync: every node is there.
+    // Once all replicas are in sync, every node is up.
     let topic = Topic::replicated(prefix, 3, Durability::PageCache);
     create_replicated(cluster, &topic)?;
     let node = usize::try_from(view::active_controller(cluster.address(1))?)?;
@@ -182,7 +182,8 @@ pub fn time_to_new_controller(cluster: &mut ClusterServers, prefix: &str) -> any
     Ok(taken)
 }
 
-/// Starts a node again and waits until its replicas of `topics` are in sync; from when it accepts connections until then.
+/// Restarts a node and returns the time from when it accepts connections until its replicas of `topics` are
+/// in sync.
 ///
 /// # Errors
 /// When that takes longer than 90 s.
@@ -201,7 +202,8 @@ pub(super) fn bring_back(
     Ok(accepts.elapsed())
 }
 
-/// Produces `bytes` while one broker is away; MiB/s at which it gets them, from when it accepts connections until it is in sync.
+/// Produces `bytes` while one broker is down. Returns its catch-up rate in MiB/s, from when it accepts
+/// connections until it is in sync.
 ///
 /// # Errors
 /// When the load fails or the broker does not catch up within 90 s.

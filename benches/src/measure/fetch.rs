@@ -1,4 +1,4 @@
-//! Consume a partition that lies in the page cache.
+//! Consumes a partition that is in the page cache.
 
 use super::produce::prepare;
 use super::{Cost, ProducePlan, Target, cost_of};
@@ -7,16 +7,16 @@ use crate::batch::BatchShape;
 use crate::load::Peer;
 use crate::load::fetch::FetchLoad;
 
-/// Fill a topic with one partition, then fetch from it.
+/// A plan to fill a single-partition topic and then fetch from it.
 #[derive(Clone, Debug)]
 pub struct FetchPlan {
     pub topic: String,
     pub shape: BatchShape,
-    /// How much the partition holds.
+    /// Size of the partition.
     pub log_bytes: u64,
     pub fetch_bytes: i32,
     pub connections: u32,
-    /// How much is fetched, over and over from the beginning.
+    /// Total bytes to fetch, wrapping around to the start.
     pub bytes: u64,
 }
 
@@ -39,7 +39,7 @@ pub fn fetch(target: Target, plan: &FetchPlan) -> anyhow::Result<Cost> {
         prepare(target, &fill.topic, fill.partitions, fill.durability)?;
         fill.load(target, requests).run()?;
     }
-    // The record that proved the topic usable comes first.
+    // Offset 0 is the record that proved the topic usable.
     let first_offset = 1;
     let load = FetchLoad {
         address: target.address,

@@ -1,4 +1,4 @@
-//! What groups cost a broker: commits, members that only send heartbeats, memory, the death of a member, a restart.
+//! Broker cost of classic groups: commits, idle members, memory, member failure and restart.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(5);
 /// Far longer than any measurement takes.
 const LONG_SESSION_MS: i32 = 300_000;
 
-/// Commits of groups without members, each of one partition, in lockstep on each connection.
+/// Single-partition commits from groups without members, one request at a time per connection.
 #[derive(Clone, Debug)]
 pub struct CommitPlan {
     pub topic: String,
@@ -81,7 +81,7 @@ fn commit_in_turn<'a>(
 #[derive(Debug)]
 struct Members {
     connections: Vec<Connection>,
-    /// By connection, in turn.
+    /// Members are assigned to connections round-robin.
     members: Vec<Member>,
 }
 
@@ -101,7 +101,7 @@ impl Members {
         Ok(Self { connections, members })
     }
 
-    /// A heartbeat of each member in each `interval`, evenly spread, for about `duration`.
+    /// Sends one heartbeat per member and `interval`, evenly spread, for about `duration`.
     ///
     /// # Errors
     /// When a heartbeat is refused.
@@ -127,27 +127,27 @@ impl Members {
     }
 }
 
-/// CPU of a broker for members that only send heartbeats, each in a group of its own named `prefix`-number.
+/// Measures broker CPU for idle members, each in its own group named `prefix`-number.
 ///
 /// # Errors
-/// When a member cannot join or is thrown out.
+/// When a member cannot join or is removed.
 pub fn heartbeats(target: Target, prefix: &str, members: usize, duration: Duration) -> anyhow::Result<Cost> {
     let mut members = Members::join(target.address, prefix, members, 100)?;
     cost_of(target, || members.beat(Duration::from_secs(3), duration))
 }
 
-/// From the last sign of life of a member until the other one of its group has the whole assignment, with a session
-/// timeout of six seconds.
+/// Measures the time from a member's last request until the group's other member has the whole assignment,
+/// with a six-second session timeout.
 ///
 /// # Errors
-/// When the group does not get that far.
+/// When the rebalance does not complete.
 pub fn failover(address: SocketAddr) -> anyhow::Result<Duration> {
     const SESSION_MS: i32 = 6_000;
     wait_for_coordinator(address)?;
     let group = "failover";
     let (mut a, mut b) = (Connection::open(address)?, Connection::open(address)?);
     let first = join_and_sync(&mut a, group, &Str::default(), SESSION_MS)?;
-    // The second joins; the first is told, joins again and leads on.
+    // The second member joins. The first learns of the rebalance, rejoins and remains the leader.
     let second = std::thread::spawn(move || {
         let member = join_and_sync(&mut b, group, &Str::default(), SESSION_MS)?;
         anyhow::Ok((b, member))
@@ -205,7 +205,7 @@ fn all_offsets_answer(address: SocketAddr, started: Instant, groups: usize) -> a
     Ok(started.elapsed())
 }
 
-/// Resident memory that so many groups of one member each add to a fresh broker, in KiB.
+/// Returns the resident memory, in KiB, that `groups` single-member groups add to a fresh broker.
 ///
 /// # Errors
 /// When the broker does not come up or a member cannot join.
@@ -219,7 +219,8 @@ pub fn memory_of_groups(system: System, groups: usize) -> anyhow::Result<u64> {
     Ok(after.total_kib.saturating_sub(before.total_kib))
 }
 
-/// kill -9 of a broker that holds `groups` × `partitions` offsets, restart, until every group has its offset.
+/// Kills and restarts a broker with `groups` × `partitions` offsets, and measures the time until every
+/// group's offset can be fetched.
 ///
 /// # Errors
 /// When the broker does not come back, or has lost an offset.

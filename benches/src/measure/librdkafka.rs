@@ -1,6 +1,7 @@
-//! Loads by librdkafka, the client library of most languages: `benches/clients/librdkafka.c`, compiled when it is needed first.
+//! Load generated with librdkafka, the client library behind most languages. `benches/clients/librdkafka.c`
+//! is compiled on first use.
 //!
-//! It costs more than our own load generator, and shares the processors with the brokers, as applications do.
+//! It costs more than our own load generator, and shares the CPU cores with the brokers as applications do.
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -11,7 +12,7 @@ use serde::Deserialize;
 
 use crate::server::workspace;
 
-/// What the client saw.
+/// The client's results.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct ClientReport {
@@ -24,13 +25,13 @@ pub struct ClientReport {
     pub p999: f64,
 }
 
-/// A load that runs.
+/// A running load.
 #[derive(Debug)]
 pub struct ClientLoad(Child);
 
 impl ClientLoad {
     /// # Errors
-    /// librdkafka is not there, or the program does not start.
+    /// When librdkafka is not installed or the program does not start.
     pub fn start(arguments: &[&str]) -> anyhow::Result<Self> {
         let mut command = Command::new(program()?);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped());
@@ -38,7 +39,7 @@ impl ClientLoad {
     }
 
     /// # Errors
-    /// The load has failed; the program has said why on standard error.
+    /// When the load fails. The program prints the reason to standard error.
     pub fn finish(self) -> anyhow::Result<ClientReport> {
         let output = self.0.wait_with_output()?;
         ensure!(output.status.success(), "the client of librdkafka: {}", output.status);

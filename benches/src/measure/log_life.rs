@@ -1,5 +1,4 @@
-//! What a broker does to old records on its own: compaction and retention. Seen from outside: when it begins and ends is when
-//! the process begins and ends to read and write much.
+//! Compaction and retention. Their start and end are inferred from the broker process's I/O volume.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -26,15 +25,16 @@ const IN_FLIGHT: usize = 8;
 const COMPACTION: &[&str] =
     &["log.cleaner.threads=1", "log.cleaner.backoff.ms=500", "log.cleaner.dedupe.buffer.size=134217728"];
 const POLL: Duration = Duration::from_millis(10);
-/// Less in one poll is what an idle broker does, or one that answers a few requests.
+/// Minimum I/O per poll that counts as activity. An idle broker, or one serving a few requests, stays below
+/// it.
 const ACTIVE_BYTES: u64 = 256 << 10;
-/// So long without activity is the end.
+/// The work is considered finished after this long without activity.
 const QUIET: Duration = Duration::from_secs(3);
 const LIMIT: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Copy, Debug)]
 pub struct CompactionReport {
-    /// Of the log that was compacted.
+    /// Throughput, based on the size of the compacted log.
     pub mib_per_second: f64,
     pub cpu_seconds_per_gib: f64,
 }
@@ -59,14 +59,15 @@ pub fn compaction(system: System, log_bytes: u64) -> anyhow::Result<CompactionRe
     })
 }
 
-/// p99 of produce, in microseconds, without and with other work of the broker.
+/// Produce p99 latency in microseconds, without and with background work on the broker.
 #[derive(Clone, Copy, Debug)]
 pub struct DisturbanceReport {
     pub alone: f64,
     pub beside: f64,
 }
 
-/// 10,000 requests a second of one record, acks=1, 16 connections, before and while a log is compacted.
+/// Sends 10,000 single-record requests per second with acks=1 over 16 connections, before and during a
+/// compaction.
 ///
 /// # Errors
 /// When the broker refuses, or the compaction ends before the load.
@@ -77,7 +78,7 @@ pub fn produce_beside_compaction(
 ) -> anyhow::Result<DisturbanceReport> {
     let broker = Broker::start_with(system, COMPACTION)?;
     let target = Target { address: broker.address(), pid: broker.pid(), peer: Peer::Kafka };
-    // No key twice, so that it takes longer: everything is written again.
+    // Use unique keys, so that compaction rewrites everything and takes longer.
     fill(broker.address(), log_bytes, u64::MAX)?;
     let load = |topic: &str| PacedLoad {
         address: target.address,
@@ -91,7 +92,7 @@ pub fn produce_beside_compaction(
         duration: span.duration,
         warm_up: span.warm_up,
     };
-    // Also what warms Apache Kafka up.
+    // This run also warms up Apache Kafka.
     paced(target, &load("before"), Durability::PageCache)?;
     let alone = paced(target, &load("alone"), Durability::PageCache)?.latency_micros(99.0);
     let mut activity = Activity::new(broker.pid())?;
@@ -104,7 +105,7 @@ pub fn produce_beside_compaction(
     Ok(DisturbanceReport { alone, beside })
 }
 
-/// Produces keyed records: `log_bytes` into segments that are closed, half a segment behind them.
+/// Produces keyed records: `log_bytes` in closed segments, followed by half a segment.
 fn fill(address: SocketAddr, log_bytes: u64, keys: u64) -> anyhow::Result<()> {
     ensure_disk_holds(2 * log_bytes)?;
     let segment_bytes = (log_bytes / 8).clamp(1 << 20, 128 << 20);
@@ -114,7 +115,7 @@ fn fill(address: SocketAddr, log_bytes: u64, keys: u64) -> anyhow::Result<()> {
     topic.configs.push(("min.cleanable.dirty.ratio", "0.01".to_owned()));
     admin::create_topic(address, &topic)?;
     let mut connection = Connection::open(address)?;
-    // The first one is sent until the partition has its leader.
+    // The first batch is retried until the partition has a leader.
     let error_at = frame::produce_error_at(TOPIC)?;
     let mut sent = 0;
     let mut unanswered = VecDeque::new();
@@ -144,7 +145,7 @@ fn fill(address: SocketAddr, log_bytes: u64, keys: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// When a process reads and writes.
+/// Tracks a process's I/O activity.
 struct Activity {
     pid: u32,
     bytes: u64,
@@ -155,7 +156,7 @@ impl Activity {
         Ok(Self { pid, bytes: proc_stat::read_and_written(pid)? })
     }
 
-    /// Whether there was activity since the last look.
+    /// Returns whether there was activity since the last call.
     fn look(&mut self) -> anyhow::Result<bool> {
         let before = std::mem::replace(&mut self.bytes, proc_stat::read_and_written(self.pid)?);
         Ok(self.bytes.saturating_sub(before) >= ACTIVE_BYTES)
@@ -173,7 +174,7 @@ impl Activity {
         }
     }
 
-    /// The last moment at which there was activity.
+    /// Waits until the activity ends and returns the time at which it was last seen.
     fn wait_for_end(&mut self) -> anyhow::Result<Instant> {
         let began = clock::now();
         let mut last = began;
@@ -188,11 +189,11 @@ impl Activity {
     }
 }
 
-/// Passes of retention that are counted, one a second.
+/// Number of retention passes measured, at one per second.
 const PASSES: u32 = 10;
 
-/// CPU time of one pass of retention over `partitions` partitions, each with one record: that of a broker that looks every second,
-/// less that of one that does not look.
+/// Returns the CPU time of one retention pass over `partitions` single-record partitions: the difference
+/// between a broker that checks every second and one that does not check.
 ///
 /// # Errors
 /// When the broker refuses the partitions.
@@ -212,7 +213,7 @@ fn cpu_of_passes(system: System, partitions: i32, interval: &str) -> anyhow::Res
             admin::produce_one(&mut connection, &topic.name, partition, 1)?;
         }
     }
-    // Until what follows such a load is over.
+    // Wait for the background work that follows this load.
     std::thread::sleep(Duration::from_secs(10));
     let before = proc_stat::cpu_time(broker.pid())?;
     std::thread::sleep(Duration::from_secs(1) * PASSES);

@@ -74,7 +74,7 @@ pub fn idle(system: System, span: Duration) -> anyhow::Result<f64> {
     Ok(proc_stat::cpu_time(broker.pid())?.saturating_sub(before).div_duration_f64(span))
 }
 
-/// Waits until the broker has done what it does after a start or in the background of a request.
+/// Waits until the broker has finished the background work that follows a start or a request.
 pub(super) fn settle(pid: u32) -> anyhow::Result<()> {
     for _ in 0..SETTLE_MAX.as_secs() / IDLE_SPAN.as_secs() {
         let before = proc_stat::cpu_time(pid)?;
@@ -86,7 +86,7 @@ pub(super) fn settle(pid: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Creates so many partitions, in topics named `idle-…`, which are returned.
+/// Creates `partitions` partitions in topics named `idle-…`, and returns the topics.
 ///
 /// # Errors
 /// When the broker refuses them.

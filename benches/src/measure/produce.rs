@@ -1,4 +1,4 @@
-//! Produce, as fast as answers come or at a rate.
+//! Produce measurements, closed-loop or at a fixed rate.
 
 use super::{Cost, Target, cost_of};
 use crate::admin::{self, Durability, Topic};
@@ -7,10 +7,10 @@ use crate::load::Peer;
 use crate::load::paced::PacedLoad;
 use crate::load::produce::ProduceLoad;
 
-/// One request in so many is sent beforehand and not counted.
+/// The uncounted warm-up sends the load's request count divided by this.
 const WARM_UP_SHARE: u64 = 16;
 
-/// What to produce to a topic that is made for it.
+/// A produce load on a newly created topic.
 #[derive(Clone, Debug)]
 pub struct ProducePlan {
     pub topic: String,
@@ -32,7 +32,7 @@ pub fn produce(target: Target, plan: &ProducePlan) -> anyhow::Result<Cost> {
     cost_of(target, || load.run())
 }
 
-/// Produces at the rate of `load`, whose topic is made here.
+/// Creates the topic of `load` and produces at its rate.
 ///
 /// # Errors
 /// When the topic cannot be made or the load fails.

@@ -1,4 +1,5 @@
-//! kill -9 while the log's end is in the page cache only, restart, fetch of the last batch.
+//! Recovery time: kills a broker whose log tail is only in the page cache, restarts it and fetches the last
+//! batch.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -46,7 +47,7 @@ pub fn recovery(system: System, plan: RecoveryPlan) -> anyhow::Result<Duration> 
     };
     prepare(target, &fill.topic, fill.partitions, fill.durability)?;
     fill.load(target, fill.requests).run().context("filling the log")?;
-    // The record that proved the topic usable comes first.
+    // Offset 0 is the record that proved the topic usable.
     let last_batch_offset = 1 + (of_each as i64 - 1) * i64::from(batch.records);
     broker.kill_and_restart()?;
     for partition in 0..plan.partitions {
@@ -66,7 +67,7 @@ fn fetch_when_possible(
         let mut connection = connect_within(address, LIMIT)?;
         match admin::fetch_one(&mut connection, TOPIC, partition, offset) {
             Ok(len) if len >= expected_len => return Ok(()),
-            // The high watermark may still be on its way.
+            // The high watermark may not have advanced yet.
             Ok(len) => ensure!(clock::now() < deadline, "{TOPIC}-{partition} has {len} bytes at {offset}"),
             Err(error) => ensure!(clock::now() < deadline, "{error:#}"),
         }

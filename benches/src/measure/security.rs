@@ -1,4 +1,4 @@
-//! What TLS and ACLs cost a server.
+//! Server cost of TLS and ACLs.
 
 use std::path::Path;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::{clock, proc_stat};
 
 const ACLS: usize = 10_000;
 
-/// A server whose only listener for clients wants TLS.
+/// A server whose only client listener uses TLS.
 struct TlsServer {
     target: Target,
     _server: Running,
@@ -67,7 +67,7 @@ fn settings(system: System, node: &Path, authority: &Path) -> Vec<String> {
     lines
 }
 
-/// Apache Kafka compiles its code while it runs: it gets the load once before it is measured.
+/// Runs the load. Apache Kafka first gets an extra run to warm up its JIT compiler.
 fn warmed(system: System, mut load: impl FnMut(&str) -> anyhow::Result<Cost>) -> anyhow::Result<Cost> {
     if system == System::Kafka {
         load("warm-up")?;
@@ -89,7 +89,7 @@ pub fn fetch_through_tls(system: System, plan: &FetchPlan) -> anyhow::Result<Cos
     warmed(system, |topic| fetch(server.target, &FetchPlan { topic: topic.to_owned(), ..plan.clone() }))
 }
 
-/// Four clients at a time connect and leave, `count` times in all.
+/// Connects and disconnects `count` times in total, with four concurrent clients.
 ///
 /// # Errors
 /// When a handshake fails.
@@ -121,14 +121,14 @@ pub fn handshakes(system: System, count: u64) -> anyhow::Result<Cost> {
     })
 }
 
-/// Resident KiB for each of `count` connections that do nothing behind their handshake.
+/// Returns the resident KiB per connection for `count` connections that stay idle after the handshake.
 ///
 /// # Errors
 /// When a handshake fails.
 pub fn memory_of_tls(system: System, count: usize) -> anyhow::Result<f64> {
     let server = TlsServer::start(system, Mode::Tls)?;
     let Target { address, pid, .. } = server.target;
-    // What a first connection has the server make is not theirs.
+    // Exclude the one-time allocations caused by the first connection.
     let first = Connection::open(address)?;
     settle(pid)?;
     let before = proc_stat::memory(pid)?.total_kib;
@@ -139,8 +139,8 @@ pub fn memory_of_tls(system: System, count: usize) -> anyhow::Result<f64> {
     Ok(after.saturating_sub(before) as f64 / count as f64)
 }
 
-/// The same load on a broker that asks who may do what: with no ACLs, and with 10,000 of other users and topics and one that
-/// allows it.
+/// Runs the same load on a broker with an authorizer: first without ACLs, then with one that allows it and
+/// 10,000 for other users and topics.
 ///
 /// # Errors
 /// When the broker refuses.

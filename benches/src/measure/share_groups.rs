@@ -1,4 +1,4 @@
-//! What share groups (KIP-932) cost a broker, and how soon their members have a record.
+//! Broker cost and delivery latency of share groups (KIP-932).
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::share_group::ShareMember;
 
 const RECORDS_OF_BATCH: i32 = 500;
 
-/// `members` read a partition that lies in the page cache, of 500 records of 100 bytes in a batch, and accept each record.
+/// Lets `members` read and accept a cached partition whose batches have 500 records of 100 bytes.
 ///
 /// # Errors
 /// When the topic cannot be filled or a member is refused.
@@ -25,7 +25,7 @@ pub fn share_throughput(target: Target, topic: &str, members: usize, records: u6
         shape: BatchShape::of_records(RECORDS_OF_BATCH, 100),
         connections: 1,
         in_flight: 8,
-        // So that nobody waits for the last ones.
+        // Add spare batches, so that no member waits for the last records.
         requests: records / u64::from(RECORDS_OF_BATCH.unsigned_abs()) + 2 * members as u64,
     };
     prepare(target, topic, fill.partitions, fill.durability)?;
@@ -34,7 +34,7 @@ pub fn share_throughput(target: Target, topic: &str, members: usize, records: u6
     cost_of(target, || share::run(members, records, None))
 }
 
-/// `members` wait for records that are produced one by one.
+/// Measures delivery latency while `members` wait for records that are produced one by one.
 ///
 /// # Errors
 /// When the topic cannot be made or a member is refused.
@@ -52,7 +52,7 @@ pub fn share_latency(
     let topic = topic.to_owned();
     cost_of(target, || {
         let producer = std::thread::spawn(move || schedule.produce(target.address, &topic, count));
-        // One lies there from the beginning.
+        // The partition already holds one record.
         let report = share::run(members, count + 1, Some(schedule))?;
         producer.join().map_err(|_| anyhow::anyhow!("the producer panicked"))??;
         Ok(report)

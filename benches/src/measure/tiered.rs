@@ -1,5 +1,5 @@
-//! Tiered storage with a folder as the store: what copying and reading cost, how soon the first old record is there, and what producers
-//! notice of copies.
+//! Tiered storage in a local directory: upload and read cost, time to the first remote record, and the effect
+//! of uploads on producers.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -31,7 +31,7 @@ const SETTINGS: &[&str] = &[
     "log.initial.task.delay.ms=100",
     "log.segment.delete.delay.ms=0",
 ];
-/// What a link of a gigabit has room for: at full speed the copy would end before the load does.
+/// Upload limit, roughly that of a gigabit link. At full speed the upload would finish before the load.
 const BESIDE_BYTES_PER_SECOND: u64 = 100 << 20;
 const LIST_OFFSETS_VERSION: i16 = 9;
 const EARLIEST_LOCAL: i64 = -4;
@@ -40,27 +40,27 @@ const FETCH_BYTES: i32 = 1 << 20;
 const POLL: Duration = Duration::from_millis(10);
 const LIMIT: Duration = Duration::from_secs(180);
 
-/// Bytes on their way to the store or from it.
+/// The cost of a transfer to or from remote storage.
 #[derive(Clone, Copy, Debug)]
 pub struct Transfer {
     pub mib_per_second: f64,
     pub cpu_seconds_per_gib: f64,
-    /// The largest resident memory that was seen meanwhile.
+    /// Peak resident memory observed during the transfer.
     pub memory_mib: f64,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub struct TieredReport {
     pub copy: Transfer,
-    /// From the request to the answer with the first records of the topic, of which nothing is in the broker's memory.
+    /// Latency of the first fetch from the topic, with none of its data in the broker's memory.
     pub first_record: Duration,
     pub read: Transfer,
 }
 
-/// Copies a log of `log_bytes` to the store, has it leave the disk, and reads it from its beginning.
+/// Uploads a log of `log_bytes`, has it deleted locally, and reads it from the start.
 ///
 /// # Errors
-/// The broker refuses, or does not get on within three minutes.
+/// When the broker rejects a request or a step takes more than three minutes.
 pub fn tiered(log_bytes: u64) -> anyhow::Result<TieredReport> {
     let log = OldLog::fill(log_bytes, &[])?;
     let copy = log.transfer(|watch| {
@@ -71,20 +71,21 @@ pub fn tiered(log_bytes: u64) -> anyhow::Result<TieredReport> {
     log.wait_for(EARLIEST_LOCAL, &mut || Ok(()))?;
     let mut reader = OldReader::new(log.address())?;
     let asked = clock::now();
-    // The record that proved the topic usable.
+    // Offset 0 is the record that proved the topic usable.
     reader.fetch(0)?;
     let first_record = asked.elapsed();
     let read = log.transfer(|watch| log.read(&mut reader, watch))?;
     Ok(TieredReport { copy, first_record, read })
 }
 
-/// p99 of 10,000 requests a second of one record, acks=1, 16 connections, before and while another topic is copied with 100 MiB a second.
+/// Measures the p99 latency of 10,000 single-record requests per second with acks=1 over 16 connections,
+/// before and while another topic is uploaded at 100 MiB/s.
 ///
 /// # Errors
 /// When the broker refuses, or the copy ends before the load.
 pub fn produce_beside_copy(span: Span) -> anyhow::Result<DisturbanceReport> {
     let seconds = (span.duration + span.warm_up).as_secs_f64();
-    // Half as much again: the load begins late, and ends late.
+    // Add 50 %, because the load starts and ends late.
     let log_bytes = (1.5 * seconds * BESIDE_BYTES_PER_SECOND as f64) as u64;
     let quota = format!("remote.log.manager.copy.max.bytes.per.second={BESIDE_BYTES_PER_SECOND}");
     let log = OldLog::fill(log_bytes, &[&quota])?;
@@ -110,10 +111,10 @@ pub fn produce_beside_copy(span: Span) -> anyhow::Result<DisturbanceReport> {
     Ok(DisturbanceReport { alone, beside })
 }
 
-/// A broker whose topic has so many bytes in closed segments, and half a segment behind them.
+/// A broker whose topic has a given amount of data in closed segments, followed by half a segment.
 struct OldLog {
     server: OttlaServer,
-    // Behind the broker that writes to it.
+    // Declared after the broker that writes to it, so that it is dropped later.
     _store: StoreFolder,
     segment_bytes: u64,
     records_per_batch: i64,
@@ -122,7 +123,7 @@ struct OldLog {
 
 impl OldLog {
     fn fill(log_bytes: u64, settings: &[&str]) -> anyhow::Result<Self> {
-        // The log and its copy.
+        // Space for the log and its remote copy.
         ensure_disk_holds(2 * log_bytes)?;
         let store = StoreFolder::new()?;
         let place = format!("ottla.remote.storage=file://{}", store.path().display());
@@ -178,7 +179,7 @@ impl OldLog {
         Ok(partition.offset)
     }
 
-    /// Whether what is behind the offset is less than a segment, and so the open one.
+    /// Returns whether less than a segment follows `offset`, which means that only the active segment does.
     fn is_sealed_before(&self, offset: i64) -> bool {
         self.bytes_between(offset, self.end_offset) < self.segment_bytes
     }
@@ -187,7 +188,8 @@ impl OldLog {
         ((to - from).max(0) / self.records_per_batch).cast_unsigned() * SHAPE.batch_bytes as u64
     }
 
-    /// Returns where the offset that `timestamp` stands for is, when all closed segments lie before it.
+    /// Waits until all closed segments precede the offset that `timestamp` resolves to, and returns the bytes
+    /// before it.
     fn wait_for(&self, timestamp: i64, watch: &mut Watch<'_>) -> anyhow::Result<u64> {
         let begun = clock::now();
         loop {
@@ -201,7 +203,7 @@ impl OldLog {
         }
     }
 
-    /// What is in the store alone.
+    /// Reads the records that are only in remote storage.
     fn read(&self, reader: &mut OldReader, watch: &mut Watch<'_>) -> anyhow::Result<u64> {
         let (mut next, end) = (1, self.offset(EARLIEST_LOCAL)?);
         let (mut bytes, mut answers) = (0, 0);
@@ -218,7 +220,8 @@ impl OldLog {
         Ok(bytes)
     }
 
-    /// Measures what the broker does until `work` returns, which says how many bytes it was. `work` calls what it is given now and then.
+    /// Measures the broker while `work` runs. `work` returns the bytes transferred, and calls its argument
+    /// periodically to sample memory.
     fn transfer(&self, work: impl FnOnce(&mut Watch<'_>) -> anyhow::Result<u64>) -> anyhow::Result<Transfer> {
         let pid = self.server.pid();
         let mut memory_kib = 0;
@@ -259,7 +262,8 @@ impl OldReader {
         })
     }
 
-    /// How many bytes of records are there. An answer without any is no end: they are still on their way.
+    /// Fetches until a response has records and returns their size. An empty response means that they are
+    /// still being loaded.
     fn fetch(&mut self, offset: i64) -> anyhow::Result<usize> {
         let begun = clock::now();
         self.frame.set_fetch_offset(offset);

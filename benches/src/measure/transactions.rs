@@ -1,4 +1,4 @@
-//! Transactions: what one costs, how long a commit takes, and what it costs to read only committed records.
+//! The cost and commit latency of transactions, and the cost of `read_committed`.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -19,21 +19,21 @@ use crate::transaction::{PreparedBatch, TransactionalProducer};
 const BATCH_RECORDS_MAX: i32 = 500;
 const RECORD_BYTES: usize = 100;
 const IN_FLIGHT_MAX: usize = 5;
-/// Of the log to read: so many batches of 64 KiB a transaction.
+/// Number of 64 KiB batches per transaction in the log that is read.
 const BATCHES_A_TRANSACTION: u64 = 16;
 
-/// Transactions one after the other, by several producers at the same time.
+/// Concurrent producers that each run transactions back to back.
 #[derive(Clone, Debug)]
 pub struct TransactionPlan {
     pub topic: String,
     pub partitions: i32,
-    /// Of each transaction, shared out over all partitions.
+    /// Records per transaction, spread over all partitions.
     pub records: i32,
     pub producers: usize,
     pub span: Span,
 }
 
-/// `requests` of the report are transactions, its latencies those of EndTxn.
+/// Runs the plan. The report's `requests` are transactions, and its latencies are those of EndTxn.
 ///
 /// # Errors
 /// When a broker refuses.
@@ -99,7 +99,8 @@ fn run_one(
     Ok(report)
 }
 
-/// What one partition gets in one transaction: `records` records, rounded by what fits into the last batch.
+/// Returns the batches for one partition in one transaction: `records` records, with the remainder in the
+/// last batch.
 fn batches_of(producer: &TransactionalProducer, records: i32) -> anyhow::Result<Vec<PreparedBatch>> {
     let mut batches = Vec::new();
     let mut left = records;
@@ -120,7 +121,7 @@ pub struct IsolationReport {
     pub committed: Cost,
 }
 
-/// Fills one partition with transactions of 1 MiB, then reads `bytes` of it with 1 MiB a fetch, with either level.
+/// Fills one partition with 1 MiB transactions, then reads `bytes` in 1 MiB fetches at each isolation level.
 ///
 /// # Errors
 /// When a broker refuses.
@@ -140,7 +141,7 @@ pub fn isolation(target: Target, topic: &str, log_bytes: u64, bytes: u64) -> any
     })
 }
 
-/// Returns the offset behind the last marker.
+/// Fills the topic with transactions and returns the offset after the last marker.
 fn fill(address: SocketAddr, topic: &str, log_bytes: u64) -> anyhow::Result<i64> {
     let mut producer = TransactionalProducer::open(address, &format!("{topic}-fill"), topic, 1)?;
     let mut batch = producer.prepare(BatchShape { record_bytes: 1024, batch_bytes: 64 << 10 })?;
@@ -158,11 +159,11 @@ fn fill(address: SocketAddr, topic: &str, log_bytes: u64) -> anyhow::Result<i64>
         }
         producer.commit()?;
     }
-    // All markers are written when the next transaction may begin.
+    // The next transaction can begin only once all markers are written.
     producer.begin()?;
     producer.commit()?;
     let of_each = BATCHES_A_TRANSACTION as i64 * i64::from(batch.records) + 1;
-    // The record that proved the topic usable comes first.
+    // Offset 0 is the record that proved the topic usable.
     Ok(1 + transactions as i64 * of_each)
 }
 
@@ -171,7 +172,7 @@ struct Reader<'a> {
     address: SocketAddr,
     topic: &'a str,
     isolation_level: i8,
-    /// Where to begin anew.
+    /// The offset at which reading wraps around.
     end_offset: i64,
 }
 
@@ -203,7 +204,7 @@ impl Reader<'_> {
     }
 }
 
-/// The offset behind the last whole batch.
+/// Returns the offset after the last complete batch.
 fn end_of_batches(mut records: &[u8]) -> Option<i64> {
     let mut end = None;
     while let Some(base_offset) = records.first_chunk().map(|bytes| i64::from_be_bytes(*bytes)) {

@@ -1,4 +1,4 @@
-//! What must not outlive this program even when it is interrupted: child processes and their directories.
+//! Cleans up child processes and their directories, even when this program is interrupted.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Process id and the directory to remove when it is gone.
+/// Maps each child's process ID to the directory to remove after it exits.
 static CHILDREN: Mutex<BTreeMap<u32, PathBuf>> = Mutex::new(BTreeMap::new());
 
 fn children() -> MutexGuard<'static, BTreeMap<u32, PathBuf>> {
@@ -23,14 +23,15 @@ pub(super) fn forget(pid: u32) {
     children().remove(&pid);
 }
 
-/// kill -9 of a process that we started.
+/// Sends SIGKILL to a process that we started.
 pub(super) fn kill(pid: u32) {
     if let Some(pid) = i32::try_from(pid).ok().and_then(Pid::from_raw) {
         kill_process(pid, Signal::KILL).ok();
     }
 }
 
-/// Nodes that `tests/kafka/broker.sh` has started below `dir`, and that nobody has registered yet.
+/// Returns the process IDs of nodes that `tests/kafka/broker.sh` has started under `dir` but that are not
+/// registered yet.
 fn started_by_script(dir: &Path) -> Vec<u32> {
     let nodes = [dir.to_path_buf(), dir.join("nodes")];
     let nodes = nodes.iter().filter_map(|dir| std::fs::read_dir(dir).ok()).flatten().flatten();
@@ -71,7 +72,7 @@ pub fn end_on_interrupt() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The same when `limit` has passed: a measurement is bounded in time.
+/// Cleans up and exits once `limit` has passed, which bounds a measurement's duration.
 pub fn end_after(limit: Duration) {
     std::thread::spawn(move || {
         std::thread::sleep(limit);

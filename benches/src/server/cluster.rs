@@ -1,4 +1,5 @@
-//! Three brokers that are controllers too, on loopback: Ottla's processes, or Apache Kafka's as `broker.sh` runs them.
+//! Three combined broker and controller nodes on loopback, running Ottla or, through `broker.sh`, Apache
+//! Kafka.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -13,7 +14,7 @@ use super::{System, binary_of, cleanup, temporary_dir, workspace};
 use crate::{clock, proc_stat, view};
 
 pub const NODES: usize = 3;
-/// `broker.sh` puts the nodes so far apart.
+/// The distance between the nodes' ports in `broker.sh`.
 const PORT_STEP: u16 = 10;
 const STARTED_WITHIN: Duration = Duration::from_secs(120);
 const ENDED_WITHIN: Duration = Duration::from_secs(60);
@@ -25,15 +26,15 @@ pub struct ClusterServers {
     system: System,
     dir: TempDir,
     port: u16,
-    /// By node; 0 where it does not run.
+    /// Process IDs by node, or 0 for a node that is not running.
     pids: [u32; NODES],
-    /// Ottla's: to be collected when they have ended.
+    /// Ottla's child processes, which must be reaped after they exit.
     children: Vec<Child>,
 }
 
 impl ClusterServers {
-    /// Starts three nodes on empty directories and waits until each of them can lead: until then all leaders would be on the
-    /// first one.
+    /// Starts three nodes on empty directories and waits until each can become a leader. Otherwise all
+    /// leaders would be on the first node.
     ///
     /// # Errors
     /// When a process does not come up.
@@ -54,19 +55,19 @@ impl ClusterServers {
         Ok(cluster)
     }
 
-    /// Where the clients of a node connect to.
+    /// Returns a node's client address.
     #[must_use]
     pub fn address(&self, id: usize) -> SocketAddr {
         SocketAddr::from(([127, 0, 0, 1], self.broker_port(id)))
     }
 
-    /// Of the nodes that run, in the order of their ids.
+    /// Returns the addresses of the running nodes, ordered by ID.
     #[must_use]
     pub fn addresses(&self) -> Vec<SocketAddr> {
         (1..=NODES).filter(|id| self.pids[id - 1] != 0).map(|id| self.address(id)).collect()
     }
 
-    /// Of the nodes that run.
+    /// Returns the process IDs of the running nodes.
     #[must_use]
     pub fn pids(&self) -> Vec<u32> {
         self.pids.into_iter().filter(|pid| *pid != 0).collect()
@@ -80,7 +81,7 @@ impl ClusterServers {
         self.pids().into_iter().map(proc_stat::cpu_time).sum()
     }
 
-    /// kill -9.
+    /// Sends SIGKILL and waits for the exit.
     ///
     /// # Errors
     /// When the process does not end.
@@ -89,7 +90,7 @@ impl ClusterServers {
         self.wait_for_end(id)
     }
 
-    /// SIGTERM, without waiting for the end: see [`Self::wait_for_end`].
+    /// Sends SIGTERM without waiting for the exit: see [`Self::wait_for_end`].
     ///
     /// # Errors
     /// When there is no such process.
@@ -194,8 +195,8 @@ impl Drop for ClusterServers {
     }
 }
 
-/// Waits until the script has ended, which for `start` is when all nodes are started.
-/// Runs the script, which starts nodes in `dir`, and waits until it ends.
+/// Runs the script, which starts nodes in `dir`, and waits for it to exit. For `start`, all nodes have
+/// started by then.
 fn script(dir: &Path, args: &[&str]) -> anyhow::Result<std::process::ExitStatus> {
     let mut script = Command::new("bash")
         .arg(workspace().join("tests/kafka/broker.sh"))

@@ -1,4 +1,4 @@
-//! The floor program of this package as a process of its own, so that its CPU time can be told from the client's.
+//! Runs the floor server as a separate process, so that its CPU time can be distinguished from the client's.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -15,7 +15,7 @@ use crate::floor::Mode;
 pub struct FloorServer {
     child: Child,
     address: SocketAddr,
-    /// Removed when the process is gone.
+    /// Removed after the process has exited.
     _dir: TempDir,
 }
 
@@ -26,7 +26,7 @@ impl FloorServer {
         Self::start_in(mode, None)
     }
 
-    /// The same with key and certificate, for TLS.
+    /// Like `start`, with an optional key and certificate for TLS.
     ///
     /// # Errors
     /// When it does not come up.

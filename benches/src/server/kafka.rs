@@ -11,9 +11,9 @@ use tempfile::TempDir;
 use super::{cleanup, free_port, temporary_dir, workspace};
 use crate::{clock, proc_stat};
 
-/// Formatting the data directory starts a virtual machine of its own, before the broker's.
+/// Includes formatting the data directory, which starts a separate JVM before the broker's.
 const STARTED_WITHIN: Duration = Duration::from_secs(60);
-/// Beside the directory of the nodes.
+/// Stored next to the nodes' directory.
 const EXTRA_CONFIG: &str = "extra.properties";
 const POLL_PAUSE: Duration = Duration::from_millis(1);
 
@@ -27,18 +27,18 @@ pub struct KafkaServer {
 }
 
 impl KafkaServer {
-    /// Starts on an empty directory and waits until the broker says that it is started.
+    /// Starts on an empty directory and waits until the broker logs that it has started.
     ///
     /// # Errors
-    /// When Apache Kafka cannot be brought or does not come up.
+    /// When Apache Kafka cannot be installed or does not come up.
     pub fn start() -> anyhow::Result<Self> {
         Self::start_with(&[])
     }
 
-    /// The same with these lines of configuration (`key=value`).
+    /// Like `start`, with extra `key=value` settings.
     ///
     /// # Errors
-    /// When Apache Kafka cannot be brought or does not come up.
+    /// When Apache Kafka cannot be installed or does not come up.
     pub fn start_with(config: &[&str]) -> anyhow::Result<Self> {
         let mut server = Self::launch_with(config)?;
         let deadline = clock::now() + STARTED_WITHIN;
@@ -57,7 +57,7 @@ impl KafkaServer {
     /// Starts on an empty directory and does not wait.
     ///
     /// # Errors
-    /// When Apache Kafka cannot be brought.
+    /// When Apache Kafka cannot be installed.
     pub fn launch() -> anyhow::Result<Self> {
         Self::launch_with(&[])
     }
@@ -120,8 +120,8 @@ impl Drop for KafkaServer {
     }
 }
 
-/// Runs the script and returns the broker's process id and when it was executed: at that moment the script writes it
-/// into a file. The script itself waits longer and is left to.
+/// Runs the script and returns the broker's process ID and launch time, which is when the script writes the
+/// PID file. The script keeps waiting in the background.
 fn run_script(nodes: &Path, address: SocketAddr) -> anyhow::Result<(u32, Instant)> {
     let pid_file = nodes.join("1/pid");
     std::fs::remove_file(&pid_file).ok();

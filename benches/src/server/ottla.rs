@@ -1,4 +1,4 @@
-//! Ottla as it is delivered: the release build, default configuration.
+//! Ottla as shipped: the release build with the default configuration.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -31,7 +31,7 @@ impl OttlaServer {
         Self::start_with(&[])
     }
 
-    /// The same with these lines of configuration (`key=value`).
+    /// Like `start`, with extra `key=value` settings.
     ///
     /// # Errors
     /// When it does not come up.
@@ -39,7 +39,7 @@ impl OttlaServer {
         Self::start_of(System::Ottla, config)
     }
 
-    /// The same, of this build or of the baseline.
+    /// Like `start_with`, for either this build or the baseline.
     ///
     /// # Errors
     /// When it does not come up.
@@ -77,7 +77,7 @@ impl OttlaServer {
         self.started = clock::now();
         self.child = spawn(&self.binary, &self.dir, self.address, &self.config)?;
         cleanup::register(self.child.id(), self.dir.path());
-        // Only drained: whoever measures connects when the broker accepts.
+        // Only drain the output. The caller connects as soon as the broker accepts connections.
         let mut output = self.child.stdout.take().context("stdout")?;
         std::thread::spawn(move || std::io::copy(&mut output, &mut std::io::sink()));
         Ok(())
@@ -104,7 +104,7 @@ fn spawn(binary: &PathBuf, dir: &TempDir, address: SocketAddr, config: &[String]
     }
     Command::new(binary)
         .arg("serve")
-        // As `broker.sh` has it for Apache Kafka.
+        // Matches the setting that `broker.sh` uses for Apache Kafka.
         .args(["--override", "group.initial.rebalance.delay.ms=0"])
         .args(["--override", "ottla.metrics.listener=127.0.0.1:0", "--data-dir"])
         .arg(dir.path())
@@ -116,10 +116,10 @@ fn spawn(binary: &PathBuf, dir: &TempDir, address: SocketAddr, config: &[String]
         .with_context(|| format!("{}", binary.display()))
 }
 
-/// The program of the baseline, or else Ottla's.
+/// Returns the baseline binary for the baseline system, and otherwise Ottla's.
 ///
 /// # Errors
-/// When there is none.
+/// When that binary is not available.
 pub fn binary_of(system: System) -> anyhow::Result<PathBuf> {
     if system != System::Baseline {
         return binary();

@@ -1,4 +1,4 @@
-//! A folder as remote storage.
+//! A local directory used as remote storage.
 
 use std::path::Path;
 
@@ -6,16 +6,17 @@ use tempfile::TempDir;
 
 use super::{cleanup, temporary_dir};
 
-/// Removed when it is dropped, which is to be after its broker, and when this program is interrupted. One at a time.
+/// Removed on drop, which must come after its broker's, and when this program is interrupted. Only one may
+/// exist at a time.
 #[derive(Debug)]
 pub struct StoreFolder(TempDir);
 
-/// The number of no process.
+/// A placeholder that is not the ID of any process.
 const NOBODY: u32 = 0;
 
 impl StoreFolder {
     /// # Errors
-    /// There is no place for it.
+    /// When the directory cannot be created.
     pub fn new() -> anyhow::Result<Self> {
         let dir = temporary_dir("store")?;
         cleanup::register(NOBODY, dir.path());

@@ -1,4 +1,4 @@
-//! Rows of three brokers.
+//! Rows for three brokers.
 
 use super::{Row, figure};
 use crate::admin::Durability;
@@ -6,7 +6,7 @@ use crate::compare::{Bench, Settings};
 use crate::measure::{self, Cost, End, Span, Victim};
 use crate::server::{ClusterServers, System};
 
-/// Load on three brokers that live.
+/// Rows for load on three healthy brokers.
 pub(in crate::compare) const CLUSTER: &[Row] = &[
     Row {
         key: "cluster-produce",
@@ -51,7 +51,7 @@ pub(in crate::compare) const CLUSTER: &[Row] = &[
     },
 ];
 
-/// A broker of three ends, and comes back.
+/// Rows in which one of three brokers stops and returns.
 pub(in crate::compare) const FAILOVER: &[Row] = &[
     Row {
         key: "failover-stop",
@@ -121,7 +121,7 @@ fn latency(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
     paced(bench, system, Durability::PageCache)
 }
 
-/// Apache Kafka does not keep up when each batch is flushed, and nobody runs it so.
+/// Skips Apache Kafka, which cannot keep up when every batch is flushed and is not run that way in practice.
 fn durable(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>> {
     if system == System::Kafka { Ok(Vec::new()) } else { paced(bench, system, Durability::Flushed) }
 }
@@ -130,7 +130,7 @@ fn paced(bench: &mut Bench, system: System, durability: Durability) -> anyhow::R
     let (topic, span) = (bench.topic(), span(&bench.settings));
     let cost = measure::paced_replicated(bench.cluster(system)?, &topic, durability, span)?;
     let mut figures = percentiles(&cost);
-    // The CPU time is that of the warm-up, too.
+    // The CPU time includes the warm-up.
     let all = (span.duration + span.warm_up).as_secs_f64() / span.duration.as_secs_f64();
     figures.push(cost.cpu_micros_per_request() / all);
     Ok(figures)
@@ -185,7 +185,7 @@ fn many_partitions(bench: &mut Bench, system: System) -> anyhow::Result<Vec<f64>
     partitions(system, bench.settings.cluster_partitions[1])
 }
 
-/// On brokers of its own: what earlier rows left behind counts as memory.
+/// Uses fresh brokers, because leftovers from earlier rows would count as memory.
 fn partitions(system: System, count: i32) -> anyhow::Result<Vec<f64>> {
     let mut cluster = ClusterServers::start(system)?;
     let report = measure::many_partitions(&mut cluster, count)?;

@@ -1,4 +1,4 @@
-//! Rows of groups of the newer protocol (KIP-848).
+//! Rows for consumer groups with the KIP-848 protocol.
 
 use super::{Row, figure, with_broker};
 use crate::compare::Bench;

@@ -1,4 +1,5 @@
-//! Rows with librdkafka as the client. Topics have the defaults of the broker: Ottla flushes before it answers, Apache Kafka does not.
+//! Rows with librdkafka as the client. Topics use the broker's defaults: Ottla flushes before it
+//! acknowledges, and Apache Kafka does not.
 
 use std::net::SocketAddr;
 
@@ -167,7 +168,8 @@ fn topic(name: &str, partitions: i32, replicas: i16, is_cached: bool) -> Topic {
     Topic { name: name.to_owned(), partitions, replicas, configs }
 }
 
-/// The floor gets the same bytes from our own load generator: librdkafka would ask it for more than it can answer.
+/// The floor receives the same bytes from our own load generator, because it cannot answer all of
+/// librdkafka's requests.
 fn produce(bench: &mut Bench, system: System, load: Produce) -> anyhow::Result<Vec<f64>> {
     if system == System::Floor {
         let is_plain = load.codec == "none" && load.partitions == 1 && !load.is_read;
@@ -212,7 +214,7 @@ fn single(bench: &mut Bench, system: System, acks: &str) -> anyhow::Result<Vec<f
     })
 }
 
-/// Runs a load, and says how many seconds of CPU the broker took meanwhile.
+/// Runs a load and also returns the broker's CPU time in seconds.
 fn with_cpu(pid: u32, load: &[&str]) -> anyhow::Result<(ClientReport, f64)> {
     let before = proc_stat::cpu_time(pid)?;
     let report = ClientLoad::start(load)?.finish()?;
@@ -242,7 +244,7 @@ fn paced(bench: &mut Bench, system: System, is_cached: bool) -> anyhow::Result<V
     })
 }
 
-/// Creates a topic on three brokers, and gives where a client finds them.
+/// Creates a topic on three brokers and returns the bootstrap servers and its name.
 fn replicated(bench: &mut Bench, system: System, is_cached: bool) -> anyhow::Result<(String, String)> {
     let name = bench.topic();
     let cluster = bench.cluster(system)?;

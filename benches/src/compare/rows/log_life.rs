@@ -1,4 +1,4 @@
-//! Rows of compaction and retention.
+//! Rows for compaction and retention.
 
 use super::{Row, figure};
 use crate::compare::Bench;

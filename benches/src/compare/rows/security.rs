@@ -1,4 +1,4 @@
-//! Rows of TLS and ACLs.
+//! Rows for TLS and ACLs.
 
 use super::{LARGE, Row, figure, large, throughput};
 use crate::batch::BatchShape;

@@ -1,4 +1,4 @@
-//! Rows of share groups (KIP-932).
+//! Rows for share groups (KIP-932).
 
 use super::{Row, figure, with_broker};
 use crate::compare::Bench;

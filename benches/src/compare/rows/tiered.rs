@@ -1,4 +1,4 @@
-//! Rows of tiered storage, with a folder as the store. Apache Kafka comes without a store.
+//! Rows for tiered storage in a local directory. Apache Kafka ships without a remote storage implementation.
 
 use super::{Row, figure};
 use crate::compare::Bench;

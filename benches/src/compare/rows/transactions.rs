@@ -1,4 +1,4 @@
-//! Rows of transactions.
+//! Rows for transactions.
 
 use super::{Figure, Row, figure, with_broker};
 use crate::compare::Bench;
