@@ -126,10 +126,16 @@ fn the_only_replica_serves_what_its_backup_has_and_reports_the_rest() {
     let restored = BrokerProcess::start_on(dir.path(), &[]);
     assert_eq!(count(&mut connect(&restored), 10), 10);
     assert_eq!(metric(&restored, "ottla_logs_missing_records"), 1);
+    assert!(doctor(&restored).contains("such as orders-0 from offset 10"));
     produce(&mut connect(&restored), TOPIC, 1);
     let restored = restored.stop_and_restart();
     assert_eq!(count(&mut connect(&restored), 11), 11);
     assert_eq!(metric(&restored, "ottla_logs_missing_records"), 0);
+    assert!(!doctor(&restored).contains("KafkaRecordsMissing"));
+}
+
+fn doctor(broker: &BrokerProcess) -> String {
+    ottla(&broker.address().to_string(), &["doctor", "-o", "json"]).stdout
 }
 
 #[test]
@@ -289,6 +295,7 @@ fn a_restore_drill_changes_nothing_in_the_live_store() {
     until("the scan finds the live cluster's uploads", || {
         metric(&drill, "ottla_remote_unknown_objects") == newer
     });
+    assert!(doctor(&drill).contains("KafkaUnknownRemoteObjects"));
     assert_eq!(unknown(&drill)[0]["objects"], newer);
     let refused = ottla(&drill.address().to_string(), &["remote", "delete-unknown", "--yes"]);
     assert!(refused.code == Some(1) && refused.stderr.contains("read_only=true"), "{refused}");

@@ -203,6 +203,7 @@ fn uploads_continue_while_the_store_refuses_a_deletion() {
         let samples = Samples::parse(&get(setting.broker.metrics_address().unwrap(), "/metrics").body);
         samples.value("kafka_server_brokertopicmetrics_remotedeleteerrors_total", &[]) >= 2.0
     });
+    assert!(setting.says(&["doctor"]).contains("failed to upload or delete a remote segment"));
 
     setting.produce(100, 200);
     until("new segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 150);

@@ -67,11 +67,17 @@ checks! {
         "Start the node if it is down. If it runs, check the network and its advertised.listeners.",
         alert("up{job=~\"kafka.*\"} == 0", "3m", "{{ $labels.instance }} does not respond");
     WRONG_ADDRESS = "KafkaWrongAddress", Critical, Brokers,
-        "Correct the DNS record or the broker's advertised.listeners.";
+        "Correct the DNS record or the broker's advertised.listeners.",
+        alert(
+            "increase(ottla_peer_misdirected_connections_total[2m]) > 0",
+            "5m",
+            "Connections from {{ $labels.instance }} keep reaching the wrong node"
+        );
     LOOPBACK_ADDRESS = "KafkaLoopbackAddress", Warning, Brokers,
         "Set the broker's advertised.listeners to an address that its clients can reach.";
     CLOCK_SKEW = "KafkaClockSkew", Warning, Brokers,
-        "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them.";
+        "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them.",
+        alert("increase(ottla_clock_steps_total[10m]) > 0", "0m", "The clock of {{ $labels.instance }} was stepped");
 
     PARTITIONS_OFFLINE = "KafkaPartitionsOffline", Critical, Partitions,
         "Start the brokers that `ottla partition list --ailing` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records.",
@@ -100,6 +106,13 @@ checks! {
             "increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0",
             "0m",
             "An out-of-sync replica was elected leader"
+        );
+    RECORDS_MISSING = "KafkaRecordsMissing", Warning, Partitions,
+        "The broker's log names the lost offsets. Resend those records, and check committed offsets with `ottla group describe`. A restart clears this finding.",
+        alert(
+            "ottla_logs_missing_records > 0",
+            "0m",
+            "{{ $labels.instance }} serves {{ $value }} logs that have lost records"
         );
     ISR_FLAPPING = "KafkaInSyncReplicasFlap", Warning, Partitions,
         "Check the network, disks and load of the followers that the leader's log names.",
@@ -142,6 +155,20 @@ checks! {
             "sum by (instance) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0",
             "15m",
             "{{ $value }} logs of {{ $labels.instance }} cannot be compacted and keep growing"
+        );
+    REMOTE_WRITES_FAIL = "KafkaRemoteWritesFail", Warning, Disks,
+        "Fix the cause that the broker's log gives, such as a missing permission on the bucket. The broker keeps retrying.",
+        alert(
+            "increase(kafka_server_brokertopicmetrics_remotecopyerrors_total[10m]) + increase(kafka_server_brokertopicmetrics_remotedeleteerrors_total[10m]) > 0",
+            "15m",
+            "{{ $labels.instance }} fails to upload or delete remote segments"
+        );
+    UNKNOWN_REMOTE_OBJECTS = "KafkaUnknownRemoteObjects", Warning, Disks,
+        "Review `ottla remote list-unknown`. If no other cluster uses these objects, run `ottla remote delete-unknown`.",
+        alert(
+            "sum by (kafka_cluster) (ottla_remote_unknown_objects) > 0",
+            "1h",
+            "The bucket of cluster {{ $labels.kafka_cluster }} has {{ $value }} unknown objects"
         );
 
     GROUP_BEHIND = "KafkaGroupFarBehind", Warning, Clients,

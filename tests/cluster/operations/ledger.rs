@@ -46,7 +46,9 @@ impl Ledger {
 
 impl Producer {
     fn start(bootstrap: &str, topic: &'static str) -> Self {
-        let tool = Tool::python_member("ledger.py").args([bootstrap, topic]).env("LEDGER_PAUSE_MS", "25");
+        let tool = Tool::python_member("ledger.py")
+            .args([bootstrap, topic, "log_level=0"])
+            .env("LEDGER_PAUSE_MS", "25");
         let mut child = tool.spawn_with_input();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let acknowledged: Arc<Mutex<Vec<(u64, u64)>>> = Arc::default();

@@ -16,6 +16,8 @@ impl Broker {
     /// Runs the local checks. Reads `/proc`, so it must not run on a thread that serves connections.
     pub(crate) fn node_report(&self) -> NodeReport {
         let mut findings = self.log_dir_findings();
+        findings.extend(self.missing_records_finding());
+        findings.extend(self.tiering_findings());
         findings.extend(self.controller_findings());
         findings.extend(self.descriptor_finding());
         findings.extend(self.dead_letter_findings());
@@ -35,6 +37,38 @@ impl Broker {
                 let message = format!("{name} has logs that cannot be compacted ({logs})");
                 findings.push(checks::COMPACTION_FAILED.finding(self.subject(), message));
             }
+        }
+        findings
+    }
+
+    fn missing_records_finding(&self) -> Option<Finding> {
+        let logs = self.log_manager.logs_missing_records();
+        let (partition, missing) = logs.first()?;
+        let message = format!(
+            "Broker {} serves logs that have lost records ({}), such as {partition} from offset {}",
+            self.node_id,
+            logs.len(),
+            missing.from
+        );
+        Some(checks::RECORDS_MISSING.finding(self.subject(), message))
+    }
+
+    fn tiering_findings(&self) -> Vec<Finding> {
+        let Some(tiering) = self.tiering.get() else { return Vec::new() };
+        let (id, mut findings) = (self.node_id, Vec::new());
+        let age_ms = tiering.counters.last_write_error.lock().map(|time| clock::monotonic().ms_since(time));
+        if let Some(age) =
+            age_ms.map(|ms| Duration::from_millis(ms.unsigned_abs())).filter(|age| *age < RECENT)
+        {
+            let message =
+                format!("Broker {id} failed to upload or delete a remote segment {} s ago", age.as_secs());
+            findings.push(checks::REMOTE_WRITES_FAIL.finding(self.subject(), message));
+        }
+        let unknown = tiering.unknown_objects();
+        if unknown > 0 {
+            let message =
+                format!("Broker {id} found remote objects that the cluster does not know ({unknown})");
+            findings.push(checks::UNKNOWN_REMOTE_OBJECTS.finding(self.subject(), message));
         }
         findings
     }

@@ -57,6 +57,7 @@ use replication::Partition;
 use replication::counters::Counter;
 use replication::throttle::Throttle;
 use storage::retention_clock::RetentionClock;
+use timebase::Monotonic;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
@@ -129,6 +130,16 @@ pub struct Counters {
     pub fetch_errors: Counter,
     pub delete_requests: Counter,
     pub delete_errors: Counter,
+    /// Time of the last failed upload or deletion.
+    pub last_write_error: Mutex<Option<Monotonic>>,
+}
+
+impl Counters {
+    /// Counts a failed upload or deletion in `errors`, and records its time.
+    fn write_failed(&self, errors: &Counter) {
+        errors.add(1);
+        *self.last_write_error.lock() = Some(clock::monotonic());
+    }
 }
 
 /// Returns an error message if topics have records in remote storage but this node has it disabled.

@@ -56,7 +56,7 @@ impl Tiering {
     async fn delete_objects(&self, id: &TopicIdPartition, segment: &RemoteSegment) -> Result<(), Failure> {
         self.counters.delete_requests.add(1);
         let deleted = self.store.delete(id, segment).await;
-        Ok(deleted.inspect_err(|_| self.counters.delete_errors.add(1))?)
+        Ok(deleted.inspect_err(|_| self.counters.write_failed(&self.counters.delete_errors))?)
     }
 
     /// Writes a segment's new state and waits until this broker has replayed it.

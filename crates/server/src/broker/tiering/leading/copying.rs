@@ -74,7 +74,7 @@ impl Leading<'_> {
         match self.tiering.store.copy(&self.id, &copy, files).await {
             Ok(bytes) => counters.copy_bytes.add(bytes),
             Err(error) => {
-                counters.copy_errors.add(1);
+                counters.write_failed(&counters.copy_errors);
                 return Err(error.into());
             }
         }
