@@ -330,7 +330,7 @@ impl<'a> PartitionChange<'a> {
     fn can_start_empty(&self, id: BrokerId) -> bool {
         self.may_start_empty.contains(&id)
             && self.image.broker(id).is_some_and(|broker| broker.is_active())
-            && is_directory_missing(self.image, self.before, id)
+            && self.image.is_directory_missing(self.before, id)
     }
 
     fn note_last_leader(&self, record: &mut PartitionChangeRecord, leader: Option<BrokerId>) {
@@ -367,13 +367,6 @@ impl<'a> PartitionChange<'a> {
 /// Returns whether the broker is still searching for the log of a deleted topic that is being restored.
 pub(crate) fn is_searched(partition: &PartitionImage, id: BrokerId) -> bool {
     partition.directory(id) == Some(Uuid::DELETED_DIR)
-}
-
-/// Returns whether the replica is assigned to a log directory that its broker has not registered: one that has failed, or was
-/// replaced.
-pub(crate) fn is_directory_missing(image: &MetadataImage, partition: &PartitionImage, id: BrokerId) -> bool {
-    let directory = partition.directory(id).filter(|directory| !directory.is_reserved());
-    directory.zip(image.broker(id)).is_some_and(|(directory, broker)| !broker.has_online(directory))
 }
 
 /// The changes of all partitions that are meant.

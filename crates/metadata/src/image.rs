@@ -10,6 +10,7 @@ pub(crate) mod config;
 pub(crate) mod delegation_token;
 pub(crate) mod deleted_topic;
 pub(crate) mod full_log_dirs;
+mod isr_admission;
 pub(crate) mod records;
 pub(crate) mod scram;
 pub(crate) mod topic;

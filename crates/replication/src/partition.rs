@@ -85,8 +85,8 @@ pub trait Brokers: Send + Sync + fmt::Debug {
     /// neither fenced nor shutting down.
     fn is_eligible(&self, id: BrokerId, epoch: BrokerEpoch) -> bool;
 
-    /// Returns whether a full disk keeps the replica on broker `id` out of the partition's ISR.
-    fn excludes_full_replica(&self, _partition: &PartitionImage, _id: BrokerId, _min_isr: usize) -> bool {
+    /// Returns whether a full or replaced disk keeps the replica on broker `id` out of the partition's ISR.
+    fn directory_bars_from_isr(&self, _partition: &PartitionImage, _id: BrokerId, _min_isr: usize) -> bool {
         false
     }
 }

@@ -50,7 +50,7 @@ pub(crate) fn decide(
     let mut records = Vec::new();
     let answer = changes.iter().map(|change| {
         let partition = check(image, id, change)?;
-        check_space(image, rules, change, partition)?;
+        check_directories(image, rules, change, partition)?;
         let record = alter(image, rules, change, partition);
         let mut after = partition.clone();
         if let Some(MetadataRecord::PartitionChange(record)) = &record {
@@ -131,25 +131,20 @@ fn check<'a>(
     }
 }
 
-/// Refuses a new member that its full disk excludes from the ISR.
-fn check_space(
+/// Refuses a new member that a full or replaced disk excludes from the ISR.
+fn check_directories(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
     change: &IsrChange,
     partition: &PartitionImage,
 ) -> Result<(), ApiError> {
     let Some(topic) = image.topic_by_id(change.topic_id) else { return Ok(()) };
-    let is_excluded = |id: &BrokerId| {
-        image.is_replica_full(partition, *id)
-            && image.excludes_full_replica(
-                partition,
-                *id,
-                rules.topic_rules(image, &topic.name).min_insync_replicas,
-            )
-    };
-    match change.isr.iter().map(|(id, _)| *id).filter(|id| !partition.isr.contains(id)).find(is_excluded) {
+    let mut joining = change.isr.iter().map(|(id, _)| *id).filter(|id| !partition.isr.contains(id));
+    let min_isr = || rules.topic_rules(image, &topic.name).min_insync_replicas;
+    match joining.find(|id| image.directory_bars_from_isr(partition, *id, min_isr())) {
         Some(id) => {
-            Err(ApiError::new(ErrorCode::IneligibleReplica, format!("The disk of broker {id} is full.")))
+            let message = format!("The log directory of broker {id} is full, or is not reported yet.");
+            Err(ApiError::new(ErrorCode::IneligibleReplica, message))
         }
         None => Ok(()),
     }
@@ -159,6 +154,7 @@ fn check_space(
 mod tests {
     use metadata::MetadataRecord;
     use model::Offset;
+    use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
     use protocol::records::metadata::partition_record::PartitionRecord;
     use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
     use protocol::records::metadata::topic_record::TopicRecord;
@@ -229,6 +225,33 @@ mod tests {
         }
         let (records, answer) = ask(&change(&[1, 2]));
         assert_eq!((records, answer.unwrap().partition_epoch), (0, 9), "nothing changes");
+    }
+
+    #[test]
+    fn a_replica_on_a_new_disk_joins_once_its_directory_is_reported() {
+        let [old_disk, new_disk] = [Uuid([1; 16]), Uuid([2; 16])];
+        for (assigned, expected) in [(old_disk, Err(ErrorCode::IneligibleReplica)), (new_disk, Ok(()))] {
+            let log_dirs = vec![new_disk];
+            let replaced = RegisterBrokerRecord {
+                broker_id: 3,
+                broker_epoch: 300,
+                fenced: false,
+                log_dirs,
+                ..Default::default()
+            };
+            let unassigned = Uuid::UNASSIGNED_DIR;
+            let directories = Some(vec![unassigned, unassigned, assigned, unassigned]);
+            let moved =
+                PartitionChangeRecord { topic_id: TOPIC, partition_id: 0, directories, ..Default::default() };
+            let mut image = image();
+            image.apply(&[replaced.into(), moved.into()], Offset(2)).unwrap();
+            let join = IsrChange { partition_epoch: 10, ..change(&[1, 2, 3]) };
+            let answer = decide(&image, &TestRules, (BrokerId(1), BrokerEpoch(100)), &[join])
+                .answer
+                .unwrap()
+                .remove(0);
+            assert_eq!(answer.map(drop).map_err(|error| error.code), expected);
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::{PartitionChange, image_with, is_directory_missing, is_searched};
+use crate::partition_change::{PartitionChange, image_with, is_searched};
 
 /// The log directory of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,7 +90,7 @@ fn was_searched(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssign
 fn was_missing(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> bool {
     let topic = image.topic_by_id(assignment.topic_id);
     let partition = topic.and_then(|topic| topic.partition(assignment.partition));
-    partition.is_some_and(|partition| is_directory_missing(image, partition, id))
+    partition.is_some_and(|partition| image.is_directory_missing(partition, id))
 }
 
 /// Returns the record that moves a replica to a directory, unless it is there already or does not exist.

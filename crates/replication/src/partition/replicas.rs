@@ -61,7 +61,7 @@ impl Partition {
         let mut state = self.leading(request.current_leader_epoch, now)?;
         let min_isr = self.leader_config(&state.config).min_insync_replicas;
         let is_excluded = !state.image.isr.contains(&replica.id)
-            && self.host.brokers.excludes_full_replica(&state.image, replica.id, min_isr);
+            && self.host.brokers.directory_bars_from_isr(&state.image, replica.id, min_isr);
         let open = self.open_mut(&mut state)?;
         let leader = open.leader().ok_or(PartitionError::Deleted)?;
         let known = leader.follower_epoch(replica.id).ok_or(PartitionError::NotReplica(replica.id))?;

@@ -136,7 +136,7 @@ impl Brokers for LiveConfigs {
         image.broker(id).is_some_and(|broker| broker.is_active() && is_current(broker.epoch))
     }
 
-    fn excludes_full_replica(&self, partition: &PartitionImage, id: BrokerId, min_isr: usize) -> bool {
-        self.image.load().excludes_full_replica(partition, id, min_isr)
+    fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, min_isr: usize) -> bool {
+        self.image.load().directory_bars_from_isr(partition, id, min_isr)
     }
 }
