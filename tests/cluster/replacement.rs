@@ -101,7 +101,7 @@ fn a_replacement_waits_for_the_session_of_its_predecessor() {
 }
 
 #[test]
-fn an_empty_replica_leads_only_where_no_other_may_have_records() {
+fn an_empty_replica_leads_only_after_an_unclean_election() {
     let mut cluster = Cluster::start_apart(2, 1, &[KEEP_RECORDS]);
     cluster.create(1, placed_topic("single", &[&[1]]));
     cluster.create(1, placed_topic("kept", &[&[1, 2]]));
@@ -112,14 +112,17 @@ fn an_empty_replica_leads_only_where_no_other_may_have_records() {
     std::fs::remove_dir_all(cluster.data_dir(1)).unwrap();
     cluster.restart(1);
 
-    until("the single replica takes records", || produce(&cluster, 1, "single", "a"));
     // This opens every log that may be opened.
     ottla(&cluster, 1, &["broker", "disks"]).succeeds();
-    assert!(!cluster.data_dir(1).join("kept-0").exists());
-    assert_eq!(state(&cluster, 1, "kept").0, -1);
+    for topic in ["single", "kept"] {
+        assert!(!cluster.data_dir(1).join(format!("{topic}-0")).exists());
+        assert_eq!(state(&cluster, 1, topic).0, -1);
+    }
 
-    ottla(&cluster, 1, &["partition", "elect", "abandoned", "--unclean", "--yes"]).succeeds();
-    until("the forced leader takes records", || produce(&cluster, 1, "abandoned", "a"));
+    for topic in ["single", "abandoned"] {
+        ottla(&cluster, 1, &["partition", "elect", topic, "--unclean", "--yes"]).succeeds();
+        until("the forced leader takes records", || produce(&cluster, 1, topic, "a"));
+    }
 
     cluster.restart(2);
     ottla(&cluster, 1, &["partition", "elect", "kept", "--unclean", "--yes"]).succeeds();

@@ -15,9 +15,6 @@ use crate::counters::Traffic;
 use crate::partition::{Host, Partition};
 use crate::seen_deletions::SeenDeletions;
 
-/// The topic that lists the segments in remote storage.
-const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
-
 /// The partitions of this broker.
 #[derive(Debug)]
 pub struct ReplicaManager {
@@ -189,25 +186,19 @@ impl ReplicaManager {
                 continue;
             };
             let id = partition.id();
-            // Remote storage, or the topics that depend on its metadata, may hold records that an empty leader would discard.
-            let is_only_copy = image.replicas.len() == 1
-                && topic.config().tiered.is_none()
-                && *topic.name != *REMOTE_LOG_METADATA;
             if found.contains(id) {
                 // The log was moved by hand, or its disk is back. Opening it reports its directory to the controller.
                 log_manager.was_unreadable(id, topic.id);
             } else if !all_online {
                 tracing::error!(topic = %topic.name, partition = id.partition, log_dir = %dir, "log is in a directory that is offline");
                 partition.close_offline();
-            } else if is_only_copy {
-                tracing::error!(partition = %id, log_dir = %dir, "the only replica was on a replaced disk: its records are lost, and it restarts empty");
-                log_manager.was_unreadable(id, topic.id);
             } else if image.leader.is_none() {
+                // Even a sole replica must not restart empty by itself: an unmounted volume looks like a new disk.
                 tracing::error!(
                     partition = %id,
                     log_dir = %dir,
-                    "the replica was on a replaced disk and the partition has no leader; start its other replicas, or accept \
-                     data loss with `ottla partition elect --unclean`"
+                    "the replica's disk is missing and the partition has no leader; mount the disk, start another replica, or \
+                     accept data loss with `ottla partition elect TOPIC --unclean`"
                 );
             }
         }
