@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::time::Duration;
 
 use protocol::Records;
@@ -179,6 +180,35 @@ fn a_restored_last_in_sync_replica_waits_for_an_election() {
         cluster.restart(1);
         assert_eq!(await_isr(&cluster, 2, 2), 2);
         assert_eq!(count(&mut cluster.client(2), 20), 20);
+    }
+}
+
+#[test]
+fn a_moved_last_in_sync_replica_leads_again() {
+    for is_stopped in [true, false] {
+        let mut cluster = with_topic(Cluster::start_apart(2, 1, &[]), &[1, 2]);
+        cluster.stop(2);
+        until("node 1 leads alone", || await_isr(&cluster, 1, 1) == 1);
+        produce(&mut cluster.client(1), TOPIC, 10);
+        let dir = cluster.data_dir(1);
+        if is_stopped {
+            cluster.stop(1);
+            cluster.stop(3);
+            Backup::of(&dir).restore(&dir);
+            // Without a controller, this start ends before it has registered.
+            let mut interrupted =
+                cluster.command(1, &["serve"]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+            until("the marker is consumed", || !dir.join(".kafka_cleanshutdown").exists());
+            interrupted.kill().and_then(|()| interrupted.wait()).unwrap();
+            cluster.restart(3);
+        } else {
+            cluster.kill(1);
+            Backup::of(&dir).restore(&dir);
+            fs::remove_file(dir.join(".identity")).unwrap();
+        }
+        cluster.start_all(&[1, 2]);
+        let leader = await_isr(&cluster, 1, 2);
+        assert_eq!(count(&mut cluster.client(leader), 20), 20);
     }
 }
 

@@ -379,7 +379,7 @@ impl LogDir {
     }
 
     pub(super) fn previous_broker_epoch(&self) -> Option<i64> {
-        self.clean
+        self.provenance.copied_epoch.or(self.clean)
     }
 
     /// Returns the names that were in the directory at startup.

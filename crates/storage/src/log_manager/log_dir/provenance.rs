@@ -15,9 +15,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use model::{Offset, TopicPartition};
 use parking_lot::Mutex;
 
-use super::{BOOT_ID, CLEAN_SHUTDOWN};
+use super::{BOOT_ID, CLEAN_SHUTDOWN, parse_broker_epoch};
 use crate::checkpoint::{
-    CLEANER_OFFSET_CHECKPOINT, Offsets, TextFileError, load_offsets, load_text, store_offsets,
+    CLEANER_OFFSET_CHECKPOINT, Offsets, TextFileError, load_offsets, load_text, store_offsets, store_text,
 };
 use crate::fs::{Fs, Open};
 use crate::log::place::remove_if_exists;
@@ -30,6 +30,8 @@ use crate::reserve::RESERVE_FILE;
 pub(crate) const IDENTITY: &str = ".identity";
 /// Created by an operator to declare a directory restored. A volume snapshot keeps file identities, so nothing else reveals it.
 pub const RESTORED: &str = ".restored";
+/// The clean shutdown marker that a copy arrived with. The first start consumes the marker itself, but may end before it registers.
+const COPIED_MARKER: &str = ".copied-cleanshutdown";
 const UNVERIFIED_COPIED: &str = ".unverified-copied";
 const UNVERIFIED_KAFKA: &str = ".unverified-kafka";
 
@@ -37,6 +39,8 @@ const UNVERIFIED_KAFKA: &str = ".unverified-kafka";
 #[derive(Debug, Default)]
 pub(super) struct Provenance {
     is_restored: AtomicBool,
+    /// For a copy of a cleanly stopped directory, the broker epoch of that shutdown.
+    pub(super) copied_epoch: Option<i64>,
     unverified: Mutex<Unverified>,
 }
 
@@ -65,11 +69,16 @@ impl Provenance {
         let has_identities = fs.file_identity(&dir.join(META_PROPERTIES)).is_some();
         if has(RESTORED) {
             remove_if_exists(fs, &dir.join(CLEAN_SHUTDOWN))?;
+            remove_if_exists(fs, &dir.join(COPIED_MARKER))?;
         }
         let is_restored = has(RESTORED) || has_identities && is_copy(fs, dir);
         let is_clean = has(CLEAN_SHUTDOWN);
+        let copied_epoch = if is_restored { keep_marker(fs, dir) } else { None };
         if is_restored && !is_clean {
-            tracing::warn!(log_dir = %dir.display(), "log directory was restored from a backup; every log in it will be verified");
+            tracing::warn!(
+                log_dir = %dir.display(),
+                "log directory is a copy and was not shut down cleanly; every log in it will be verified. See docs/backup.md"
+            );
             // It may be newer than the segments. Trusting it could drop a tombstone and keep the value that it deletes.
             remove_if_exists(fs, &dir.join(CLEANER_OFFSET_CHECKPOINT))?;
             (unverified.copied, unverified.is_dirty) = (all_logs(fs, dir)?, true);
@@ -85,7 +94,11 @@ impl Provenance {
         {
             tracing::warn!(log_dir = %dir.display(), %error, "failed to record the identity of a log directory");
         }
-        Ok(Self { is_restored: AtomicBool::new(is_restored), unverified: Mutex::new(unverified) })
+        Ok(Self {
+            is_restored: AtomicBool::new(is_restored),
+            copied_epoch,
+            unverified: Mutex::new(unverified),
+        })
     }
 
     pub(super) fn is_restored(&self) -> bool {
@@ -98,6 +111,7 @@ impl Provenance {
             return Ok(());
         }
         self.store(fs, dir).map_err(io::Error::other)?;
+        remove_if_exists(fs, &dir.join(COPIED_MARKER))?;
         remove_if_exists(fs, &dir.join(RESTORED))?;
         write_identity(fs, dir)?;
         fs.sync_dir(dir)?;
@@ -145,6 +159,22 @@ impl Unverified {
         self.is_dirty = false;
         Ok(())
     }
+}
+
+/// Saves the clean shutdown marker of a copy, and returns its broker epoch or the one that an earlier start saved.
+fn keep_marker(fs: &dyn Fs, dir: &Path) -> Option<i64> {
+    let read = |name| {
+        let text = load_text(fs, &dir.join(name)).ok()??;
+        let epoch = parse_broker_epoch(&text).filter(|epoch| *epoch >= 0)?;
+        Some((epoch, text))
+    };
+    let Some((epoch, text)) = read(CLEAN_SHUTDOWN) else {
+        return read(COPIED_MARKER).map(|(epoch, _)| epoch);
+    };
+    if let Err(error) = store_text(fs, &dir.join(COPIED_MARKER), &text) {
+        tracing::warn!(%error, "failed to save the clean shutdown marker of a copied log directory");
+    }
+    Some(epoch)
 }
 
 fn all_logs(fs: &dyn Fs, dir: &Path) -> io::Result<Offsets> {
