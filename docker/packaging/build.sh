@@ -19,7 +19,7 @@ version=${version#ottla }
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null || date +%s)}
 
 # documentation DIR: as it lies here, so that its links hold.
-documentation() { mkdir -p "$1"; cp -r ../../README.md ../../docs "$1"; }
+documentation() { mkdir -p "$1"; cp -r ../../README.md ../../LICENSE ../../NOTICE ../../docs "$1"; }
 
 # What it needs of the C library is told by the newest version that its symbols name; nothing if it is linked statically.
 needs=''
@@ -52,7 +52,6 @@ name=ottla-$version-linux-$(uname -m)
 root=$work/$name
 documentation "$root"
 install -m 755 "$program" "$root/ottla"
-install -m 644 LICENSE "$root"
 install -m 644 ottla.toml "$root"
 sed 's,/usr/bin/ottla,/usr/local/bin/ottla,' ottla.service > "$root/ottla.service"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf - "$name" | gzip -n > "$out/$name.tar.gz"
