@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 use protocol::Records;
@@ -14,7 +13,7 @@ use tests::broker_process::{BrokerProcess, binary};
 use tests::cluster::{Cluster, placed_topic};
 use tests::reader::{EARLIEST, EARLIEST_LOCAL, LATEST, Reader};
 use tests::tiered::{BUSY, Folder, with_configs};
-use tests::tool::{Finished, Tool};
+use tests::tool::{Finished, Tool, end};
 use tests::wait::until;
 
 use crate::metrics::http::get;
@@ -186,27 +185,26 @@ fn a_restored_last_in_sync_replica_waits_for_an_election() {
 #[test]
 fn a_moved_last_in_sync_replica_leads_again() {
     for is_stopped in [true, false] {
-        let mut cluster = with_topic(Cluster::start_apart(2, 1, &[]), &[1, 2]);
+        let mut cluster = cluster_with(&[1, 2]);
         cluster.stop(2);
         until("node 1 leads alone", || await_isr(&cluster, 1, 1) == 1);
         produce(&mut cluster.client(1), TOPIC, 10);
         let dir = cluster.data_dir(1);
         if is_stopped {
             cluster.stop(1);
-            cluster.stop(3);
+            cluster.kill(3);
             Backup::of(&dir).restore(&dir);
-            // Without a controller, this start ends before it has registered.
-            let mut interrupted =
-                cluster.command(1, &["serve"]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+            // Without a quorum, this start ends before it has registered.
+            let interrupted =
+                Tool::new(binary()).args(["serve", "--config"]).arg(cluster.properties_file(1)).spawn();
             until("the marker is consumed", || !dir.join(".kafka_cleanshutdown").exists());
-            interrupted.kill().and_then(|()| interrupted.wait()).unwrap();
-            cluster.restart(3);
+            end(interrupted);
         } else {
             cluster.kill(1);
             Backup::of(&dir).restore(&dir);
             fs::remove_file(dir.join(".identity")).unwrap();
         }
-        cluster.start_all(&[1, 2]);
+        cluster.start_all(if is_stopped { &[1, 2, 3] } else { &[1, 2] });
         let leader = await_isr(&cluster, 1, 2);
         assert_eq!(count(&mut cluster.client(leader), 20), 20);
     }
