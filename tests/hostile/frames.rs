@@ -58,7 +58,7 @@ pub(super) const ATTACKS: &[Attack] = &[
         drop(clients);
     }),
     ("unknown APIs", |target| {
-        for key in [-1, 4, 5, 6, 7, 93, 94, 999, i16::MAX, i16::MIN] {
+        for key in [-1, 4, 5, 6, 7, 93, 200, 999, i16::MAX, i16::MIN] {
             target.is_closed_after(&frame(key, 0, &[0; 20]));
         }
     }),
