@@ -6,6 +6,8 @@
 //! ```text
 //! OTTLA_OPERATIONS_SEED=7 OTTLA_OPERATIONS_STEPS=300 cargo test -p tests --test all -- cluster::operations --nocapture
 //! ```
+//!
+//! `OTTLA_OPERATIONS_ONLY=SwapAddresses,ReplaceDisk` limits a run to some operations.
 
 mod ledger;
 mod site;
@@ -28,11 +30,16 @@ fn routine_operations_lose_nothing_and_health_checks_tell_the_truth() {
     let steps = number("OTTLA_OPERATIONS_STEPS").unwrap_or(OPERATIONS.len() as u64);
     println!("OTTLA_OPERATIONS_SEED={seed} OTTLA_OPERATIONS_STEPS={steps}");
     let mut chance = Chance(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
+    let only = std::env::var("OTTLA_OPERATIONS_ONLY").ok();
+    let is_chosen =
+        |operation: &Operation| only.as_ref().is_none_or(|only| only.contains(&format!("{operation:?}")));
+    let chosen: Vec<Operation> = OPERATIONS.into_iter().filter(is_chosen).collect();
+    assert!(!chosen.is_empty(), "OTTLA_OPERATIONS_ONLY must name some of {OPERATIONS:?}");
     let mut site = Site::start();
     let mut remaining: Vec<Operation> = Vec::new();
     for step in 1..=steps {
         if remaining.is_empty() {
-            remaining.extend(OPERATIONS);
+            remaining.extend(&chosen);
         }
         let operation = remaining.swap_remove(chance.index(remaining.len()));
         let mut nodes = [1, 2, 3];
