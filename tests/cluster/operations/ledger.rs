@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Child;
 use std::sync::{Arc, Mutex};
 
@@ -13,6 +14,7 @@ pub(super) const TOPICS: [&str; 3] = ["ledger-1", "ledger-2", "ledger-3"];
 
 pub(super) struct Ledger {
     producers: Vec<Producer>,
+    bootstrap: String,
 }
 
 struct Producer {
@@ -24,7 +26,8 @@ struct Producer {
 
 impl Ledger {
     pub(super) fn open(bootstrap: &str) -> Self {
-        Self { producers: TOPICS.iter().map(|topic| Producer::start(bootstrap, topic)).collect() }
+        let producers = TOPICS.iter().map(|topic| Producer::start(bootstrap, topic)).collect();
+        Self { producers, bootstrap: bootstrap.to_owned() }
     }
 
     /// Waits until every producer has had `records` more acknowledgements.
@@ -32,10 +35,19 @@ impl Ledger {
         let count = |producer: &Producer| producer.acknowledged.lock().unwrap().len();
         let before: Vec<usize> = self.producers.iter().map(count).collect();
         for (producer, before) in self.producers.iter().zip(before) {
-            wait::until(&format!("{} accepts records", producer.topic), || {
-                count(producer) >= before + records
-            });
+            let wait = || wait::until("progress", || count(producer) >= before + records);
+            if catch_unwind(AssertUnwindSafe(wait)).is_err() {
+                panic!("the producer of {} has stalled\n{}", producer.topic, self.diagnose(producer.topic));
+            }
         }
+    }
+
+    /// Tries a new client, to tell a fault of the cluster from one of the stalled client.
+    fn diagnose(&self, topic: &str) -> String {
+        let kcat = || Tool::new("kcat").args(["-b", &self.bootstrap, "-t", topic]);
+        let metadata = kcat().arg("-L").run();
+        let produced = kcat().args(["-P", "-X", "message.timeout.ms=10000"]).stdin("probe\n").run();
+        format!("{metadata}\n{produced}")
     }
 
     /// Checks that every acknowledged record is at its offset, once and in order. Returns their number.
@@ -46,9 +58,7 @@ impl Ledger {
 
 impl Producer {
     fn start(bootstrap: &str, topic: &'static str) -> Self {
-        let tool = Tool::python_member("ledger.py")
-            .args([bootstrap, topic, "log_level=0"])
-            .env("LEDGER_PAUSE_MS", "25");
+        let tool = Tool::python_member("ledger.py").args([bootstrap, topic]).env("LEDGER_PAUSE_MS", "25");
         let mut child = tool.spawn_with_input();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let acknowledged: Arc<Mutex<Vec<(u64, u64)>>> = Arc::default();

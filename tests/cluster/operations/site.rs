@@ -77,7 +77,7 @@ impl Site {
         wait::until("every node sees full redundancy", || self.is_fully_redundant());
     }
 
-    fn await_findings(&self, what: &str, is_expected: impl Fn(&[Value]) -> bool) {
+    pub(super) fn await_findings(&self, what: &str, is_expected: impl Fn(&[Value]) -> bool) {
         let mut last = String::new();
         wait::within(POLLS, what, || {
             let answer: Value =

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tests::broker_process::binary;
 use tests::chance::Chance;
 use tests::tool::Tool;
+use tests::wait;
 
 use super::ledger::TOPICS;
 use super::site::Site;
@@ -83,10 +84,22 @@ fn fill_disk(site: &Site, node: i32) {
     let Some(disk) = site.disks.get(&node) else {
         return println!("SKIPPED: mounting a small disk needs root");
     };
-    disk.fill();
-    site.await_finding("KafkaDiskRefusesRecords", &format!("broker {node} "));
-    site.ledger.await_progress(5);
-    site.assert_unhealthy();
+    // The broker may free space by itself, for example by deleting a replica that has moved. Then the disk is filled again.
+    let recoveries = || site.cluster.log(node).matches("there is room").count();
+    loop {
+        let before = recoveries();
+        disk.fill();
+        site.await_findings("the full disk", |findings| {
+            findings.iter().any(|finding| finding["check"] == "KafkaDiskRefusesRecords")
+                || recoveries() > before
+        });
+        site.ledger.await_progress(5);
+        let health = site.ottla(&["cluster", "health"]).run();
+        if health.code == Some(1) && health.stdout.contains(&format!("broker {node} is full")) {
+            break;
+        }
+        wait::until("the disk is not reported because it has space again", || recoveries() > before);
+    }
     disk.free();
 }
 
