@@ -3,7 +3,7 @@
 use std::io::Write as _;
 
 use tests::cluster::Cluster;
-use tests::tool::{Finished, end, signal};
+use tests::tool::{Finished, end, signal, signal_group};
 use tests::wait;
 
 use super::{Setting, command};
@@ -363,7 +363,7 @@ fn a_topic_that_is_recreated_during_a_run_is_no_longer_copied() {
     wait::until("everything is copied", || said().contains("To switch"));
 
     // The import must not see the moment in which a topic is missing.
-    signal(&follower, "STOP");
+    signal_group(&follower, "STOP");
     there.says(&["topic", "delete", "source", "--yes"]);
     there.fill("source", "1", "k:new\nk:new\n");
     here.says(&["topic", "delete", "target", "--yes"]);
@@ -371,7 +371,7 @@ fn a_topic_that_is_recreated_during_a_run_is_no_longer_copied() {
     for topic in ["target", "untouched"] {
         there.says(&["produce", topic, "--value", "later"]);
     }
-    signal(&follower, "CONT");
+    signal_group(&follower, "CONT");
 
     wait::until("both topics are reported", || said().matches("deleted and recreated").count() >= 2);
     wait::until("the third is copied", || here.says(&["consume", "untouched"]) == "old\nlater\n");

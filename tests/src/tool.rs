@@ -233,7 +233,20 @@ pub fn end(mut child: Child) {
 /// # Panics
 /// When the program has ended and was waited for.
 pub fn signal(child: &Child, name: &str) {
-    let sent = Command::new("kill").args(["-s", name, &child.id().to_string()]).status().expect("kill");
+    kill(name, &child.id().to_string());
+}
+
+/// Sends a signal to a program started by [`Tool`] and to its wrapper process, which leads their process group. Use it for STOP and
+/// CONT, because the wrapper cannot forward STOP.
+///
+/// # Panics
+/// When the program has ended and was waited for.
+pub fn signal_group(child: &Child, name: &str) {
+    kill(name, &format!("-{}", child.id()));
+}
+
+fn kill(signal: &str, target: &str) {
+    let sent = Command::new("kill").args(["-s", signal, "--", target]).status().expect("kill");
     assert!(sent.success(), "kill: {sent}");
 }
 
