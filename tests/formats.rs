@@ -1,6 +1,7 @@
 //! Data directories of earlier releases open without loss. For each format, `formats/` has one directory from
 //! a stopped broker and one from a killed broker. They were written by `directory.py write` against that
-//! release's binary, starting empty, and packed with `tar -czS`.
+//! release's binary, starting empty, and packed with `tar -czS`. The broker was killed after it had
+//! checkpointed the log start offsets.
 
 use std::path::Path;
 
@@ -19,17 +20,17 @@ compacted: compact 100
 ";
 
 #[test]
-fn a_directory_of_the_first_format_opens_whole() {
-    for how in ["stopped", "killed"] {
+fn a_directory_of_every_released_format_opens_whole() {
+    for name in ["1-stopped", "1-killed", "2-stopped", "2-killed"] {
         let dir = tempfile::tempdir().unwrap();
-        let packed = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("formats/1-{how}.tar.gz"));
+        let packed = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("formats/{name}.tar.gz"));
         Tool::new("tar").arg("-xzf").arg(packed).arg("-C").arg(dir.path()).succeeds();
         // Keep the offsets of idle groups from expiring.
         let broker = BrokerProcess::start_on(dir.path(), &["offsets.retention.minutes=2147483647"]);
         let read = |broker: &BrokerProcess| {
             Tool::python("directory.py").args(["read", &broker.address().to_string()]).stdout()
         };
-        assert_eq!(read(&broker), HELD, "{how}");
-        assert_eq!(read(&broker.stop_and_restart()), HELD, "{how}, and again");
+        assert_eq!(read(&broker), HELD, "{name}");
+        assert_eq!(read(&broker.stop_and_restart()), HELD, "{name}, and again");
     }
 }
