@@ -164,6 +164,8 @@ fn a_trailing_transaction_marker_is_no_lag_in_time() {
         scrape(&broker).get("kafka_consumergroup_lag", &partition) == Some(1.0)
     });
     assert_eq!(scrape(&broker).value("ottla_group_lag_seconds", &partition), 0.0);
+    produce(&mut client, "orders", &["after the marker"]);
+    assert!(scrape(&broker).value("ottla_group_lag_seconds", &partition) > 0.0);
 }
 
 #[test]

@@ -26,7 +26,7 @@ const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
 const MARKERS_MAX: usize = 16;
 
 /// The timestamps of the records that groups have to read next, by group, topic and partition. Known for one offset.
-pub(super) type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), (Offset, i64)>;
+pub(super) type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), (Offset, NextBatch)>;
 
 pub(super) fn collect(
     broker: &Broker,
@@ -216,29 +216,28 @@ impl Lookups<'_> {
         partition: &Partition,
         unread: Range<Offset>,
     ) -> Option<f64> {
-        let known =
-            self.known.get(&key).filter(|(of, _)| *of == unread.start).map(|(_, timestamp)| *timestamp);
-        let timestamp = match known {
-            Some(timestamp) => timestamp,
-            None => {
+        let next = match self.known.get(&key).filter(|(start, _)| *start == unread.start) {
+            Some((_, next @ NextBatch::Records { .. })) => *next,
+            Some((_, next @ NextBatch::OnlyMarkers { end })) if *end == unread.end => *next,
+            _ => {
                 self.left = self.left.checked_sub(1)?;
-                match next_batch(partition, unread.clone(), self.now)? {
-                    NextBatch::Records { timestamp } => timestamp,
-                    NextBatch::OnlyMarkers => return Some(0.0),
-                }
+                next_batch(partition, unread.clone(), self.now)?
             }
         };
-        self.next.insert(key, (unread.start, timestamp));
-        seconds_since(timestamp, self.now)
+        self.next.insert(key, (unread.start, next));
+        match next {
+            NextBatch::Records { timestamp } => seconds_since(timestamp, self.now),
+            NextBatch::OnlyMarkers { .. } => Some(0.0),
+        }
     }
 }
 
-enum NextBatch {
+#[derive(Clone, Copy, Debug)]
+pub(super) enum NextBatch {
     /// The timestamp of the batch's first record, or its append time.
-    Records {
-        timestamp: i64,
-    },
-    OnlyMarkers,
+    Records { timestamp: i64 },
+    /// There are only transaction markers before the offset `end`.
+    OnlyMarkers { end: Offset },
 }
 
 /// Finds the first batch of records in `unread`. Many clients never commit past a trailing marker, which must not count as lag in time.
@@ -254,7 +253,7 @@ fn next_batch(partition: &Partition, mut unread: Range<Offset>, now: Millis) -> 
         }
         unread.start = header.next_offset();
         if unread.is_empty() {
-            return Some(NextBatch::OnlyMarkers);
+            return Some(NextBatch::OnlyMarkers { end: unread.end });
         }
     }
     None
