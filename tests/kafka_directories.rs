@@ -1,4 +1,4 @@
-//! What `storage info`, a start and `storage export-to-kafka` check, without running Apache Kafka. `adoption/round_trip.sh` runs it.
+//! Checks by `storage info`, startup and `storage export-to-kafka`. These tests run no Apache Kafka; `adoption/round_trip.sh` does.
 
 use std::collections::BTreeSet;
 use std::fs;
