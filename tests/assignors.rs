@@ -2,13 +2,13 @@
 
 #[test]
 fn kafka_itself_says_who_is_assigned_what() {
-    tests::kafka_says::compare("Assignors.java", "../crates/coordinator/testdata/assignor/kafka.tsv");
+    tests::kafka_says::compare("Assignors.java", "../crates/engine/coordinator/testdata/assignor/kafka.tsv");
 }
 
 #[test]
 fn kafka_itself_says_who_runs_which_task_of_a_streams_group() {
     tests::kafka_says::compare(
         "StreamsAssignors.java",
-        "../crates/coordinator/testdata/streams_assignor/kafka.tsv",
+        "../crates/engine/coordinator/testdata/streams_assignor/kafka.tsv",
     );
 }

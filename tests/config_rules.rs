@@ -2,5 +2,5 @@
 
 #[test]
 fn kafka_itself_says_which_settings_it_takes() {
-    tests::kafka_says::compare("ConfigRules.java", "../crates/config/src/kafka_rules.tsv");
+    tests::kafka_says::compare("ConfigRules.java", "../crates/common/config/src/kafka_rules.tsv");
 }

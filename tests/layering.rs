@@ -3,7 +3,7 @@
 mod modules;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The workspace crates that each crate may depend on. Test-only dependencies do not count.
 const MAY_USE: &[(&str, &[&str])] = &[
@@ -95,18 +95,25 @@ const SERVER: &[&str] = &[
 /// removed once its cycle is gone.
 const CIRCLES: &[&str] = &["storage", "storage::cleaner", "storage::log", "storage::log_manager"];
 
+/// Returns the directory of every crate by its name. Crates are in `crates/` or in a group directly below it.
+fn crates() -> BTreeMap<String, PathBuf> {
+    let children = |dir: &Path| std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
+    let top: Vec<PathBuf> = children(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates"));
+    top.into_iter()
+        .flat_map(|dir| if dir.join("Cargo.toml").exists() { vec![dir] } else { children(&dir) })
+        .map(|dir| (dir.file_name().unwrap().to_str().unwrap().to_owned(), dir))
+        .collect()
+}
+
 #[test]
 fn crates_use_only_what_the_table_allows() {
-    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates");
+    let crates = crates();
     let table: BTreeMap<_, BTreeSet<_>> =
         MAY_USE.iter().map(|(name, used)| (*name, used.iter().copied().collect())).collect();
-    let names: BTreeSet<String> = std::fs::read_dir(&crates)
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
-        .collect();
+    let names: BTreeSet<String> = crates.keys().cloned().collect();
     assert_eq!(names, table.keys().map(ToString::to_string).collect(), "every crate has a row");
     for (name, allowed) in table {
-        let manifest = std::fs::read_to_string(crates.join(name).join("Cargo.toml")).unwrap();
+        let manifest = std::fs::read_to_string(crates[name].join("Cargo.toml")).unwrap();
         let manifest: toml::Table = manifest.parse().unwrap();
         let used: BTreeSet<&str> = manifest
             .get("dependencies")
@@ -123,7 +130,7 @@ fn crates_use_only_what_the_table_allows() {
 
 #[test]
 fn modules_of_the_server_use_only_those_before_them() {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/server/src");
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/broker/server/src");
     let place = |module: &str| {
         let place = SERVER.iter().position(|name| *name == module);
         place.unwrap_or_else(|| panic!("{module} has no place in the order of the server's modules"))
@@ -137,10 +144,10 @@ fn modules_of_the_server_use_only_those_before_them() {
 
 #[test]
 fn no_modules_use_each_other_in_a_circle() {
-    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates");
+    let crates = crates();
     let (mut new, mut old) = (Vec::new(), BTreeSet::new());
     for (name, _) in MAY_USE {
-        for (folder, arrows) in modules::arrows(&crates.join(name).join("src")) {
+        for (folder, arrows) in modules::arrows(&crates[*name].join("src")) {
             let Some(circle) = modules::circle(&arrows) else { continue };
             let place = [vec![(*name).to_owned()], folder].concat().join("::");
             if CIRCLES.contains(&&*place) {

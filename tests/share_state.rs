@@ -19,7 +19,10 @@ const AVAILABLE: i8 = 0;
 
 #[test]
 fn kafka_itself_says_how_batches_are_merged() {
-    tests::kafka_says::compare("ShareStateBatches.java", "../crates/coordinator/testdata/share/batches.tsv");
+    tests::kafka_says::compare(
+        "ShareStateBatches.java",
+        "../crates/engine/coordinator/testdata/share/batches.tsv",
+    );
 }
 
 #[test]

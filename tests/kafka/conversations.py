@@ -1,4 +1,4 @@
-"""Holds the conversations of crates/coordinator/testdata with a real broker, and shows where it answers otherwise.
+"""Holds the conversations of crates/engine/coordinator/testdata with a real broker, and shows where it answers otherwise.
 
     conversations.py PORT SCRIPT.txt ...
 

@@ -3,7 +3,7 @@
 
     producers.py PORT FILE
 
-FILE is crates/storage/testdata/producers.txt, which says how a line reads. With broker.sh the broker is Apache Kafka;
+FILE is crates/engine/storage/testdata/producers.txt, which says how a line reads. With broker.sh the broker is Apache Kafka;
 it needs transaction.partition.verification.enable=false, and topics that are not there yet.
 """
 import struct

@@ -113,7 +113,7 @@ mod tests {
             let (name, kind) = (metric.name, format!("{:?}", metric.kind).to_lowercase());
             list += &format!("| `{name}` | {kind} | {} | {} |\n", labels.join(", "), metric.help.trim());
         }
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/metrics.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/metrics.md");
         let text = std::fs::read_to_string(&path).unwrap();
         let (before, _) = text.split_once(HEAD).expect("the list is the end of the file");
         let expected = format!("{before}{list}");

@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn every_check_has_a_unique_name_and_is_documented() {
-        let page = include_str!("../../../docs/health.md");
+        let page = include_str!("../../../../docs/health.md");
         assert_eq!(ALL.iter().map(|check| check.name).collect::<BTreeSet<_>>().len(), ALL.len());
         for check in ALL {
             let severity = format!("{:?}", check.severity).to_lowercase();
