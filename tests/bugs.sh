@@ -17,14 +17,12 @@ names=("$@")
 [ $# -gt 0 ] || mapfile -t names < <(cd "$bugs" && ls -- *.patch | sed 's/\.patch$//')
 
 cd "$copy/tree"
-# The crate `tests` starts the binary, which has to be built first. A script rather than a function, so that `timeout` can run it.
-printf 'cargo build --quiet --locked --bin ottla && exec cargo test --quiet --locked -p tests --test all "$@"\n' >"$copy/whole-program"
 found=0 missed=()
 declare -A sound
 for name in "${names[@]}"; do
   read -r crate tests < <(sed -n '1s/^Found by: //p' "$bugs/$name.patch")
   run=(cargo test --quiet --locked -p "$crate" --lib)
-  [ "$crate" != tests ] || run=(sh "$copy/whole-program")
+  [ "$crate" != tests ] || run=(cargo test --quiet --locked -p ottla --test all)
   if [ -z "${sound[$crate $tests]:-}" ]; then
     "${run[@]}" "$tests" >"$copy/log" 2>&1 || { cat "$copy/log"; echo "$crate $tests fails without a bug"; exit 1; }
     sound[$crate $tests]=yes

@@ -8,6 +8,7 @@ mod moves;
 mod operations;
 mod quorum_operations;
 mod racks;
+mod registration;
 mod replacement;
 mod roles;
 mod rolling;

@@ -98,7 +98,7 @@ const CIRCLES: &[&str] = &["storage", "storage::cleaner", "storage::log", "stora
 /// Returns the directory of every crate by its name. Crates are in `crates/` or in a group directly below it.
 fn crates() -> BTreeMap<String, PathBuf> {
     let children = |dir: &Path| std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
-    let top: Vec<PathBuf> = children(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates"));
+    let top: Vec<PathBuf> = children(&tests::dir().join("../crates"));
     top.into_iter()
         .flat_map(|dir| if dir.join("Cargo.toml").exists() { vec![dir] } else { children(&dir) })
         .map(|dir| (dir.file_name().unwrap().to_str().unwrap().to_owned(), dir))
@@ -130,7 +130,7 @@ fn crates_use_only_what_the_table_allows() {
 
 #[test]
 fn modules_of_the_server_use_only_those_before_them() {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/broker/server/src");
+    let src = tests::dir().join("../crates/broker/server/src");
     let place = |module: &str| {
         let place = SERVER.iter().position(|name| *name == module);
         place.unwrap_or_else(|| panic!("{module} has no place in the order of the server's modules"))
@@ -167,7 +167,7 @@ fn no_modules_use_each_other_in_a_circle() {
 
 #[test]
 fn openraft_is_named_only_in_the_controllers_raft_module() {
-    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates");
+    let crates = tests::dir().join("../crates");
     let mut offenders = Vec::new();
     visit(&crates, &mut |path, text| {
         let inside =

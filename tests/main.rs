@@ -1,47 +1,76 @@
-//! Whole-program tests, linked into one binary.
+//! Whole-program tests, linked into one executable. See `docs/testing.md`.
+//!
+//! The target belongs to the package `ottla` (`crates/cli/Cargo.toml`), so Cargo builds the binary before it runs them.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod acls;
-mod adoption;
-mod assignors;
-mod backup;
 mod clients;
 mod cluster;
-mod commands;
 mod compare;
-mod config;
-mod config_rules;
-mod console;
-mod durability;
-mod first_minutes;
-mod formats;
-mod going_back;
-mod groups;
-mod hostile;
-mod idle;
-mod kafka_directories;
 mod layering;
-mod log_dirs;
-mod log_lines;
-mod logins;
-mod mapped_segments;
-mod metrics;
-mod network;
-mod overload;
-mod protocol;
-mod quotas;
-mod registration;
-mod scaling;
-mod scarcity;
-mod share_state;
-mod shares;
-mod tiering;
-mod tiering_crashes;
-mod tiering_deletes;
-mod tiering_failover;
-mod tiering_model;
-mod tiering_replicas;
-mod tiering_s3;
-mod tiering_slow_readers;
-mod tools;
-mod transactions;
+
+/// Consumer groups, share groups and transactions.
+mod coordinators {
+    mod assignors;
+    mod groups;
+    mod share_state;
+    mod shares;
+    pub(crate) mod transactions;
+}
+
+/// Configuration, startup, logs and metrics.
+mod operations {
+    mod config;
+    mod config_rules;
+    mod first_minutes;
+    mod idle;
+    mod log_lines;
+    pub(crate) mod metrics;
+}
+
+/// The wire format, connections, and the limits on what a request may cost.
+mod protocol {
+    mod codec;
+    mod hostile;
+    mod network;
+    mod overload;
+    mod quotas;
+    mod scaling;
+}
+
+/// Authentication, TLS and authorization.
+mod security {
+    mod acls;
+    mod logins;
+}
+
+/// Durability, disk failures, backups, and data directories of other versions and of Apache Kafka.
+mod storage {
+    mod adoption;
+    mod backup;
+    mod durability;
+    mod formats;
+    mod going_back;
+    mod kafka_directories;
+    mod log_dirs;
+    mod mapped_segments;
+    mod scarcity;
+}
+
+/// Tiered storage.
+mod tiering {
+    mod crashes;
+    mod deletes;
+    mod failover;
+    mod model;
+    mod replicas;
+    mod s3;
+    mod slow_readers;
+    mod uploads;
+}
+
+/// The `ottla` commands, the web console, and the replacements for Kafka's scripts.
+mod tools {
+    mod commands;
+    mod console;
+    mod kafka_tools;
+}

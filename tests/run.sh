@@ -43,8 +43,8 @@ RUST_TEST_THREADS=${RUST_TEST_THREADS:-$((2 * $(nproc)))} cargo test --locked --
 step kafka
 OTTLA_BINARY=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla tests/kafka-tests/run.sh quick
 step packaging
-bash tests/packaging.sh
+bash tests/packaging/packages.sh
 step docker
-bash tests/docker.sh
+bash tests/packaging/docker.sh
 step docs
 RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --quiet

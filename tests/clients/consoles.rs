@@ -3,8 +3,6 @@
 //!
 //! `UPDATE=1 SUBJECT=kafka` refreshes the recording.
 
-use std::path::Path;
-
 use tests::cluster::Cluster;
 use tests::tool::Tool;
 
@@ -38,7 +36,7 @@ fn redpanda_console_shows_what_it_shows_of_apache_kafka() {
     let is_kafka = std::env::var("SUBJECT").as_deref() == Ok("kafka");
     let cluster = Cluster::start_subject(3, &CONFIG, &[], |_, _| {});
     let shown = Tool::go_member("redpanda_console").arg(cluster.bootstrap()).stdout();
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("clients/consoles/redpanda-console.txt");
+    let path = tests::dir().join("clients/consoles/redpanda-console.txt");
     if std::env::var_os("UPDATE").is_some() {
         assert!(is_kafka, "Apache Kafka says what is right");
         std::fs::write(&path, &shown).expect("a file");

@@ -20,7 +20,7 @@ fn four_consumers_change_their_protocol_under_load_and_back() {
     rolling_upgrade(4);
 }
 
-/// `cargo test -p tests --test all ten_consumers -- --ignored`
+/// `cargo test --test all ten_consumers -- --ignored`
 #[test]
 #[ignore = "takes minutes; the test above is a short one of the same"]
 fn ten_consumers_change_their_protocol_under_load_and_back() {

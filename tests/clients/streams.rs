@@ -36,7 +36,7 @@ fn a_streams_group_counts_every_word_exactly_once_though_one_of_two_instances_is
     count_with_two_instances("exactly_once_v2", 2);
 }
 
-/// `cargo test -p tests --test all a_streams_group_counts -- --ignored`
+/// `cargo test --test all a_streams_group_counts -- --ignored`
 #[test]
 #[ignore = "takes minutes"]
 fn a_streams_group_counts_every_word_exactly_once_under_many_kills() {
@@ -48,7 +48,7 @@ fn streams_counts_every_word_exactly_once_though_it_and_the_broker_are_killed() 
     count_exactly_once("rocksdb", 2, Brokers::one());
 }
 
-/// `cargo test -p tests --test all streams_counts_every_word -- --ignored`
+/// `cargo test --test all streams_counts_every_word -- --ignored`
 #[test]
 #[ignore = "takes minutes"]
 fn streams_counts_every_word_exactly_once_under_many_kills() {
@@ -56,7 +56,7 @@ fn streams_counts_every_word_exactly_once_under_many_kills() {
     count_exactly_once("memory", 10, Brokers::one());
 }
 
-/// `cargo test -p tests --test all streams_counts_every_word -- --ignored`
+/// `cargo test --test all streams_counts_every_word -- --ignored`
 #[test]
 #[ignore = "takes minutes"]
 fn streams_counts_every_word_exactly_once_though_one_broker_of_three_after_the_other_is_killed() {

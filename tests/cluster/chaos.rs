@@ -7,10 +7,10 @@
 //! Kafka:
 //!
 //! ```text
-//! OTTLA_CHAOS_FULL=1 cargo test -p tests --test all -- cluster::chaos --nocapture
-//! OTTLA_CHAOS_ROUNDS=1000 cargo test -p tests --test all -- cluster::chaos --nocapture
-//! OTTLA_CHAOS_TLS=1 cargo test -p tests --test all -- cluster::chaos --nocapture       # TLS and SASL
-//! SUBJECT=kafka OTTLA_CHAOS_ROUNDS=100 cargo test -p tests --test all -- cluster::chaos --nocapture
+//! OTTLA_CHAOS_FULL=1 cargo test --test all -- cluster::chaos --nocapture
+//! OTTLA_CHAOS_ROUNDS=1000 cargo test --test all -- cluster::chaos --nocapture
+//! OTTLA_CHAOS_TLS=1 cargo test --test all -- cluster::chaos --nocapture       # TLS and SASL
+//! SUBJECT=kafka OTTLA_CHAOS_ROUNDS=100 cargo test --test all -- cluster::chaos --nocapture
 //! ```
 
 mod clients;

@@ -1,7 +1,6 @@
 //! Generates `docs/differences.md` from the list of intentional differences.
 
 use std::fmt::Write as _;
-use std::path::Path;
 
 use super::differences::ON_PURPOSE;
 
@@ -9,12 +8,12 @@ const HEAD: &str = "\
 # Answers that differ from Apache Kafka 4.4.0
 
 On purpose, each for its reason. `tests/compare` sends the same requests, good and bad ones, in every version, to Apache Kafka
-and to Ottla, and fails on any other difference. This page is written from its list: `UPDATE=1 cargo test -p tests differ`.
+and to Ottla, and fails on any other difference. This page is written from its list: `UPDATE=1 cargo test --test all differ`.
 ";
 
 #[test]
 fn the_page_of_differences_is_the_list() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/differences.md");
+    let path = tests::dir().join("../docs/differences.md");
     if std::env::var_os("UPDATE").is_some() {
         std::fs::write(&path, page()).expect("docs/differences.md");
     }

@@ -20,3 +20,9 @@ pub mod subject;
 pub mod tiered;
 pub mod tool;
 pub mod wait;
+
+/// Returns the path of `tests/`. In a whole-program test, `CARGO_MANIFEST_DIR` is `crates/cli` instead.
+#[must_use]
+pub fn dir() -> &'static std::path::Path {
+    std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+}

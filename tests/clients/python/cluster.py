@@ -1,7 +1,7 @@
 """Everything that a cluster can hold: `cluster.py write BOOTSTRAP` fills one, `cluster.py read BOOTSTRAP` prints it, and
 `cluster.py go-on BOOTSTRAP` has the clients that filled it do more.
 
-tests/adoption has directories that Apache Kafka has written so. GROUP_PROTOCOL=classic makes all groups use that protocol, as Kafka 3.9 requires.
+tests/storage/adoption has directories that Apache Kafka has written so. GROUP_PROTOCOL=classic makes all groups use that protocol, as Kafka 3.9 requires.
 """
 
 import os

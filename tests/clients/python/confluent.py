@@ -200,7 +200,7 @@ def transactions():
 
 
 def throttled():
-    """Every client has a quota of 200,000 bytes a second (`tests/quotas.rs`)."""
+    """Every client has a quota of 200,000 bytes a second (`tests/protocol/quotas.rs`)."""
     events = []
     p = Producer({"bootstrap.servers": bootstrap, "client.id": "confluent", "throttle_cb": events.append})
     for _ in range(1000):

@@ -1,6 +1,6 @@
 """A small data directory: `directory.py write BOOTSTRAP` fills it, `directory.py read BOOTSTRAP` prints what it holds.
 
-tests/formats has directories that were written so, one with each format that a release had.
+tests/storage/formats has directories that were written so, one with each format that a release had.
 """
 
 import sys

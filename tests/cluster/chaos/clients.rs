@@ -11,7 +11,7 @@ use tests::tool::{Tool, end};
 use tests::wait;
 
 use super::LOOKS;
-use crate::transactions::history::{Found, History, Topics};
+use crate::coordinators::transactions::history::{Found, History, Topics};
 
 /// A producer and its acknowledged records, as a map from offset to record number.
 pub(super) struct Ledger {

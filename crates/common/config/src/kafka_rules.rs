@@ -1,5 +1,5 @@
 //! Tests against `kafka_rules.tsv`, which records whether Apache Kafka accepts given settings.
-//! `tests/config_rules.rs` checks that file against Kafka itself.
+//! `tests/operations/config_rules.rs` checks that file against Kafka itself.
 //!
 //! Each line has a kind (`start`, `topic`, or `broker` and `default` for dynamic changes), the settings,
 //! `=>`, and either `ok`, or `no` and Kafka's message.

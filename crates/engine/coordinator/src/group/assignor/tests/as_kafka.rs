@@ -1,4 +1,4 @@
-//! Compares the assignors with results from Apache Kafka's own classes. `tests/assignors.rs` in the `tests`
+//! Compares the assignors with results from Apache Kafka's own classes. `tests/coordinators/assignors.rs` in the `tests`
 //! package obtains those results.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,4 @@
-//! Compares the assignor with results from Apache Kafka's own class. `tests/assignors.rs` in the `tests`
+//! Compares the assignor with results from Apache Kafka's own class. `tests/coordinators/assignors.rs` in the `tests`
 //! package obtains those results.
 
 use std::collections::BTreeMap;

@@ -1,0 +1,179 @@
+#!/usr/bin/env bash
+# The container images and docker/compose.yaml, with Debian's docker.io and docker-compose and a daemon of its own.
+# Prints SKIPPED where no daemon can run: not as root, or the kernel does not let it.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+program=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla
+python=${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python
+skip() { echo "SKIPPED: $1"; exit 0; }
+
+[ "$(id -u)" = 0 ] || skip "a docker daemon needs root"
+missing=()
+for pair in dockerd:docker.io docker:docker.io docker-compose:docker-compose iptables:iptables kcat:kcat; do
+  command -v "${pair%%:*}" > /dev/null || missing+=("${pair#*:}")
+done
+if [ ${#missing[@]} -gt 0 ]; then
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" > /dev/null
+fi
+
+work=$(mktemp -d)
+daemon='' running=''
+export DOCKER_HOST=unix://$work/docker.sock DOCKER_BUILDKIT=0 COMPOSE_DOCKER_CLI_BUILD=0 OTTLA_IMAGE=ottla-test
+export COMPOSE_PROJECT_NAME=ottla-test
+file=docker/compose.yaml
+compose() { docker-compose --log-level ERROR -f "$file" "$@"; }
+finish() {
+  code=$?
+  if [ -n "$running" ]; then
+    [ $code = 0 ] || compose logs --tail 40 || true
+    compose down -v --timeout 5 > /dev/null 2>&1 || true
+  fi
+  if [ -n "$daemon" ]; then
+    docker ps -aq | xargs -r docker rm -f > /dev/null 2>&1 || true
+    kill "$daemon"; wait "$daemon" 2> /dev/null || true
+  fi
+  rm -rf "$work"
+  exit $code
+}
+trap finish EXIT
+
+dockerd --data-root "$work/data" --exec-root "$work/exec" --pidfile "$work/pid" -H "$DOCKER_HOST" > "$work/log" 2>&1 &
+daemon=$!
+for _ in $(seq 300); do
+  docker info > /dev/null 2>&1 && break
+  kill -0 "$daemon" 2> /dev/null || { tail -n 3 "$work/log"; daemon=''; skip "the docker daemon does not start here"; }
+  sleep 0.2
+done
+docker info > /dev/null 2>&1 || skip "the docker daemon does not answer here"
+
+docker/pack.sh "$program" "$work/image"
+docker build -q -f docker/Dockerfile --target local -t "$OTTLA_IMAGE" "$work/image"
+
+# Free ports: the brokers tell them to clients, so they must be the same inside and outside.
+read -r OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3 single < <(python3 -c '
+import socket
+sockets = [socket.socket() for _ in range(4)]
+for each in sockets: each.bind(("127.0.0.1", 0))
+print(*(each.getsockname()[1] for each in sockets))')
+export OTTLA_PORT_1 OTTLA_PORT_2 OTTLA_PORT_3
+
+# until WHAT COMMAND…: tries again and again; far longer than a slow machine takes.
+until_so() { what=$1; shift; for _ in $(seq 600); do "$@" > /dev/null 2>&1 && return; sleep 0.2; done; echo "never: $what" >&2; return 1; }
+# numbers BROKERS TOPIC COUNT: by number, not to the end, which a new leader does not know at first.
+numbers() { timeout 120 kcat -b "$1" -C -q -c "$3" -t "$2" -o beginning -X topic.metadata.refresh.interval.ms=1000 | sort -n | paste -sd ' '; }
+healthy() { until_so "$1 is healthy" sh -c "[ \"\$(docker inspect -f '{{.State.Health.Status}}' ottla-test_${1}_1)\" = healthy ]"; }
+produce() { seq "$3" "$4" | kcat -b "$1" -P -t "$2" -X acks=all -X message.timeout.ms=60000; }
+expect() { [ "$2" = "$3" ] || { printf '%s\n  expected %s\n  found    %s\n' "$1" "$2" "$3" >&2; exit 1; }; }
+
+echo "one container, as apache/kafka is started"
+docker run -d --name single -p "127.0.0.1:$single:$single" -e KAFKA_LISTENERS="PLAINTEXT://0.0.0.0:$single" "$OTTLA_IMAGE" > /dev/null
+until_so "Kafka Server started" sh -c 'docker logs single 2>&1 | grep -q "Kafka Server started"'
+until_so "the single broker is healthy" sh -c '[ "$(docker inspect -f "{{.State.Health.Status}}" single)" = healthy ]'
+produce "localhost:$single" hello 1 5
+docker restart single > /dev/null
+until_so "it is back with its records" sh -c "[ \"\$(kcat -b localhost:$single -C -q -e -t hello -o beginning | wc -l)\" = 5 ]"
+docker rm -f single > /dev/null
+
+echo "one container, as bitnami/kafka is started"
+bitnami() {
+  docker run -d --name single -p "127.0.0.1:$single:$single" -v bitnami:/bitnami -e KAFKA_CFG_NODE_ID=0 \
+    -e KAFKA_CFG_PROCESS_ROLES=controller,broker -e KAFKA_CFG_LISTENERS="PLAINTEXT://:$single,CONTROLLER://:9093" \
+    -e KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT \
+    -e KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@localhost:9093 -e KAFKA_CFG_CONTROLLER_LISTENER_NAMES=CONTROLLER "$OTTLA_IMAGE" > /dev/null
+}
+bitnami
+until_so "the broker is there" kcat -b "localhost:$single" -L
+produce "localhost:$single" hello 1 5
+docker rm -f single > /dev/null
+bitnami
+until_so "another container has the records of the volume" sh -c "[ \"\$(kcat -b localhost:$single -C -q -e -t hello -o beginning | wc -l)\" = 5 ]"
+docker rm -f single > /dev/null
+
+echo "the image with a shell, by Testcontainers"
+docker/pack-shell.sh "$work/image"
+# Its modules read a version of Confluent's platform from the tag.
+shell=$OTTLA_IMAGE:8.0.0
+docker build -q -f docker/Dockerfile --target local-shell -t "$shell" "$work/image"
+TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_HOST_OVERRIDE=localhost "$python" - "$shell" <<'EOF'
+import subprocess
+import sys
+
+from testcontainers.community.kafka import KafkaContainer
+
+for container in (KafkaContainer(sys.argv[1]), KafkaContainer(sys.argv[1]).with_kraft()):
+    with container as kafka:
+        kcat = ["kcat", "-b", kafka.get_bootstrap_server(), "-t", "hello"]
+        subprocess.run([*kcat, "-P"], input=b"from outside\n", check=True, timeout=60)
+        found = subprocess.run([*kcat, "-C", "-q", "-c", "1", "-o", "beginning"], check=True, capture_output=True, timeout=60)
+        assert found.stdout == b"from outside\n", found
+EOF
+
+# by_script FILE LINE: what the modules for Java, Rust and Node do. The container waits for a script, which is written when the
+# published port is known. Here it appears whole, so that it never runs half written.
+by_script() {
+  docker run -d --name module -p 127.0.0.1::9092 -e CLUSTER_ID=4L6g3nShT-eMCtK--X86sw -e KAFKA_NODE_ID=1 -e KAFKA_PROCESS_ROLES=broker,controller \
+    -e KAFKA_LISTENERS=PLAINTEXT://:9092,BROKER://:9093,CONTROLLER://:9094,TC-0://kafka:19092 \
+    -e KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TC-0:PLAINTEXT \
+    -e KAFKA_INTER_BROKER_LISTENER_NAME=BROKER -e KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER -e KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9094 \
+    -e KAFKA_LOG_FLUSH_INTERVAL_MESSAGES=9223372036854775807 --hostname kafka "$shell" \
+    sh -c "while [ ! -f $1 ]; do sleep 0.1; done; $1" > /dev/null
+  local server
+  server=localhost:$(docker port module 9092/tcp | sed 's/.*://')
+  printf '%s\n' '#!/bin/bash' "export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://$server,BROKER://kafka:9093,TC-0://kafka:19092" "$2" > "$work/start.sh"
+  chmod 777 "$work/start.sh"
+  docker cp -q "$work/start.sh" module:/tmp/start.sh
+  docker exec -u 0 module mv /tmp/start.sh "$1"
+  until_so "the broker runs" sh -c 'docker logs module 2>&1 | grep -q "Transitioning from RECOVERY to RUNNING"'
+  produce "$server" hello 1 5
+  expect "what was written is read" "1 2 3 4 5" "$(numbers "$server" hello 5)"
+  expect "Kafka's tools are inside" hello "$(docker exec module kafka-topics --bootstrap-server kafka:9093 --list)"
+  docker rm -f module > /dev/null
+}
+by_script /tmp/testcontainers_start.sh /etc/kafka/docker/run
+by_script /opt/kafka/testcontainers_start.sh "echo '' > /etc/confluent/docker/ensure && sed -i '/ZOOKEEPER/d' /etc/confluent/docker/configure &&
+  echo 'kafka-storage format --ignore-formatted -t \$CLUSTER_ID -c /etc/kafka/kafka.properties' >> /etc/confluent/docker/configure &&
+  /etc/confluent/docker/run"
+
+echo "three brokers by docker/compose.yaml"
+running=yes
+compose up -d --no-build > /dev/null 2>&1
+brokers=localhost:$OTTLA_PORT_1,localhost:$OTTLA_PORT_2,localhost:$OTTLA_PORT_3
+for n in 1 2 3; do healthy "broker-$n"; done
+until_so "three brokers know of each other" sh -c "[ \"\$(kcat -b $brokers -L | grep -c '^  broker')\" = 3 ]"
+produce "$brokers" orders 1 50
+expect "what was acknowledged is read" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" orders 50)"
+docker kill -s KILL ottla-test_broker-1_1 > /dev/null
+produce "$brokers" orders 51 100
+expect "with a broker killed nothing is lost" "$(seq 100 | paste -sd ' ')" "$(numbers "localhost:$OTTLA_PORT_2,localhost:$OTTLA_PORT_3" orders 100)"
+docker start ottla-test_broker-1_1 > /dev/null
+healthy broker-1
+expect "it serves what it missed" "$(seq 100 | paste -sd ' ')" "$(numbers "localhost:$OTTLA_PORT_1" orders 100)"
+compose down -v --timeout 20 > /dev/null 2>&1
+
+echo "three brokers and three controllers by docker/compose-apart.yaml"
+file=docker/compose-apart.yaml
+compose up -d --no-build > /dev/null 2>&1
+for n in 1 2 3; do healthy "controller-$n"; healthy "broker-$n"; done
+until_so "three brokers know of each other" sh -c "[ \"\$(kcat -b $brokers -L | grep -c '^  broker')\" = 3 ]"
+produce "$brokers" apart 1 50
+docker kill -s KILL ottla-test_controller-1_1 > /dev/null
+produce "$brokers" later 51 100
+expect "with a controller killed nothing is lost" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" apart 50)"
+expect "topics are made" "$(seq 51 100 | paste -sd ' ')" "$(numbers "$brokers" later 50)"
+compose down -v --timeout 20 > /dev/null 2>&1
+
+echo "three brokers with TLS, logins and ACLs by docker/compose-secure.yaml"
+file=docker/compose-secure.yaml
+compose up -d --no-build > /dev/null 2>&1
+for n in 1 2 3; do healthy "broker-$n"; done
+docker cp -q ottla-test_broker-1_1:/etc/kafka/secrets/ca.pem "$work/ca.pem"
+export KCAT_CONFIG=$work/kcat.conf
+printf '%s\n' security.protocol=SASL_SSL "ssl.ca.location=$work/ca.pem" sasl.mechanism=SCRAM-SHA-512 sasl.username=admin \
+  sasl.password=admin-secret > "$KCAT_CONFIG"
+until_so "three brokers know of each other" sh -c "[ \"\$(kcat -b $brokers -L | grep -c '^  broker')\" = 3 ]"
+produce "$brokers" secret 1 50
+expect "who logs in reads what was written" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" secret 50)"
+sed -i s/admin-secret/wrong/ "$KCAT_CONFIG"
+! kcat -b "$brokers" -L -m 5 > /dev/null 2>&1 || { echo "a wrong password lets in" >&2; exit 1; }
+echo "the image and the clusters of containers work"

@@ -1,0 +1,84 @@
+#!/usr/bin/env bash
+# A Debian package of Ottla under a real systemd: tests/packaging/systemd.sh PACKAGE
+#
+# systemd runs in a container with the files of this system; what it writes is gone afterwards. Prints SKIPPED where that cannot be done.
+set -euo pipefail
+[ $# = 1 ] || { echo "usage: tests/packaging/systemd.sh PACKAGE" >&2; exit 2; }
+skip() { echo "SKIPPED: $1"; exit 0; }
+
+[ "$(id -u)" = 0 ] || skip "a container needs root"
+version=$(dpkg-query -W -f '${Version}' systemd 2> /dev/null) || skip "this system has no package systemd"
+if ! command -v systemd-nspawn > /dev/null; then
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "systemd-container=$version" > /dev/null ||
+    skip "there is no systemd-container $version"
+fi
+
+work=$(mktemp -d) name=ottla-test-$$
+root=$work/root
+finish() {
+  code=$?
+  umount "$root" 2> /dev/null || true
+  umount "$work" 2> /dev/null || true
+  rm -rf --one-file-system "$work"
+  exit $code
+}
+trap finish EXIT
+mount -t tmpfs none "$work"
+mkdir "$work/written" "$work/overlay" "$root"
+mount -t overlay overlay -o "lowerdir=/,upperdir=$work/written,workdir=$work/overlay" "$root" 2> /dev/null ||
+  skip "no file system can be laid over this one"
+# Nobody knows what this system has in its root: ours lies in a directory whose name is not taken.
+own=$(mktemp -d "$root/ottla-test.XXXXXX") inside=/${own##*/}
+cp "$1" "$own/ottla.deb"
+# Images of containers have it, to forbid that packages start services.
+rm -f "$root/usr/sbin/policy-rc.d"
+
+cat > "$own/check" << 'END'
+set -eu
+trap '[ $? = 0 ] || { systemctl status --no-pager ottla; journalctl --no-pager -n 30 -u ottla; } 2>&1' EXIT
+expect() { [ "$2" = "$3" ] || { printf '%s\n  expected %s\n  found    %s\n' "$1" "$2" "$3"; exit 1; }; }
+of() { systemctl show --value -p "$1" ottla; }
+export OTTLA_BROKERS=localhost:9092
+
+dpkg -i "$(dirname "$0")/ottla.deb"
+expect "the installation returns when the broker serves" "active enabled" "$(of ActiveState) $(of UnitFileState)"
+ottla topic create orders
+echo hello | ottla produce orders
+first=$(of MainPID)
+expect "it can gain no rights, and its system calls are filtered" "1 2" \
+  "$(sed -n 's/^NoNewPrivs:\t//p; s/^Seccomp:\t//p' "/proc/$first/status" | xargs)"
+systemctl restart ottla
+expect "a restart returns when clients can connect" hello "$(ottla consume orders)"
+second=$(of MainPID)
+[ "$first" != "$second" ]
+kill -KILL "$second"
+until [ "$(of NRestarts) $(of ActiveState)" = "1 active" ]; do sleep 0.2; done
+expect "who is killed comes back" hello "$(ottla consume orders)"
+systemctl stop ottla
+expect "how it ends" "inactive success" "$(of ActiveState) $(of Result)"
+systemd-analyze --no-pager security ottla | tail -n 1
+echo "systemd installs, starts, restarts and stops it"
+END
+cat > "$root/etc/systemd/system/check.service" << END
+[Unit]
+Requires=basic.target
+After=basic.target
+SuccessAction=exit
+FailureAction=exit
+FailureActionExitStatus=1
+
+[Service]
+Type=oneshot
+TimeoutStartSec=120
+ExecStart=/bin/bash $inside/check
+StandardOutput=file:$inside/said
+StandardError=inherit
+END
+
+code=0
+timeout 180 systemd-nspawn --quiet --register=no --keep-unit --private-network --link-journal=no --machine="$name" \
+  --directory="$root" --boot -- --unit=check.service < /dev/null > "$work/boot" 2>&1 || code=$?
+[ -e "$own/said" ] || { tail -n 3 "$work/boot"; skip "systemd does not start in a container here"; }
+[ $code = 0 ] || { cat "$own/said"; exit 1; }
+tail -n 2 "$own/said"

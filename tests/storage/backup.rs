@@ -1,0 +1,372 @@
+//! The procedures of `docs/backup.md`: nodes are copied with `tar`, running or stopped, and restored.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use protocol::Records;
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use serde_json::Value;
+use tempfile::TempDir;
+use testkit::{RawBatch, RawClient};
+use tests::broker_process::{BrokerProcess, binary};
+use tests::cluster::{Cluster, placed_topic};
+use tests::reader::{EARLIEST, EARLIEST_LOCAL, LATEST, Reader};
+use tests::tiered::{BUSY, Folder, with_configs};
+use tests::tool::{Finished, Tool, end};
+use tests::wait::until;
+
+use crate::operations::metrics::http::get;
+use crate::operations::metrics::samples::Samples;
+
+const TOPIC: &str = "orders";
+
+/// An archive of a log directory.
+struct Backup(TempDir);
+
+impl Backup {
+    fn of(dir: &Path) -> Self {
+        let backup = Self(tempfile::tempdir().unwrap());
+        let finished = Tool::new("tar").arg("-cf").arg(backup.archive()).arg("-C").arg(dir).arg(".").run();
+        // 1: files changed while they were read.
+        assert!(matches!(finished.code, Some(0 | 1)), "{finished}");
+        backup
+    }
+
+    fn archive(&self) -> PathBuf {
+        self.0.path().join("backup.tar")
+    }
+
+    fn restore(&self, dir: &Path) {
+        fs::remove_dir_all(dir).and_then(|()| fs::create_dir(dir)).unwrap();
+        Tool::new("tar").arg("-xf").arg(self.archive()).arg("-C").arg(dir).succeeds();
+    }
+}
+
+fn ottla(brokers: &str, args: &[&str]) -> Finished {
+    let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
+    tool.env("OTTLA_BROKERS", brokers).run()
+}
+
+fn succeeds(broker: &BrokerProcess, args: &[&str]) -> String {
+    let finished = ottla(&broker.address().to_string(), args);
+    assert_eq!(finished.code, Some(0), "{finished}");
+    finished.stdout
+}
+
+fn connect(broker: &BrokerProcess) -> RawClient {
+    RawClient::connect(broker.address(), "backup", Duration::from_secs(30)).unwrap()
+}
+
+fn metric(broker: &BrokerProcess, name: &str) -> i64 {
+    Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics").body).value(name, &[]) as i64
+}
+
+/// Writes one batch per record, with `acks=all`.
+fn produce(client: &mut RawClient, topic: &str, count: i64) {
+    let records = Records::Bytes(RawBatch::of(&[&"x".repeat(100)], 1_000_000).encode());
+    let partition_data = vec![PartitionProduceData { records, ..PartitionProduceData::default() }];
+    let topic_data =
+        vec![TopicProduceData { name: topic.into(), partition_data, ..TopicProduceData::default() }];
+    let request = ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data, ..ProduceRequest::default() };
+    for _ in 0..count {
+        until("the record is accepted", || {
+            client.answer(&request, 9).responses[0].partition_responses[0].error_code == 0
+        });
+    }
+}
+
+/// Reads the whole topic, and returns how many records it has.
+fn count(client: &mut RawClient, at_least: i64) -> i64 {
+    let reader = Reader::new(TOPIC);
+    until("the records are committed", || reader.offset(client, LATEST) >= at_least);
+    let end = reader.offset(client, LATEST);
+    reader.read(client, 0, end).len() as i64
+}
+
+/// Waits until node `by` knows a leader and an ISR of this size. Returns the leader.
+fn await_isr(cluster: &Cluster, by: i32, size: usize) -> i32 {
+    let mut leader = -1;
+    until("the ISR has its size", || {
+        cluster.partitions(by, TOPIC).first().is_some_and(|partition| {
+            leader = partition.leader_id;
+            leader > 0 && partition.isr_nodes.len() == size
+        })
+    });
+    leader
+}
+
+fn cluster_with(replicas: &[i32]) -> Cluster {
+    with_topic(Cluster::start(3, &[]), replicas)
+}
+
+/// Creates the topic on `replicas`, and writes ten records.
+fn with_topic(cluster: Cluster, replicas: &[i32]) -> Cluster {
+    // With three replicas, one stays an eligible leader in whichever order the nodes register.
+    let min_isr = if replicas.len() > 2 { "2" } else { "1" };
+    let configs = [("retention.ms", "-1"), ("min.insync.replicas", min_isr)];
+    cluster.create(1, with_configs(placed_topic(TOPIC, &[replicas]), &configs));
+    produce(&mut cluster.client(replicas[0]), TOPIC, 10);
+    cluster
+}
+
+#[test]
+fn the_only_replica_serves_what_its_backup_has_and_reports_the_rest() {
+    let live = BrokerProcess::start(&[]);
+    succeeds(&live, &["topic", "create", TOPIC, "--set", "retention.ms=-1"]);
+    produce(&mut connect(&live), TOPIC, 10);
+    let older_partition = Backup::of(&live.data_dir().join("orders-0"));
+    produce(&mut connect(&live), TOPIC, 10);
+    // Writes the checkpoints, and removes the journal, which could supply the missing records.
+    let live = live.stop_and_restart();
+    let dir = tempfile::tempdir().unwrap();
+    Backup::of(live.data_dir()).restore(dir.path());
+    older_partition.restore(&dir.path().join("orders-0"));
+
+    let restored = BrokerProcess::start_on(dir.path(), &[]);
+    assert_eq!(count(&mut connect(&restored), 10), 10);
+    assert_eq!(metric(&restored, "ottla_logs_missing_records"), 1);
+    assert!(doctor(&restored).contains("such as orders-0 from offset 10"));
+    produce(&mut connect(&restored), TOPIC, 1);
+    let restored = restored.stop_and_restart();
+    assert_eq!(count(&mut connect(&restored), 11), 11);
+    assert_eq!(metric(&restored, "ottla_logs_missing_records"), 0);
+    assert!(!doctor(&restored).contains("KafkaRecordsMissing"));
+}
+
+fn doctor(broker: &BrokerProcess) -> String {
+    ottla(&broker.address().to_string(), &["doctor", "-o", "json"]).stdout
+}
+
+#[test]
+fn a_restored_node_does_not_lead_when_the_whole_cluster_starts_again() {
+    let mut cluster = cluster_with(&[1, 2, 3]);
+    let backup = Backup::of(&cluster.data_dir(1));
+    produce(&mut cluster.client(1), TOPIC, 10);
+    cluster.ids().for_each(|id| cluster.kill(id));
+    backup.restore(&cluster.data_dir(1));
+    cluster.start_all(&[1, 2, 3]);
+    let leader = await_isr(&cluster, 1, 3);
+    assert_eq!(count(&mut cluster.client(leader), 20), 20);
+}
+
+#[test]
+fn a_restored_last_in_sync_replica_waits_for_an_election() {
+    for is_stopped in [false, true] {
+        // A separate controller keeps the quorum while both brokers are down.
+        let mut cluster = with_topic(Cluster::start_apart(2, 1, &[]), &[1, 2]);
+        if is_stopped {
+            cluster.stop(1);
+        }
+        let backup = Backup::of(&cluster.data_dir(1));
+        if is_stopped {
+            cluster.restart(1);
+        }
+        let leader = await_isr(&cluster, 1, 2);
+        produce(&mut cluster.client(leader), TOPIC, 10);
+        cluster.stop(2);
+        until("node 1 leads alone", || await_isr(&cluster, 1, 1) == 1);
+        cluster.kill(1);
+        backup.restore(&cluster.data_dir(1));
+        cluster.start_all(&[1, 2]);
+        let partition = cluster.partitions(1, TOPIC).remove(0);
+        assert_eq!((partition.leader_id, partition.isr_nodes), (-1, vec![]));
+
+        cluster.stop(1);
+        let elect = ["partition", "elect", TOPIC, "--unclean", "--yes"];
+        let elected = ottla(&cluster.address(2).to_string(), &elect);
+        assert_eq!(elected.code, Some(0), "{elected}");
+        cluster.restart(1);
+        assert_eq!(await_isr(&cluster, 2, 2), 2);
+        assert_eq!(count(&mut cluster.client(2), 20), 20);
+    }
+}
+
+#[test]
+fn a_moved_last_in_sync_replica_leads_again() {
+    for is_stopped in [true, false] {
+        let mut cluster = cluster_with(&[1, 2]);
+        cluster.stop(2);
+        until("node 1 leads alone", || await_isr(&cluster, 1, 1) == 1);
+        produce(&mut cluster.client(1), TOPIC, 10);
+        let dir = cluster.data_dir(1);
+        if is_stopped {
+            cluster.stop(1);
+            cluster.kill(3);
+            Backup::of(&dir).restore(&dir);
+            // Without a quorum, this start ends before it has registered.
+            let interrupted =
+                Tool::new(binary()).args(["serve", "--config"]).arg(cluster.properties_file(1)).spawn();
+            until("the marker is consumed", || !dir.join(".kafka_cleanshutdown").exists());
+            end(interrupted);
+        } else {
+            cluster.kill(1);
+            Backup::of(&dir).restore(&dir);
+            fs::remove_file(dir.join(".identity")).unwrap();
+        }
+        cluster.start_all(if is_stopped { &[1, 2, 3] } else { &[1, 2] });
+        let leader = await_isr(&cluster, 1, 2);
+        assert_eq!(count(&mut cluster.client(leader), 20), 20);
+    }
+}
+
+#[test]
+fn a_node_that_is_restored_into_a_running_cluster_catches_up() {
+    let mut cluster = with_topic(Cluster::start(3, &["auto.leader.rebalance.enable=false"]), &[1, 2, 3]);
+    cluster.stop(1);
+    let backup = Backup::of(&cluster.data_dir(1));
+    cluster.restart(1);
+    let leader = await_isr(&cluster, 1, 3);
+    produce(&mut cluster.client(leader), TOPIC, 10);
+    cluster.kill(1);
+    backup.restore(&cluster.data_dir(1));
+    cluster.restart(1);
+    await_isr(&cluster, 1, 3);
+    cluster.stop(leader);
+    until("the restored node leads", || await_isr(&cluster, 1, 2) == 1);
+    assert_eq!(count(&mut cluster.client(1), 20), 20);
+}
+
+#[test]
+fn an_in_sync_replica_that_is_shorter_than_its_checkpoint_stops_leading_and_refetches() {
+    let mut cluster = with_topic(Cluster::start_apart(2, 1, &[]), &[1, 2]);
+    cluster.stop(2);
+    cluster.stop(1);
+    let segments = [1, 2].map(|id| cluster.data_dir(id).join("orders-0/00000000000000000000.log"));
+    fs::File::options().write(true).open(&segments[0]).unwrap().set_len(400).unwrap();
+    cluster.start_all(&[1, 2]);
+    until("the replica is offline", || {
+        let partition = cluster.partitions(2, TOPIC).remove(0);
+        cluster.log(1).contains("but was flushed up to 10") && partition.leader_id == -1
+    });
+    let elect = ["partition", "elect", TOPIC, "--unclean", "--yes"];
+    until("the other replica is elected", || ottla(&cluster.address(2).to_string(), &elect).code == Some(0));
+    until("the replica has refetched", || await_isr(&cluster, 2, 2) == 2);
+    assert_eq!(count(&mut cluster.client(2), 10), 10);
+    cluster.stop(1);
+    cluster.stop(2);
+    assert_eq!(fs::read(&segments[0]).unwrap(), fs::read(&segments[1]).unwrap());
+}
+
+#[test]
+fn a_cluster_is_restored_from_backups_of_its_running_nodes() {
+    let mut cluster = cluster_with(&[1, 2, 3]);
+    let backups: Vec<Backup> = cluster.ids().map(|id| Backup::of(&cluster.data_dir(id))).collect();
+    produce(&mut cluster.client(1), TOPIC, 10);
+    for (id, backup) in cluster.ids().zip(&backups) {
+        cluster.kill(id);
+        backup.restore(&cluster.data_dir(id));
+    }
+    cluster.start_all(&[1, 2, 3]);
+    // The first leaders may be registrations from the backup, which the new processes replace.
+    let leader = await_isr(&cluster, 1, 3);
+    assert_eq!(count(&mut cluster.client(leader), 10), 10);
+    produce(&mut cluster.client(leader), TOPIC, 1);
+}
+
+/// Starts a broker with a tiered topic.
+fn tiered_broker(store: &Folder) -> BrokerProcess {
+    let broker = BrokerProcess::start(&[BUSY, &[&store.setting()]].concat());
+    create_tiered(&broker, TOPIC);
+    broker
+}
+
+fn create_tiered(broker: &BrokerProcess, topic: &str) {
+    let settings = [
+        "remote.storage.enable=true",
+        "internal.segment.bytes=1000",
+        "local.retention.ms=1",
+        "retention.ms=-1",
+    ];
+    let settings = settings.into_iter().flat_map(|setting| ["--set", setting]);
+    succeeds(broker, &["topic", "create", topic].into_iter().chain(settings).collect::<Vec<_>>());
+}
+
+/// Writes 30 records, and waits until all are in remote storage only.
+fn produce_tiered(broker: &BrokerProcess, topic: &str) {
+    let (client, reader) = (&mut connect(broker), Reader::new(topic));
+    produce(client, topic, 30);
+    until("all segments are uploaded", || {
+        reader.offset(client, EARLIEST_LOCAL) == reader.offset(client, LATEST)
+    });
+}
+
+fn sorted_files(store: &Folder, topic: &str) -> Vec<PathBuf> {
+    let mut files = store.files_of(topic);
+    files.sort();
+    files
+}
+
+fn unknown(broker: &BrokerProcess) -> Vec<Value> {
+    let listed: Value =
+        serde_json::from_str(&succeeds(broker, &["remote", "list-unknown", "-o", "json"])).unwrap();
+    listed["items"].as_array().unwrap().clone()
+}
+
+#[test]
+fn a_restore_drill_changes_nothing_in_the_live_store() {
+    let store = Folder::new();
+    let live = tiered_broker(&store);
+    produce_tiered(&live, TOPIC);
+    let dir = tempfile::tempdir().unwrap();
+    Backup::of(live.data_dir()).restore(dir.path());
+    let at_backup = store.files_of(TOPIC).len();
+    produce_tiered(&live, TOPIC);
+    let before = sorted_files(&store, "");
+    let newer = (store.files_of(TOPIC).len() - at_backup) as i64;
+
+    let read_only = format!("{}?read_only=true", store.setting());
+    let mut drill = BrokerProcess::start_on(dir.path(), &[BUSY, &[&read_only]].concat());
+    assert_eq!(count(&mut connect(&drill), 30), 30);
+    produce(&mut connect(&drill), TOPIC, 30);
+    succeeds(&drill, &["config", "set", "topic:orders", "retention.ms=1"]);
+    until("the scan finds the live cluster's uploads", || {
+        metric(&drill, "ottla_remote_unknown_objects") == newer
+    });
+    assert!(doctor(&drill).contains("KafkaUnknownRemoteObjects"));
+    assert_eq!(unknown(&drill)[0]["objects"], newer);
+    let refused = ottla(&drill.address().to_string(), &["remote", "delete-unknown", "--yes"]);
+    assert!(refused.code == Some(1) && refused.stderr.contains("read_only=true"), "{refused}");
+    succeeds(&drill, &["topic", "delete", TOPIC, "--yes"]);
+    assert_eq!(unknown(&drill)[0]["reason"], "unknown-topic");
+    drill.stop();
+
+    assert_eq!(sorted_files(&store, ""), before);
+    assert_eq!(Reader::new(TOPIC).offset(&mut connect(&live), EARLIEST), 0);
+    assert_eq!(count(&mut connect(&live), 60), 60);
+    assert_eq!(unknown(&live), Vec::<Value>::new());
+}
+
+#[test]
+fn a_topic_that_is_newer_than_the_restored_metadata_is_deleted_only_by_command() {
+    let store = Folder::new();
+    let mut broker = tiered_broker(&store);
+    produce_tiered(&broker, TOPIC);
+    let metadata_dir = broker.data_dir().join("__cluster_metadata-0");
+    let older_metadata = Backup::of(&metadata_dir);
+    create_tiered(&broker, "later");
+    produce_tiered(&broker, "later");
+    let (known, later) = (sorted_files(&store, TOPIC), sorted_files(&store, "later"));
+    broker.stop();
+    older_metadata.restore(&metadata_dir);
+
+    let broker = broker.restart();
+    until("the scan finds the topic", || {
+        metric(&broker, "ottla_remote_unknown_objects") == later.len() as i64
+    });
+    let mut names =
+        fs::read_dir(broker.data_dir()).unwrap().map(|it| it.unwrap().file_name().into_string().unwrap());
+    assert!(names.any(|name| name.starts_with("later-0.") && name.ends_with("-stray")));
+    let listed = unknown(&broker);
+    assert!(
+        listed.len() == 1 && listed[0]["topic"] == "later" && listed[0]["reason"] == "unknown-topic",
+        "{listed:?}"
+    );
+    assert_eq!(ottla(&broker.address().to_string(), &["remote", "delete-unknown"]).code, Some(2));
+    succeeds(&broker, &["remote", "delete-unknown", "--dry-run"]);
+    assert_eq!(sorted_files(&store, "later"), later);
+
+    succeeds(&broker, &["remote", "delete-unknown", "--yes"]);
+    assert_eq!((sorted_files(&store, TOPIC), store.files_of("later")), (known, vec![]));
+    assert_eq!(count(&mut connect(&broker), 30), 30);
+}
