@@ -1,58 +1,139 @@
 #!/usr/bin/env bash
-# Installs what the client tests need: Debian packages, the Python and Node clients, programs with Go and Rust clients,
-# Apache Kafka and its tests. Everything by name and pinned version, from the registries' ordinary clients; what is there
-# already is left alone. Go is taken as it is, like Rust: Debian's is too old for its clients.
+# Installs what the second tier of tests needs, by name and pinned version. See docs/testing.md.
 #
-# OTTLA_CACHE chooses the folder for what is not a Debian package (default: ~/.cache/ottla).
+#   install.sh             lists the missing system packages; installs clients, Apache Kafka and tools into OTTLA_CACHE
+#   install.sh --install   also installs the system packages with apt-get, as root or through sudo; CI=true does the same
+#   install.sh --missing   only prints the requirements that this machine does not meet, one per line
+#
+# OTTLA_CACHE defaults to ~/.cache/ottla. Anything that is up to date there is left alone.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cache=${OTTLA_CACHE:-$HOME/.cache/ottla}
-mkdir -p "$cache"
-exec 9> "$cache/install.lock"; flock 9
+mode=${1:-}
+case $mode in '' | --install | --missing) ;; *) echo "usage: tests/install.sh [--install | --missing]" >&2; exit 2 ;; esac
 
-# COMMAND:PACKAGE, one for each command that a test calls.
-missing=()
-for pair in kcat:kcat unzip:unzip javac:openjdk-17-jdk-headless java:openjdk-17-jdk-headless mvn:maven node:nodejs npm:npm python3:python3 promtool:prometheus make:make g++:g++ shellcheck:shellcheck chromium:chromium nginx:nginx; do
-  command -v "${pair%%:*}" > /dev/null || missing+=("${pair#*:}")
-done
-python3 -c 'import venv, ensurepip' 2> /dev/null || missing+=(python3-venv)
-compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' > /dev/null || missing+=(libfaketime)
-if [ ${#missing[@]} -gt 0 ]; then
-  sudo=; [ "$(id -u)" = 0 ] || sudo=sudo
-  $sudo apt-get update -qq
-  DEBIAN_FRONTEND=noninteractive $sudo apt-get install -y -qq --no-install-recommends "${missing[@]}" > /dev/null
-fi
+cargo_tools=(cargo-deny=0.19.0 cargo-nextest=0.9.132)
 
-# A folder is as it should be when it holds a copy of the list that it was made from.
-python_packages() { # LIST FOLDER
-  cmp -s "$1" "$2/requirements.txt" && return
+# REQUIREMENT:COMMAND:DEBIAN_PACKAGE. Tests name the requirements in `#[ignore = "tier 2: needs ..."]`. Debian's Go is too old.
+programs=(
+  chromium:chromium:chromium curl:curl:curl go:go: kcat:kcat:kcat nginx:nginx:nginx openssl:openssl:openssl
+  java:javac:openjdk-17-jdk-headless java:mvn:maven java:unzip:unzip
+  node:node:nodejs node:npm:npm node:make:make node:g++:g++
+  prometheus:promtool:prometheus python:python3:python3 rdkafka:make:make rdkafka:g++:g++ shellcheck:shellcheck:shellcheck
+)
+# Only root can run the container tests.
+[ "$(id -u)" != 0 ] || programs+=(docker:dockerd:docker.io docker:docker:docker.io docker:docker-compose:docker-compose docker:iptables:iptables)
+
+# Sets `missing` to the unmet requirements, and `packages` to the Debian packages that would meet them.
+find_missing() {
+  local entry requirement program package
+  missing=() packages=()
+  lacks() { missing+=("$1"); [[ -z $2 || " ${packages[*]} " == *" $2 "* ]] || packages+=("$2"); }
+  for entry in "${programs[@]}"; do
+    IFS=: read -r requirement program package <<< "$entry"
+    command -v "$program" > /dev/null || lacks "$requirement" "$package"
+  done
+  python3 -c 'import venv, ensurepip' 2> /dev/null || lacks python python3-venv
+  compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' > /dev/null || compgen -G '/usr/lib*/faketime/libfaketimeMT.so.1' > /dev/null ||
+    lacks faketime libfaketime
+  if [ "$(id -u)" = 0 ] && command -v systemctl > /dev/null && ! command -v systemd-nspawn > /dev/null; then lacks nspawn systemd-container; fi
+}
+has() { [[ " ${missing[*]} " != *" $1 "* ]]; }
+
+install_system_packages() {
+  local sudo=() version
+  [ "$(id -u)" = 0 ] || sudo=(sudo)
+  "${sudo[@]}" apt-get update
+  # Prefer the version of the installed systemd, which apt-get would otherwise upgrade.
+  if ! has nspawn && version=$(dpkg-query -W -f '${Version}' systemd) && [[ $(apt-cache madison systemd-container) == *" $version "* ]]; then
+    packages=("${packages[@]/#systemd-container/systemd-container=$version}")
+  fi
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "${packages[@]}"
+}
+
+# Each directory below is up to date if it holds a copy of the list that it was made from.
+install_cargo_tools() {
+  local tool
+  [ "$(cat "$cache/tools/versions" 2> /dev/null)" != "${cargo_tools[*]}" ] || return 0
+  echo "installing ${cargo_tools[*]}"
+  rm -rf "$cache/tools"
+  if command -v micromamba > /dev/null; then
+    micromamba create -q -y -p "$cache/tools" --override-channels -c conda-forge "${cargo_tools[@]}"
+  else
+    echo "micromamba is not installed, so they are compiled from source, which takes several minutes"
+    for tool in "${cargo_tools[@]}"; do cargo install --locked --root "$cache/tools" "${tool/=/@}"; done
+  fi
+  echo "${cargo_tools[*]}" > "$cache/tools/versions"
+}
+
+install_python_packages() { # LIST DIRECTORY
+  ! cmp -s "$1" "$2/requirements.txt" || return 0
+  echo "installing Python packages into $2"
   rm -rf "$2"
   python3 -m venv "$2"
   "$2/bin/pip" install -q --disable-pip-version-check --only-binary :all: -r "$1"
   cp "$1" "$2/requirements.txt"
 }
-python_packages "$here/clients/requirements.txt" "$cache/venv"
-python_packages "$here/clients/moto/requirements.txt" "$cache/moto"
 
-lock=$here/clients/node/package-lock.json
-if ! cmp -s "$lock" "$cache/node/package-lock.json"; then
+install_node_clients() {
+  local lock=$here/clients/node/package-lock.json prefix
+  ! cmp -s "$lock" "$cache/node/package-lock.json" || return 0
+  echo "installing Node clients into $cache/node"
   rm -rf "$cache/node"; mkdir -p "$cache/node.making"
   cp "$here/clients/node/package.json" "$lock" "$cache/node.making"
-  (cd "$cache/node.making" && npm ci --silent --no-audit --no-fund --ignore-scripts
-    # Confluent's client is C++ around librdkafka, whose sources its package brings: compiled here unless its publisher has
-    # it compiled and can be reached. JOBS=1: its build steps do not know of each other (librdkafka itself uses all cores).
+  (
+    cd "$cache/node.making"
+    npm ci --silent --no-audit --no-fund --ignore-scripts
+    # Confluent's client bundles the sources of librdkafka, and compiles them unless it can download a binary.
+    # JOBS=1, because its build steps do not declare their dependencies (librdkafka itself uses all cores).
     prefix=$(dirname "$(dirname "$(readlink -f "$(command -v node)")")")
     [ ! -e "$prefix/include/node/node.h" ] || export npm_config_nodedir=$prefix
-    CKJS_LINKING=dynamic JOBS=1 npm rebuild --foreground-scripts @confluentinc/kafka-javascript > build.log 2>&1 || { tail -n 30 build.log >&2; exit 1; })
+    CKJS_LINKING=dynamic JOBS=1 npm rebuild --foreground-scripts @confluentinc/kafka-javascript > build.log 2>&1 || { tail -n 30 build.log >&2; exit 1; }
+  )
   mv "$cache/node.making" "$cache/node"
+}
+
+# Go and Cargo know themselves what is up to date.
+build_go_clients() { cd "$here/clients/members/go" && GOFLAGS=-mod=readonly go build -o "$cache/go/bin/" ./...; }
+build_rust_clients() {
+  CARGO_TARGET_DIR=$cache/rust cargo build -q --locked --manifest-path "$here/clients/members/rust/Cargo.toml"
+}
+
+install_kafka() {
+  "$here/kafka/setup.sh" > /dev/null
+  "$here/kafka/setup.sh" 4.3.1 > /dev/null # The newest version for which Connect's connectors are published.
+  "$here/kafka-tests/setup.sh"
+}
+
+find_missing
+if [ "$mode" = --missing ]; then
+  [ ${#missing[@]} = 0 ] || printf '%s\n' "${missing[@]}" | sort -u
+  exit 0
 fi
 
-command -v go > /dev/null || { echo "tests/install.sh: the Go clients need Go 1.26 or newer (https://go.dev/dl)" >&2; exit 1; }
-# Programs with Go and Rust clients. Their own build tools know what is up to date.
-members=$here/clients/members
-(cd "$members/go" && GOFLAGS=-mod=readonly go build -o "$cache/go/bin/" ./...)
-CARGO_TARGET_DIR=$cache/rust cargo build -q --locked --manifest-path "$members/rust/Cargo.toml"
+mkdir -p "$cache"
+exec 9> "$cache/install.lock"; flock 9
+if [ ${#packages[@]} -gt 0 ] && [[ $mode = --install || ${CI:-} = true ]]; then
+  install_system_packages
+  find_missing
+fi
+[ ${#packages[@]} = 0 ] || printf 'Missing Debian packages: %s\nInstall them yourself, or pass --install.\n' "${packages[*]}"
+has go || echo "Missing: Go 1.26 or newer (https://go.dev/dl)"
+[[ ${#missing[@]} = 0 || ${CI:-} != true ]] || { echo "tests/install.sh: CI must not skip tests for a missing tool" >&2; exit 1; }
 
-OTTLA_CACHE=$cache "$here/kafka/setup.sh" > /dev/null
-OTTLA_CACHE=$cache "$here/kafka/setup.sh" 4.3.1 > /dev/null # Connect, whose connectors are not published newer
-OTTLA_CACHE=$cache "$here/kafka-tests/setup.sh"
+# Independent installations run in parallel, so that downloads overlap with compilation.
+export OTTLA_CACHE=$cache
+unset RUSTC_WORKSPACE_WRAPPER
+running=()
+start() { "$@" & running+=($!); }
+start install_cargo_tools
+! has python || start install_python_packages "$here/clients/requirements.txt" "$cache/venv"
+! has python || start install_python_packages "$here/clients/moto/requirements.txt" "$cache/moto"
+! has node || start install_node_clients
+! has go || start build_go_clients
+! has rdkafka || start build_rust_clients
+! has java || start install_kafka
+code=0
+for pid in "${running[@]}"; do wait "$pid" || code=1; done
+[ $code = 0 ] || echo "tests/install.sh: an installation failed; see its output above" >&2
+exit $code

@@ -1,50 +1,123 @@
 #!/usr/bin/env bash
-# Runs every check of the project on a fresh machine: formatting, lints, unit, property and client tests, docs.
-# Installs what the tests need, by package name and pinned version. Ends by itself; uses loopback only.
+# Runs the first two tiers of tests: `cargo test`, and everything else that CI checks. See docs/testing.md.
+#
+#   tests/run.sh [--install] [--skip STEP]... [STEP...]
+#
+# Steps: format clippy tier1 lints deny docs kafka packages containers tier2. All of them run unless some are named.
+# --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-summary=() name=''
-finish() { [ -z "$name" ] || summary+=("$(printf '%-10s %4d s  %s' "$name" $((SECONDS - since)) "$1")"); name=''; }
-step() { finish ok; name=$1 since=$SECONDS; printf '\n== %s\n' "$1"; }
-code=0 installing='' output=$(mktemp -d)
-end() {
-  code=$?
-  finish "$([ $code = 0 ] && echo ok || echo FAILED)"
-  [ -z "$installing" ] || kill "$installing" 2> /dev/null || true
-  rm -rf "$output"
-  printf '\n== summary\n'; printf '%s\n' "${summary[@]}"
+all_steps=(format clippy tier1 lints deny docs kafka packages containers tier2)
+usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
+contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
+chosen=() excluded=() install=()
+while [ $# -gt 0 ]; do
+  case $1 in
+  --install) install=(--install) ;;
+  --skip) shift; contains "${1:-}" "${all_steps[@]}" || usage; excluded+=("$1") ;;
+  *) contains "$1" "${all_steps[@]}" || usage; chosen+=("$1") ;;
+  esac
+  shift
+done
+[ ${#chosen[@]} -gt 0 ] || chosen=("${all_steps[@]}")
+# Succeeds if one of the given steps is to run.
+is_chosen() {
+  for each in "$@"; do contains "$each" "${chosen[@]}" && ! contains "$each" "${excluded[@]}" && return; done
+  return 1
 }
-trap end EXIT
 
-# Most of it is waiting for the network, while the processors are busy with the build.
-bash tests/install.sh > "$output/install" 2>&1 & installing=$!
-step format
-cargo fmt --all --check
-# Those that tests/bugs.sh puts back.
-for bug in tests/bugs/*.patch; do git apply --check "$bug"; done
-step build
-# Clippy looks on while the program and its tests are made, as `cargo clippy` has it look on while everything is compiled once more for
-# nothing else. Program and tests together: these ask tokio for one thing more, and with it everything above tokio would be compiled again.
+tools=${OTTLA_CACHE:-$HOME/.cache/ottla}/tools/bin
+logs=$(mktemp -d)
+trap 'rm -rf "$logs"' EXIT
+# Clippy runs as part of the build; `cargo clippy` would compile everything once more. All steps share this one build.
 export RUSTC_WORKSPACE_WRAPPER=clippy-driver
-cargo build --locked --workspace --all-targets 2>&1 | tee "$output/build"
-! grep -q '^warning' "$output/build" || { echo "tests/run.sh: the build has warnings" >&2; exit 1; }
-step install
-wait "$installing" || { tail -n 50 "$output/install" >&2; exit 1; }
-installing=''
-step lints
-tests/lint.sh
-step tests
-# Most of them wait for sessions that expire and members that join: twice as many as there are processors keep these busy. There are no examples in
-# the docs that could be run.
-# Said once more at the end: it is a long way up to where it stands.
-failures() { printf '\n== failures\n'; grep -A 3 "^thread '.*panicked at" "$output/tests" | cut -c 1-1000 | tail -n 100; }
-RUST_TEST_THREADS=${RUST_TEST_THREADS:-$((2 * $(nproc)))} cargo test --locked --workspace --lib --bins --tests 2>&1 | tee "$output/tests" || { failures; exit 1; }
-step kafka
-OTTLA_BINARY=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla tests/kafka-tests/run.sh quick
-step packaging
-bash tests/packaging/packages.sh
-step docker
-bash tests/packaging/docker.sh
-step docs
-RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --quiet
+
+# A step exits with this code if it cannot run. It prints `SKIPPED: reason` for the whole, or for each part that it leaves out.
+SKIPPED=77
+
+# Prints those of the given requirements that this machine does not meet.
+unmet() { for each in "$@"; do ! contains "$each" "${missing[@]}" || printf ' %s' "$each"; done; }
+needs() { [ -z "$(unmet "$@")" ] || { echo "SKIPPED: needs$(unmet "$@")"; exit $SKIPPED; }; }
+
+step_format() {
+  cargo fmt --all --check
+  for bug in tests/bugs/*.patch; do git apply --check "$bug"; done
+}
+step_clippy() {
+  # Cargo repeats the warnings of crates that are up to date.
+  cargo test --locked --no-run --color never 2>&1 | tee "$logs/build"
+  ! grep -q '^warning' "$logs/build" || { echo "the build has warnings" >&2; exit 1; }
+}
+step_tier1() { cargo test --locked --no-fail-fast; }
+step_lints() { needs go python shellcheck; tests/lint.sh; }
+step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level error check licenses bans sources; }
+step_docs() { env -u RUSTC_WORKSPACE_WRAPPER RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --quiet; }
+step_kafka() { needs java; OTTLA_BINARY=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla tests/kafka-tests/run.sh quick; }
+step_packages() { needs python; tests/packaging/packages.sh; }
+step_containers() { needs docker kcat python; tests/packaging/docker.sh; }
+
+# Runs the tests that are marked `#[ignore = "tier 2: ..."]`.
+step_tier2() {
+  local ignored name reason lacking runnable=()
+  # No listing includes the reasons. Selecting the ignored tests by name prints them, and runs nothing.
+  cargo test --locked --tests -- --list --ignored 2> /dev/null | sed -n 's/: test$//p' > "$logs/ignored"
+  mapfile -t ignored < "$logs/ignored"
+  cargo test --locked --tests -- --color never --exact "${ignored[@]:?no ignored tests}" 2> /dev/null | grep ' \.\.\. ignored' > "$logs/reasons"
+  [ "$(wc -l < "$logs/reasons")" = ${#ignored[@]} ] || { echo "failed to read the reasons of the ignored tests" >&2; exit 1; }
+  while read -r name reason; do
+    lacking=''
+    # shellcheck disable=SC2086 # A list of words.
+    [[ $reason != needs* ]] || lacking=$(unmet ${reason//,/})
+    if [ -n "$lacking" ]; then echo "SKIPPED: $name needs$lacking"; else runnable+=("$name"); fi
+  done < <(sed -n 's/^test \([^ ]*\) .*\.\.\. ignored, tier 2: /\1 /p' "$logs/reasons")
+  [ ${#runnable[@]} -gt 0 ] || exit $SKIPPED
+  # The weights are in .config/nextest.toml.
+  "$tools/cargo-nextest" nextest run --locked --run-ignored only --test-threads $((4 * $(nproc))) -- --exact "${runnable[@]}"
+}
+
+# Runs a step if it is chosen, and records its result. A failure does not stop the other steps.
+run() {
+  local name=$1 since=$SECONDS code result
+  is_chosen "$name" || return 0
+  printf '\n== %s\n' "$name"
+  # Not `step || ...`, which would disable `set -e` inside the step.
+  set +e
+  (set -e; "step_$name") 2>&1 | tee "$logs/$name.log"
+  code=${PIPESTATUS[0]}
+  set -e
+  case $code in
+  0) result=ok; ! grep -q '^SKIPPED: ' "$logs/$name.log" || result='ok, but partly skipped' ;;
+  "$SKIPPED") result=skipped ;;
+  *) result=FAILED; touch "$logs/failed" ;;
+  esac
+  { printf '%-10s %4d s  %s\n' "$name" $((SECONDS - since)) "$result"; sed -n 's/^SKIPPED: /    skipped: /p' "$logs/$name.log"; } > "$logs/$name.result"
+}
+
+can_mount() { mkdir "$logs/mount" && mount -t tmpfs none "$logs/mount" 2> /dev/null && umount "$logs/mount"; }
+
+if is_chosen lints deny kafka packages containers tier2; then
+  echo "== install"
+  tests/install.sh "${install[@]}"
+fi
+mapfile -t missing < <(tests/install.sh --missing)
+can_mount || missing+=(root)
+
+run format
+run clippy
+run tier1
+! is_chosen kafka packages containers tier2 || cargo test --locked --no-run --quiet
+# The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
+# `tier2` starts, which needs Cargo's lock on the build directory.
+(renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run deny) > "$logs/static" 2>&1 &
+static=$!
+run kafka
+run packages
+run containers
+wait $static || touch "$logs/failed"
+cat "$logs/static"
+run tier2
+
+printf '\n== summary\n'
+for name in "${all_steps[@]}"; do [ ! -e "$logs/$name.result" ] || cat "$logs/$name.result"; done
+[ ! -e "$logs/failed" ]

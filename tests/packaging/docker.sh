@@ -1,21 +1,14 @@
 #!/usr/bin/env bash
 # The container images and docker/compose.yaml, with Debian's docker.io and docker-compose and a daemon of its own.
-# Prints SKIPPED where no daemon can run: not as root, or the kernel does not let it.
+# Prints SKIPPED and exits with 77 if no daemon can run: without root, or if the kernel does not allow it.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 program=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla
 python=${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python
-skip() { echo "SKIPPED: $1"; exit 0; }
+skip() { echo "SKIPPED: $1"; exit 77; }
 
 [ "$(id -u)" = 0 ] || skip "a docker daemon needs root"
-missing=()
-for pair in dockerd:docker.io docker:docker.io docker-compose:docker-compose iptables:iptables kcat:kcat; do
-  command -v "${pair%%:*}" > /dev/null || missing+=("${pair#*:}")
-done
-if [ ${#missing[@]} -gt 0 ]; then
-  apt-get update -qq
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" > /dev/null
-fi
+command -v dockerd > /dev/null || skip "needs docker; see tests/install.sh"
 
 work=$(mktemp -d)
 daemon='' running=''

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # The Debian package and the tarball of docker/packaging: made, installed, started as the unit says, and taken away again.
-# Prints SKIPPED where that cannot be done, or not without harm: not as root, no dpkg, or somebody has Ottla installed.
+# Prints SKIPPED and exits with 77 without root, without dpkg, or if Ottla is already installed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 program=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla
-skip() { echo "SKIPPED: $1"; exit 0; }
+skip() { echo "SKIPPED: $1"; exit 77; }
 
 [ "$(id -u)" = 0 ] || skip "installing a package needs root"
 command -v dpkg > /dev/null || skip "this system has no Debian packages"
@@ -64,7 +64,7 @@ stop() {
 }
 # Some releases of systemd-analyze need more than a container has: then nothing is said about the unit itself.
 verify() {
-  command -v systemd-analyze > /dev/null || return 0
+  command -v systemd-analyze > /dev/null || { echo "SKIPPED: verifying $1 needs systemd-analyze"; return 0; }
   expect "what systemd finds wrong with $1" '' "$(systemd-analyze verify --man=no "$1" 2>&1 | grep -F "$(basename "$1")" || true)"
 }
 
@@ -95,7 +95,7 @@ expect "what a purge leaves" '' "$(ls -d /var/lib/ottla /etc/ottla /usr/share/do
 userdel ottla
 
 echo "the package under systemd"
-tests/packaging/systemd.sh "$work"/out/ottla_*.deb
+tests/packaging/systemd.sh "$work"/out/ottla_*.deb || [ $? = 77 ]
 
 echo "the tarball, as docs/install.md says"
 tar -C "$work" -xzf "$work"/out/ottla-*.tar.gz

@@ -1,18 +1,13 @@
 #!/usr/bin/env bash
 # A Debian package of Ottla under a real systemd: tests/packaging/systemd.sh PACKAGE
 #
-# systemd runs in a container with the files of this system; what it writes is gone afterwards. Prints SKIPPED where that cannot be done.
+# systemd runs in a container with the files of this system; what it writes is gone afterwards. Prints SKIPPED and exits with 77 if it cannot run.
 set -euo pipefail
 [ $# = 1 ] || { echo "usage: tests/packaging/systemd.sh PACKAGE" >&2; exit 2; }
-skip() { echo "SKIPPED: $1"; exit 0; }
+skip() { echo "SKIPPED: $1"; exit 77; }
 
 [ "$(id -u)" = 0 ] || skip "a container needs root"
-version=$(dpkg-query -W -f '${Version}' systemd 2> /dev/null) || skip "this system has no package systemd"
-if ! command -v systemd-nspawn > /dev/null; then
-  apt-get update -qq
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "systemd-container=$version" > /dev/null ||
-    skip "there is no systemd-container $version"
-fi
+command -v systemd-nspawn > /dev/null || skip "the test under systemd needs the package systemd-container"
 
 work=$(mktemp -d) name=ottla-test-$$
 root=$work/root
