@@ -73,6 +73,7 @@ const CASES: [Cases; 26] = [
 ];
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn ottla_answers_as_apache_kafka_does() {
     let chosen = std::env::var("OTTLA_COMPARE").unwrap_or_default();
     let mut pair = Pair::start(&[]);
@@ -85,6 +86,7 @@ fn ottla_answers_as_apache_kafka_does() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn acls_deny_as_with_apache_kafka() {
     let mut pair = Pair::start(&denied::CONFIG);
     denied::cases(&mut pair);

@@ -9,6 +9,7 @@ use tests::tool::Tool;
 const TOPIC: &str = "across";
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn ottla_serves_what_apache_kafka_wrote() {
     let kafka = Oracle::start(&[KEEPS_OLD_RECORDS]);
     let bootstrap = kafka.address().to_string();
@@ -23,6 +24,7 @@ fn ottla_serves_what_apache_kafka_wrote() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn apache_kafka_serves_what_ottla_wrote() {
     let mut ottla = Subject::start_with(&[KEEPS_OLD_RECORDS]);
     let written = write(&ottla.bootstrap());
@@ -36,6 +38,7 @@ fn apache_kafka_serves_what_ottla_wrote() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn dump_log_finds_every_file_of_a_closed_partition_sound() {
     let mut ottla = Subject::start_with(&[KEEPS_OLD_RECORDS]);
     let written = write(&ottla.bootstrap());
@@ -72,6 +75,7 @@ fn dump_log_finds_every_file_of_a_closed_partition_sound() {
 /// The segment of a busy log may end in zeros. Killing the broker leaves it as the tool would find it on a
 /// running broker.
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn dump_log_reads_the_segment_of_a_busy_partition_to_its_end() {
     const RECORDS: usize = 20_000;
     let mut ottla = Subject::start();

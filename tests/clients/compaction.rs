@@ -101,6 +101,7 @@ fn adopt(from: &Path, to: &Path) {
 
 /// Both brokers receive the same updates and then swap their files.
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn apache_kafka_and_ottla_compact_to_the_same_and_go_on_with_each_others_files() {
     let (mut ottla, kafka) = (Subject::start_with(QUICK), Oracle::start(QUICK));
     let kafka_at = kafka.address().to_string();
@@ -194,6 +195,7 @@ fn producers(dir: &Path) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn a_record_without_a_key_is_refused_and_the_topic_goes_on() {
     let subject = Subject::start();
     let topic = subject.create_topic("_schemas", 1, &["cleanup.policy=compact"]);
@@ -206,6 +208,7 @@ fn a_record_without_a_key_is_refused_and_the_topic_goes_on() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn committed_offsets_outlive_the_compaction_of_their_topic() {
     let settings = [QUICK, &["offsets.topic.num.partitions=1"]].concat();
     let subject = Subject::start_with(&settings);

@@ -9,6 +9,7 @@ use tests::tool::Tool;
 use tests::wait::until;
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn connect_carries_a_file_through_a_topic() {
     let subject = Subject::start_with(&["group.initial.rebalance.delay.ms=0"]);
     let directory = tempfile::tempdir().unwrap();
@@ -48,6 +49,7 @@ fn connect_carries_a_file_through_a_topic() {
 /// Offsets and records share a transaction (KIP-618), so a worker killed with SIGKILL neither duplicates nor
 /// loses a line.
 #[test]
+#[ignore = "tier 2: needs curl, java, kcat"]
 fn connect_carries_each_line_once_though_its_worker_is_killed() {
     let mut subject =
         Subject::start_with(&["group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"]);
@@ -117,6 +119,7 @@ fn committed(bootstrap: &str, topic: &str) -> Vec<String> {
 
 /// Committed offsets are mirrored too, so that groups can resume in the target.
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn mirror_maker_carries_topics_and_groups_from_one_broker_to_another() {
     let (source, target) = (Subject::start(), Subject::start());
     let topic = source.create_topic("mirrored", 2, &["retention.ms=7654321"]);

@@ -22,22 +22,26 @@ const PARTITIONS: u32 = 4;
 const RECORDS: u64 = 50;
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn confluent_kafka_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::python_member("confluent_member.py").arg("range"));
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn confluent_kafka_hands_over_cooperatively() {
     life_of_a_group(|| Tool::python_member("confluent_member.py").arg("cooperative-sticky"));
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn confluent_kafka_is_assigned_by_the_broker() {
     let group_type = life_of_a_group(|| Tool::python_member("confluent_member.py").arg("consumer"));
     assert_eq!(group_type, "consumer");
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn java_is_assigned_by_the_broker() {
     let group_type = life_of_a_group(|| Tool::java_member("Member.java").arg("consumer"));
     assert_eq!(group_type, "consumer");
@@ -46,6 +50,7 @@ fn java_is_assigned_by_the_broker() {
 /// A and C use the classic protocol and B the consumer protocol. The group is upgraded when B joins and
 /// downgraded when it leaves.
 #[test]
+#[ignore = "tier 2: needs python"]
 fn a_group_changes_its_protocol_while_it_has_members() {
     let started = Cell::new(0);
     let group_type = life_of_a_group(|| {
@@ -59,6 +64,7 @@ fn a_group_changes_its_protocol_while_it_has_members() {
 /// Like the previous test, with the Java client and its default assignor, which revokes all partitions in
 /// every rebalance.
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn java_members_change_their_protocol_one_by_one() {
     let started = Cell::new(0);
     let group_type = life_of_a_group(|| {
@@ -69,16 +75,19 @@ fn java_members_change_their_protocol_one_by_one() {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn aiokafka_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::python_member("aiokafka_member.py"));
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn kafka_python_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::python_member("kafka_python_member.py"));
 }
 
 #[test]
+#[ignore = "tier 2: needs node, python"]
 fn kafkajs_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::node_member("kafkajs_member.js"));
 }
@@ -87,6 +96,7 @@ fn kafkajs_shares_hands_over_and_survives() {
 /// may drop its last commit while it has no coordinator. The test therefore ensures that no commit is in
 /// flight when the broker is killed or the member leaves.
 #[test]
+#[ignore = "tier 2: needs node, python"]
 fn confluent_kafka_javascript_shares_hands_over_and_survives() {
     let is_committed =
         |group: &Group<'_>| within(100, "everything is committed", || group.committed() == group.ends());
@@ -94,33 +104,39 @@ fn confluent_kafka_javascript_shares_hands_over_and_survives() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn java_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::java_member("Member.java").arg("RangeAssignor"));
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn java_hands_over_cooperatively() {
     life_of_a_group(|| Tool::java_member("Member.java").arg("CooperativeStickyAssignor"));
 }
 
 #[test]
+#[ignore = "tier 2: needs go, python"]
 fn franz_go_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::go_member("franz").arg("classic"));
 }
 
 /// franz-go silently falls back to the classic protocol if it finds the consumer protocol insufficient.
 #[test]
+#[ignore = "tier 2: needs go, python"]
 fn franz_go_is_assigned_by_the_broker() {
     let group_type = life_of_a_group(|| Tool::go_member("franz").arg("consumer"));
     assert_eq!(group_type, "consumer");
 }
 
 #[test]
+#[ignore = "tier 2: needs go, python"]
 fn sarama_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::go_member("sarama"));
 }
 
 #[test]
+#[ignore = "tier 2: needs python, rdkafka"]
 fn rdkafka_shares_hands_over_and_survives() {
     life_of_a_group(|| Tool::rust_member("rdkafka_member"));
 }

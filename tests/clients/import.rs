@@ -26,6 +26,7 @@ fn records(brokers: &str, topic: &str, more: &[&str]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn a_kafka_cluster_is_copied_with_its_offsets() {
     let kafka = Oracle::start(&["log.cleaner.backoff.ms=200"]);
     let there = kafka.address().to_string();
@@ -67,6 +68,7 @@ fn a_kafka_cluster_is_copied_with_its_offsets() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn settings_of_all_brokers_are_copied_and_others_named() {
     let kafka = Oracle::start(&[]);
     let there = kafka.address().to_string();

@@ -54,6 +54,7 @@ impl Drop for Registry {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn registries_keep_their_schemas_in_a_compacted_topic() {
     let mut subject = Subject::start_with(&BUSY);
     let (bootstrap, topic) = (subject.bootstrap(), unique("_schemas"));
@@ -101,6 +102,7 @@ fn table(bootstrap: &str, topic: &str) -> (BTreeMap<String, String>, usize) {
 /// Rows of four database tables are constantly inserted, updated and deleted while the topic is compacted and
 /// read.
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn tables_that_change_all_the_time_can_be_read_at_any_time() {
     const WRITERS: u32 = 4;
     const CHANGES: u32 = 60_000;
@@ -143,6 +145,7 @@ fn tables_that_change_all_the_time_can_be_read_at_any_time() {
 
 /// Every key is deleted, so only the topic's active segment remains.
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn a_flood_of_tombstones_goes() {
     const KEYS: u32 = 100_000;
     let subject = Subject::start_with(&BUSY);

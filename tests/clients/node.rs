@@ -5,6 +5,7 @@ use tests::subject::{Subject, unique};
 use tests::tool::Tool;
 
 #[test]
+#[ignore = "tier 2: needs kcat, node"]
 fn kafkajs_administers_and_produces_with_its_codecs() {
     let subject = Subject::start();
     let topic = unique("kafkajs");
@@ -20,6 +21,7 @@ fn kafkajs_administers_and_produces_with_its_codecs() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, node"]
 fn confluent_kafka_javascript_administers_and_produces_with_its_codecs() {
     let subject = Subject::start();
     let topic = unique("confluent-js");

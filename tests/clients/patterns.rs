@@ -15,6 +15,7 @@ const ALLOW: i8 = 3;
 const READ: i8 = 3;
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn a_pattern_finds_the_topics_that_the_consumer_may_describe() {
     let subject = Subject::start_with(&[
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -15,6 +15,7 @@ macro_rules! scenarios {
     ($client:ident: $($scenario:ident),+) => {
         mod $client {
             $(#[test]
+            #[ignore = "tier 2: needs python"]
             fn $scenario() {
                 super::scenario(stringify!($client), stringify!($scenario));
             })+

@@ -16,6 +16,7 @@ use tests::wait::until;
 use super::members::{Members, is_stable, type_of_group};
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn four_consumers_change_their_protocol_under_load_and_back() {
     rolling_upgrade(4);
 }

@@ -4,6 +4,7 @@ use tests::subject::{Subject, unique};
 use tests::tool::Tool;
 
 #[test]
+#[ignore = "tier 2: needs python, rdkafka"]
 fn rdkafka_writes_with_every_codec_and_reads_back_by_assignment() {
     let subject = Subject::start();
     let topic = subject.create_topic("rdkafka", 1, &[]);
@@ -11,6 +12,7 @@ fn rdkafka_writes_with_every_codec_and_reads_back_by_assignment() {
 }
 
 #[test]
+#[ignore = "tier 2: needs rdkafka"]
 fn rskafka_creates_writes_with_every_codec_reads_back_and_deletes() {
     let subject = Subject::start();
     Tool::rust_member("rskafka_round_trip").args([&subject.bootstrap(), &unique("rskafka")]).succeeds();

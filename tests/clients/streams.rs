@@ -12,26 +12,31 @@ use tests::tool::{Tool, end, signal};
 use tests::wait::within;
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn streams_counts_words_with_a_store_in_memory() {
     count_words("memory", &[]);
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn streams_counts_words_with_rocksdb() {
     count_words("rocksdb", &[]);
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn a_streams_group_counts_words() {
     count_words("rocksdb", &[STREAMS_GROUP]);
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn a_streams_group_counts_every_word_though_one_of_two_instances_is_killed() {
     count_with_two_instances("at_least_once", 2);
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn a_streams_group_counts_every_word_exactly_once_though_one_of_two_instances_is_killed() {
     count_with_two_instances("exactly_once_v2", 2);
 }
@@ -44,6 +49,7 @@ fn a_streams_group_counts_every_word_exactly_once_under_many_kills() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn streams_counts_every_word_exactly_once_though_it_and_the_broker_are_killed() {
     count_exactly_once("rocksdb", 2, Brokers::one());
 }

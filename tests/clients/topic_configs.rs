@@ -13,6 +13,7 @@ fn produce_dated(subject: &Subject, topic: &str) -> Tool {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn a_topic_of_append_times_dates_its_records_itself() {
     let subject = Subject::start();
     let topic = subject.create_topic("append-time", 1, &["message.timestamp.type=LogAppendTime"]);
@@ -23,6 +24,7 @@ fn a_topic_of_append_times_dates_its_records_itself() {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn a_topic_that_bounds_timestamps_refuses_the_others() {
     let subject = Subject::start();
     let topic = subject.create_topic("bounded", 1, &["message.timestamp.before.max.ms=3600000"]);
@@ -31,6 +33,7 @@ fn a_topic_that_bounds_timestamps_refuses_the_others() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn a_topic_stores_what_it_is_sent_with_the_codec_that_it_names() {
     for (codec, sent) in [("gzip", "zstd"), ("lz4", "none"), ("uncompressed", "snappy"), ("producer", "lz4")]
     {

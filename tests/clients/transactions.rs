@@ -10,6 +10,7 @@ use tests::tool::Tool;
 const SOON: &str = "transaction.abort.timed.out.transaction.cleanup.interval.ms=100";
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn java_transacts_at_every_level_of_the_feature() {
     let subject = Subject::start_with(&[SOON, "group.initial.rebalance.delay.ms=0"]);
     java_transacts(Tool::java("Transacting.java"), &subject.bootstrap());
@@ -17,6 +18,7 @@ fn java_transacts_at_every_level_of_the_feature() {
 
 /// Unlike newer clients, this one identifies topics by name in transactional offset commits.
 #[test]
+#[ignore = "tier 2: needs java"]
 fn an_older_java_client_transacts() {
     let subject = Subject::start_with(&[SOON, "group.initial.rebalance.delay.ms=0"]);
     java_transacts(Tool::older_java("Transacting.java"), &subject.bootstrap());
@@ -24,6 +26,7 @@ fn an_older_java_client_transacts() {
 
 /// Coordinators and the leaders of partitions are on different brokers here.
 #[test]
+#[ignore = "tier 2: needs java"]
 fn java_transacts_across_three_brokers() {
     let cluster =
         Cluster::start(3, &[SOON, "group.initial.rebalance.delay.ms=0", "default.replication.factor=3"]);
@@ -44,6 +47,7 @@ fn java_transacts(java: Tool, bootstrap: &str) {
 }
 
 #[test]
+#[ignore = "tier 2: needs go, kcat, python"]
 fn franz_go_moves_records_from_topic_to_topic() {
     let subject = Subject::start_with(&["group.initial.rebalance.delay.ms=0"]);
     let (input, output) = (subject.create_topic("input", 1, &[]), subject.create_topic("output", 1, &[]));
@@ -63,6 +67,7 @@ fn franz_go_moves_records_from_topic_to_topic() {
 
 /// Runs the program that Apache Kafka's system tests use to copy a topic record by record, in order.
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn the_copier_of_kafkas_system_tests_copies_exactly_once_though_it_and_the_broker_are_killed() {
     const RECORDS: usize = 6_000;
     let mut subject = Subject::start();

@@ -7,10 +7,10 @@
 //! Kafka:
 //!
 //! ```text
-//! OTTLA_CHAOS_FULL=1 cargo test --test all -- cluster::chaos --nocapture
-//! OTTLA_CHAOS_ROUNDS=1000 cargo test --test all -- cluster::chaos --nocapture
-//! OTTLA_CHAOS_TLS=1 cargo test --test all -- cluster::chaos --nocapture       # TLS and SASL
-//! SUBJECT=kafka OTTLA_CHAOS_ROUNDS=100 cargo test --test all -- cluster::chaos --nocapture
+//! OTTLA_CHAOS_FULL=1 cargo test --test all -- cluster::chaos --ignored --nocapture
+//! OTTLA_CHAOS_ROUNDS=1000 cargo test --test all -- cluster::chaos --ignored --nocapture
+//! OTTLA_CHAOS_TLS=1 cargo test --test all -- cluster::chaos --ignored --nocapture       # TLS and SASL
+//! SUBJECT=kafka OTTLA_CHAOS_ROUNDS=100 cargo test --test all -- cluster::chaos --ignored --nocapture
 //! ```
 
 mod clients;
@@ -53,6 +53,7 @@ fn is_whole(cluster: &Cluster) -> bool {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn what_was_acknowledged_outlives_chaos() {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse().ok());
     let seed = number("OTTLA_CHAOS_SEED").unwrap_or_else(|| RandomState::new().build_hasher().finish() | 1);

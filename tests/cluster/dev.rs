@@ -29,6 +29,7 @@ fn bootstrap(ready: &Value) -> String {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn three_brokers_start_stop_and_come_back_with_what_was_acknowledged() {
     let dir = tempfile::tempdir().unwrap();
     let (mut child, ready) = dev(dir.path());

@@ -79,6 +79,7 @@ fn log_start(cluster: &Cluster, by: i32) -> i64 {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn partitions_move_and_preferred_leaders_lead_again() {
     let mut cluster =
         Cluster::start(3, &["broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=300"]);

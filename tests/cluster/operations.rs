@@ -4,7 +4,7 @@
 //! By default each operation runs once. A seed decides the order and the nodes:
 //!
 //! ```text
-//! OTTLA_OPERATIONS_SEED=7 OTTLA_OPERATIONS_STEPS=300 cargo test --test all -- cluster::operations --nocapture
+//! OTTLA_OPERATIONS_SEED=7 OTTLA_OPERATIONS_STEPS=300 cargo test --test all -- cluster::operations --ignored --nocapture
 //! ```
 //!
 //! `OTTLA_OPERATIONS_ONLY=SwapAddresses,ReplaceDisk` limits a run to some operations.

@@ -30,6 +30,7 @@ fn has_records(answer: &PartitionData) -> bool {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn a_consumer_reads_from_a_replica_of_its_rack() {
     let cluster = Cluster::start(3, &["broker.rack=rack-{id}", SELECTOR]);
     cluster.create(1, placed_topic(TOPIC, &[&[1, 2]]));

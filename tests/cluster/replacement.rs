@@ -131,6 +131,7 @@ fn an_empty_replica_leads_only_after_an_unclean_election() {
 }
 
 #[test]
+#[ignore = "tier 2: needs root"]
 fn a_leader_with_a_full_disk_hands_over_until_it_has_space() {
     let mut disk = None;
     let settings = [KEEP_RECORDS, "min.insync.replicas=2", "replica.lag.time.max.ms=600000"];
@@ -139,10 +140,7 @@ fn a_leader_with_a_full_disk_hands_over_until_it_has_space() {
             disk = SmallDisk::mount(dir);
         }
     });
-    let Some(disk) = &disk else {
-        eprintln!("skipped: only root can mount a small disk");
-        return;
-    };
+    let disk = disk.as_ref().expect("mounting a small disk needs root");
     cluster.create(1, placed_topic("busy", &[&[1, 2, 3]]));
     cluster.create(1, placed_topic("idle", &[&[1, 2, 3]]));
     until("a record is replicated", || produce(&cluster, 1, "idle", "a"));

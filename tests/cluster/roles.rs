@@ -24,6 +24,7 @@ fn produce(cluster: &Cluster, values: std::ops::Range<usize>) {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn brokers_follow_controllers_apart_and_outlive_them() {
     let mut cluster = Cluster::start_apart(BROKERS.len(), 3, &SETTINGS);
     for by in BROKERS {

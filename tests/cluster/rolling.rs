@@ -67,6 +67,7 @@ fn produce_to(
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn a_rolling_restart_costs_no_record() {
     produce_meanwhile(|cluster, id| {
         cluster.stop(id);
@@ -76,6 +77,7 @@ fn a_rolling_restart_costs_no_record() {
 
 /// All nodes and the producer use TLS, and the producer and the brokers authenticate.
 #[test]
+#[ignore = "tier 2: needs kcat, openssl, python"]
 fn a_rolling_restart_of_a_secured_cluster_costs_no_record() {
     let certificates = Certificates::new();
     let cluster = Cluster::start_secured(3, &SETTINGS, &[], &certificates, |_, _| {});
@@ -89,6 +91,7 @@ fn a_rolling_restart_of_a_secured_cluster_costs_no_record() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn three_leaders_killed_one_after_the_other_cost_no_record() {
     produce_meanwhile(|cluster, _| {
         let (leader, _) = partition(cluster);

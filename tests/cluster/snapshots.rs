@@ -166,6 +166,7 @@ fn fetch_in_pieces(cluster: &Cluster, path: &Path) {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn kafkas_tools_read_log_and_snapshot() {
     // Keep old snapshots, so that none is deleted while a tool reads it.
     let mut cluster = Cluster::start(1, &SETTINGS[..1]);

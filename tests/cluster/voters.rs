@@ -36,6 +36,7 @@ fn remove(cluster: &Cluster, by: i32, voter: &ReplicaState) -> Tool {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn a_quorum_grows_from_one_node_and_outlives_it() {
     let mut cluster = Cluster::start_standalone(3, &SETTINGS);
     cluster.create(1, topic("alone", 1, 1));

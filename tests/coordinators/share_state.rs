@@ -18,6 +18,7 @@ const ACKNOWLEDGED: i8 = 2;
 const AVAILABLE: i8 = 0;
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn kafka_itself_says_how_batches_are_merged() {
     tests::kafka_says::compare(
         "ShareStateBatches.java",
@@ -26,6 +27,7 @@ fn kafka_itself_says_how_batches_are_merged() {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
     let subject = Subject::start_with(&[
         "share.coordinator.state.topic.num.partitions=2",

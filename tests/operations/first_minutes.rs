@@ -76,6 +76,7 @@ fn a_broken_configuration_file_is_named() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn sigterm_stops_the_broker_with_exit_code_0_and_the_data_stays() {
     let broker = BrokerProcess::start(&[]);
     let kcat = |broker: &BrokerProcess, args: &[&str]| {
@@ -87,6 +88,7 @@ fn sigterm_stops_the_broker_with_exit_code_0_and_the_data_stays() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn a_client_that_is_connected_does_not_keep_the_broker_from_stopping() {
     let mut broker = BrokerProcess::start(&[]);
     let args = ["-C", "-q", "-t", "waiting", "-p", "0", "-o", "beginning", "-X", "fetch.wait.max.ms=30000"];

@@ -230,6 +230,7 @@ fn configure(subject: &Subject, entity: [&str; 4], change: [&str; 2]) {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn what_kafkas_tool_sets_counts_for_connections_that_are_open() {
     let subject = Subject::start_with(&[SHORT_WINDOWS]);
     let mut client = connect(&subject, "client");
@@ -251,6 +252,7 @@ fn what_kafkas_tool_sets_counts_for_connections_that_are_open() {
 }
 
 #[test]
+#[ignore = "tier 2: needs go, java, python"]
 fn java_librdkafka_and_franz_go_report_that_they_are_throttled() {
     let subject = Subject::start_with(&[SHORT_WINDOWS]);
     let mut admin = connect(&subject, "admin");

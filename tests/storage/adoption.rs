@@ -23,6 +23,7 @@ pub(crate) fn unpack(written_by: &str, dir: &Path) {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn clients_go_on_when_ottla_is_started_on_a_directory_of_apache_kafka() {
     for written_by in ["4.4.0-stopped", "4.3.1-killed"] {
         let dir = tempfile::tempdir().unwrap();

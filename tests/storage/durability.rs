@@ -11,6 +11,7 @@ const RECORDS: usize = 12_000;
 const KILLS: usize = 4;
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn a_record_acknowledged_by_all_survives_kill_9() {
     // Without retries each record is sent once, so one whose response was lost appears at most once.
     let (acknowledged, log) = produce_while_the_broker_is_killed(&["acks=all", "retries=0"]);
@@ -18,12 +19,14 @@ fn a_record_acknowledged_by_all_survives_kill_9() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn a_record_acknowledged_by_the_leader_survives_kill_9() {
     let (acknowledged, log) = produce_while_the_broker_is_killed(&["acks=1", "retries=0"]);
     check_acknowledged(&acknowledged, &log);
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn an_idempotent_producer_leaves_every_record_once_and_in_order() {
     let (acknowledged, log) = produce_while_the_broker_is_killed(&["enable.idempotence=true"]);
     check_acknowledged(&acknowledged, &log);

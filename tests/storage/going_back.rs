@@ -125,6 +125,7 @@ fn export(node: &Node, log_dir: &Path, to: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn apache_kafka_goes_on_with_all_that_ottla_had() {
     let node = Node::new();
     let log_dir = node.dir.path().join("data");
@@ -145,6 +146,7 @@ fn apache_kafka_goes_on_with_all_that_ottla_had() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn a_directory_of_apache_kafka_is_taken_over_and_given_back_and_taken_over_again() {
     for written_by in ["4.4.0-stopped", "4.3.1-killed"] {
         let node = Node::new();

@@ -67,6 +67,7 @@ fn exported(dir: &Path) -> Exported {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn a_directory_of_kafka_3_9_is_taken_over_and_exported_in_its_own_record_versions() {
     let dir = written_by_kafka_3();
     let info = ottla(&["storage", "info"], dir.path(), &[]).stdout();

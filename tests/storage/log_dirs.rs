@@ -262,6 +262,7 @@ fn limit_moves(broker: &BrokerProcess, bytes_per_second: &str) {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kills() {
     const RECORDS: usize = 6_000;
     let Setting { _base, dirs, broker } = start(&["a", "b"], &[]);

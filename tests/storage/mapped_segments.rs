@@ -22,6 +22,7 @@ fn lines() -> String {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, openssl"]
 fn a_tls_fetch_maps_the_active_segment_until_the_partition_is_idle() {
     let certificates = Certificates::new();
     let keystore = format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker"));
@@ -42,6 +43,7 @@ fn a_tls_fetch_maps_the_active_segment_until_the_partition_is_idle() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn each_of_three_nodes_maps_the_segment_that_it_leads() {
     let cluster = Cluster::start(3, &[]);
     let ids: Vec<i32> = cluster.ids().collect();

@@ -50,13 +50,11 @@ fn java_producer(broker: &BrokerProcess, topic: &str, record: &str) -> Child {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, root"]
 fn a_full_disk_refuses_records_alone_and_a_deleted_topic_makes_room_also_after_a_kill() {
     let base = tempfile::Builder::new().prefix("ottla-test-").tempdir().unwrap();
     let dir = base.path().join("data");
-    let Some(disk) = SmallDisk::mount(&dir) else {
-        eprintln!("skipped: only root can mount a small disk");
-        return;
-    };
+    let disk = SmallDisk::mount(&dir).expect("mounting a small disk needs root");
     let mut broker = BrokerProcess::start_on(&dir, &[]);
     let mut connection = connect(&broker);
     connection.create_topic("large", 1);

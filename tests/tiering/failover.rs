@@ -35,6 +35,7 @@ fn start(folder: &Folder) -> Cluster {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn every_acknowledged_record_is_read_though_leaders_die_while_they_copy() {
     let folder = Folder::new();
     let mut cluster = start(&folder);
@@ -139,6 +140,7 @@ fn share(cluster: &Cluster, offsets: &BTreeSet<usize>) {
 
 /// Every third transaction is aborted and retried.
 #[test]
+#[ignore = "tier 2: needs go, kcat"]
 fn franz_go_moves_records_between_tiered_topics_in_transactions() {
     let folder = Folder::new();
     let cluster = start(&folder);

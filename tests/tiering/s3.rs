@@ -54,6 +54,7 @@ fn expected(from: i64, to: i64) -> Vec<Seen> {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn a_topic_goes_to_an_s3_store_which_may_be_away_and_leaves_nothing_there_when_it_is_deleted() {
     let moto = Moto::start().unwrap();
     moto.request("PUT", "/logs").unwrap();

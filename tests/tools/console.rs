@@ -74,6 +74,7 @@ fn commit(broker: &BrokerProcess, group: &str, topic: &str, offset: i64) {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn every_page_is_json_for_programs_and_its_command_runs_in_a_terminal() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders" }));

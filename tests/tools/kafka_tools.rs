@@ -1,7 +1,7 @@
 //! Apache Kafka's command-line tools must give the same exit code and output against Ottla as against Kafka.
 //!
-//! `tools/cases` holds the command lines, `tools/expected` the output with Kafka, and `docs/tools.md` the
-//! results.
+//! `kafka_tools/cases` holds the command lines, `kafka_tools/expected` the output with Kafka, and
+//! `docs/tools.md` the results.
 //!
 //! - `OTTLA_TOOLS=topics,configs`: runs only those case files.
 //! - `OTTLA_TOOLS_ORACLE=1`: verifies the recordings against Apache Kafka, and runs Ottla's own tools against
@@ -43,6 +43,7 @@ fn is_set(name: &str) -> bool {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn the_tools_answer_as_with_apache_kafka() {
     if is_set("UPDATE") && !is_set("OTTLA_TOOLS_KEEP") {
         report(&in_parallel(Shell::start, record_kafka));

@@ -14,6 +14,7 @@ use crate::coordinators::transactions::producer::{Client, Producer};
 const YEAR_S: i64 = 365 * 24 * 3600;
 
 #[test]
+#[ignore = "tier 2: needs faketime"]
 fn a_step_back_does_not_keep_dead_members() {
     let clocks = FakeClocks::new(1);
     let cluster = start(2_000, &[], clocks.environment());
@@ -27,6 +28,7 @@ fn a_step_back_does_not_keep_dead_members() {
 }
 
 #[test]
+#[ignore = "tier 2: needs faketime"]
 fn a_step_forward_evicts_nobody_and_expires_nothing() {
     let clocks = FakeClocks::new(1);
     let frequent_checks = [

@@ -25,6 +25,7 @@ const CONFIG: [&str; 6] = [
 ];
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn groups_are_bounded_and_offsets_expire_as_with_apache_kafka() {
     let (kafka, ottla) = (Oracle::start(&CONFIG), BrokerProcess::start(&CONFIG));
     let (kafka, ottla) = (kafka.address(), ottla.address());

@@ -54,6 +54,7 @@ impl Consumer {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn a_new_heartbeat_interval_reaches_the_members_of_its_group() {
     let broker = BrokerProcess::start(&[]);
     let (mut changed, mut other) = (Consumer::join(&broker, "changed"), Consumer::join(&broker, "other"));

@@ -29,6 +29,7 @@ pub(super) fn ends(subject: &Subject, topic: &str) -> (i64, i64) {
 
 /// A batch that arrives after its transaction has ended would start a hanging transaction.
 #[test]
+#[ignore = "tier 2: needs python"]
 fn kafka_14402_a_late_batch_does_not_begin_a_transaction_that_hangs() {
     let subject = Subject::start();
     for (client, refusal) in [(Client::Old, INVALID_TXN_STATE), (Client::New, INVALID_PRODUCER_EPOCH)] {
@@ -57,6 +58,7 @@ fn kafka_14402_a_late_batch_does_not_begin_a_transaction_that_hangs() {
 
 /// A delayed EndTxn would commit half of the next transaction.
 #[test]
+#[ignore = "tier 2: needs python"]
 fn kip_890_a_late_end_does_not_end_the_next_transaction() {
     let subject = Subject::start();
     let topic = subject.create_topic("late-end", 1, &[]);
@@ -80,6 +82,7 @@ fn kip_890_a_late_end_does_not_end_the_next_transaction() {
 /// Epochs run out after 32,766 transactions. The producer continues with a new ID, and nothing is lost or
 /// duplicated.
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn kafka_18660_a_producer_whose_epochs_run_out_goes_on() {
     let mut subject = Subject::start_with(&["transaction.state.log.num.partitions=1"]);
     let (ids, topic) = ([unique("old"), unique("new")], subject.create_topic("epochs", 1, &[]));
@@ -163,6 +166,7 @@ fn set_epoch(bootstrap: &str, producer: &Producer, epoch: i16) {
 /// In Kafka, another request reused the buffer of a compressed batch that was awaiting the coordinator's
 /// verification.
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn kafka_15653_compressed_batches_come_through_the_verification_whole() {
     const PARTITIONS: i32 = 4;
     const ROUNDS: usize = 15;

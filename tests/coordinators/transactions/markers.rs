@@ -17,6 +17,7 @@ use wire::{Marker, Wire};
 const UNVERIFIED: &str = "transaction.partition.verification.enable=false";
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn a_reader_of_committed_records_is_woken_by_the_marker_and_leaves_out_what_was_aborted() {
     let subject = Subject::start_with(&[UNVERIFIED]);
     // The markers are much newer than the records and would otherwise roll a new segment.
@@ -49,6 +50,7 @@ fn a_reader_of_committed_records_is_woken_by_the_marker_and_leaves_out_what_was_
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn late_markers_and_zombies_are_refused() {
     const INVALID_PRODUCER_EPOCH: i16 = 47;
     const COORDINATOR_FENCED: i16 = 52;
@@ -75,6 +77,7 @@ fn late_markers_and_zombies_are_refused() {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn offsets_of_a_transaction_wait_for_its_marker_across_kills() {
     const UNSTABLE_OFFSET_COMMIT: i16 = 88;
     let mut subject = Subject::start_with(&[UNVERIFIED, "offsets.topic.num.partitions=1"]);
@@ -113,6 +116,7 @@ fn offsets_of_a_transaction_wait_for_its_marker_across_kills() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn ottla_goes_on_with_transactions_that_apache_kafka_has_begun() {
     let kafka = Oracle::start(&[UNVERIFIED]);
     let written = begin(&kafka.address().to_string());
@@ -126,6 +130,7 @@ fn ottla_goes_on_with_transactions_that_apache_kafka_has_begun() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn apache_kafka_goes_on_with_transactions_that_ottla_has_begun() {
     let mut ottla = Subject::start_with(&[UNVERIFIED]);
     let written = begin(&ottla.bootstrap());

@@ -20,6 +20,7 @@ fn delete(subject: &Subject, topic: &str) {
 
 /// Markers for the deleted topic are skipped, the others are written, and the producer continues.
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn a_transaction_ends_though_one_of_its_topics_is_deleted() {
     let subject = Subject::start();
     for client in [Client::Old, Client::New] {
@@ -46,6 +47,7 @@ fn a_transaction_ends_though_one_of_its_topics_is_deleted() {
 /// Two producers keep fencing each other. Every transaction must be atomic, and every acknowledged one must
 /// be present.
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn producers_that_share_an_id_fence_each_other_and_tear_nothing() {
     const TRANSACTIONS: usize = 40;
     let subject = Subject::start();

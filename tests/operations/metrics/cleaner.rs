@@ -16,6 +16,7 @@ fn read(broker: &BrokerProcess, topic: &str, offset: &str) -> usize {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat, python"]
 fn a_damaged_segment_is_reported_and_the_rest_goes_on() {
     const RECORDS: usize = 40_000;
     let mut broker = BrokerProcess::start(&["log.cleaner.backoff.ms=100"]);

@@ -31,6 +31,7 @@ fn subscribe(broker: &BrokerProcess, metrics: &str) {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn javas_clients_push_what_they_are_asked_for() {
     let broker = BrokerProcess::start(&[]);
     subscribe(&broker, "org.apache.kafka.producer.");
@@ -62,6 +63,7 @@ fn is_offered_to(broker: &BrokerProcess, software: &str) -> bool {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn librdkafka_prints_nothing_while_there_is_no_subscription() {
     let broker = BrokerProcess::start(&[]);
     assert!(!is_offered_to(&broker, "librdkafka") && !is_offered_to(&broker, "confluent-kafka-go"));
@@ -71,6 +73,7 @@ fn librdkafka_prints_nothing_while_there_is_no_subscription() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, python"]
 fn clients_of_librdkafka_push_too() {
     let broker = BrokerProcess::start(&[]);
     subscribe(&broker, "*");
@@ -85,6 +88,7 @@ fn clients_of_librdkafka_push_too() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn a_client_that_pushes_too_much_too_often_or_what_nobody_wants_is_told() {
     let broker = BrokerProcess::start(&["telemetry.max.bytes=1000"]);
     subscribe(&broker, "a");

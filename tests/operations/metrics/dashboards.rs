@@ -60,6 +60,7 @@ fn has(samples: &Samples, series: &str) -> bool {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn every_series_that_a_dashboard_reads_is_there_or_explained() {
     let broker = busy_broker();
     let http = broker.metrics_address().unwrap();
@@ -94,6 +95,7 @@ fn every_series_that_a_dashboard_reads_is_there_or_explained() {
 
 /// kafka-ui finds its charts by JMX name and by a sample's number of labels.
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn a_console_finds_the_rates_of_brokers_and_topics() {
     let broker = busy_broker();
     let samples = Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics").body);

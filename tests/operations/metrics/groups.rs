@@ -102,6 +102,7 @@ fn a_group_that_lags_is_told_in_records_and_in_seconds() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn members_of_a_group_are_counted_while_they_are_there() {
     let broker = BrokerProcess::start(&[]);
     let address = broker.address().to_string();
@@ -151,6 +152,7 @@ fn a_group_of_the_newer_protocol_is_told_by_type_and_state() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn a_trailing_transaction_marker_is_no_lag_in_time() {
     let broker = BrokerProcess::start(&[]);
     let address = broker.address().to_string();
@@ -169,6 +171,7 @@ fn a_trailing_transaction_marker_is_no_lag_in_time() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn lag_is_reported_for_partitions_that_the_coordinator_has_no_replica_of() {
     let port = free_ports(1);
     let mut cluster = Cluster::start_apart(2, 1, &["offsets.topic.replication.factor=1"]);

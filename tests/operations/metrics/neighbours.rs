@@ -21,6 +21,7 @@ fn broker_with_a_group_that_lags() -> BrokerProcess {
 
 /// `/metrics` has the same series as `kafka_exporter`, so its dashboards work without the exporter.
 #[test]
+#[ignore = "tier 2: needs go, java, kcat"]
 fn what_kafka_exporter_finds_out_is_what_metrics_tell() {
     let broker = broker_with_a_group_that_lags();
     let found = Tool::go_member("sarama_exporter").arg(broker.address().to_string()).stdout();
@@ -36,6 +37,7 @@ fn what_kafka_exporter_finds_out_is_what_metrics_tell() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn kminion_in_its_own_words_finds_the_same_lag() {
     let broker = broker_with_a_group_that_lags();
     let samples = Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics/kminion").body);
@@ -44,6 +46,7 @@ fn kminion_in_its_own_words_finds_the_same_lag() {
 }
 
 #[test]
+#[ignore = "tier 2: needs go, java, kcat"]
 fn redpanda_console_is_answered_whatever_it_asks() {
     let broker = broker_with_a_group_that_lags();
     let answered = Tool::go_member("franz_admin").args([&broker.address().to_string(), "t", "g"]).stdout();
@@ -54,6 +57,7 @@ fn redpanda_console_is_answered_whatever_it_asks() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn kafka_ui_shows_brokers_topics_and_groups() {
     let broker = broker_with_a_group_that_lags();
     let shown = Tool::java("Console.java").args([&broker.address().to_string(), "t", "g"]).stdout();
@@ -62,6 +66,7 @@ fn kafka_ui_shows_brokers_topics_and_groups() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, python"]
 fn cruise_control_finds_the_records_of_its_reporter() {
     let broker = BrokerProcess::start(&["ottla.cruise.control.interval.ms=200"]);
     kcat(&broker, &["-P", "-t", "t", "-p", "0"]).stdin("a\nb\n").succeeds();

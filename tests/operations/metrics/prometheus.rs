@@ -50,6 +50,7 @@ fn encoded(text: &str) -> String {
 }
 
 #[test]
+#[ignore = "tier 2: needs prometheus"]
 fn promtool_accepts_what_is_generated_for_all_dashboards() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("ottla-alerts.yml"), generated(&["alerts"])).unwrap();
@@ -65,6 +66,7 @@ fn promtool_accepts_what_is_generated_for_all_dashboards() {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat, prometheus"]
 fn prometheus_scrapes_evaluates_every_rule_and_fills_the_panels() {
     let broker = BrokerProcess::start(&[]);
     kcat(&broker, &["-P", "-t", "t", "-p", "0"]).stdin("a\nb\n").succeeds();

@@ -26,6 +26,7 @@ fn records(count: usize) -> String {
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn a_known_load_is_counted_exactly() {
     let broker = BrokerProcess::start(&["num.partitions=2"]);
     let http = broker.metrics_address().unwrap();
@@ -105,6 +106,7 @@ fn a_known_load_is_counted_exactly() {
 const PLAINTEXT: [(&str, &str); 1] = [("listener", "PLAINTEXT")];
 
 #[test]
+#[ignore = "tier 2: needs java, kcat"]
 fn sums_over_all_topics_do_not_fall_when_a_topic_is_deleted_and_counts_of_connections_do() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
@@ -119,6 +121,7 @@ fn sums_over_all_topics_do_not_fall_when_a_topic_is_deleted_and_counts_of_connec
 }
 
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn a_consumer_that_waits_is_seen_waiting() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
@@ -161,6 +164,7 @@ const GIVEN: [&str; 24] = [
 ];
 
 #[test]
+#[ignore = "tier 2: needs kcat, prometheus"]
 fn promtool_has_nothing_to_say_under_load_but_on_names_that_kafka_gives() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
@@ -180,6 +184,7 @@ fn promtool_has_nothing_to_say_under_load_but_on_names_that_kafka_gives() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn ten_thousand_partitions_are_told_without_opening_their_logs() {
     const PARTITIONS: usize = 10_000;
     let broker = BrokerProcess::start(&[]);

@@ -13,6 +13,7 @@ use super::{hex, jars};
 const CASES: usize = 30;
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn apache_kafka_reads_and_writes_the_same_bytes() {
     let mut questions = Vec::new();
     for entry in entries() {

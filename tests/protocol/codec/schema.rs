@@ -10,6 +10,7 @@ use super::catalog::{Entry, entries};
 use definition::{DefaultValue, Definition, Field, Versions, definitions};
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn every_message_is_what_kafka_defines() {
     let definitions = definitions();
     let mut comparison = Comparison::default();
@@ -24,6 +25,7 @@ fn every_message_is_what_kafka_defines() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn no_message_of_kafka_is_missing() {
     let entries = entries();
     let ours = |name: &str| entries.iter().any(|entry| entry.name == name);
@@ -36,6 +38,7 @@ fn no_message_of_kafka_is_missing() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn every_api_has_kafkas_key_versions_and_listeners() {
     let definitions = definitions();
     let mut seen = Vec::new();

@@ -4,6 +4,7 @@ use super::clients::{ADMIN, python};
 use super::start;
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn the_audit_topic_says_who_did_what_and_who_was_denied_it() {
     let broker = start(&[
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -26,6 +26,7 @@ fn java(rounds: u32, bootstrap: &str, mechanism: &str, (user, password): (&str, 
 }
 
 #[test]
+#[ignore = "tier 2: needs go, java, python"]
 fn clients_log_in_with_every_mechanism_and_are_told_when_they_may_not() {
     let broker = start(&[]);
     let bootstrap = broker.address().to_string();
@@ -52,6 +53,7 @@ fn clients_log_in_with_every_mechanism_and_are_told_when_they_may_not() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn java_logs_in_again_on_the_same_connection_before_its_session_ends() {
     let broker = start(&["connections.max.reauth.ms=2000"]);
     let done = java(60, &broker.address().to_string(), "PLAIN", ("bob", "bob-secret")).stdout();
@@ -61,6 +63,7 @@ fn java_logs_in_again_on_the_same_connection_before_its_session_ends() {
 
 /// Each of these clients has its own protocol implementation.
 #[test]
+#[ignore = "tier 2: needs go, node, openssl, python"]
 fn sarama_kafkajs_and_aiokafka_log_in_through_tls_and_say_what_is_wrong() {
     let certificates = Certificates::new();
     let authority = certificates.authority();

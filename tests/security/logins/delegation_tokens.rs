@@ -5,6 +5,7 @@ use tests::tool::Tool;
 use super::{PLAIN_MODULE, SCRAM_MODULE, start};
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn java_logs_in_with_a_delegation_token() {
     let broker = start(&["delegation.token.secret.key=a-secret"]);
     let bootstrap = broker.address().to_string();

@@ -29,6 +29,7 @@ fn is_in_file(path: &str, certificate: &str) -> bool {
 }
 
 #[test]
+#[ignore = "tier 2: needs openssl"]
 fn new_certificates_count_without_a_restart_and_wrong_ones_never() {
     let certificates = Certificates::new();
     let keystore = certificates.issue("broker", "/CN=broker");
@@ -62,6 +63,7 @@ fn set_keystore(broker: SocketAddr, path: &str) -> (i16, String) {
 }
 
 #[test]
+#[ignore = "tier 2: needs openssl"]
 fn another_key_store_is_checked_then_taken_at_once_and_kept_over_a_restart() {
     let certificates = Certificates::new();
     let (old, new) = (certificates.issue("old", "/CN=broker"), certificates.issue("new", "/CN=broker"));
@@ -86,6 +88,7 @@ fn another_key_store_is_checked_then_taken_at_once_and_kept_over_a_restart() {
 }
 
 #[test]
+#[ignore = "tier 2: needs openssl, python"]
 fn whose_certificate_is_revoked_does_not_get_in_any_more() {
     let certificates = Certificates::new();
     let authority = certificates.authority();
@@ -116,6 +119,7 @@ fn whose_certificate_is_revoked_does_not_get_in_any_more() {
 }
 
 #[test]
+#[ignore = "tier 2: needs openssl, python"]
 fn nobody_notices_new_certificates_and_sessions_that_end_under_load() {
     let certificates = Certificates::new();
     let keystore = certificates.issue("broker", "/CN=broker");

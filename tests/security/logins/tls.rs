@@ -28,6 +28,7 @@ pub(super) fn python(bootstrap: &str, settings: &[&str]) -> Tool {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, openssl, python"]
 fn clients_and_broker_show_each_other_certificates() {
     let certificates = Certificates::new();
     let (authority, alice) = (certificates.authority(), certificates.issue("alice", "/O=Test/CN=alice"));
@@ -53,6 +54,7 @@ fn clients_and_broker_show_each_other_certificates() {
 }
 
 #[test]
+#[ignore = "tier 2: needs go, java, openssl, python"]
 fn logins_go_through_tls() {
     let certificates = Certificates::new();
     let authority = certificates.authority();
@@ -83,6 +85,7 @@ fn logins_go_through_tls() {
 
 /// A broker loads each keystore format, and franz-go trusts the resulting certificate.
 #[test]
+#[ignore = "tier 2: needs go, java, openssl"]
 fn key_stores_have_any_format() {
     let certificates = Certificates::new();
     drop(certificates.issue("broker", "/CN=broker"));
@@ -112,6 +115,7 @@ fn key_stores_have_any_format() {
 }
 
 #[test]
+#[ignore = "tier 2: needs openssl"]
 fn whoever_speaks_plain_kafka_to_tls_is_told_so() {
     let certificates = Certificates::new();
     let broker = start(&certificates.issue("broker", "/CN=broker"), &[]);
@@ -122,6 +126,7 @@ fn whoever_speaks_plain_kafka_to_tls_is_told_so() {
 }
 
 #[test]
+#[ignore = "tier 2: needs go, java, openssl, python"]
 fn whoever_speaks_tls_to_plain_kafka_is_told_at_once() {
     let certificates = Certificates::new();
     let authority = certificates.authority();
@@ -138,6 +143,7 @@ fn whoever_speaks_tls_to_plain_kafka_is_told_at_once() {
 }
 
 #[test]
+#[ignore = "tier 2: needs openssl"]
 fn a_check_of_the_configuration_says_what_certificates_there_are() {
     let certificates = Certificates::new();
     let check = |keystore: &str| {
@@ -156,6 +162,7 @@ fn a_check_of_the_configuration_says_what_certificates_there_are() {
 }
 
 #[test]
+#[ignore = "tier 2: needs go, openssl"]
 fn those_who_never_finish_a_handshake_keep_nobody_out() {
     let certificates = Certificates::new();
     let broker = start(&certificates.issue("broker", "/CN=broker"), &[]);
@@ -175,6 +182,7 @@ fn those_who_never_finish_a_handshake_keep_nobody_out() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java, openssl"]
 fn nodes_find_each_other_through_tls_and_logins() {
     let certificates = Certificates::new();
     let keystore = format!("ssl.keystore.location={}", certificates.issue("node", "/CN=node"));
@@ -212,6 +220,7 @@ fn nodes_find_each_other_through_tls_and_logins() {
 
 /// The setup from docs/security.md. SCRAM does not work between controllers.
 #[test]
+#[ignore = "tier 2: needs kcat"]
 fn controllers_log_in_at_each_other_with_plain() {
     let login = format!(
         "listener.name.controller.plain.sasl.jaas.config={PLAIN_MODULE} required username=\"node\" \

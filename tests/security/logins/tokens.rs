@@ -25,6 +25,7 @@ fn talk(broker: &BrokerProcess, dir: &str, claims: &str) -> Tool {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn tokens_count_that_are_signed_and_meant_for_this_broker() {
     let dir = tempfile::tempdir().expect("a directory");
     let dir = dir.path().display().to_string();
@@ -38,6 +39,7 @@ fn tokens_count_that_are_signed_and_meant_for_this_broker() {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn keys_come_from_the_issuer_s_server() {
     let dir = tempfile::tempdir().expect("a directory");
     let keys = dir.path().join("jwks.json");

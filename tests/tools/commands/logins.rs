@@ -73,6 +73,7 @@ fn quotas_are_set_and_deleted() {
 }
 
 #[test]
+#[ignore = "tier 2: needs openssl"]
 fn a_client_properties_of_java_leads_through_tls_and_the_doctor_sees_the_certificate() {
     let certificates = Certificates::new();
     let keystore = format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker"));

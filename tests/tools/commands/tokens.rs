@@ -30,6 +30,7 @@ fn provider(answers: Vec<(&'static str, String)>) -> (String, std::thread::JoinH
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
 fn a_token_comes_from_a_file_or_from_the_identity_provider() {
     let dir = tempfile::tempdir().unwrap();
     let place = dir.path().display().to_string();

@@ -48,6 +48,7 @@ fn run(command: &Value, typed: &str) {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn acls_are_made_shown_and_deleted_one_by_one() {
     let (_broker, console) = start();
     let shown = console.post("/acls/preview", &json!([rule("read"), rule("describe")]));
@@ -69,6 +70,7 @@ fn acls_are_made_shown_and_deleted_one_by_one() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn a_user_gets_a_password_that_nobody_is_told_and_loses_it() {
     let (_broker, mut console) = start();
     let answer = console.post("/users", &json!({ "name": "al ice", "password": PASSWORD }));
@@ -97,6 +99,7 @@ fn a_user_gets_a_password_that_nobody_is_told_and_loses_it() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
 fn quotas_are_set_and_taken_away_as_they_are_shown() {
     let (_broker, console) = start();
     let whose = json!([{ "type": "client-id", "name": "batch" }, { "type": "user", "name": null }]);
@@ -140,6 +143,7 @@ fn who_may_not_change_them_in_a_program_may_not_here() {
 }
 
 #[test]
+#[ignore = "tier 2: needs chromium, java"]
 fn people_change_access_in_the_pages_and_are_asked_before_something_goes() {
     let (_broker, console) = start();
     let mut browser = Browser::start();

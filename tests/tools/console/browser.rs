@@ -13,6 +13,7 @@ pub(super) const SIZES: [(&str, u32, u32); 2] = [("narrow", 400, 800), ("wide", 
 pub(super) const DRAWN: &str = "document.querySelector('footer #as-of')?.textContent";
 
 #[test]
+#[ignore = "tier 2: needs chromium"]
 fn every_page_is_drawn_without_a_complaint_and_runs_nobodys_text() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders", "partitions": 3 }));
@@ -51,6 +52,7 @@ fn every_page_is_drawn_without_a_complaint_and_runs_nobodys_text() {
 }
 
 #[test]
+#[ignore = "tier 2: needs chromium"]
 fn a_message_is_written_in_one_page_and_seen_live_in_another() {
     let (_broker, console) = start();
     let mut browser = Browser::start();

@@ -32,6 +32,7 @@ fn day(now_minute: i64) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "tier 2: needs chromium"]
 fn the_lag_of_a_day_is_a_curve_with_its_peak_its_times_and_its_gap() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders" }));

@@ -9,6 +9,7 @@ use super::ON;
 use super::http::Console;
 
 #[test]
+#[ignore = "tier 2: needs curl, openssl"]
 fn the_login_goes_through_tls_where_the_listener_speaks_it() {
     let certificates = Certificates::new();
     let keystore = format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker"));

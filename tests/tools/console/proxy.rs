@@ -68,6 +68,7 @@ impl Drop for Proxy {
 }
 
 #[test]
+#[ignore = "tier 2: needs chromium, nginx, openssl"]
 fn people_log_in_read_and_write_through_a_proxy_with_tls() {
     let broker = BrokerProcess::start(&[&[ON][..], &LOGINS].concat());
     let address = broker.console_address().expect("a console");
@@ -102,6 +103,7 @@ fn people_log_in_read_and_write_through_a_proxy_with_tls() {
 
 /// Without TLS, browsers send only the origin and not whether the request is same-site.
 #[test]
+#[ignore = "tier 2: needs nginx, openssl"]
 fn a_proxy_without_tls_leads_to_the_console_by_any_name() {
     let broker = BrokerProcess::start(&[ON]);
     let proxy = Proxy::before(broker.console_address().expect("a console"));

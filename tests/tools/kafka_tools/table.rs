@@ -11,7 +11,7 @@ const HEAD: &str = "\
 
 Every command line below is run against Apache Kafka 4.4.0 and against Ottla, with Apache Kafka's own tools; exit code, standard
 output and standard error stream are compared, after ids, times, ports and paths were replaced. `tests/tools/kafka_tools` does it and
-writes this page (`UPDATE=1 cargo test --test all kafka_tools::`).
+writes this page (`UPDATE=1 cargo test --test all kafka_tools:: -- --include-ignored`).
 
 Both run without the feature `eligible.leader.replicas.version`, which is on in a new cluster: with it, they write
 `min.insync.replicas` into the cluster's default configuration, and every description of a topic names it.

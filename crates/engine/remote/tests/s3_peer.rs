@@ -108,6 +108,7 @@ fn segment(size_bytes: usize) -> RemoteSegment {
 }
 
 #[tokio::test]
+#[ignore = "tier 2: needs python"]
 async fn segments_are_copied_read_and_deleted_over_s3() {
     let moto = Moto::start();
     let store = moto.store("cluster");

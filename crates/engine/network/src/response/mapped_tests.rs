@@ -74,6 +74,7 @@ async fn transfer(slice: LogSlice) -> (bool, Vec<u8>) {
 }
 
 #[tokio::test]
+#[ignore = "tier 2: needs openssl"]
 async fn a_mapped_slice_arrives_whole() {
     let dir = tempfile::tempdir().unwrap();
     let (slice, bytes) = mapped_batch(&dir, 900_000);
@@ -81,6 +82,7 @@ async fn a_mapped_slice_arrives_whole() {
 }
 
 #[tokio::test]
+#[ignore = "tier 2: needs openssl"]
 async fn no_zeros_are_sent_for_a_segment_that_another_process_truncated() {
     let dir = tempfile::tempdir().unwrap();
     let (slice, bytes) = mapped_batch(&dir, 200_000);

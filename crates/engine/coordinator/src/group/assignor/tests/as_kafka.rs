@@ -1,5 +1,5 @@
-//! Compares the assignors with results from Apache Kafka's own classes. `tests/coordinators/assignors.rs` in the `tests`
-//! package obtains those results.
+//! Compares the assignors with results from Apache Kafka's own classes. `tests/coordinators/assignors.rs`
+//! obtains those results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

@@ -1,5 +1,5 @@
-//! Compares the assignor with results from Apache Kafka's own class. `tests/coordinators/assignors.rs` in the `tests`
-//! package obtains those results.
+//! Compares the assignor with results from Apache Kafka's own class. `tests/coordinators/assignors.rs`
+//! obtains those results.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
