@@ -1,4 +1,4 @@
-//! Defines and enforces the allowed crate dependencies and the order of the server's modules.
+//! Defines and enforces the allowed crate dependencies, and forbids cycles between modules.
 
 mod modules;
 
@@ -26,24 +26,33 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("controller", &["model", "timebase", "protocol", "metadata", "security", "storage"]),
     ("replication", &["model", "timebase", "metadata", "storage"]),
     ("coordinator", &["model", "timebase", "metadata", "protocol"]),
+    ("logging", &[]),
+    ("metrics", &[]),
+    ("node", &["metrics"]),
+    ("cluster", &["metrics", "node"]),
+    ("groups", &["metrics", "node"]),
+    ("monitoring", &["metrics", "node"]),
+    ("tiering", &["metrics", "node"]),
+    ("share", &["metrics", "node", "groups"]),
+    ("transactions", &["metrics", "node", "groups"]),
+    ("records", &["metrics", "node", "transactions"]),
+    ("admin", &["node", "groups", "share"]),
+    ("discovery", &["node", "groups", "share", "transactions"]),
     (
         "server",
         &[
-            "model",
-            "timebase",
-            "protocol",
-            "storage",
-            "metadata",
-            "security",
-            "config",
-            "network",
+            "metrics",
+            "node",
+            "admin",
+            "cluster",
+            "discovery",
+            "groups",
+            "monitoring",
+            "records",
+            "share",
+            "tiering",
+            "transactions",
             "console",
-            "health",
-            "controller",
-            "replication",
-            "coordinator",
-            "telemetry",
-            "remote",
         ],
     ),
     (
@@ -57,6 +66,9 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "config",
             "network",
             "controller",
+            "logging",
+            "node",
+            "admin",
             "server",
             "kafka-tools",
             "commands",
@@ -69,27 +81,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("simulation", &[]),
 ];
 
-/// The modules of `server`, each of which may use those before it.
-const SERVER: &[&str] = &[
-    "clock",
-    "output",
-    "logging",
-    "banner",
-    "fetch_session",
-    "counters",
-    "authorization",
-    "broker",
-    "login",
-    "context",
-    "handlers",
-    "forwarding",
-    "dispatch",
-    "metrics",
-    "cruise_control",
-    "http",
-    "console",
-    "start",
-];
+/// Crates in `crates/broker` may also use these, and every crate in `crates/common` and `crates/engine`.
+const BELOW_THE_BROKER: &[&str] = &["model", "protocol", "health"];
 
 /// The crates and directories whose modules still form cycles. No others may have one, and an entry must be
 /// removed once its cycle is gone.
@@ -123,22 +116,12 @@ fn crates_use_only_what_the_table_allows() {
             .map(String::as_str)
             .collect();
         let ours: BTreeSet<&str> = used.into_iter().filter(|d| names.contains(*d)).collect();
-        let extra: Vec<_> = ours.difference(&allowed).collect();
+        let is_in = |name: &str, group| crates[name].parent().unwrap().ends_with(group);
+        let is_below =
+            |used: &str| BELOW_THE_BROKER.contains(&used) || is_in(used, "common") || is_in(used, "engine");
+        let extra = ours.difference(&allowed).filter(|used| !(is_in(name, "broker") && is_below(used)));
+        let extra: Vec<_> = extra.collect();
         assert!(extra.is_empty(), "crate {name} uses {extra:?}, which the table does not allow");
-    }
-}
-
-#[test]
-fn modules_of_the_server_use_only_those_before_them() {
-    let src = tests::dir().join("../crates/broker/server/src");
-    let place = |module: &str| {
-        let place = SERVER.iter().position(|name| *name == module);
-        place.unwrap_or_else(|| panic!("{module} has no place in the order of the server's modules"))
-    };
-    for (from, used) in &modules::arrows(&src)[&Vec::new()] {
-        for (to, example) in used {
-            assert!(place(to) < place(from), "{from} may not use {to}: {example}");
-        }
     }
 }
 

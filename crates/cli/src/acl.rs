@@ -6,8 +6,10 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
+use admin::SETTINGS_TAG;
 use clap::{Args, Subcommand};
 use config::listeners::split_address;
+use logging::output::{answer, complain};
 use model::{ErrorCode, Uuid};
 use network::peer::{PeerClient, PeerOptions};
 use protocol::Bytes;
@@ -17,8 +19,6 @@ use security::acl::{
     Acl, AclIndex, Authorizer, CLUSTER_NAME, HostPattern, Operation, PatternType, Permission, Question,
     ResourceType, Rule,
 };
-use server::handlers::describe_acls::SETTINGS_TAG;
-use server::output::{answer, complain};
 
 use super::EXIT_FAILED;
 

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::{Command, CommandFactory};
 
-use server::output::answer;
+use logging::output::answer;
 
 pub(super) fn run(shell: clap_complete::Shell) -> ExitCode {
     let mut script = Vec::new();

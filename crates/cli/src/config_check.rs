@@ -6,9 +6,9 @@ use std::process::ExitCode;
 
 use super::{ConfigArgs, EXIT_USAGE, report};
 use config::{Config, TlsConfig};
+use logging::output::{answer, complain};
 use network::tls::{Material, ServerTls};
-use server::clock;
-use server::output::{answer, complain};
+use node::clock;
 
 const DAY_S: i64 = 24 * 60 * 60;
 

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use server::output::answer;
+use logging::output::answer;
 
 pub(super) fn run() -> ExitCode {
     answer(&config::reference::toml())

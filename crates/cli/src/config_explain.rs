@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use config::key::{Effect, Update};
 use config::{Config, ConfigKey, keys, nearest, what_would_do};
-use server::output::{answer, complain};
+use logging::output::{answer, complain};
 
 use super::{ConfigArgs, EXIT_USAGE, report};
 

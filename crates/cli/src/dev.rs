@@ -26,8 +26,8 @@ use tokio::time::Instant;
 
 use super::EXIT_FAILED;
 use child::{NodeProcess, Way};
+use logging::output::{self, complain};
 use plan::{Node, Plan};
-use server::output::{self, complain};
 
 /// Interval between checks for exited children.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);

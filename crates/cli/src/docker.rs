@@ -14,11 +14,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use config::{BROKER, CONTROLLER, Config, Sources, keys};
-use server::output::complain;
+use logging::output::complain;
 
 use super::storage::format::format;
 use super::storage::wish::Wish;
-use super::{EXIT_FAILED, EXIT_USAGE, logging, report, serve};
+use super::{EXIT_FAILED, EXIT_USAGE, report, serve};
 
 /// The default cluster ID of Apache Kafka's image.
 const CLUSTER_ID_OF_THE_IMAGE: &str = "5L6g3nShT-eMCtK--X86sw";

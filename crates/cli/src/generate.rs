@@ -6,7 +6,7 @@ mod prometheus;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand, ValueEnum};
-use server::output::{answer, complain};
+use logging::output::{answer, complain};
 
 use super::EXIT_FAILED;
 

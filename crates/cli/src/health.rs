@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use config::Config;
 use config::listeners::host_and_port;
+use logging::output::answer;
 use protocol::header::end_frame;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, Decoder, Encoder, Message, RequestHeader, ResponseHeader};
-use server::output::answer;
 
 use super::{EXIT_FAILED, HealthArgs, report};
 

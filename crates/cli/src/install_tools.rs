@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
-use server::output::{answer, complain};
+use logging::output::{answer, complain};
 
 use super::EXIT_FAILED;
 

@@ -26,8 +26,7 @@ use clap::{Args, Parser, Subcommand};
 
 use config::{Config, ConfigErrors, Sources};
 
-use server::logging;
-use server::output::{self, answer, complain};
+use logging::output::{self, answer, complain};
 use start_error::explain_start_error;
 
 /// Exit code for a runtime failure.

@@ -4,10 +4,10 @@ use std::process::ExitCode;
 
 use clap::Args;
 use config::Config;
+use logging::output::complain;
 use rustix::process::{Signal, getpid, kill_process};
-use server::output::complain;
 
-use super::{ConfigArgs, EXIT_FAILED, explain_start_error, logging, report};
+use super::{ConfigArgs, EXIT_FAILED, explain_start_error, report};
 
 #[derive(Args, Debug)]
 pub(super) struct ServeArgs {

@@ -16,7 +16,7 @@ use clap::{Args, Subcommand};
 use config::Config;
 
 use super::{ConfigArgs, EXIT_FAILED, report};
-use server::output::{answer, complain};
+use logging::output::{answer, complain};
 
 #[derive(Subcommand, Debug)]
 pub(super) enum StorageVerb {

@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use server::clock;
-use server::output::{answer, complain};
+use logging::output::{answer, complain};
+use node::clock;
 
 use super::EXIT_FAILED;
 use certificate::Authority;

@@ -4,9 +4,8 @@
 use std::io::Write;
 use std::path::PathBuf;
 
+use logging::output;
 use serde::Serialize;
-
-use super::output;
 
 /// Address that the `ottla` commands connect to by default.
 const USUAL: &str = "localhost:9092";

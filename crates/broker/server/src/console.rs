@@ -9,24 +9,24 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 
 use axum::Extension;
+use config::listeners::host_and_port;
+use config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
 use console::{Arrival, Options};
+use network::peer::PeerSecurity;
 use network::task;
+use network::tls::{ClientTls, ServerTls};
+use node::clock;
+use node::live_configs::LiveConfigs;
 use security::Mechanism;
 use storage::fs::serving::elsewhere;
 use tokio::net::TcpListener;
 
-use crate::broker::live_configs::LiveConfigs;
-use crate::clock;
-use crate::config::listeners::host_and_port;
-use crate::config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
 use crate::http::accept::{Service, accept_loop};
 use crate::http::{HttpBindError, listen};
-use crate::net::tls::{ClientTls, ServerTls};
-use crate::peer::PeerSecurity;
 
 /// The bound listener, before it serves requests.
 #[derive(Debug)]
-pub struct ConsoleListener {
+pub(crate) struct ConsoleListener {
     socket: TcpListener,
     address: SocketAddr,
     /// Host name for the certificate, if the console serves TLS.
@@ -48,7 +48,7 @@ impl ConsoleListener {
     ///
     /// # Errors
     /// An explicitly configured address cannot be bound.
-    pub async fn open(config: &Config) -> Result<Option<Self>, HttpBindError> {
+    pub(crate) async fn open(config: &Config) -> Result<Option<Self>, HttpBindError> {
         if !config.has_role(BROKER) {
             return Ok(None);
         }
@@ -64,7 +64,7 @@ impl ConsoleListener {
 
     /// Returns the URL to open in a browser.
     #[must_use]
-    pub fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         let ip = self.address.ip();
         let (scheme, host) = match &self.certified {
             // No certificate covers `localhost`, and loopback traffic cannot be intercepted.

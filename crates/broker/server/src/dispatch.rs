@@ -15,34 +15,37 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
+use config::keys;
 use network::compute::{Lane, Tenant};
+use network::connection::{Reply, Service};
 use network::counters::requests::{RequestKind, RequestStamp};
 use network::counters::traffic::OpenConnection;
+use network::frame::FrameLens;
 use network::memory::Account;
+use network::response::Part;
+use node::Node;
+use node::api::ApiSpec;
+use node::authorization::Authorization;
+use node::authorization::audit::AuditTrail;
+use node::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
+use node::controller_channel::{AnswerHere, Caller};
 use protocol::{ApiKey, Decoder, RequestPrefix};
 use security::Principal;
 use tokio::time::Instant;
 
-use crate::authorization::Authorization;
-use crate::authorization::audit::AuditTrail;
+use crate::api_table::ApiTable;
 use crate::broker::Broker;
-use crate::broker::controller_channel::{AnswerHere, Caller};
-use crate::broker::share_partitions::SharePartitions;
-use crate::config::keys;
-use crate::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
-use crate::handlers::on_controller;
+use crate::forwarding;
 use crate::login::Identified;
-use crate::net::connection::{Reply, Service};
-use crate::net::frame::FrameLens;
-use crate::net::response::Part;
-use crate::{forwarding, handlers};
 
 /// Length of a frame's size prefix, in bytes.
 const FRAME_SIZE_LEN: usize = 4;
 
+static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(0);
+
 /// Serves the requests of one client connection.
 #[derive(Debug)]
-pub struct ClientService {
+pub(crate) struct ClientService {
     broker: Arc<Broker>,
     /// The listener that the connection came in on: its addresses are given to the client.
     listener_name: Arc<str>,
@@ -51,7 +54,8 @@ pub struct ClientService {
     is_forwarded: bool,
     peer: IpAddr,
     origin: Arc<Origin>,
-    connection: Connection,
+    /// Connection id, which is never reused.
+    connection: u64,
     tenant: Arc<Tenant>,
     frame_len_max: usize,
     /// The authenticated principal.
@@ -63,45 +67,30 @@ pub struct ClientService {
     traffic: Option<OpenConnection>,
 }
 
-/// Ends the share sessions that are bound to a connection when it is dropped.
-#[derive(Debug)]
-struct Connection {
-    id: u64,
-    share_partitions: Arc<SharePartitions>,
-}
-
-impl Connection {
-    fn new(broker: &Broker) -> Self {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        let share_partitions = Arc::clone(&broker.share_partitions);
-        Self { id: NEXT.fetch_add(1, Ordering::Relaxed), share_partitions }
-    }
-}
-
-impl Drop for Connection {
+impl Drop for ClientService {
     fn drop(&mut self) {
-        self.share_partitions.disconnected(self.id);
+        self.broker.services.all.iter().for_each(|service| service.disconnected(self.connection));
     }
 }
 
 impl ClientService {
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         broker: Arc<Broker>,
         listener_name: Arc<str>,
         peer: SocketAddr,
         account: Arc<Account>,
     ) -> Self {
-        let frame_len_max = broker.settings.request_bytes_max;
-        let traffic = broker.metrics.listener(&listener_name).map(Arc::clone).map(OpenConnection::new);
-        let on_controller = broker.config.is_controller_listener(&listener_name);
+        let frame_len_max = broker.node.settings.request_bytes_max;
+        let traffic = broker.node.metrics.listener(&listener_name).map(Arc::clone).map(OpenConnection::new);
+        let on_controller = broker.node.config.is_controller_listener(&listener_name);
         Self {
             origin: Origin::new(peer),
-            connection: Connection::new(&broker),
-            tenant: Tenant::new(&broker.compute, account),
+            connection: NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed),
+            tenant: Tenant::new(&broker.node.compute, account),
             principal: Principal::anonymous(),
-            authorization: broker.authorization.clone(),
-            audit: broker.live.audit.clone(),
+            authorization: broker.node.authorization.clone(),
+            audit: broker.node.live.audit.clone(),
             broker,
             listener_name,
             on_controller,
@@ -115,27 +104,29 @@ impl ClientService {
     /// Creates a service for in-process requests, which are handled as if on a controller listener. The
     /// node's own requests bypass authorization.
     fn of_controller(broker: &Arc<Broker>, caller: Caller) -> Self {
-        let names = broker.config.get_list(keys::CONTROLLER_LISTENER_NAMES);
+        let names = broker.node.config.get_list(keys::CONTROLLER_LISTENER_NAMES);
         let listener_name = names.first().map_or("", String::as_str);
-        let account = Account::new(broker.connections.budget());
-        let service = Self::new(Arc::clone(broker), listener_name.into(), (caller.host, 0).into(), account);
-        let is_forwarded = caller.principal.is_some();
-        let authorization = service.authorization.clone().filter(|_| is_forwarded);
-        let audit = service.audit.clone().filter(|_| is_forwarded);
-        let principal = caller.principal.unwrap_or_else(Principal::anonymous);
-        Self { on_controller: true, is_forwarded, traffic: None, principal, authorization, audit, ..service }
+        let account = Account::new(broker.node.connections.budget());
+        let mut service =
+            Self::new(Arc::clone(broker), listener_name.into(), (caller.host, 0).into(), account);
+        (service.on_controller, service.traffic) = (true, None);
+        match caller.principal {
+            Some(principal) => (service.is_forwarded, service.principal) = (true, principal),
+            None => (service.authorization, service.audit) = (None, None),
+        }
+        service
     }
 
     /// Returns the response without its size prefix, or `None` where a listener would close the connection.
     async fn answer(&self, frame: Bytes) -> Option<Bytes> {
-        let routed = self.context(frame, Instant::now()).ok().and_then(|(context, input)| {
+        let routed = self.context(frame, Instant::now()).ok().and_then(|(_, context, input)| {
             let name = context.api_key.name();
-            let routed = handlers::route(context, input);
+            let routed = self.broker.apis.route(context, input);
             routed.inspect_err(|error| tracing::debug!(api = name, %error, "request not understood")).ok()
         });
         let response = settle(routed?).await?;
         if let Some(stamp) = &response.stamp {
-            self.broker.metrics.requests.answered(stamp);
+            self.broker.node.metrics.requests.answered(stamp);
         }
         let mut bytes = Vec::with_capacity(response.len());
         for part in response.parts {
@@ -150,10 +141,10 @@ impl ClientService {
     /// Starts a request: on this thread if it is cheap, otherwise in the compute pool.
     fn start(&self, frame: Bytes) -> Result<Reply, String> {
         let (received, frame_len) = (Instant::now(), frame.len());
-        let (context, mut input) = self.context(frame.clone(), received)?;
+        let (api, context, mut input) = self.context(frame.clone(), received)?;
         let (api_key, lane) = (context.api_key, cost::lane(frame_len));
         // A produce request reserves memory itself, by its number of partitions.
-        let is_inline = cost::is_inline(&self.broker, api_key, frame_len)
+        let is_inline = cost::is_inline(&self.broker.node, api, frame_len)
             && (matches!(api_key, ApiKey::Produce | ApiKey::ApiVersions)
                 || context.resources.try_hold(cost::handler_bytes(frame_len)));
         if !is_inline {
@@ -161,14 +152,14 @@ impl ClientService {
         }
         let ending = Ending::of(&context, lane);
         input.limit_budget(cost::INLINE_DECODED_BYTES_MAX);
-        match self.handler(&context, frame.clone())(context, input) {
+        match handle(&self.broker.apis, context, input, &frame, self.peer) {
             // Decoding comes before any effect, so the request can start again.
             Err(protocol::Error::Budget) if frame_len > cost::INLINE_BYTES_MAX => {
-                let (context, input) = self.context(frame.clone(), received)?;
+                let (_, context, input) = self.context(frame.clone(), received)?;
                 Ok(self.defer(context, input, frame))
             }
             handled => {
-                Ok(ending.finish(&self.broker, handled.map_err(|error| not_understood(api_key, error))?))
+                Ok(ending.finish(&self.broker.node, handled.map_err(|error| not_understood(api_key, error))?))
             }
         }
     }
@@ -176,62 +167,51 @@ impl ClientService {
     /// Waits for the request's memory, and then handles it in the compute pool.
     fn defer(&self, context: RequestContext, input: Decoder, frame: Bytes) -> Reply {
         let (lane, bytes) = (cost::lane(frame.len()), cost::handler_bytes(frame.len()));
-        let (ending, handle) = (Ending::of(&context, lane), self.handler(&context, frame));
+        let (ending, apis, peer) = (Ending::of(&context, lane), Arc::clone(&self.broker.apis), self.peer);
         let deferred = async move {
             context.resources.hold(bytes).await;
             let api_key = context.api_key;
             context.scheduler().defer(
                 lane,
                 Box::pin(async move {
-                    handle(context, input)
+                    handle(&apis, context, input, &frame, peer)
                         .unwrap_or_else(|error| Reply::Close(not_understood(api_key, error)))
                 }),
             )
         };
-        ending.finish(&self.broker, Reply::Deferred(Box::pin(deferred)))
+        ending.finish(&self.broker.node, Reply::Deferred(Box::pin(deferred)))
     }
 
-    /// Returns the function that handles the request here, or forwards `frame` to the active controller.
-    fn handler(
+    fn context(
         &self,
-        context: &RequestContext,
         frame: Bytes,
-    ) -> impl FnOnce(RequestContext, Decoder) -> protocol::wire::Result<Reply> + use<> {
-        let (may_forward, peer) =
-            (!self.on_controller && on_controller::is_forwarded(context.api_key), self.peer);
-        move |context, input| {
-            if may_forward
-                && !context.broker.controller.is_active()
-                && !forwarding::is_of_this_node(&context, input.clone())
-            {
-                return Ok(forwarding::forward(context, input, frame, peer));
-            }
-            handlers::route(context, input)
-        }
-    }
-
-    fn context(&self, frame: Bytes, received: Instant) -> Result<(RequestContext, Decoder), String> {
+        received: Instant,
+    ) -> Result<(&ApiSpec, RequestContext, Decoder), String> {
         let prefix = RequestPrefix::peek(&frame).ok_or("frame too short for a request header")?;
         let RequestPrefix { api_key, api_version, correlation_id } = prefix;
         let api_key = ApiKey::from_code(api_key).ok_or_else(|| format!("unknown API key {api_key}"))?;
-        let served = handlers::versions_served(api_key, self.on_controller)
+        let api = self
+            .broker
+            .apis
+            .spec(api_key, self.on_controller)
             .ok_or_else(|| format!("{} is not served on this listener", api_key.name()))?;
+        let served = &api.versions;
         // The header of an unsupported version may have a different format, too.
         if !served.contains(&api_version) && api_key != ApiKey::ApiVersions {
             return Err(format!("{} version {api_version} is not supported", api_key.name()));
         }
         let frame_len = frame.len();
         let mut input = Decoder::new(frame);
-        input.limit_budget(cost::decoded_bytes_max(self.broker.connections.budget()));
+        input.limit_budget(cost::decoded_bytes_max(self.broker.node.connections.budget()));
         input.set_number_cost(cost::NUMBER_DECODED_BYTES);
         // The header of an ApiVersions request is readable in any version.
         let header_version = if served.contains(&api_version) { api_version } else { *served.end() };
         let header = api_key
             .read_header(&mut input, header_version)
             .map_err(|error| format!("{} header: {error}", api_key.name()))?;
-        let quotas = (!self.on_controller).then_some(&self.broker.live.client_quotas);
+        let quotas = (!self.on_controller).then_some(&self.broker.node.live.client_quotas);
         let context = RequestContext {
-            broker: Arc::clone(&self.broker),
+            node: Arc::clone(&self.broker.node),
             listener_name: Arc::clone(&self.listener_name),
             on_controller: self.on_controller,
             is_forwarded: self.is_forwarded,
@@ -244,12 +224,30 @@ impl ClientService {
             principal: Arc::clone(&self.principal),
             authorization: self.authorization.clone(),
             audit: self.audit.clone(),
-            connection: self.connection.id,
+            connection: self.connection,
             usage: quotas.and_then(|quotas| Usage::of(quotas, api_key, frame_len, received)),
             resources: Resources::new(&self.tenant),
         };
-        Ok((context, input))
+        Ok((api, context, input))
     }
+}
+
+/// Handles the request here, or forwards `frame` to the active controller.
+fn handle(
+    apis: &Arc<ApiTable>,
+    context: RequestContext,
+    input: Decoder,
+    frame: &Bytes,
+    peer: IpAddr,
+) -> protocol::wire::Result<Reply> {
+    if !context.on_controller
+        && let Some(steps) = apis.spec(context.api_key, false).and_then(|api| api.forwarding)
+        && !context.node.controller.is_active()
+        && !(steps.is_local)(&context, input.clone())
+    {
+        return Ok(forwarding::forward(Arc::clone(apis), steps, context, input, frame.clone(), peer));
+    }
+    apis.route(context, input)
 }
 
 fn not_understood(api_key: ApiKey, error: protocol::Error) -> String {
@@ -273,14 +271,14 @@ impl Ending {
     }
 
     /// Schedules the rest of the request, and counts one that ends without a response.
-    fn finish(self, broker: &Arc<Broker>, reply: Reply) -> Reply {
+    fn finish(self, node: &Arc<Node>, reply: Reply) -> Reply {
         match self.scheduler.continue_after(self.lane, reply) {
             Reply::Deferred(deferred) => {
-                let broker = Arc::clone(broker);
-                Reply::Deferred(Box::pin(async move { self.finish(&broker, deferred.await) }))
+                let node = Arc::clone(node);
+                Reply::Deferred(Box::pin(async move { self.finish(&node, deferred.await) }))
             }
             reply @ Reply::Nothing { .. } => {
-                broker.metrics.requests.answered(&self.stamp);
+                node.metrics.requests.answered(&self.stamp);
                 reply
             }
             reply => reply,
@@ -319,7 +317,7 @@ impl Service for ClientService {
 
     fn answered(&mut self, stamp: Option<&RequestStamp>, len: usize) {
         if let Some(stamp) = stamp {
-            self.broker.metrics.requests.answered(stamp);
+            self.broker.node.metrics.requests.answered(stamp);
         }
         if let Some(traffic) = &self.traffic {
             traffic.sent(len);

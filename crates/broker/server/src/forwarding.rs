@@ -10,21 +10,20 @@
 //! and the client retries. A client that exceeds its quota is throttled here, including for the throttle time
 //! that the controller reports.
 
-use std::collections::HashSet;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
-use protocol::messages::alter_configs::AlterConfigsRequest;
-use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
-use protocol::{ApiKey, Decoder, Message as _};
+use network::connection::Reply;
+use network::response::Response;
+use node::api::Forwarding;
+use node::context::{RequestContext, settle};
+use node::controller_channel::Forwarded;
+use protocol::{ApiKey, Decoder};
 use tokio::time::Instant;
 
-use crate::broker::controller_channel::Forwarded;
-use crate::context::{RequestContext, settle};
-use crate::handlers;
-use crate::net::connection::Reply;
-use crate::net::response::Response;
+use crate::api_table::ApiTable;
 
 /// Below the clients' default request timeout of 30 s.
 const FORWARD_MAX: Duration = Duration::from_secs(25);
@@ -38,29 +37,31 @@ const THROTTLE_TIME_ELSEWHERE: [ApiKey; 4] = [
     ApiKey::ExpireDelegationToken,
     ApiKey::DescribeQuorum,
 ];
-/// Kafka's ids for the config resource types.
-const BROKER: i8 = 4;
-const BROKER_LOGGER: i8 = 8;
 
 /// Forwards the request to whichever node is the active controller. `frame` is the whole request.
-pub(crate) fn forward(context: RequestContext, input: Decoder, frame: Bytes, peer: IpAddr) -> Reply {
+pub(crate) fn forward(
+    apis: Arc<ApiTable>,
+    steps: Forwarding,
+    context: RequestContext,
+    input: Decoder,
+    frame: Bytes,
+    peer: IpAddr,
+) -> Reply {
     Reply::Exclusive(Box::pin(async move {
-        if handlers::switching_on::is_refused(&context, input.clone()).await {
-            return settle(handlers::route(context, input).ok()?).await;
+        if (steps.check_local)(&context, input.clone()).await {
+            return settle(apis.route(context, input).ok()?).await;
         }
         let deadline = Instant::now() + FORWARD_MAX;
         let address = octets(peer);
         let retry_interval =
             RETRY_INTERVAL + RETRY_INTERVAL_PER_KIB * u32::try_from(frame.len() >> 10).unwrap_or(u32::MAX);
         loop {
-            if context.broker.controller.is_active() {
+            if context.node.controller.is_active() {
                 break;
             }
-            match context.broker.controller_channel.forward(&frame, &address, &context.principal).await {
+            match context.node.controller_channel.forward(&frame, &address, &context.principal).await {
                 Forwarded::Answered(answer) => {
-                    if context.api_key == ApiKey::IncrementalAlterConfigs {
-                        context.broker.cordons_recorded().await;
-                    }
+                    (steps.after)(&context).await;
                     return response(&context, &answer);
                 }
                 Forwarded::Malformed => break,
@@ -68,50 +69,14 @@ pub(crate) fn forward(context: RequestContext, input: Decoder, frame: Bytes, pee
             }
             // While no controller is known nothing is sent, so polling is cheap.
             let pause =
-                if context.broker.controller.leader().is_some() { retry_interval } else { RETRY_INTERVAL };
+                if context.node.controller.leader().is_some() { retry_interval } else { RETRY_INTERVAL };
             if Instant::now() + pause >= deadline {
                 break;
             }
             tokio::time::sleep(pause).await;
         }
-        settle(handlers::route(context, input).ok()?).await
+        settle(apis.route(context, input).ok()?).await
     }))
-}
-
-/// Returns whether this node must handle the request itself. Log levels are local to this process. Changes to
-/// another broker's settings, or ones that are invalid for this broker, are rejected here. Whether a client
-/// may use delegation token requests depends on its listener.
-pub(crate) fn is_of_this_node(context: &RequestContext, mut input: Decoder) -> bool {
-    let own = context.broker.node_id.0.to_string();
-    // Validation is expensive and runs before authorization. A repeated resource is refused wherever it is handled.
-    let mut validated = HashSet::new();
-    let mut is_here = |kind: i8, name: &str, is_refused: &dyn Fn() -> bool| match kind {
-        BROKER_LOGGER => true,
-        BROKER => (!name.is_empty() && name != own) || (validated.insert(name.is_empty()) && is_refused()),
-        _ => false,
-    };
-    match context.api_key {
-        ApiKey::IncrementalAlterConfigs => {
-            let request = IncrementalAlterConfigsRequest::read(&mut input, context.api_version);
-            let mut resources = request.iter().flat_map(|request| &request.resources);
-            resources.any(|resource| {
-                let is_refused = || handlers::incremental_alter_configs::is_refused(context, resource);
-                is_here(resource.resource_type, &resource.resource_name, &is_refused)
-            })
-        }
-        ApiKey::AlterConfigs => {
-            let request = AlterConfigsRequest::read(&mut input, context.api_version);
-            let mut resources = request.iter().flat_map(|request| &request.resources);
-            resources.any(|resource| {
-                let is_refused = || handlers::alter_configs::is_refused(context, resource);
-                is_here(resource.resource_type, &resource.resource_name, &is_refused)
-            })
-        }
-        ApiKey::CreateDelegationToken | ApiKey::RenewDelegationToken | ApiKey::ExpireDelegationToken => {
-            !handlers::delegation_tokens::may_ask(context)
-        }
-        _ => false,
-    }
 }
 
 fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
@@ -151,15 +116,16 @@ mod tests {
     use protocol::header::{begin_response, end_frame};
 
     use super::*;
-    use crate::handlers::on_controller::is_forwarded;
+    use crate::start::test_node::APIS;
 
     struct Responses(usize);
 
     impl Visitor for Responses {
         fn visit<M: Message>(&mut self) {
             let api_key = ApiKey::from_code(M::API_KEY).filter(|_| M::NAME.ends_with("Response"));
-            let Some(api_key) = api_key.filter(|api_key| is_forwarded(*api_key)) else { return };
-            for version in handlers::served_versions(api_key).unwrap() {
+            let api = APIS.iter().find(|api| Some(api.key) == api_key && api.forwarding.is_some());
+            let Some((api_key, versions)) = api.map(|api| (api.key, api.versions.clone())) else { return };
+            for version in versions {
                 let mut out = begin_response(api_key, version, 7).unwrap();
                 M::default().write(&mut out, version).unwrap();
                 end_frame(&mut out).unwrap();

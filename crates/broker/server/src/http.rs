@@ -10,15 +10,14 @@ use std::io;
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
 
+use config::listeners::host_and_port;
+use config::{Config, Origin, keys};
+use monitoring::{Monitoring, Scraper};
+use network::listener;
 use network::port_holder;
 use network::task;
+use node::Node;
 use tokio::net::TcpListener;
-
-use crate::broker::Broker;
-use crate::config::listeners::host_and_port;
-use crate::config::{Config, Origin, keys};
-use crate::metrics::Scraper;
-use crate::net::listener;
 
 /// Length of the kernel's accept queue.
 const BACKLOG: i32 = 64;
@@ -34,8 +33,14 @@ pub struct HttpServer {
 #[derive(Debug, Default)]
 pub(crate) struct HttpState {
     /// Set once the broker is serving.
-    broker: OnceLock<Arc<Broker>>,
+    monitoring: OnceLock<Arc<Monitoring>>,
     scraper: Scraper,
+}
+
+impl HttpState {
+    fn node(&self) -> Option<&Node> {
+        self.monitoring.get().map(|monitoring| &*monitoring.node)
+    }
 }
 
 /// The configured address cannot be bound.
@@ -71,8 +76,8 @@ impl HttpServer {
     }
 
     /// Attaches the started broker, whose metrics and health are reported from now on.
-    pub fn serving(&self, broker: &Arc<Broker>) {
-        let is_first = self.state.broker.set(Arc::clone(broker)).is_ok();
+    pub fn serving(&self, monitoring: &Arc<Monitoring>) {
+        let is_first = self.state.monitoring.set(Arc::clone(monitoring)).is_ok();
         assert!(is_first, "one broker for one listener");
     }
 }

@@ -1,23 +1,15 @@
-//! The broker, composed from the other crates. Each module uses only those listed before it in
-//! `tests/layering.rs`.
+//! Wires a node together: startup and shutdown, listeners, authentication and dispatch. The features are
+//! other crates, and `services.rs` lists them.
 
-pub mod authorization;
+mod api_table;
 mod banner;
-pub mod broker;
-pub mod clock;
-pub mod console;
-pub mod context;
-pub mod counters;
-mod cruise_control;
-pub(crate) use ::config;
-pub(crate) use ::network::{self as net, peer};
-pub mod dispatch;
-pub mod fetch_session;
-pub mod forwarding;
-pub mod handlers;
+mod broker;
+mod console;
+mod dispatch;
+mod forwarding;
+mod gate;
+mod handlers;
 pub mod http;
-pub mod logging;
 mod login;
-pub mod metrics;
-pub mod output;
+mod services;
 pub mod start;

@@ -24,7 +24,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
+use config::SaslConfig;
 use model::ErrorCode;
+use network::connection::{Reply, Service};
+use network::counters::requests::RequestStamp;
+use network::frame::FrameLens;
+use network::newcomers::Newcomer;
+use network::response::Response;
+use node::clock;
+use node::live_configs::LiveConfigs;
 use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
@@ -34,14 +42,6 @@ use security::sasl::{Exchange, Step};
 use security::{Mechanism, Principal, Refused};
 use tokio::time::Instant;
 
-use crate::broker::live_configs::LiveConfigs;
-use crate::clock;
-use crate::config::SaslConfig;
-use crate::net::connection::{Reply, Service};
-use crate::net::counters::requests::RequestStamp;
-use crate::net::frame::FrameLens;
-use crate::net::newcomers::Newcomer;
-use crate::net::response::Response;
 use notices::{Client, Notices};
 use tokens::Tokens;
 

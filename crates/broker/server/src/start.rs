@@ -1,4 +1,11 @@
-//! Broker startup and shutdown.
+//! Startup and shutdown of a node.
+//!
+//! ```text
+//! start   listeners bound ─▶ log directories locked ─▶ controller replays the metadata ─▶ broker registered
+//!         ─▶ services load ─▶ connections accepted ─▶ services run ─▶ ready
+//! stop    leadership handed over ─▶ no more connections ─▶ requests in flight answered
+//!         ─▶ logs closed and marked clean ─▶ controller stopped
+//! ```
 
 mod controller_options;
 mod controller_service;
@@ -12,25 +19,26 @@ mod runtimes;
 mod stopping;
 mod systemd;
 mod taking_over;
+#[cfg(test)]
+pub(crate) mod test_node;
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::listeners::host_and_port;
+use config::{BROKER, Config, keys};
 use controller::{Controller, ControllerError};
 use network::{memory, task};
+use node::descriptors::raise_limit;
+use node::service::Tasks;
 use storage::log_manager::LogManagerError;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
 use crate::banner::{ReadyInfo, announce_ready};
-use crate::broker::Broker;
-use crate::broker::descriptors::raise_limit;
-use crate::config::listeners::host_and_port;
-use crate::config::{BROKER, CONTROLLER, Config, keys};
 use crate::console::{ConsoleListener, Door};
-use crate::cruise_control;
 use crate::http::{HttpBindError, HttpServer};
 use joining::join;
 use listening::{Bound, accept_brokers, accept_controllers, bind_all};
@@ -107,22 +115,21 @@ async fn serve(config: Config, control: &Handle) -> Result<(), StartError> {
     accept_brokers(&broker, &gatekeeper, brokers, &connections)?;
     // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {
-        console.serve(Arc::clone(&broker.live), doors);
+        console.serve(Arc::clone(&broker.node.live), doors);
     }
     serving.get_or_init(|| Arc::clone(&broker));
-    let shutdown = broker.shutdown.clone();
+    let shutdown = broker.node.shutdown.clone();
     task::spawn(async move { shutdown.run_until_cancelled(gatekeeper.renew_certificates()).await });
-    run_control_tasks(&broker, control);
-    run_tasks(&broker, &connections);
+    broker.run(&Tasks { control: control.clone(), tracker: connections.clone() });
     if let Some(http) = &http {
-        http.serving(&broker);
+        http.serving(&broker.services.monitoring);
     }
     let failure = tokio::select! {
         () = stop => None,
-        reason = broker.failed() => Some(reason),
+        reason = broker.node.failed() => Some(reason),
         () = async {
-            if broker.is_broker() {
-                broker.unfenced().await;
+            if broker.node.is_broker() {
+                broker.services.membership.lifecycle.unfenced().await;
             }
             ready.started_in_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
             announce_ready(&ready);
@@ -142,43 +149,6 @@ async fn controller_failure(controller: &Controller) -> String {
             return reason;
         }
         tokio::time::sleep(INTERVAL).await;
-    }
-}
-
-/// Starts the tasks that keep this node in the cluster, on the control runtime.
-fn run_control_tasks(broker: &Arc<Broker>, control: &Handle) {
-    let _control = control.enter();
-    if broker.config.has_role(CONTROLLER) {
-        task::spawn(Arc::clone(broker).fence_gone_brokers());
-        let (duties, shutdown) = (Arc::clone(&broker.controller).run_duties(), broker.shutdown.clone());
-        task::spawn(async move { shutdown.run_until_cancelled(duties).await });
-        let member = Arc::clone(broker);
-        task::spawn(async move { member.shutdown.run_until_cancelled(member.keep_place_in_quorum()).await });
-    }
-    if broker.is_broker() {
-        let alive = Arc::clone(broker);
-        task::spawn(async move { alive.keep_alive().await });
-    }
-}
-
-/// Starts the other background tasks of the node's roles.
-fn run_tasks(broker: &Arc<Broker>, connections: &TaskTracker) {
-    task::spawn(Arc::clone(broker).keep_house());
-    // Tracked, so that its last entries are written before the logs close.
-    connections.spawn(Arc::clone(broker).write_audit());
-    if broker.is_broker() {
-        task::spawn(cruise_control::report(Arc::clone(broker)));
-        task::spawn(Arc::clone(broker).keep_in_sync());
-        task::spawn(Arc::clone(&broker.log_cleaning).keep_threads());
-        task::spawn(Arc::clone(broker).enforce_retention());
-        task::spawn(Arc::clone(broker).look_after_files());
-        task::spawn(Arc::clone(broker).move_replicas());
-        task::spawn(Arc::clone(&broker.groups).run_timers());
-        task::spawn(Arc::clone(&broker.transactions).run_timers());
-        task::spawn(Arc::clone(&broker.share_coordinator).run_timers());
-        task::spawn(Arc::clone(&broker.share_partitions).run_timers());
-        task::spawn(Arc::clone(&broker.share_coordinator).run_pruning());
-        task::spawn(Arc::clone(&broker.transactions).run_markers(Arc::clone(broker)));
     }
 }
 

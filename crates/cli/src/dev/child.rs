@@ -5,8 +5,8 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::Sender;
 
+use logging::LOG_FORMAT;
 use rustix::process::{Pid, Signal, kill_process};
-use server::logging::LOG_FORMAT;
 
 use super::Event;
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use clap::Args;
 use config::{Config, keys};
 use controller::{Compatibility, MetadataExport};
-use server::clock;
+use node::clock;
 use storage::fs::{Fs, RealFs};
 use storage::log_manager::StoppedDir;
 

@@ -7,7 +7,7 @@ use config::{CONTROLLER, Config};
 use controller::{Voter, write_first_voters, write_join_marker};
 use metadata::METADATA_VERSION;
 use model::{BrokerId, Uuid};
-use server::clock;
+use node::clock;
 use storage::fs::{Fs, RealFs};
 use storage::log_manager::{LogManager, LogManagerOptions, Random};
 use storage::meta_properties::{META_PROPERTIES, MetaProperties};

@@ -6,8 +6,8 @@ use controller::write_first_records;
 use metadata::{
     Feature, FeatureLevels, KRAFT_VERSION, METADATA_VERSION, MetadataVersion, feature, initial_levels,
 };
+use node::clock;
 use protocol::records::metadata::user_scram_credential_record::UserScramCredentialRecord;
-use server::clock;
 use storage::fs::Fs;
 
 use super::wish::Wish;

@@ -2,10 +2,10 @@
 
 use network::compute::Lane;
 use network::memory::{Kind, MemoryBudget};
+use node::Node;
+use node::api::ApiSpec;
 use protocol::ApiKey;
 use protocol::wire::{BUDGET_BASE, BUDGET_FACTOR};
-
-use crate::broker::Broker;
 
 /// Requests up to this size may run on the thread that serves the connection. They have at most about a thousand entries.
 pub(super) const INLINE_BYTES_MAX: usize = 8 << 10;
@@ -28,44 +28,16 @@ const HANDLER_BYTES_PER_DECODED_BYTE: usize = 8;
 pub(super) const NUMBER_DECODED_BYTES: usize = 32;
 
 /// Returns whether the request is cheap enough for the thread that serves its connection.
-pub(super) fn is_inline(broker: &Broker, api_key: ApiKey, frame_len: usize) -> bool {
-    match api_key {
+pub(super) fn is_inline(node: &Node, api: &ApiSpec, frame_len: usize) -> bool {
+    match api.key {
         ApiKey::ApiVersions => true,
         ApiKey::Produce => frame_len <= INLINE_PRODUCE_BYTES_MAX,
         _ if frame_len > INLINE_BYTES_MAX => false,
         ApiKey::Metadata => {
-            broker.image().partition_count() <= INLINE_METADATA_PARTITIONS_MAX
-                && !broker.connections.budget().is_exhausted(Kind::Responses)
+            node.image().partition_count() <= INLINE_METADATA_PARTITIONS_MAX
+                && !node.connections.budget().is_exhausted(Kind::Responses)
         }
-        // Frequent requests whose work and response are proportional to the request.
-        ApiKey::Fetch
-        | ApiKey::ListOffsets
-        | ApiKey::FindCoordinator
-        | ApiKey::Heartbeat
-        | ApiKey::ConsumerGroupHeartbeat
-        | ApiKey::ShareGroupHeartbeat
-        | ApiKey::StreamsGroupHeartbeat
-        | ApiKey::OffsetCommit
-        | ApiKey::ShareFetch
-        | ApiKey::ShareAcknowledge
-        | ApiKey::InitProducerId
-        | ApiKey::AddPartitionsToTxn
-        | ApiKey::AddOffsetsToTxn
-        | ApiKey::TxnOffsetCommit
-        | ApiKey::EndTxn
-        | ApiKey::GetTelemetrySubscriptions
-        | ApiKey::PushTelemetry
-        // Requests between nodes, which must not queue behind clients.
-        | ApiKey::WriteTxnMarkers
-        | ApiKey::WriteShareGroupState
-        | ApiKey::OffsetForLeaderEpoch
-        | ApiKey::BrokerHeartbeat
-        | ApiKey::BrokerRegistration
-        | ApiKey::AlterPartition
-        | ApiKey::AllocateProducerIds
-        | ApiKey::FetchSnapshot
-        | ApiKey::UpdateRaftVoter => true,
-        _ => false,
+        _ => api.is_inline,
     }
 }
 

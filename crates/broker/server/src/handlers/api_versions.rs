@@ -14,15 +14,15 @@ use std::ops::RangeInclusive;
 
 use metadata::{FEATURES, Feature, FeatureLevels, KRAFT_VERSION, MetadataImage};
 use model::ErrorCode;
+use network::connection::Reply;
+use network::peer::NODE_SOFTWARE_NAME;
+use node::context::RequestContext;
 use protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
 use protocol::{ApiKey, Decoder, UnknownTags};
 
-use super::versions_served;
-use crate::context::RequestContext;
-use crate::net::connection::Reply;
-use crate::peer::NODE_SOFTWARE_NAME;
+use super::Context;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 /// Old librdkafka disables features unless Produce is advertised from version 0 (KAFKA-18659). Versions 0 to
@@ -34,14 +34,14 @@ const TELEMETRY: [ApiKey; 2] = [ApiKey::GetTelemetrySubscriptions, ApiKey::PushT
 /// Node id sent by a client that has only a bootstrap address and does not know which broker it has reached.
 const NO_NODE: i32 = -1;
 
-pub(super) fn handle(context: &RequestContext, input: Decoder) -> Reply {
+pub(super) fn handle(context: &Context, input: Decoder) -> Reply {
     if !VERSIONS.contains(&context.api_version) {
         let response = ApiVersionsResponse {
             error_code: ErrorCode::UnsupportedVersion.code(),
             api_keys: vec![advertised(ApiKey::ApiVersions, VERSIONS)],
             ..ApiVersionsResponse::default()
         };
-        return RequestContext { api_version: 0, ..context.clone() }.reply(&response);
+        return RequestContext { api_version: 0, ..context.request.clone() }.reply(&response);
     }
     match context.decode::<ApiVersionsRequest>(input) {
         Ok(request) => context.reply(&respond(context, &request)),
@@ -49,9 +49,9 @@ pub(super) fn handle(context: &RequestContext, input: Decoder) -> Reply {
     }
 }
 
-fn respond(context: &RequestContext, request: &ApiVersionsRequest) -> ApiVersionsResponse {
-    let image = context.broker.image();
-    let here = (&**image.cluster_id(), context.broker.node_id.0);
+fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsResponse {
+    let image = context.node.image();
+    let here = (&**image.cluster_id(), context.node.node_id.0);
     let is_node = *request.client_software_name == *NODE_SOFTWARE_NAME;
     let is_checked = is_node || !context.on_controller;
     if let Err(error) = check(request, context.api_version, is_checked.then_some(here)) {
@@ -59,23 +59,25 @@ fn respond(context: &RequestContext, request: &ApiVersionsRequest) -> ApiVersion
     }
     if context.api_version >= SOFTWARE_NAMES_SINCE && !is_node {
         let (name, version) = (&request.client_software_name, &request.client_software_version);
-        let software = &context.broker.metrics.software;
+        let software = &context.node.metrics.software;
         // A connection keeps the first name that it sends.
         context.origin.software.get_or_init(|| software.enter(&context.listener_name, name, version));
     }
-    let telemetry = &context.broker.live.telemetry;
+    let telemetry = &context.node.live.telemetry;
     let has_telemetry =
         telemetry.is_offered_to(&request.client_software_name, &request.client_software_version);
-    let api_keys = ApiKey::ALL
+    let api_keys = context
+        .service
         .iter()
-        .filter(|api| has_telemetry || !TELEMETRY.contains(*api))
-        .filter_map(|api| Some(advertised(*api, versions_served(*api, context.on_controller)?)))
+        .filter(|api| api.is_served(context.on_controller))
+        .filter(|api| has_telemetry || !TELEMETRY.contains(&api.key))
+        .map(|api| advertised(api.key, api.versions.clone()))
         .collect();
     ApiVersionsResponse {
         api_keys,
-        supported_features: supported(context.api_version, context.broker.config.feature_levels()),
+        supported_features: supported(context.api_version, context.node.config.feature_levels()),
         finalized_features_epoch: image.offset().0,
-        finalized_features: finalized(&image, context.broker.controller.kraft_version()),
+        finalized_features: finalized(&image, context.node.controller.kraft_version()),
         ..ApiVersionsResponse::default()
     }
 }

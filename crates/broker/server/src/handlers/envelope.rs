@@ -11,25 +11,24 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::ErrorCode;
+use network::connection::Reply;
+use node::controller_channel::{Caller, METADATA_OFFSET_TAG};
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use protocol::records::data::default_principal_data::DefaultPrincipalData;
 use protocol::{ApiKey, Decoder, Message as _, RequestPrefix};
 use security::Principal;
 
-use super::on_controller;
-use crate::broker::controller_channel::{Caller, METADATA_OFFSET_TAG};
-use crate::context::RequestContext;
-use crate::net::connection::Reply;
+use super::Context;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
 const PRINCIPAL_VERSION: [u8; 2] = [0, 0];
 
-pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     context.answer_later(input, open)
 }
 
-async fn open(context: RequestContext, request: EnvelopeRequest) -> EnvelopeResponse {
-    let controller = &context.broker.controller;
+async fn open(context: Context, request: EnvelopeRequest) -> EnvelopeResponse {
+    let controller = &context.node.controller;
     let refused =
         |code: ErrorCode| EnvelopeResponse { error_code: code.code(), ..EnvelopeResponse::default() };
     if !controller.is_active() {
@@ -41,12 +40,12 @@ async fn open(context: RequestContext, request: EnvelopeRequest) -> EnvelopeResp
     let prefix = RequestPrefix::peek(&request.request_data);
     let api_key = prefix.and_then(|prefix| ApiKey::from_code(prefix.api_key));
     let (Some(host), Some(true)) =
-        (address(&request.client_host_address), api_key.map(on_controller::is_forwarded))
+        (address(&request.client_host_address), api_key.map(|key| context.service.is_forwarded(key)))
     else {
         return refused(ErrorCode::InvalidRequest);
     };
     let caller = Caller { host, principal: Some(Arc::new(principal)) };
-    let answer = context.broker.controller_channel.answer_here(caller, request.request_data).await;
+    let answer = context.node.controller_channel.answer_here(caller, request.request_data).await;
     let Some(answer) = answer else { return refused(ErrorCode::UnsupportedVersion) };
     // If this controller is no longer active, let the broker retry with the new one. RemoveRaftVoter is
     // exempt: a leader that had to step down already has its response from its successor.
@@ -75,7 +74,7 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::broker::controller_channel::principal_data;
+    use node::controller_channel::principal_data;
 
     #[test]
     fn the_controller_learns_who_the_brokers_client_is() {

@@ -6,9 +6,9 @@
 use std::ops::RangeInclusive;
 
 use model::ErrorCode;
+use node::context::RequestContext;
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 
-use crate::context::RequestContext;
 use crate::login;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = login::HANDSHAKE_VERSIONS;

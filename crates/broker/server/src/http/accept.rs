@@ -12,12 +12,11 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use network::task;
+use network::tls::{ServerTls, TlsStream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{Sleep, sleep, timeout};
-
-use crate::net::tls::{ServerTls, TlsStream};
 
 /// Limit on concurrent connections, sized for scrapers and probes. Further ones wait in the accept queue.
 const CONNECTIONS_MAX: usize = 64;

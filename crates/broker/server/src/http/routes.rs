@@ -8,12 +8,12 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use metrics::dialect::Dialect;
 use network::file_work;
+use node::clock;
 use tokio::runtime::Handle;
 
 use super::{HttpState, health};
-use crate::clock;
-use crate::metrics::{self, Dialect};
 
 const TEXT: &str = "text/plain; charset=utf-8";
 const JSON: &str = "application/json";
@@ -67,14 +67,13 @@ async fn index() -> Response {
 async fn metrics(State(state): State<Arc<HttpState>>, dialect: Dialect) -> Response {
     let runtime = Handle::current();
     collected(move || {
-        let broker = state.broker.get().map(|broker| &**broker);
-        state.scraper.scrape(dialect, broker, &runtime, clock::read())
+        state.scraper.scrape(dialect, state.monitoring.get().map(Arc::as_ref), &runtime, clock::read())
     })
     .await
 }
 
 async fn clients(State(state): State<Arc<HttpState>>) -> Response {
-    collected(move || metrics::clients(state.broker.get().map(|broker| &**broker), clock::monotonic())).await
+    collected(move || monitoring::clients(state.node(), clock::monotonic())).await
 }
 
 /// Runs a slow collection on a blocking thread.
@@ -93,8 +92,8 @@ async fn livez() -> Response {
 }
 
 async fn readyz(State(state): State<Arc<HttpState>>) -> Response {
-    let broker = state.broker.get().map(|broker| &**broker);
-    let (reasons, warnings) = (health::reasons(broker), health::warnings(broker));
+    let node = state.node();
+    let (reasons, warnings) = (health::reasons(node), health::warnings(node));
     let ready = reasons.is_empty();
     let status = if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     let mut body = serde_json::json!({ "ready": ready, "reasons": reasons });

@@ -2,13 +2,13 @@
 
 use std::sync::LazyLock;
 
+use node::clock;
 use security::Refusal;
 use security::sasl::Credentials;
 use security::scram::{Credential, ITERATIONS_MIN, ScramKeys, ScramMechanism};
 use security::token::{TokenFault, TokenOwner};
 
 use super::Logins;
-use crate::clock;
 
 /// Secret from which the salts of tokens and of nonexistent users are derived, so that repeated attempts get
 /// the same salt.

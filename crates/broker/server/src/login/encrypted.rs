@@ -7,6 +7,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::ErrorCode;
+use network::frame::{FrameLens, FrameReader};
+use network::response::Response;
+use network::stream::Stream;
+use network::tls::{HandshakeError, ServerTls, TlsStream};
 use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, RequestPrefix};
@@ -14,10 +18,6 @@ use security::{Certificate, Principal};
 use tokio::net::TcpStream;
 
 use super::notices::{Client, Notices};
-use crate::net::frame::{FrameLens, FrameReader};
-use crate::net::response::Response;
-use crate::net::stream::Stream;
-use crate::net::tls::{HandshakeError, ServerTls, TlsStream};
 
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 /// First byte of a TLS connection: the handshake record type.

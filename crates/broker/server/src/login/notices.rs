@@ -5,16 +5,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::{Listener, SaslConfig};
+use network::counters::traffic::ListenerTraffic;
+use network::tls::{CertificateError, TlsFailure};
+use node::authorization::audit::{AuditTrail, Event, Reason};
 use parking_lot::Mutex;
 use protocol::ApiKey;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use security::{Mechanism, Principal, Refusal, Refused};
 use tokio::time::Instant;
-
-use crate::authorization::audit::{AuditTrail, Event, Reason};
-use crate::config::{Listener, SaslConfig};
-use crate::net::counters::traffic::ListenerTraffic;
-use crate::net::tls::{CertificateError, TlsFailure};
 
 const INTERVAL: Duration = Duration::from_mins(1);
 /// Client-supplied text is truncated to this many characters.
@@ -256,7 +255,7 @@ fn shown(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::SecurityProtocol;
+    use config::SecurityProtocol;
 
     #[tokio::test(start_paused = true)]
     async fn a_cause_is_said_once_a_minute() {

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::{Config, TlsConfig};
 use network::file_work;
+use network::tls::{ServerTls, Tls};
+use node::clock;
 use tokio::time::Instant;
 
 use super::serving::Gatekeeper;
 use super::tokens::Tokens;
-use crate::clock;
-use crate::config::{Config, TlsConfig};
-use crate::net::tls::{ServerTls, Tls};
 
 /// Interval between checks for changed files. Dynamic configuration changes apply at once.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);

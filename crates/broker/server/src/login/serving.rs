@@ -4,7 +4,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::{Config, Listener, SaslConfig, TlsConfig};
 use futures_util::FutureExt as _;
+use network::connection;
+use network::limits::ConnectionSlot;
+use network::newcomers::{Newcomer, Newcomers};
+use network::stream::Stream;
+use network::tls::{ClientTls, ServerTls};
+use node::counters::Metrics;
+use node::live_configs::LiveConfigs;
 use parking_lot::Mutex;
 use storage::fs::serving::elsewhere;
 use tokio::net::TcpStream;
@@ -13,14 +21,6 @@ use tokio_util::sync::CancellationToken;
 use super::notices::Notices;
 use super::tokens::Tokens;
 use super::{Identified, LoginService, Logins, encrypted};
-use crate::broker::live_configs::LiveConfigs;
-use crate::config::{Config, Listener, SaslConfig, TlsConfig};
-use crate::counters::Metrics;
-use crate::net::connection;
-use crate::net::limits::ConnectionSlot;
-use crate::net::newcomers::{Newcomer, Newcomers};
-use crate::net::stream::Stream;
-use crate::net::tls::{ClientTls, ServerTls};
 
 /// Limit on connections that have not authenticated yet.
 const NEWCOMERS_MAX: usize = 1024;

@@ -13,14 +13,13 @@ use aws_lc_rs::signature::{
 };
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use config::{JwksPlace, Secret, TokenConfig};
+use network::tls::ClientTls;
+use network::web::{WebAddress, basic, without_user};
 use parking_lot::Mutex;
 use security::token::{Signature, TokenFault, TokenOwner, TokenRules};
 use serde_json::Value;
 use tokio::time::Instant;
-
-use crate::config::{JwksPlace, Secret, TokenConfig};
-use crate::net::tls::ClientTls;
-use crate::net::web::{WebAddress, basic, without_user};
 
 /// First byte of an uncompressed elliptic curve point.
 const POINT: u8 = 4;

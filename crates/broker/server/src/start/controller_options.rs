@@ -3,17 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use admin::config_rules::KeyRules;
+use config::{Config, keys};
 use controller::{
     ControllerOptions, DutyOptions, InternalTopic, QuorumOptions, SnapshotOptions, TokenLifetimes,
 };
 use model::BrokerId;
+use node::{clock, topics};
 use storage::log_manager::LogManager;
-
-use crate::broker::config_rules::KeyRules;
-use crate::broker::tiering::metadata_topic;
-use crate::broker::topics;
-use crate::clock;
-use crate::config::{Config, keys};
+use tiering::metadata_topic;
 
 pub(super) fn controller_options(
     config: &Arc<Config>,

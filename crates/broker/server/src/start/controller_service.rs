@@ -7,8 +7,14 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use controller::Controller;
 use model::{BrokerEpoch, BrokerId};
+use network::connection::{Reply, Service};
 use network::counters::requests::RequestStamp;
+use network::frame::FrameLens;
 use network::memory::Account;
+use network::response::Response;
+use node::authorization::Authorization;
+use node::clock;
+use node::context::java_host;
 use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::quorum::{QUORUM_API_KEY, QuorumRequest, kind};
@@ -16,15 +22,9 @@ use protocol::{ApiKey, RequestPrefix};
 use security::Principal;
 use security::acl::{CLUSTER_NAME, Operation, Question, ResourceType};
 
-use crate::authorization::Authorization;
 use crate::broker::Broker;
-use crate::clock;
-use crate::context::java_host;
 use crate::dispatch::ClientService;
 use crate::login::Identified;
-use crate::net::connection::{Reply, Service};
-use crate::net::frame::FrameLens;
-use crate::net::response::Response;
 
 /// Larger frames are not decoded here: the control runtime must stay responsive, and no broker sends one.
 const HEARTBEAT_BYTES_MAX: usize = 64 << 10;
@@ -94,7 +94,7 @@ impl ControllerService {
             let id = BrokerId(heartbeat.broker_id);
             self.heartbeats_of = Some((id, BrokerEpoch(heartbeat.broker_epoch)));
             if let Some(broker) = self.broker.get() {
-                broker.gone_brokers.heard(id);
+                broker.services.membership.failure_detector.heard(id);
             }
         }
     }
@@ -172,7 +172,7 @@ impl Drop for ControllerService {
         if let (Some((id, epoch)), Some(broker)) = (self.heartbeats_of, self.broker.get())
             && self.controller.image().broker(id).is_some_and(|known| known.epoch == epoch)
         {
-            broker.gone_brokers.suspect(id, epoch);
+            broker.services.membership.failure_detector.suspect(id, epoch);
         }
     }
 }

@@ -3,9 +3,14 @@
 use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::{Arc, OnceLock};
 
+use cluster::quorum::own_host;
+use config::{BROKER, CONTROLLER, Config, Listener, keys};
 use controller::Controller;
 use metadata::Endpoint;
+use network::limits::{ConnectionRegistry, Share};
+use network::listener::{accept_loop, open};
 use network::task;
+use node::authorization::Authorization;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -13,14 +18,9 @@ use tokio_util::task::TaskTracker;
 use super::StartError;
 use super::controller_service::ControllerService;
 use super::own_name::own_name;
-use crate::authorization::Authorization;
 use crate::broker::Broker;
-use crate::broker::quorum::own_host;
-use crate::config::{BROKER, CONTROLLER, Config, Listener, keys};
 use crate::dispatch::ClientService;
 use crate::login::{self, Gatekeeper};
-use crate::net::limits::{ConnectionRegistry, Share};
-use crate::net::listener::{accept_loop, open};
 
 /// A listener that is bound but not yet accepting connections.
 pub(super) struct Bound {
@@ -133,19 +133,19 @@ pub(super) fn accept_brokers(
     connections: &TaskTracker,
 ) -> Result<(), StartError> {
     // Do not protect a sole listener: no other listener has connections that could be closed to make room.
-    let protected = (listeners.len() > 1).then(|| broker.config.inter_broker_listener_name());
+    let protected = (listeners.len() > 1).then(|| broker.node.config.inter_broker_listener_name());
     for bound in listeners {
         let listener = TcpListener::from_std(bound.socket)?;
         let is_protected = protected.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(&bound.name));
         let share = if is_protected { Share::Protected } else { Share::Common };
-        let gate = broker.connections.gate(&bound.name, share);
+        let gate = broker.node.connections.gate(&bound.name, share);
         let entrance = gatekeeper.gate(&bound.name).map_err(StartError::Failed)?;
         let (broker, connections) = (Arc::clone(broker), connections.clone());
-        let shutdown = broker.shutdown.clone();
+        let shutdown = broker.node.shutdown.clone();
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {
             let account = Arc::clone(slot.entry().account());
             let service = ClientService::new(Arc::clone(&broker), Arc::clone(&bound.name), peer, account);
-            let shutdown = broker.shutdown.clone();
+            let shutdown = broker.node.shutdown.clone();
             let accepted = (stream, peer, slot);
             if entrance.is_open() {
                 connections.spawn(login::serve_anybody(entrance.notices(), accepted, shutdown, service));

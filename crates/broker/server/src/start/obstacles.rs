@@ -4,13 +4,12 @@
 use std::collections::HashMap;
 use std::path::Path;
 
+use config::{BROKER, CONTROLLER, Config, read_properties, read_text};
 use controller::{FormerKafkaNode, Survey};
 use model::BrokerId;
 use storage::fs::Fs;
 use storage::log_manager::{LogManagerError, is_of_kafka};
 use storage::meta_properties::{META_PROPERTIES, MetaProperties};
-
-use crate::config::{BROKER, CONTROLLER, Config, read_properties, read_text};
 
 const METADATA_LOG: &str = "__cluster_metadata-0";
 

@@ -1,12 +1,24 @@
 //! The first half of startup: the directories are locked and the controller is started.
 
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use cluster::observer::{MetadataFetcher, discover};
+use cluster::quorum::{follows_others, is_new, new_cluster_id, quorum_options};
+use config::{CONTROLLER, Config, DynamicBrokerConfigs, keys};
 use controller::Controller;
 use model::BrokerId;
+use network::limits::ConnectionRegistry;
 use network::task;
+use node::Settings;
+use node::authorization::Authorization;
+use node::connection_limits::connection_limits;
+use node::counters::Metrics;
+use node::live_configs::LiveConfigs;
+use node::memory::memory_budget;
+use node::peers::Peers;
+use node::publisher::BrokerPublisher;
+use parking_lot::Mutex;
 use replication::{Host, IsrChanges, Leftovers, ReplicaManager, ReplicationThrottles};
 use storage::fs::serving::elsewhere;
 use storage::fs::{Fs, RealFs};
@@ -19,27 +31,7 @@ use super::StartError;
 use super::controller_options::controller_options;
 use super::listening::{Bound, Ports};
 use super::taking_over::take_over;
-use crate::authorization::Authorization;
-use crate::broker::Settings;
-use crate::broker::connection_limits::connection_limits;
-use crate::broker::group_coordinator::GroupCoordinator;
-use crate::broker::lifecycle::Lifecycle;
-use crate::broker::live_configs::LiveConfigs;
-use crate::broker::memory::memory_budget;
-use crate::broker::observer::{MetadataFetcher, discover};
-use crate::broker::peers::Peers;
-use crate::broker::producer_ids::ProducerIds;
-use crate::broker::publisher::BrokerPublisher;
-use crate::broker::quorum::{follows_others, is_new, new_cluster_id, quorum_options};
-use crate::broker::replica_fetchers::ReplicaFetchers;
-use crate::broker::shards::Places;
-use crate::broker::share_coordinator::ShareCoordinator;
-use crate::broker::share_partitions::SharePartitions;
-use crate::broker::transaction_coordinator::{ShardHost, TransactionCoordinator};
-use crate::config::{CONTROLLER, Config, DynamicBrokerConfigs, keys};
-use crate::counters::Metrics;
 use crate::login::Gatekeeper;
-use crate::net::limits::ConnectionRegistry;
 
 /// The components that exist before the node is registered.
 #[derive(Clone)]
@@ -51,13 +43,7 @@ pub(super) struct Opened {
     pub(super) replicas: Arc<ReplicaManager>,
     pub(super) connections: Arc<ConnectionRegistry>,
     pub(super) gatekeeper: Gatekeeper,
-    pub(super) groups: Arc<GroupCoordinator>,
-    pub(super) transactions: Arc<TransactionCoordinator>,
-    pub(super) share_coordinator: Arc<ShareCoordinator>,
-    pub(super) share_partitions: Arc<SharePartitions>,
-    pub(super) lifecycle: Arc<Lifecycle>,
-    pub(super) fetchers: Arc<ReplicaFetchers>,
-    pub(super) producer_ids: Arc<ProducerIds>,
+    pub(super) publisher: Arc<BrokerPublisher>,
     pub(super) controller: Arc<Controller>,
     pub(super) authorization: Option<Arc<Authorization>>,
     pub(super) shutdown: CancellationToken,
@@ -84,7 +70,6 @@ pub(super) async fn open(
 ) -> Result<Opened, StartError> {
     let metrics = Arc::new(Metrics::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
     let fs: Arc<dyn Fs> = Arc::new(RealFs::observed(Arc::clone(&metrics.flushes) as _));
-    let node_id = BrokerId(config.node_id());
     // A controller that joins an existing quorum takes that cluster's id, unless it was already formatted
     // with one.
     let is_told = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);
@@ -94,27 +79,13 @@ pub(super) async fn open(
     let live = Arc::new(LiveConfigs::new(Arc::clone(config), peers));
     let replicas = Arc::new(replica_manager(config, &log_manager, &live));
     let connections = connection_registry(config);
-    let places = Places { node_id, replicas: Arc::clone(&replicas), log_manager: Arc::clone(&log_manager) };
-    let groups = Arc::new(GroupCoordinator::new(config, places.clone()));
-    let lifecycle = Arc::new(Lifecycle::new(node_id));
-    let fetchers = Arc::new(ReplicaFetchers::new(config, Arc::clone(&replicas), Arc::clone(&live)));
-    let producer_ids = Arc::new(ProducerIds::default());
-    let host = ShardHost { producer_ids: Arc::clone(&producer_ids), live: Arc::clone(&live) };
-    let transactions = Arc::new(TransactionCoordinator::new(config, places.clone(), host));
-    let share_coordinator = Arc::new(ShareCoordinator::new(config, places, Arc::clone(&live)));
-    let share_partitions = Arc::new(SharePartitions::new(config, &live, &replicas));
     let publisher = Arc::new(BrokerPublisher {
         connections: Arc::clone(&connections),
         live: Arc::clone(&live),
         replicas: Arc::clone(&replicas),
         log_manager: Arc::clone(&log_manager),
-        groups: Arc::clone(&groups),
-        lifecycle: Arc::clone(&lifecycle),
-        fetchers: Arc::clone(&fetchers),
-        transactions: Arc::clone(&transactions),
-        share_coordinator: Arc::clone(&share_coordinator),
-        share_partitions: Arc::clone(&share_partitions),
-        is_loaded: AtomicBool::new(false),
+        services: Arc::default(),
+        is_loaded: Mutex::new(false),
         delete_delay: delete_delay(config),
         runtime: Handle::current(),
     });
@@ -125,9 +96,9 @@ pub(super) async fn open(
     let shutdown = CancellationToken::new();
     let authorizer = config.authorizer().map_err(|problem| StartError::Failed(problem.to_string()))?;
     let controller = if config.has_role(CONTROLLER) {
-        TokioContext::new(Controller::start(options, publisher), control.clone()).await?
+        TokioContext::new(Controller::start(options, Arc::clone(&publisher) as _), control.clone()).await?
     } else {
-        let observer = Controller::observer(options, publisher);
+        let observer = Controller::observer(options, Arc::clone(&publisher) as _);
         let controllers = found.map(|found| found.controllers).unwrap_or_default();
         let _control = control.enter();
         follow_metadata(&live, &log_manager, (&observer, controllers), shutdown.clone());
@@ -141,13 +112,7 @@ pub(super) async fn open(
         live,
         replicas,
         connections,
-        groups,
-        transactions,
-        share_coordinator,
-        share_partitions,
-        lifecycle,
-        fetchers,
-        producer_ids,
+        publisher,
         controller,
         authorization: authorizer.map(|authorizer| Arc::new(Authorization::new(authorizer))),
         shutdown,
@@ -204,7 +169,7 @@ fn replica_manager(
     live: &Arc<LiveConfigs>,
 ) -> ReplicaManager {
     ReplicaManager::new(Arc::new(Host {
-        monotonic_clock: crate::clock::monotonic,
+        monotonic_clock: node::clock::monotonic,
         remote: OnceLock::new(),
         node_id: BrokerId(config.node_id()),
         log_manager: Arc::clone(log_manager),

@@ -3,13 +3,12 @@
 use std::io;
 use std::time::Duration;
 
+use cluster::quorum::other_bootstrap_servers;
+use config::Config;
 use model::{BrokerId, ErrorCode};
+use network::peer::{PeerClient, PeerOptions};
+use node::peers::Peers;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
-
-use crate::broker::peers::Peers;
-use crate::broker::quorum::other_bootstrap_servers;
-use crate::config::Config;
-use crate::peer::{PeerClient, PeerOptions};
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// The first version with an endpoint type.

@@ -34,28 +34,25 @@ pub(super) fn stop_signal() -> io::Result<impl Future<Output = ()>> {
 pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
     tracing::info!("stopping");
     systemd::tell(systemd::STOPPING);
-    if broker.is_broker() {
-        broker.leave().await;
+    if broker.node.is_broker() {
+        broker.services.membership.lifecycle.leave().await;
     }
-    broker.controller.resign().await;
-    broker.shutdown.cancel();
-    broker.groups.stop();
-    broker.fetchers.stop();
-    broker.transactions.stop();
+    broker.node.controller.resign().await;
+    broker.node.shutdown.cancel();
+    broker.services.all.iter().for_each(|service| service.stop());
     connections.close();
     if tokio::time::timeout(COMPUTE_DRAIN_MAX, connections.wait()).await.is_err() {
-        broker.compute.close();
+        broker.node.compute.close();
     }
     if tokio::time::timeout(DRAIN_MAX, connections.wait()).await.is_err() {
         tracing::warn!(connections = connections.len(), "connections cut with requests in flight");
     }
-    // Stop it last, so that acknowledgements are written until the members have disconnected.
-    broker.share_coordinator.stop();
-    let (log_manager, broker_epoch) = (Arc::clone(&broker.log_manager), broker.broker_epoch.0);
+    broker.services.all.iter().for_each(|service| service.close());
+    let (log_manager, broker_epoch) = (Arc::clone(&broker.node.log_manager), broker.node.broker_epoch.0);
     if let Err(error) = file_work::begin(move || log_manager.close(broker_epoch)).await {
         tracing::error!(%error, "logs not closed cleanly");
     }
-    if tokio::time::timeout(CLOSE_MAX, broker.controller.shutdown()).await.is_err() {
+    if tokio::time::timeout(CLOSE_MAX, broker.node.controller.shutdown()).await.is_err() {
         tracing::warn!("metadata log not closed in time: the next start checks it");
     }
     tracing::info!("stopped");

@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use config::{CONTROLLER, Config};
 use controller::Adopted;
 use storage::fs::Fs;
 
 use super::obstacles::{former_kafka_node, inspect};
-use crate::config::{CONTROLLER, Config};
 
 /// Returns the function that the log manager calls for each locked directory. The first call checks all directories, so nothing has
 /// changed when it refuses.

@@ -1,0 +1,134 @@
+//! Validates the controller's configuration changes against the table of keys.
+
+use std::sync::Arc;
+
+use config::{Config, DynamicBrokerConfigs, TlsConfig, TopicConfig, Value, broker_value, keys};
+use controller::{ConfigRules, TopicRules};
+use metadata::{ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
+use model::{ApiError, BrokerId, ErrorCode};
+use network::tls::ServerTls;
+use node::topics::REMOTE_LOG_METADATA;
+use node::{clock, remote_log_metadata};
+use storage::fs::serving::elsewhere;
+
+/// Validation rules from the table of keys, combined with this broker's defaults.
+#[derive(Debug)]
+pub struct KeyRules {
+    pub config: Arc<Config>,
+}
+
+impl ConfigRules for KeyRules {
+    fn validate(&self, resource: &ConfigResource, name: &str, value: Option<&str>) -> Result<(), ApiError> {
+        config::validate(resource, name, value)
+    }
+
+    fn validate_together(
+        &self,
+        image: &MetadataImage,
+        resource: &ConfigResource,
+        overrides: &[(&str, &str)],
+    ) -> Result<(), ApiError> {
+        match resource.kind {
+            ConfigResourceKind::Topic => {
+                let dynamic = DynamicBrokerConfigs::of(image, BrokerId(self.config.node_id()));
+                let before = image.configs(resource);
+                let after =
+                    |name: &str| overrides.iter().find(|(key, _)| *key == name).map(|(_, value)| *value);
+                config::validate_tiered_before(|name| before.and_then(|before| before.get(name)), after)?;
+                // Without remote storage, the name is free for other uses, such as Kafka's own tests.
+                let is_in_use = self.config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
+                if *resource.name == *REMOTE_LOG_METADATA && is_in_use {
+                    let overrides: ConfigImage = overrides.iter().copied().collect();
+                    let settings = TopicConfig::new(&self.config, &dynamic, &overrides);
+                    remote_log_metadata::check_settings(&settings)?;
+                }
+                config::validate_topic_configs(&self.config, &dynamic, overrides)
+            }
+            ConfigResourceKind::Group => config::validate_group_configs(&self.config, overrides),
+            ConfigResourceKind::Broker => {
+                let before = DynamicBrokerConfigs::of(image, BrokerId(self.config.node_id()));
+                config::validate_broker_configs(&self.config, &before, resource, overrides)?;
+                if *resource.name != *self.config.node_id().to_string() {
+                    return Ok(());
+                }
+                let broker = overrides.iter().copied().collect();
+                check_certificates(&self.config, &before, &DynamicBrokerConfigs { broker, ..before.clone() })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn is_list(&self, kind: ConfigResourceKind, name: &str) -> bool {
+        config::is_list(kind, name)
+    }
+
+    fn default_value(&self, resource: &ConfigResource, name: &str) -> Option<String> {
+        config::default_value(resource.kind, name).map(str::to_owned)
+    }
+
+    fn must_be_configured(&self, topic: &str) -> bool {
+        topic == REMOTE_LOG_METADATA
+    }
+
+    fn check_deletion(&self, image: &MetadataImage, topic: &str) -> Result<(), ApiError> {
+        if topic == REMOTE_LOG_METADATA { remote_log_metadata::check_deletion(image) } else { Ok(()) }
+    }
+
+    fn check_growth(&self, topic: &str) -> Result<(), ApiError> {
+        if topic == REMOTE_LOG_METADATA { remote_log_metadata::check_growth() } else { Ok(()) }
+    }
+
+    fn topic_rules(&self, image: &MetadataImage, topic: &str) -> TopicRules {
+        let none = ConfigImage::default();
+        let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
+        let dynamic = DynamicBrokerConfigs::of(image, BrokerId(self.config.node_id()));
+        let config = TopicConfig::new(&self.config, &dynamic, overrides);
+        let min_insync_replicas = config.int(keys::topic::MIN_INSYNC_REPLICAS);
+        let is_tiered = config.value(keys::topic::REMOTE_STORAGE_ENABLE) == Value::Boolean(true);
+        let delete_delay = keys::broker_key(keys::OTTLA_REMOTE_STORAGE_DELETE_DELAY_MS).filter(|_| is_tiered);
+        let tiered_delete_delay_ms = match delete_delay.map(|key| broker_value(&self.config, &dynamic, key)) {
+            Some(Value::Number(ms)) => ms,
+            _ => 0,
+        };
+        TopicRules {
+            min_insync_replicas: usize::try_from(min_insync_replicas).unwrap_or(1),
+            // An unclean election here would lose other topics' records, so it is only ever manual.
+            unclean_leader_election: topic != REMOTE_LOG_METADATA
+                && config.value(keys::topic::UNCLEAN_LEADER_ELECTION_ENABLE) == Value::Boolean(true),
+            acks_are_durable: config.long(keys::topic::FLUSH_MESSAGES) == 1,
+            file_delete_delay_ms: config.long(keys::topic::FILE_DELETE_DELAY_MS).max(tiered_delete_delay_ms),
+        }
+    }
+}
+
+/// Rejects keys and certificates that a listener could not load, before they are stored.
+fn check_certificates(
+    config: &Config,
+    before: &DynamicBrokerConfigs,
+    after: &DynamicBrokerConfigs,
+) -> Result<(), ApiError> {
+    let (before, after) = (config.with_listeners_of(before), config.with_listeners_of(after));
+    let settings = |config: &Config, listener: &str| {
+        TlsConfig::of_server(config, listener).map_err(|problem| problem.to_string().replace("\n    ", "; "))
+    };
+    for listener in config.listeners().iter().filter(|listener| listener.protocol.has_tls()) {
+        let (before, after) = (settings(&before, &listener.name), settings(&after, &listener.name));
+        // An existing problem must not block an unrelated change.
+        if before == after {
+            continue;
+        }
+        let checked = after.and_then(|after| {
+            let before = before.as_ref().unwrap_or(&after);
+            elsewhere(|| ServerTls::check(before, &after, clock::now().0 / 1000))
+                .map_err(|error| error.to_string())
+        });
+        checked.map_err(|why| {
+            let message = format!(
+                "Invalid value org.apache.kafka.common.config.ConfigException: SSL reconfiguration failed due to {why} for \
+                 configuration Invalid dynamic configuration"
+            );
+            ApiError::new(ErrorCode::InvalidRequest, message)
+        })?;
+    }
+    Ok(())
+}

@@ -1,0 +1,96 @@
+//! CreateDelegationToken, versions 1 to 3 (KIP-48). Version 3 (KIP-373) adds tokens for other owners.
+//!
+//! A client that is unauthenticated, or authenticated with a token, gets
+//! DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
+
+use std::ops::RangeInclusive;
+
+use bytes::Bytes;
+use controller::NewDelegationToken;
+use model::{ApiError, ErrorCode, Millis};
+use node::context::{RequestContext, denial};
+use protocol::messages::create_delegation_token::{
+    CreateDelegationTokenRequest, CreateDelegationTokenResponse,
+};
+use security::Principal;
+use security::acl::ResourceType;
+
+use super::delegation_tokens::{REQUESTER_SINCE, may_ask, parts, tokens};
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
+
+pub(super) async fn handle(
+    context: RequestContext,
+    request: CreateDelegationTokenRequest,
+) -> CreateDelegationTokenResponse {
+    let owner = request.owner_principal_type.as_ref().zip(request.owner_principal_name.as_ref());
+    let owner = owner.filter(|(_, name)| !name.is_empty());
+    let requester = Principal { token_authenticated: false, ..Principal::clone(&context.principal) };
+    let renewers = request.renewers.iter();
+    let wanted = NewDelegationToken {
+        owner: owner.map_or_else(|| requester.clone(), |(kind, name)| Principal::new(kind, name)),
+        requester,
+        renewers: renewers
+            .map(|renewer| Principal::new(&renewer.principal_type, &renewer.principal_name))
+            .collect(),
+        max_lifetime_ms: request.max_lifetime_ms,
+    };
+    let mut response = answer_about(&wanted, context.api_version);
+    if let Err(error) = check(&context, &wanted) {
+        let [issued, expires, ends] = [
+            &mut response.issue_timestamp_ms,
+            &mut response.expiry_timestamp_ms,
+            &mut response.max_timestamp_ms,
+        ];
+        (*issued, *expires, *ends) = (-1, -1, -1);
+        response.error_code = error.code.code();
+        return response;
+    }
+    if let Err(error) = create(&context, &wanted, &mut response).await {
+        response.error_code = error.code.code();
+    }
+    response
+}
+
+fn answer_about(wanted: &NewDelegationToken, version: i16) -> CreateDelegationTokenResponse {
+    let (principal_type, principal_name) = parts(&wanted.owner);
+    let (token_requester_principal_type, token_requester_principal_name) =
+        if version >= REQUESTER_SINCE { parts(&wanted.requester) } else { Default::default() };
+    CreateDelegationTokenResponse {
+        principal_type,
+        principal_name,
+        token_requester_principal_type,
+        token_requester_principal_name,
+        ..CreateDelegationTokenResponse::default()
+    }
+}
+
+/// The checks that Kafka's brokers make before they call the controller.
+fn check(context: &RequestContext, wanted: &NewDelegationToken) -> Result<(), ApiError> {
+    if !may_ask(context) {
+        return Err(ErrorCode::DelegationTokenRequestNotAllowed.into());
+    }
+    if wanted.owner != wanted.requester && !context.may(ResourceType::User, &wanted.owner.to_string()) {
+        return Err(denial(ResourceType::User));
+    }
+    if wanted.renewers.iter().any(|renewer| *renewer.kind != *Principal::USER) {
+        return Err(ErrorCode::InvalidPrincipalType.into());
+    }
+    Ok(())
+}
+
+async fn create(
+    context: &RequestContext,
+    wanted: &NewDelegationToken,
+    response: &mut CreateDelegationTokenResponse,
+) -> Result<(), ApiError> {
+    let tokens = tokens(context)?;
+    let (id, token) = context.node.controller.create_delegation_token(wanted).await?;
+    let ms = |Millis(ms)| ms;
+    response.issue_timestamp_ms = ms(token.issue_timestamp);
+    response.expiry_timestamp_ms = ms(token.expiry_timestamp);
+    response.max_timestamp_ms = ms(token.max_timestamp);
+    response.hmac = Bytes::from(tokens.hmac(&id));
+    response.token_id = (&*id).into();
+    Ok(())
+}

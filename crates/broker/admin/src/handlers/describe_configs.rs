@@ -1,0 +1,211 @@
+//! DescribeConfigs, versions 1 to 4, for topics, brokers, groups and client-metrics subscriptions.
+//!
+//! Version 1 (KIP-226) adds sources and synonyms, and version 3 (KIP-569) types and documentation. The broker
+//! loggers are `root` and one per crate.
+
+use std::collections::HashSet;
+use std::ops::RangeInclusive;
+
+use config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
+use config::{
+    ConfigSource, DescribedConfig, DynamicBrokerConfigs, describe_broker, describe_client_metrics,
+    describe_default_broker, describe_group, describe_topic,
+};
+use indexmap::IndexMap;
+use logging::log_levels;
+use metadata::{ConfigImage, ConfigResource, ConfigResourceKind};
+use model::{ApiError, ErrorCode};
+use node::context::RequestContext;
+use node::responses::entries::Repeats;
+use node::responses::response_budget::ResponseBudget;
+use node::topics::validate_topic_name;
+use protocol::Str;
+use protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
+    DescribeConfigsResult, DescribeConfigsSynonym,
+};
+
+use super::config_permissions;
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 1..=4;
+
+pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) -> DescribeConfigsResponse {
+    // Each resource is described once, however many entries name it.
+    let mut entries: IndexMap<(i8, &Str), Vec<(usize, &DescribeConfigsResource)>> = IndexMap::new();
+    for (index, resource) in request.resources.iter().enumerate() {
+        entries.entry((resource.resource_type, &resource.resource_name)).or_default().push((index, resource));
+    }
+    let mut budget = ResponseBudget::new(context);
+    let mut results = Vec::with_capacity(entries.len());
+    for mut entries in entries.into_values() {
+        // An entry that names no keys is small and gets the whole configuration.
+        let mut all_keys = Repeats::default();
+        entries.retain(|(_, entry)| requested_keys(entry).is_some() || all_keys.admit(()));
+        let Some((_, resource)) = entries.first() else { continue };
+        let rows = budget
+            .check()
+            .and_then(|()| describe(context, resource))
+            .map(|configs| configs.into_iter().map(|config| row(&request, config)).collect::<Vec<_>>());
+        for (index, entry) in entries {
+            let rows = rows.as_deref().map_err(ApiError::clone);
+            results.push((index, result(entry, rows.and_then(|rows| select(rows, entry, &mut budget)))));
+        }
+    }
+    results.sort_unstable_by_key(|(index, _)| *index);
+    let results = results.into_iter().map(|(_, result)| result).collect();
+    DescribeConfigsResponse { results, ..DescribeConfigsResponse::default() }
+}
+
+/// Returns `None` for all keys. An empty list also asks for all, which Kafka's clients rely on.
+fn requested_keys(entry: &DescribeConfigsResource) -> Option<&[Str]> {
+    entry.configuration_keys.as_deref().filter(|names| !names.is_empty())
+}
+
+/// Copies the rows that `entry` asks for, if the budget covers them.
+fn select(
+    rows: &[DescribeConfigsResourceResult],
+    entry: &DescribeConfigsResource,
+    budget: &mut ResponseBudget<'_>,
+) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
+    let names: Option<HashSet<&Str>> = requested_keys(entry).map(|names| names.iter().collect());
+    let is_selected = |row: &&DescribeConfigsResourceResult| match &names {
+        Some(names) => names.contains(&row.name),
+        None => *row.name != *OTTLA_IMPORT_SOURCE_TOPIC_ID,
+    };
+    let selected: Vec<_> = rows.iter().filter(is_selected).collect();
+    budget.take(selected.iter().map(|row| estimated_bytes(row)).sum())?;
+    Ok(selected.into_iter().cloned().collect())
+}
+
+/// Estimates the memory of a row. Text counts twice: once in the row and once encoded.
+fn estimated_bytes(row: &DescribeConfigsResourceResult) -> usize {
+    let len = |text: &Option<Str>| text.as_deref().map_or(0, str::len);
+    let synonyms = row
+        .synonyms
+        .iter()
+        .map(|synonym| size_of_val(synonym) + 2 * (synonym.name.len() + len(&synonym.value)));
+    size_of_val(row)
+        + 2 * (row.name.len() + len(&row.value) + len(&row.documentation))
+        + synonyms.sum::<usize>()
+}
+
+fn result(
+    entry: &DescribeConfigsResource,
+    rows: Result<Vec<DescribeConfigsResourceResult>, ApiError>,
+) -> DescribeConfigsResult {
+    let (error, configs) = match rows {
+        Ok(rows) => (None, rows),
+        Err(error) => (Some(error), Vec::new()),
+    };
+    DescribeConfigsResult {
+        error_code: error.as_ref().map_or(0, |error| error.code.code()),
+        // Without an error the message is empty rather than null, as in Apache Kafka.
+        error_message: Some(error.and_then(|error| error.message).map(Str::from).unwrap_or_default()),
+        resource_type: entry.resource_type,
+        resource_name: entry.resource_name.clone(),
+        configs,
+        ..DescribeConfigsResult::default()
+    }
+}
+
+fn describe(
+    context: &RequestContext,
+    resource: &DescribeConfigsResource,
+) -> Result<Vec<DescribedConfig>, ApiError> {
+    let node = &context.node;
+    let image = node.image();
+    let name = &*resource.resource_name;
+    config_permissions::check(context, resource.resource_type, name)?;
+    let kind = ConfigResourceKind::from_id(resource.resource_type).ok_or_else(|| {
+        let message = "This most likely occurs because of a request being malformed by the client library or the \
+                       message was sent to an incompatible broker. See the broker logs for more details.";
+        ApiError::new(ErrorCode::InvalidRequest, message)
+    })?;
+    let none = ConfigImage::default();
+    let overrides = image.configs(&ConfigResource::new(kind, name)).unwrap_or(&none);
+    let dynamic = DynamicBrokerConfigs::of(&image, node.node_id);
+    match kind {
+        ConfigResourceKind::Topic => {
+            validate_topic_name(name)
+                .map_err(|message| ApiError::new(ErrorCode::InvalidTopicException, message))?;
+            if image.topic(name).is_none() {
+                return Err(ErrorCode::UnknownTopicOrPartition.into());
+            }
+            Ok(describe_topic(&node.config, &dynamic, overrides))
+        }
+        ConfigResourceKind::Broker if name.is_empty() => Ok(describe_default_broker(&dynamic)),
+        ConfigResourceKind::Broker => {
+            check_broker(context, name, " or empty string,")?;
+            Ok(describe_broker(&node.config, &dynamic))
+        }
+        ConfigResourceKind::BrokerLogger if name.is_empty() => {
+            Err(ApiError::new(ErrorCode::InvalidRequest, "Broker id must not be empty"))
+        }
+        ConfigResourceKind::BrokerLogger => {
+            check_broker(context, name, "")?;
+            Ok(log_levels().into_iter().map(|(logger, level)| logger_row(logger, level)).collect())
+        }
+        ConfigResourceKind::Group if name.is_empty() => {
+            Err(ApiError::new(ErrorCode::InvalidRequest, "Group name must not be empty"))
+        }
+        ConfigResourceKind::Group => Ok(describe_group(&node.config, &dynamic, overrides)),
+        ConfigResourceKind::ClientMetrics if name.is_empty() => Err(ApiError::new(
+            ErrorCode::InvalidRequest,
+            "Client metrics subscription name must not be empty",
+        )),
+        ConfigResourceKind::ClientMetrics => Ok(describe_client_metrics(&node.config, overrides)),
+    }
+}
+
+fn check_broker(context: &RequestContext, name: &str, or_what: &str) -> Result<(), ApiError> {
+    let own = context.node.node_id;
+    match name.parse::<i32>() {
+        Ok(id) if id == own.0 => Ok(()),
+        Ok(_) => {
+            let message = format!("Unexpected broker id, expected {own}{or_what} but received {name}");
+            Err(ApiError::new(ErrorCode::InvalidRequest, message))
+        }
+        Err(_) => {
+            let message = format!("Broker id must be an integer, but it is: {name}");
+            Err(ApiError::new(ErrorCode::InvalidRequest, message))
+        }
+    }
+}
+
+fn logger_row(logger: String, level: &'static str) -> DescribedConfig {
+    DescribedConfig {
+        name: logger,
+        value: Some(level.to_owned()),
+        source: ConfigSource::DynamicBrokerLogger,
+        is_read_only: false,
+        is_sensitive: false,
+        synonyms: Vec::new(),
+        kind: 0,
+        doc: Some(""),
+    }
+}
+
+fn row(request: &DescribeConfigsRequest, config: DescribedConfig) -> DescribeConfigsResourceResult {
+    let synonyms = config.synonyms.into_iter().filter(|_| request.include_synonyms);
+    // Loggers always have empty documentation, whether or not it was requested.
+    let documentation =
+        config.doc.filter(|doc| request.include_documentation || doc.is_empty()).map(Str::from_static);
+    DescribeConfigsResourceResult {
+        name: config.name.into(),
+        value: config.value.map(Into::into),
+        read_only: config.is_read_only,
+        config_source: config.source as i8,
+        is_sensitive: config.is_sensitive,
+        synonyms: synonyms
+            .map(|synonym| DescribeConfigsSynonym {
+                name: synonym.name.into(),
+                value: synonym.value.map(Into::into),
+                source: synonym.source as i8,
+                ..DescribeConfigsSynonym::default()
+            })
+            .collect(),
+        config_type: config.kind,
+        documentation,
+        ..DescribeConfigsResourceResult::default()
+    }
+}

@@ -1,0 +1,40 @@
+//! The administrative APIs: topics, configuration, ACLs, credentials, quotas, reassignments and features.
+//!
+//! Most handlers validate a request and turn it into a command for the controller. A broker forwards them
+//! when the active controller is another node.
+
+pub mod config_rules;
+mod handlers;
+
+use std::sync::Arc;
+
+use groups::Groups;
+use groups::group_coordinator::GroupCoordinator;
+use node::api::Api;
+use node::context::ServiceContext;
+use node::service::Service;
+use share::Share;
+
+pub use handlers::describe_acls::SETTINGS_TAG;
+
+type Context = ServiceContext<Admin>;
+
+#[derive(Debug)]
+pub struct Admin {
+    groups: Arc<GroupCoordinator>,
+    /// Deletes the partition states of a share group before the group itself is deleted.
+    share: Arc<Share>,
+}
+
+impl Admin {
+    #[must_use]
+    pub fn new(groups: &Groups, share: &Arc<Share>) -> Arc<Self> {
+        Arc::new(Self { groups: Arc::clone(&groups.coordinator), share: Arc::clone(share) })
+    }
+}
+
+impl Service for Admin {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        handlers::apis(&self)
+    }
+}

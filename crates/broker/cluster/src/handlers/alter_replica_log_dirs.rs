@@ -1,0 +1,64 @@
+//! AlterReplicaLogDirs, versions 1 and 2 (KIP-113): moves replicas between this broker's log directories.
+//!
+//! The answer says that a move has begun; DescribeLogDirs shows how far it is. A cordoned directory is refused as a target.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::sync::Arc;
+
+use model::ErrorCode;
+use node::responses::entries::truncate_topic_name;
+use protocol::Str;
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
+    AlterReplicaLogDirsResponse,
+};
+use storage::log_manager::LogDir;
+
+use crate::Context;
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
+
+pub(super) fn handle(context: &Context, request: AlterReplicaLogDirsRequest) -> AlterReplicaLogDirsResponse {
+    let mut results: BTreeMap<Str, Vec<AlterReplicaLogDirPartitionResult>> = BTreeMap::new();
+    for dir in &request.dirs {
+        let target = find(context, &dir.path);
+        for topic in dir.topics.iter().filter(|topic| !topic.partitions.is_empty()) {
+            let name = truncate_topic_name(&topic.name);
+            let results = results.entry(topic.name.clone()).or_default();
+            for index in &topic.partitions {
+                let error = target.and_then(|target| place(context, name, *index, target)).err();
+                results.push(AlterReplicaLogDirPartitionResult {
+                    partition_index: *index,
+                    error_code: error.map_or(0, ErrorCode::code),
+                    ..AlterReplicaLogDirPartitionResult::default()
+                });
+            }
+        }
+    }
+    let results = results.into_iter().map(|(topic_name, partitions)| AlterReplicaLogDirTopicResult {
+        topic_name,
+        partitions,
+        ..AlterReplicaLogDirTopicResult::default()
+    });
+    AlterReplicaLogDirsResponse { results: results.collect(), ..AlterReplicaLogDirsResponse::default() }
+}
+
+fn find<'a>(context: &'a Context, path: &str) -> Result<&'a Arc<LogDir>, ErrorCode> {
+    let is_meant = |dir: &&Arc<LogDir>| {
+        let absolute = std::path::absolute(dir.path());
+        absolute.is_ok_and(|absolute| absolute.as_os_str() == Path::new(path).as_os_str())
+    };
+    let dir = context.node.log_manager.dirs().iter().find(is_meant).ok_or(ErrorCode::LogDirNotFound)?;
+    if dir.is_offline() {
+        return Err(ErrorCode::KafkaStorageError);
+    }
+    if dir.is_cordoned() { Err(ErrorCode::InvalidReplicaAssignment) } else { Ok(dir) }
+}
+
+fn place(context: &Context, topic: &str, index: i32, target: &Arc<LogDir>) -> Result<(), ErrorCode> {
+    let topic = context.node.replicas.topic(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    let partition = topic.partition(index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    context.service.mover.move_replica(&partition, target)
+}

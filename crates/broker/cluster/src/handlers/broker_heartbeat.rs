@@ -1,0 +1,46 @@
+//! BrokerHeartbeat, versions 0 to 2 (KIP-631): a broker reports that it is alive, how far it has caught up,
+//! and whether it wants to stop. Served on controller listeners.
+//!
+//! - 1 (KIP-858): log directories that have failed; their partitions get other leaders.
+//! - 2 (KIP-1066): cordoned log directories, which get no new partitions.
+//! - A tagged field that Kafka does not have lists the log directories whose disk is full.
+
+use std::ops::RangeInclusive;
+
+use controller::BrokerHeartbeat;
+use model::{BrokerEpoch, BrokerId, Offset};
+use network::connection::Reply;
+use node::context::RequestContext;
+use protocol::Decoder;
+use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
+
+pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
+    context.answer_later(input, heartbeat)
+}
+
+async fn heartbeat(context: RequestContext, request: BrokerHeartbeatRequest) -> BrokerHeartbeatResponse {
+    let heartbeat = BrokerHeartbeat {
+        id: BrokerId(request.broker_id),
+        epoch: BrokerEpoch(request.broker_epoch),
+        metadata_offset: Offset(request.current_metadata_offset),
+        wants_fence: request.want_fence,
+        wants_shut_down: request.want_shut_down,
+        offline_log_dirs: request.offline_log_dirs,
+        cordoned_log_dirs: request.cordoned_log_dirs,
+        full_log_dirs: metadata::read_full_log_dirs(&request.unknown_tags).unwrap_or_default(),
+    };
+    match context.node.controller.broker_heartbeat(&heartbeat).await {
+        Ok(answer) => BrokerHeartbeatResponse {
+            is_caught_up: answer.is_caught_up,
+            is_fenced: answer.is_fenced,
+            should_shut_down: answer.should_shut_down,
+            ..BrokerHeartbeatResponse::default()
+        },
+        Err(error) => {
+            tracing::debug!(node = request.broker_id, %error, "heartbeat refused");
+            BrokerHeartbeatResponse { error_code: error.code.code(), ..BrokerHeartbeatResponse::default() }
+        }
+    }
+}

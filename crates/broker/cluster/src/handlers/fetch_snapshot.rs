@@ -1,0 +1,108 @@
+//! FetchSnapshot, versions 0 and 1 (KIP-630), on controller listeners: returns a metadata snapshot in chunks,
+//! to observers that Fetch has referred to it.
+//!
+//! As in Kafka, only the active controller responds, and chunks need not end at batch boundaries. A leader
+//! epoch of −1 is accepted as unknown, whereas Kafka rejects it.
+
+use std::ops::RangeInclusive;
+
+use controller::{Controller, SnapshotId, SnapshotRefusal};
+use model::{BrokerId, ErrorCode, LeaderEpoch, Offset};
+use node::context::RequestContext;
+use protocol::Records;
+use protocol::messages::fetch_snapshot::{
+    FetchSnapshotRequest, FetchSnapshotResponse, LeaderIdAndEpoch, RequestPartitionSnapshot,
+    ResponsePartitionSnapshot, ResponseSnapshotId, ResponseTopicSnapshot,
+};
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
+
+const TOPIC: &str = "__cluster_metadata";
+/// Size limit of one response.
+const BYTES_MAX: usize = 8 << 20;
+
+pub(super) fn handle(context: &RequestContext, request: FetchSnapshotRequest) -> FetchSnapshotResponse {
+    let controller = &context.node.controller;
+    if request.cluster_id.as_deref().is_some_and(|id| *id != **controller.image().cluster_id()) {
+        return refused(ErrorCode::InconsistentClusterId);
+    }
+    let [topic] = &*request.topics else { return refused(ErrorCode::InvalidRequest) };
+    let [asked] = &*topic.partitions else { return refused(ErrorCode::InvalidRequest) };
+    let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(BYTES_MAX);
+    let read = if &*topic.name == TOPIC && asked.partition == 0 {
+        check_epoch(controller, asked.current_leader_epoch).and_then(|()| read(controller, asked, bytes_max))
+    } else {
+        Err(ErrorCode::UnknownTopicOrPartition)
+    };
+    let partition = read.unwrap_or_else(|code| ResponsePartitionSnapshot {
+        error_code: code.code(),
+        unaligned_records: Records::Bytes(bytes::Bytes::new()),
+        ..ResponsePartitionSnapshot::default()
+    });
+    let partition = ResponsePartitionSnapshot {
+        index: asked.partition,
+        current_leader: leader(controller.leader()),
+        ..partition
+    };
+    let topic = ResponseTopicSnapshot {
+        name: topic.name.clone(),
+        partitions: vec![partition],
+        ..ResponseTopicSnapshot::default()
+    };
+    FetchSnapshotResponse { topics: vec![topic], ..FetchSnapshotResponse::default() }
+}
+
+fn check_epoch(controller: &Controller, asked: i32) -> Result<(), ErrorCode> {
+    let Some((_, LeaderEpoch(current))) = controller.leader() else {
+        return Err(ErrorCode::NotLeaderOrFollower);
+    };
+    match asked {
+        _ if asked < 0 || asked == current => Ok(()),
+        _ if asked < current => Err(ErrorCode::FencedLeaderEpoch),
+        _ => Err(ErrorCode::UnknownLeaderEpoch),
+    }
+}
+
+fn read(
+    controller: &Controller,
+    asked: &RequestPartitionSnapshot,
+    bytes_max: usize,
+) -> Result<ResponsePartitionSnapshot, ErrorCode> {
+    let id = SnapshotId {
+        end_offset: Offset(asked.snapshot_id.end_offset),
+        epoch: LeaderEpoch(asked.snapshot_id.epoch),
+    };
+    let piece =
+        controller.fetch_snapshot(id, asked.position, bytes_max).map_err(|refusal| match refusal {
+            SnapshotRefusal::NotActive => ErrorCode::NotLeaderOrFollower,
+            SnapshotRefusal::NotFound => ErrorCode::SnapshotNotFound,
+            SnapshotRefusal::PositionOutOfRange => ErrorCode::PositionOutOfRange,
+            SnapshotRefusal::Unreadable(error) => {
+                tracing::error!(?id, %error, "metadata snapshot not read");
+                ErrorCode::KafkaStorageError
+            }
+        })?;
+    Ok(ResponsePartitionSnapshot {
+        snapshot_id: ResponseSnapshotId {
+            end_offset: id.end_offset.0,
+            epoch: id.epoch.0,
+            ..ResponseSnapshotId::default()
+        },
+        size: i64::try_from(piece.size_bytes).unwrap_or(i64::MAX),
+        position: asked.position,
+        unaligned_records: Records::Bytes(piece.bytes),
+        ..ResponsePartitionSnapshot::default()
+    })
+}
+
+fn leader(known: Option<(BrokerId, LeaderEpoch)>) -> LeaderIdAndEpoch {
+    known.map_or_else(LeaderIdAndEpoch::default, |(id, epoch)| LeaderIdAndEpoch {
+        leader_id: id.0,
+        leader_epoch: epoch.0,
+        ..LeaderIdAndEpoch::default()
+    })
+}
+
+fn refused(code: ErrorCode) -> FetchSnapshotResponse {
+    FetchSnapshotResponse { error_code: code.code(), ..FetchSnapshotResponse::default() }
+}

@@ -1,0 +1,173 @@
+//! ISR maintenance: checks for lagging replicas and sends the partitions' ISR proposals to the controller.
+//! One request is in flight at a time; it carries all proposals made since the previous one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Uuid};
+use node::{Node, clock};
+use protocol::messages::alter_partition::{
+    AlterPartitionRequest, AlterPartitionResponse, BrokerState, RequestPartitionData, RequestTopicData,
+    ResponsePartitionData,
+};
+use replication::{IsrAnswer, IsrProposal, Partition};
+
+/// Timeout for reaching an active controller.
+const ATTEMPT_MAX: Duration = Duration::from_secs(5);
+/// AlterPartition version.
+const VERSION: i16 = 3;
+/// Delay before unsent proposals are retried.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Proposes the ISR changes of the partitions that this broker leads.
+#[derive(Debug)]
+pub(crate) struct IsrUpdater {
+    pub(crate) node: Arc<Node>,
+}
+
+impl IsrUpdater {
+    /// Maintains the ISRs until the broker stops.
+    pub(crate) async fn keep_in_sync(self: Arc<Self>) {
+        tokio::select! {
+            () = self.look_for_lagging() => {}
+            () = self.propose() => {}
+            () = self.node.shutdown.cancelled() => {}
+        }
+    }
+
+    async fn look_for_lagging(&self) {
+        // Check twice per lag period, as Kafka does.
+        let lag_time_max_ms = self.node.config.get_long(keys::REPLICA_LAG_TIME_MAX_MS).unsigned_abs();
+        let interval = Duration::from_millis((lag_time_max_ms / 2).clamp(10, 60_000));
+        loop {
+            tokio::time::sleep(interval).await;
+            self.node.replicas.look_for_lagging(clock::now());
+        }
+    }
+
+    async fn propose(&self) {
+        let changes = &self.node.replicas.host().isr_changes;
+        loop {
+            let partitions = changes.next().await;
+            let with_proposals = partitions.into_iter().filter_map(|partition| {
+                let proposal = partition.isr_proposal()?;
+                Some((partition, proposal))
+            });
+            let with_proposals: Vec<(Arc<Partition>, IsrProposal)> = with_proposals.collect();
+            if with_proposals.is_empty() {
+                continue;
+            }
+            let request = self.request(&with_proposals);
+            let to_repeat = match self.ask_controller(&request).await {
+                Ok(response) => deliver(with_proposals, &response),
+                Err(error) => {
+                    tracing::warn!(%error, "the controller was not told of in-sync replicas");
+                    with_proposals.into_iter().map(|(partition, _)| partition).collect()
+                }
+            };
+            if !to_repeat.is_empty() {
+                tokio::time::sleep(RETRY_INTERVAL).await;
+                changes.submit_again(&to_repeat);
+            }
+        }
+    }
+
+    async fn ask_controller(
+        &self,
+        request: &AlterPartitionRequest,
+    ) -> Result<AlterPartitionResponse, ApiError> {
+        self.node.controller_channel.send(ATTEMPT_MAX, VERSION, request).await
+    }
+
+    fn request(&self, proposals: &[(Arc<Partition>, IsrProposal)]) -> AlterPartitionRequest {
+        let mut topics: Vec<RequestTopicData> = Vec::new();
+        for (_, proposal) in proposals {
+            let data = self.partition_data(proposal);
+            match topics.iter_mut().find(|topic| topic.topic_id == proposal.topic_id) {
+                Some(topic) => topic.partitions.push(data),
+                None => topics.push(RequestTopicData {
+                    topic_id: proposal.topic_id,
+                    partitions: vec![data],
+                    ..RequestTopicData::default()
+                }),
+            }
+        }
+        AlterPartitionRequest {
+            broker_id: self.node.node_id.0,
+            broker_epoch: self.node.broker_epoch.0,
+            topics,
+            ..AlterPartitionRequest::default()
+        }
+    }
+
+    fn partition_data(&self, proposal: &IsrProposal) -> RequestPartitionData {
+        let state = |(id, epoch): &(BrokerId, BrokerEpoch)| BrokerState {
+            broker_id: id.0,
+            broker_epoch: if *id == self.node.node_id { self.node.broker_epoch.0 } else { epoch.0 },
+            ..BrokerState::default()
+        };
+        RequestPartitionData {
+            partition_index: proposal.partition,
+            leader_epoch: proposal.leader_epoch.0,
+            new_isr_with_epochs: proposal.isr.iter().map(state).collect(),
+            partition_epoch: proposal.partition_epoch,
+            ..RequestPartitionData::default()
+        }
+    }
+}
+
+/// Passes the controller's response to the partitions. Returns those whose outcome is unknown.
+fn deliver(
+    proposals: Vec<(Arc<Partition>, IsrProposal)>,
+    response: &AlterPartitionResponse,
+) -> Vec<Arc<Partition>> {
+    let of_all = ErrorCode::from_code(response.error_code);
+    let mut to_repeat = Vec::new();
+    for (partition, proposal) in proposals {
+        let found = find(response, proposal.topic_id, proposal.partition);
+        let error = match found {
+            _ if of_all.is_error() => of_all,
+            Some(found) => ErrorCode::from_code(found.error_code),
+            None => ErrorCode::UnknownServerError,
+        };
+        match (error, found) {
+            (ErrorCode::None, Some(found)) => partition.isr_answered(&proposal, agreed(found)),
+            (ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted, _) => {
+                tracing::info!(partition = %partition.id(), isr = ?proposal.isr, "in-sync replicas not changed: {error}");
+                partition.isr_answered(&proposal, IsrAnswer::Refused);
+            }
+            (
+                ErrorCode::UnknownTopicOrPartition
+                | ErrorCode::UnknownTopicId
+                | ErrorCode::FencedLeaderEpoch
+                | ErrorCode::InvalidUpdateVersion
+                | ErrorCode::InvalidRequest
+                | ErrorCode::NewLeaderElected,
+                _,
+            ) => {
+                tracing::debug!(partition = %partition.id(), isr = ?proposal.isr, "in-sync replicas not changed: {error}");
+                partition.isr_answered(&proposal, IsrAnswer::Outdated);
+            }
+            _ => {
+                tracing::debug!(partition = %partition.id(), "in-sync replicas not changed: {error}");
+                to_repeat.push(partition);
+            }
+        }
+    }
+    to_repeat
+}
+
+fn find(response: &AlterPartitionResponse, topic: Uuid, index: i32) -> Option<&ResponsePartitionData> {
+    let mut topics = response.topics.iter();
+    let topic = topics.find(|answer| answer.topic_id == topic)?;
+    topic.partitions.iter().find(|answer| answer.partition_index == index)
+}
+
+fn agreed(found: &ResponsePartitionData) -> IsrAnswer {
+    IsrAnswer::Agreed {
+        leader_epoch: LeaderEpoch(found.leader_epoch),
+        isr: found.isr.iter().copied().map(BrokerId).collect(),
+        partition_epoch: found.partition_epoch,
+    }
+}

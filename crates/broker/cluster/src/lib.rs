@@ -1,0 +1,58 @@
+//! Keeps a node in its cluster, and its logs in order. There are two services:
+//!
+//! - [`Membership`]: registration, heartbeats, failure detection, the controller quorum and ISR changes, with
+//!   the APIs that nodes send to the controller for them.
+//! - [`LogMaintenance`]: recovery, checkpoints, retention, compaction and log directories.
+
+mod cleaner_metrics;
+mod failure_detector;
+mod handlers;
+mod isr_updates;
+mod lifecycle;
+mod log_cleaner;
+mod log_dirs;
+mod log_maintenance;
+mod membership;
+mod node_report;
+pub mod observer;
+mod own_address;
+pub mod quorum;
+mod recovery;
+pub mod registration;
+mod replica_mover;
+mod retention;
+mod throttle;
+mod voter_registration;
+
+use std::sync::Arc;
+
+use node::Node;
+use node::context::ServiceContext;
+use node::service::ServiceRegistry;
+use parking_lot::Mutex;
+
+pub use failure_detector::FailureDetector;
+pub use lifecycle::Lifecycle;
+use log_cleaner::LogCleaning;
+use log_dirs::{LogDirMonitor, LogDirWatch};
+use replica_mover::ReplicaMover;
+
+type Context = ServiceContext<LogMaintenance>;
+
+#[derive(Debug)]
+pub struct Membership {
+    node: Arc<Node>,
+    pub lifecycle: Arc<Lifecycle>,
+    pub failure_detector: Arc<FailureDetector>,
+}
+
+#[derive(Debug)]
+pub struct LogMaintenance {
+    node: Arc<Node>,
+    log_cleaning: Arc<LogCleaning>,
+    mover: Arc<ReplicaMover>,
+    log_dirs: LogDirMonitor,
+    log_dir_watch: Mutex<LogDirWatch>,
+    /// DescribeLogDirs carries the findings of all services.
+    services: Arc<ServiceRegistry>,
+}

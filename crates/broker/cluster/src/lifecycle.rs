@@ -1,0 +1,241 @@
+//! The broker's side of cluster membership: heartbeats to the active controller, and controlled shutdown.
+//!
+//! ```text
+//! registered ── heartbeats: "caught up to offset n" ─▶ unfenced
+//!            ── SIGTERM: "wants to stop" ─▶ leadership handed over, may stop
+//! ```
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use controller::{BrokerHeartbeat, HeartbeatAnswer};
+use metadata::{MetadataDelta, MetadataImage};
+use model::{ApiError, BrokerId, ErrorCode, Uuid};
+use node::Node;
+use node::cordons;
+use parking_lot::Mutex;
+use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use tokio::sync::{Notify, watch};
+
+/// Heartbeat interval while the broker waits to be unfenced or for permission to stop.
+const EAGER_INTERVAL: Duration = Duration::from_millis(50);
+/// Delay after a failed heartbeat. It doubles with each further failure, up to the heartbeat interval.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// Interval between checks whether the broker is unfenced.
+const UNFENCED_LOOK: Duration = Duration::from_millis(5);
+/// Timeout of one heartbeat; there may be no active controller.
+const HEARTBEAT_MAX: Duration = Duration::from_secs(2);
+/// The first version of the request with cordoned directories.
+const HEARTBEAT_VERSION: i16 = 2;
+/// A broker that may not stop for this long stops all the same: what it leads is led by others once its session ends.
+const CONTROLLED_SHUTDOWN_MAX: Duration = Duration::from_secs(30);
+/// Shorter timeout that applies when no heartbeat is answered, because there is no active controller.
+const SILENCE_MAX: Duration = Duration::from_secs(5);
+
+/// State shared between the broker and its heartbeat task.
+#[derive(Debug)]
+pub struct Lifecycle {
+    node: Arc<Node>,
+    /// The cordoned directories as of the last metadata change.
+    cordoned: Mutex<Vec<Uuid>>,
+    is_stopping: watch::Sender<bool>,
+    may_stop: watch::Sender<bool>,
+    /// Number of heartbeats that were answered.
+    answers: watch::Sender<u64>,
+    /// Triggers an immediate heartbeat that the controller is waiting for.
+    is_asked: Notify,
+}
+
+impl Lifecycle {
+    #[must_use]
+    pub fn new(node: &Arc<Node>) -> Self {
+        Self {
+            node: Arc::clone(node),
+            cordoned: Mutex::new(cordons::cordoned_log_dirs(node)),
+            is_stopping: watch::Sender::new(false),
+            may_stop: watch::Sender::new(false),
+            answers: watch::Sender::new(0),
+            is_asked: Notify::new(),
+        }
+    }
+
+    /// Sends the next heartbeat now, because its contents have changed.
+    pub fn ask(&self) {
+        self.is_asked.notify_one();
+    }
+
+    /// Returns once no heartbeat has been answered for `SILENCE_MAX`.
+    async fn silence(&self) {
+        let mut answers = self.answers.subscribe();
+        while let Ok(Ok(())) = tokio::time::timeout(SILENCE_MAX, answers.changed()).await {}
+    }
+
+    /// Sends a heartbeat at once if the controller is waiting for one after this change.
+    pub fn apply(&self, image: &MetadataImage, delta: &MetadataDelta) {
+        let cordoned = cordons::cordoned_log_dirs(&self.node);
+        let has_new_cordons = std::mem::replace(&mut *self.cordoned.lock(), cordoned.clone()) != cordoned;
+        if has_new_cordons || is_other_leaving(self.node.node_id, image, delta) {
+            self.ask();
+        }
+    }
+
+    /// Sends heartbeats until the broker stops.
+    pub(crate) async fn keep_alive(&self) {
+        let interval_ms = self.node.config.get_int(keys::BROKER_HEARTBEAT_INTERVAL_MS).unsigned_abs();
+        let interval = Duration::from_millis(interval_ms.into());
+        let mut retry = RETRY_INTERVAL;
+        loop {
+            let is_stopping = *self.is_stopping.borrow();
+            let wait = match self.heartbeat(is_stopping).await {
+                Ok(HeartbeatAnswer { should_shut_down: true, .. }) => {
+                    self.may_stop.send_replace(true);
+                    return;
+                }
+                Ok(answer) => {
+                    retry = RETRY_INTERVAL;
+                    self.answers.send_modify(|answers| *answers += 1);
+                    if is_stopping || answer.is_fenced { EAGER_INTERVAL.min(interval) } else { interval }
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "the controller did not take a heartbeat");
+                    let wait = retry.min(interval);
+                    retry = retry.saturating_mul(2);
+                    wait
+                }
+            };
+            tokio::select! {
+                () = tokio::time::sleep(wait) => {}
+                () = self.is_asked.notified() => {}
+                () = self.node.shutdown.cancelled() => return,
+            }
+        }
+    }
+
+    async fn heartbeat(&self, wants_shut_down: bool) -> Result<HeartbeatAnswer, ApiError> {
+        let dirs = self.node.log_manager.dirs();
+        let offline = dirs.iter().filter(|dir| dir.is_offline());
+        let heartbeat = BrokerHeartbeat {
+            id: self.node.node_id,
+            epoch: self.node.broker_epoch,
+            metadata_offset: self.node.image().offset(),
+            wants_fence: false,
+            wants_shut_down,
+            offline_log_dirs: offline.map(|dir| dir.id()).collect(),
+            cordoned_log_dirs: Some(cordons::cordoned_log_dirs(&self.node)),
+            full_log_dirs: self.full_log_dirs(),
+        };
+        if self.node.controller.is_active() {
+            return self.node.controller.broker_heartbeat(&heartbeat).await;
+        }
+        let mut request = BrokerHeartbeatRequest {
+            broker_id: heartbeat.id.0,
+            broker_epoch: heartbeat.epoch.0,
+            current_metadata_offset: heartbeat.metadata_offset.0,
+            want_fence: heartbeat.wants_fence,
+            want_shut_down: heartbeat.wants_shut_down,
+            offline_log_dirs: heartbeat.offline_log_dirs,
+            cordoned_log_dirs: heartbeat.cordoned_log_dirs,
+            ..BrokerHeartbeatRequest::default()
+        };
+        if !heartbeat.full_log_dirs.is_empty() {
+            metadata::write_full_log_dirs(&mut request.unknown_tags, &heartbeat.full_log_dirs);
+        }
+        let response = self.node.controller_channel.send(HEARTBEAT_MAX, HEARTBEAT_VERSION, &request).await?;
+        match ErrorCode::from_code(response.error_code) {
+            ErrorCode::None => Ok(HeartbeatAnswer {
+                is_caught_up: response.is_caught_up,
+                is_fenced: response.is_fenced,
+                should_shut_down: response.should_shut_down,
+            }),
+            code => Err(code.into()),
+        }
+    }
+
+    /// Returns the full log directories to report. A broker that is alone reports none: nobody could take over, and the metadata
+    /// record would use up reserved space.
+    pub(super) fn full_log_dirs(&self) -> Vec<Uuid> {
+        if self.node.image().brokers().all(|broker| broker.id == self.node.node_id) {
+            return Vec::new();
+        }
+        let dirs = self.node.log_manager.dirs().iter();
+        dirs.filter(|dir| dir.refuses_records() && !dir.is_offline()).map(|dir| dir.id()).collect()
+    }
+
+    /// Returns when this broker may lead partitions.
+    pub async fn unfenced(&self) {
+        while self.node.live.applied_image().broker(self.node.node_id).is_none_or(|broker| broker.fenced) {
+            tokio::time::sleep(UNFENCED_LOOK).await;
+        }
+    }
+
+    /// Returns whether another broker could take over this one's leaderships.
+    fn has_successors(&self) -> bool {
+        self.node.image().brokers().any(|other| other.id != self.node.node_id && other.is_active())
+    }
+
+    /// Waits until all other brokers are down or shutting down, as when the whole cluster is stopped.
+    async fn without_successors(&self) {
+        while self.has_successors() {
+            tokio::time::sleep(EAGER_INTERVAL).await;
+        }
+    }
+
+    /// Performs a controlled shutdown: hands over this broker's leaderships and returns when it may stop.
+    /// Returns at once if there is no other broker.
+    pub async fn leave(&self) {
+        if !self.has_successors() {
+            return;
+        }
+        tracing::info!("leaving the cluster: others are to lead what this broker leads");
+        let mut may_stop = self.may_stop.subscribe();
+        self.is_stopping.send_replace(true);
+        self.is_asked.notify_one();
+        tokio::select! {
+            _ = may_stop.wait_for(|may_stop| *may_stop) => tracing::info!("left the cluster"),
+            () = tokio::time::sleep(CONTROLLED_SHUTDOWN_MAX) => {
+                tracing::warn!("the controller did not let this broker go, it stops all the same");
+            }
+            () = self.without_successors() => {
+                tracing::info!("nobody is left who could lead what this broker leads");
+            }
+            () = self.silence() => {
+                tracing::warn!("no active controller answers, this broker stops all the same");
+            }
+        }
+    }
+}
+
+/// Returns whether another broker has entered controlled shutdown. It waits until all others have seen the new
+/// leaders.
+fn is_other_leaving(node_id: BrokerId, image: &MetadataImage, delta: &MetadataDelta) -> bool {
+    let others = delta.brokers_changed.iter().filter(|id| **id != node_id);
+    others.filter_map(|id| image.broker(*id)).any(|broker| broker.in_controlled_shutdown && !broker.fenced)
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::MetadataRecord;
+    use model::Offset;
+    use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
+
+    use super::*;
+
+    fn register(broker_id: i32, in_controlled_shutdown: bool) -> MetadataRecord {
+        let fenced = false;
+        RegisterBrokerRecord { broker_id, fenced, in_controlled_shutdown, ..Default::default() }.into()
+    }
+
+    #[test]
+    fn a_broker_that_leaves_makes_the_others_send_a_heartbeat() {
+        let mut image = MetadataImage::default();
+        let mut is_asked = |records: &[MetadataRecord]| {
+            let delta = image.apply(records, Offset(1)).unwrap();
+            is_other_leaving(BrokerId(1), &image, &delta)
+        };
+        assert!(!is_asked(&[register(1, false), register(2, false)]));
+        assert!(!is_asked(&[register(1, true)]), "its own");
+        assert!(is_asked(&[register(2, true)]));
+        assert!(!is_asked(&[]));
+    }
+}

@@ -1,0 +1,313 @@
+//! The log compaction threads. Their number, rate and memory follow the current configuration.
+//!
+//! ```text
+//! each thread: settings ─▶ the log that needs it most, if any ─▶ compact ─▶ the next one
+//!                                    └─ none ─▶ rest for log.cleaner.backoff.ms
+//! ```
+//!
+//! All threads share `log.cleaner.io.max.bytes.per.second`. A change of the rate applies at once; other
+//! settings apply from the next log on.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use config::{Config, ConfigKey, DynamicBrokerConfigs, Value, broker_value, keys};
+use model::{BrokerId, LeaderEpoch, Millis, TopicPartition};
+use node::clock;
+use node::live_configs::LiveConfigs;
+use parking_lot::{Condvar, Mutex};
+use replication::ReplicaManager;
+use storage::cleaner::{CleanedLog, CleanerOptions, CleanerReport, LogCleaner, Pace, Uncleanable};
+use storage::log_manager::LogManager;
+use timebase::Monotonic;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use crate::throttle::Throttle;
+
+/// Longest delay before a configuration change is noticed.
+const NAP: Duration = Duration::from_secs(1);
+/// Interval between scans of logs that are not open, whose cleanup settings may have changed.
+const CLOSED_LOGS_INTERVAL: Duration = Duration::from_secs(60);
+/// Sanity limit on the number of cleaner threads.
+const THREADS_MAX: usize = 256;
+
+/// The cleaner of this broker and its threads.
+#[derive(Debug)]
+pub(crate) struct LogCleaning {
+    cleaner: LogCleaner,
+    config: Arc<Config>,
+    live: Arc<LiveConfigs>,
+    replicas: Arc<ReplicaManager>,
+    log_manager: Arc<LogManager>,
+    throttle: Throttle,
+    /// Whether each thread is running, by thread index.
+    running: Mutex<Vec<bool>>,
+    /// Wakes sleeping threads at shutdown.
+    stopping: Condvar,
+    figures: Mutex<Figures>,
+    shutdown: CancellationToken,
+}
+
+/// Statistics of the cleaner threads.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Figures {
+    /// The last run of each thread.
+    pub last: BTreeMap<usize, LastRun>,
+    pub runs: u64,
+    pub bytes_read: u64,
+    pub bytes_written: u64,
+    /// Number of threads that panicked.
+    pub dead_threads: usize,
+}
+
+/// Statistics of one compaction of one log.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct LastRun {
+    pub seconds: f64,
+    /// Ratio of bytes written to bytes read.
+    pub recopied: f64,
+    /// Fill ratio of the key map.
+    pub buffer_utilization: f64,
+}
+
+/// Cleaner settings, reloaded before each log.
+#[derive(Clone, Copy, Debug)]
+struct Settings {
+    options: CleanerOptions,
+    backoff: Duration,
+    bytes_per_second: f64,
+}
+
+impl LogCleaning {
+    #[must_use]
+    pub(crate) fn new(
+        config: &Arc<Config>,
+        live: &Arc<LiveConfigs>,
+        replicas: &Arc<ReplicaManager>,
+        log_manager: &Arc<LogManager>,
+        shutdown: CancellationToken,
+    ) -> Arc<Self> {
+        let options = CleanerOptions::default();
+        Arc::new(Self {
+            cleaner: LogCleaner::new(Arc::clone(log_manager), options, rand::random()),
+            config: Arc::clone(config),
+            live: Arc::clone(live),
+            replicas: Arc::clone(replicas),
+            log_manager: Arc::clone(log_manager),
+            throttle: Throttle::default(),
+            running: Mutex::default(),
+            stopping: Condvar::new(),
+            figures: Mutex::default(),
+            shutdown,
+        })
+    }
+
+    #[must_use]
+    pub(crate) fn report(&self) -> CleanerReport {
+        self.cleaner.report()
+    }
+
+    #[must_use]
+    pub(crate) fn uncleanable(&self, dir: &std::path::Path) -> Uncleanable {
+        self.cleaner.uncleanable(dir)
+    }
+
+    #[must_use]
+    pub(crate) fn figures(&self) -> Figures {
+        self.figures.lock().clone()
+    }
+
+    /// Keeps the configured number of threads running until the broker stops. Starts none if
+    /// `log.cleaner.enable` is false.
+    pub(crate) async fn keep_threads(self: Arc<Self>) {
+        if !self.config.get_bool(keys::LOG_CLEANER_ENABLE) {
+            tracing::info!("logs are not compacted: {} is false", keys::LOG_CLEANER_ENABLE);
+            return;
+        }
+        while !self.shutdown.is_cancelled() {
+            self.start_missing();
+            let nap = tokio::time::sleep(NAP);
+            tokio::select! {
+                () = nap => {}
+                () = self.shutdown.cancelled() => {}
+            }
+        }
+        let _running = self.running.lock();
+        self.stopping.notify_all();
+    }
+
+    fn start_missing(self: &Arc<Self>) {
+        let wanted = self.settings().options.threads;
+        let mut running = self.running.lock();
+        if running.len() < wanted {
+            running.resize(wanted, false);
+        }
+        for (index, runs) in running.iter_mut().enumerate().take(wanted).filter(|(_, runs)| !**runs) {
+            match self.start(index) {
+                Ok(()) => *runs = true,
+                Err(error) => tracing::warn!(%error, "cleaner thread not started"),
+            }
+        }
+    }
+
+    fn start(self: &Arc<Self>, index: usize) -> io::Result<()> {
+        let this = Arc::clone(self);
+        let work = move || {
+            let _ended = Ended { of: Arc::clone(&this), index };
+            this.work(index);
+        };
+        thread::Builder::new().name(format!("log-cleaner-{index}")).spawn(work).map(drop)
+    }
+
+    fn work(&self, index: usize) {
+        let mut looked_at = None::<Instant>;
+        while !self.shutdown.is_cancelled() {
+            if index == 0 && looked_at.is_none_or(|at| at.elapsed() > CLOSED_LOGS_INTERVAL) {
+                self.open_dirty_logs();
+                looked_at = Some(Instant::now());
+            }
+            let settings = self.settings();
+            if index >= settings.options.threads {
+                return;
+            }
+            self.cleaner.update_options(settings.options);
+            self.throttle.set_limit(settings.bytes_per_second);
+            let cleaned = self.cleaner.clean_filthiest(self);
+            self.cleaner.remove_replaced_files(clock::monotonic());
+            match cleaned {
+                Some(cleaned) => self.note(index, &cleaned),
+                None => self.rest(index),
+            }
+        }
+    }
+
+    /// Sleeps until the backoff expires, following changes to its setting.
+    fn rest(&self, index: usize) {
+        let began = Instant::now();
+        let mut running = self.running.lock();
+        while !self.shutdown.is_cancelled() {
+            let settings = self.settings();
+            let left = settings.backoff.saturating_sub(began.elapsed());
+            if left.is_zero() || index >= settings.options.threads {
+                drop(running);
+                // Do not spin if the backoff is zero.
+                thread::sleep(Duration::from_millis(u64::from(settings.backoff.is_zero())));
+                return;
+            }
+            self.stopping.wait_for(&mut running, left.min(NAP));
+        }
+    }
+
+    /// Opens logs that an earlier run left dirty. Logs are normally opened on first use, and compaction must
+    /// not wait for that.
+    fn open_dirty_logs(&self) {
+        for topic in self.replicas.topics() {
+            let config = topic.config();
+            if !config.cleanup_policy.compact {
+                continue;
+            }
+            for partition in topic.partitions() {
+                if self.shutdown.is_cancelled() {
+                    return;
+                }
+                let Some(closed) = self.log_manager.closed(partition.id()) else { continue };
+                let ratio = self.log_manager.closed_dirty_ratio(partition.id(), &closed).unwrap_or(0.0);
+                let must_be_timely = config.max_compaction_lag_ms < i64::MAX && ratio > 0.0;
+                if ratio > config.min_cleanable_dirty_ratio || must_be_timely {
+                    // The callee logs an error, and the next user of the log gets it again.
+                    drop(partition.with_log(LeaderEpoch::NONE, clock::now(), |_, _| Ok(())));
+                }
+            }
+        }
+    }
+
+    fn note(&self, index: usize, cleaned: &CleanedLog) {
+        let CleanedLog { partition: TopicPartition { topic, partition }, stats, .. } = cleaned;
+        let took_ms = cleaned.ended.0.saturating_sub(cleaned.started.0);
+        tracing::info!(
+            %topic,
+            partition,
+            end_offset = cleaned.end_offset.0,
+            bytes_read = stats.map_bytes_read + stats.bytes_read,
+            bytes_before = stats.bytes_read,
+            bytes_after = stats.bytes_written,
+            keys = stats.map_keys,
+            took_ms,
+            "log compacted"
+        );
+        if stats.records_without_key > 0 {
+            let records = stats.records_without_key;
+            tracing::warn!(%topic, partition, records, "records without a key were removed");
+        }
+        let mut figures = self.figures.lock();
+        figures.runs += 1;
+        figures.bytes_read += stats.map_bytes_read + stats.bytes_read;
+        figures.bytes_written += stats.bytes_written;
+        let recopied =
+            if stats.bytes_read == 0 { 0.0 } else { stats.bytes_written as f64 / stats.bytes_read as f64 };
+        let buffer_utilization = stats.map_utilization;
+        let seconds = took_ms as f64 / 1000.0;
+        figures.last.insert(index, LastRun { seconds, recopied, buffer_utilization });
+    }
+
+    fn settings(&self) -> Settings {
+        let dynamic = DynamicBrokerConfigs::of(&self.live.image(), BrokerId(self.config.node_id()));
+        let number = |name: &'static str| {
+            let key: Option<&ConfigKey> = keys::broker_key(name);
+            match key.map(|key| broker_value(&self.config, &dynamic, key)) {
+                Some(Value::Number(number)) => number as f64,
+                Some(Value::Double(number)) => number,
+                _ => 0.0,
+            }
+        };
+        Settings {
+            options: CleanerOptions {
+                threads: (number(keys::LOG_CLEANER_THREADS) as usize).min(THREADS_MAX),
+                dedupe_buffer_bytes: number(keys::LOG_CLEANER_DEDUPE_BUFFER_SIZE) as u64,
+                load_factor: number(keys::LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
+                io_buffer_bytes: number(keys::LOG_CLEANER_IO_BUFFER_SIZE) as u64,
+            },
+            backoff: Duration::from_millis(number(keys::LOG_CLEANER_BACKOFF_MS) as u64),
+            bytes_per_second: number(keys::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND),
+        }
+    }
+}
+
+impl Pace for LogCleaning {
+    fn now(&self) -> Millis {
+        clock::now()
+    }
+
+    fn monotonic(&self) -> Monotonic {
+        clock::monotonic()
+    }
+
+    fn did_io(&self, bytes: u64) {
+        self.throttle.pay(bytes, || !self.shutdown.is_cancelled());
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.shutdown.is_cancelled()
+    }
+}
+
+/// Marks a thread as ended, even on a panic, so that it is restarted if it is still needed.
+struct Ended {
+    of: Arc<LogCleaning>,
+    index: usize,
+}
+
+impl Drop for Ended {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            self.of.figures.lock().dead_threads += 1;
+        }
+        if let Some(runs) = self.of.running.lock().get_mut(self.index) {
+            *runs = false;
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Runs the tasks that keep a node in its cluster.
+
+use std::sync::Arc;
+
+use config::CONTROLLER;
+use metadata::{MetadataDelta, MetadataImage};
+use network::task;
+use node::Node;
+use node::api::Api;
+use node::service::{Service, Tasks};
+
+use crate::failure_detector::FailureDetector;
+use crate::isr_updates::IsrUpdater;
+use crate::lifecycle::Lifecycle;
+use crate::voter_registration::VoterRegistration;
+use crate::{Membership, handlers};
+
+impl Membership {
+    #[must_use]
+    pub fn new(node: &Arc<Node>) -> Arc<Self> {
+        Arc::new(Self {
+            node: Arc::clone(node),
+            lifecycle: Arc::new(Lifecycle::new(node)),
+            failure_detector: Arc::new(FailureDetector::new(node)),
+        })
+    }
+}
+
+impl Service for Membership {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        handlers::membership_apis()
+    }
+
+    fn runs_on_controllers(&self) -> bool {
+        true
+    }
+
+    fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        self.lifecycle.apply(image, delta);
+    }
+
+    fn run(self: Arc<Self>, tasks: &Tasks) {
+        let node = &self.node;
+        if node.config.has_role(CONTROLLER) {
+            tasks.spawn_control(Arc::clone(&self.failure_detector).fence_gone_brokers());
+            let (duties, shutdown) = (Arc::clone(&node.controller).run_duties(), node.shutdown.clone());
+            tasks.spawn_control(async move {
+                shutdown.run_until_cancelled(duties).await;
+            });
+            let voter = VoterRegistration { node: Arc::clone(node) };
+            tasks.spawn_control(async move {
+                voter.node.shutdown.run_until_cancelled(voter.keep_place_in_quorum()).await;
+            });
+        }
+        if node.is_broker() {
+            let lifecycle = Arc::clone(&self.lifecycle);
+            tasks.spawn_control(async move { lifecycle.keep_alive().await });
+            task::spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).keep_in_sync());
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! Registers a starting broker with the active controller, which may have to be elected first.
+
+use std::time::Duration;
+
+use config::{Config, keys};
+use controller::{BrokerRegistration, Controller};
+use metadata::FeatureRange;
+use model::{BrokerEpoch, ErrorCode, Offset};
+use node::controller_channel::ControllerChannel;
+use protocol::messages::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
+use tokio::time::Instant;
+
+const VERSION: i16 = 4;
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// Between attempts while the previous broker with this id still has a session. The controller logs each refusal.
+const DUPLICATE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// A round is said to wait after so long.
+const NOTICE_AFTER: Duration = Duration::from_secs(5);
+
+/// Registers, and returns when the metadata of this node has caught up with the registration. An error says why the
+/// controller refuses this broker. A replacement with new disks is refused until its predecessor's session expires, and waits for that.
+pub async fn register(
+    config: &Config,
+    controller: &Controller,
+    channel: &ControllerChannel,
+    registration: BrokerRegistration,
+) -> Result<BrokerEpoch, String> {
+    let timeout_ms = config.get_int(keys::INITIAL_BROKER_REGISTRATION_TIMEOUT_MS).unsigned_abs();
+    let deadline = Instant::now() + Duration::from_millis(timeout_ms.into());
+    let id = registration.id;
+    let mut notice = Instant::now() + NOTICE_AFTER;
+    let epoch = loop {
+        let mut pause = RETRY_INTERVAL;
+        let failed = if controller.is_active() {
+            match controller.register_broker(registration.clone()).await {
+                Ok(epoch) => break epoch,
+                Err(error) if error.code == ErrorCode::NotController => error.to_string(),
+                Err(error) if error.code == ErrorCode::DuplicateBrokerRegistration => {
+                    // Sessions do not expire while the active controller's own node is starting, so waiting would never end.
+                    let predecessor = controller.image().broker(id).map(|broker| (id, broker.epoch));
+                    controller.fence_brokers(predecessor.as_slice()).await.err().unwrap_or(error).to_string()
+                }
+                Err(error) => return Err(error.to_string()),
+            }
+        } else {
+            let request = request(&controller.image().cluster_id().clone(), &registration);
+            let rest = deadline.saturating_duration_since(Instant::now());
+            match channel.send(rest.min(RETRY_INTERVAL * 20), VERSION, &request).await {
+                Ok(response) => match ErrorCode::from_code(response.error_code) {
+                    ErrorCode::None => break BrokerEpoch(response.broker_epoch),
+                    code @ ErrorCode::DuplicateBrokerRegistration => {
+                        pause = DUPLICATE_RETRY_INTERVAL;
+                        refusal(code)
+                    }
+                    code => return Err(refusal(code)),
+                },
+                Err(error) => error.to_string(),
+            }
+        };
+        if Instant::now() >= deadline {
+            return Err(format!("not registered within initial.broker.registration.timeout.ms: {failed}"));
+        }
+        if Instant::now() >= notice {
+            tracing::warn!(reason = failed, "waiting for the controllers");
+            notice = Instant::now() + NOTICE_AFTER;
+        }
+        tokio::time::sleep(pause).await;
+    };
+    controller.applied(Offset(epoch.0)).await;
+    while controller.image().broker(id).is_none_or(|broker| broker.epoch != epoch) {
+        tokio::time::sleep(RETRY_INTERVAL / 10).await;
+    }
+    Ok(epoch)
+}
+
+fn refusal(code: ErrorCode) -> String {
+    let hint = match code {
+        ErrorCode::InconsistentClusterId => ": it belongs to another cluster, as its meta.properties says",
+        ErrorCode::DuplicateBrokerRegistration => {
+            ": another process runs with the same node.id, or its session (broker.session.timeout.ms) has not expired yet"
+        }
+        _ => "",
+    };
+    format!("{}{hint}", code.name())
+}
+
+fn request(cluster_id: &str, registration: &BrokerRegistration) -> BrokerRegistrationRequest {
+    let listener = |endpoint: &metadata::Endpoint| Listener {
+        name: (&*endpoint.listener_name).into(),
+        host: (&*endpoint.host).into(),
+        port: endpoint.port,
+        security_protocol: endpoint.security_protocol,
+        ..Listener::default()
+    };
+    let feature = |feature: &FeatureRange| Feature {
+        name: (&*feature.name).into(),
+        min_supported_version: feature.min_supported_version,
+        max_supported_version: feature.max_supported_version,
+        ..Feature::default()
+    };
+    BrokerRegistrationRequest {
+        broker_id: registration.id.0,
+        cluster_id: cluster_id.into(),
+        incarnation_id: registration.incarnation_id,
+        listeners: registration.endpoints.iter().map(listener).collect(),
+        features: registration.features.iter().map(feature).collect(),
+        rack: registration.rack.as_deref().map(Into::into),
+        log_dirs: registration.log_dirs.clone(),
+        previous_broker_epoch: registration.previous_epoch.map_or(-1, |epoch| epoch.0),
+        ..BrokerRegistrationRequest::default()
+    }
+}

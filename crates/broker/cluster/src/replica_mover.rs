@@ -1,0 +1,169 @@
+//! Moves replicas between this broker's log directories. A few are copied at a time in the background,
+//! limited by `replica.alter.log.dirs.io.max.bytes.per.second`. A move interrupted by a shutdown resumes at
+//! the next start.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use config::keys;
+use model::{ErrorCode, TopicPartition};
+use node::{Node, clock};
+use replication::{Partition, PartitionError};
+use storage::fs::serving::may_wait;
+use storage::log_manager::{FutureLog, LogDir, LogManagerError};
+use tokio::sync::Notify;
+use tokio::task::JoinSet;
+
+use crate::throttle::Throttle;
+
+/// Bytes copied per round.
+const CHUNK_BYTES: usize = 1 << 20;
+/// A move has nearly caught up when a round copies less than this.
+const SMALL_BYTES: u64 = 64 << 10;
+/// Most bytes that are copied between flushes.
+const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
+
+/// State shared by all of a broker's moves.
+#[derive(Debug)]
+pub(crate) struct ReplicaMover {
+    node: Arc<Node>,
+    /// Signals a new move.
+    wake: Notify,
+    throttle: Throttle,
+}
+
+impl ReplicaMover {
+    pub(crate) fn new(node: &Arc<Node>) -> Self {
+        Self { node: Arc::clone(node), wake: Notify::new(), throttle: Throttle::default() }
+    }
+
+    /// Assigns the partition's replica to the directory `to`. An existing log is copied there in the
+    /// background.
+    ///
+    /// # Errors
+    /// `ReplicaNotAvailable` if this broker has no replica; a future one will be created in `to`.
+    /// `KafkaStorageError` if either directory is offline. `InvalidTopic` if the topic name is too long for
+    /// the copy's directory name.
+    pub(crate) fn move_replica(&self, partition: &Partition, to: &Arc<LogDir>) -> Result<(), ErrorCode> {
+        let id = partition.id();
+        let is_new = self.node.log_manager.wish(id, to);
+        match partition.open_local(clock::now()) {
+            Ok(_) if is_new => return Ok(()),
+            Ok(_) => {}
+            Err(PartitionError::NotReplica(_)) => return Err(ErrorCode::ReplicaNotAvailable),
+            Err(PartitionError::Deleted) => return Err(ErrorCode::UnknownTopicOrPartition),
+            Err(_) => return Err(ErrorCode::KafkaStorageError),
+        }
+        match self.node.log_manager.begin_move(id, to) {
+            Ok(true) => {
+                tracing::info!(partition = %id, log_dir = %to.path().display(), "replica moves to another log directory");
+                self.wake.notify_one();
+                Ok(())
+            }
+            Ok(false) => Ok(()),
+            Err(LogManagerError::Io { path, source })
+                if source.kind() == std::io::ErrorKind::InvalidFilename =>
+            {
+                tracing::warn!(partition = %id, path = %path.display(), %source, "replica cannot be moved");
+                Err(ErrorCode::InvalidTopicException)
+            }
+            Err(error) => {
+                tracing::warn!(partition = %id, %error, "replica cannot be moved");
+                Err(ErrorCode::KafkaStorageError)
+            }
+        }
+    }
+
+    /// Runs pending moves until the broker stops.
+    pub(crate) async fn move_replicas(self: Arc<Self>) {
+        let of_config = self.node.config.get_optional_long(keys::NUM_REPLICA_ALTER_LOG_DIRS_THREADS);
+        let threads = of_config.and_then(|threads| usize::try_from(threads).ok());
+        let threads = threads.unwrap_or(self.node.log_manager.dirs().len()).max(1);
+        let (mut running, mut busy) = (JoinSet::new(), HashSet::new());
+        loop {
+            for id in self.node.log_manager.moving() {
+                if busy.len() < threads && busy.insert(id.clone()) {
+                    let this = Arc::clone(&self);
+                    let work = move || {
+                        this.move_one(&id);
+                        id
+                    };
+                    running.spawn_blocking(may_wait(work));
+                }
+            }
+            tokio::select! {
+                () = self.wake.notified() => {}
+                Some(ended) = running.join_next() => match ended {
+                    Ok(id) => drop(busy.remove(&id)),
+                    // A move that panicked is not retried.
+                    Err(error) => tracing::error!(%error, "a move between log directories has ended"),
+                },
+                () = self.node.shutdown.cancelled() => return,
+            }
+        }
+    }
+
+    fn move_one(&self, id: &TopicPartition) {
+        // Loop, because a move may be cancelled in favour of a new one.
+        while let Some(future) =
+            self.node.log_manager.future(id).filter(|_| !self.node.shutdown.is_cancelled())
+        {
+            let error = match self.copy_and_finish(id, &future) {
+                Ok(true) => {
+                    tracing::info!(partition = %id, "replica has moved to another log directory");
+                    self.node.log_manager.remove_deleted();
+                    return;
+                }
+                Ok(false) => continue,
+                Err(_) if !self.node.log_manager.is_moving(&future) => continue,
+                Err(error) => error,
+            };
+            tracing::error!(partition = %id, %error, "replica not moved to another log directory");
+            if matches!(error, PartitionError::Offline) {
+                // Keep the partial copy: it may be all that is left of the log.
+                self.node.log_manager.abandon_future(id);
+            } else {
+                self.node.log_manager.discard_future(id);
+            }
+        }
+        self.node.log_manager.remove_deleted();
+    }
+
+    /// Returns false if the broker is stopping or the move was cancelled.
+    fn copy_and_finish(&self, id: &TopicPartition, future: &Arc<FutureLog>) -> Result<bool, PartitionError> {
+        let mut unflushed = 0;
+        while !self.node.shutdown.is_cancelled() && self.node.log_manager.is_moving(future) {
+            let topic = self.node.replicas.topic(&id.topic);
+            let partition = topic.and_then(|topic| topic.partition(id.partition));
+            let partition = partition.ok_or(PartitionError::Deleted)?;
+            let copied = partition.copy_some(CHUNK_BYTES, clock::now())?;
+            unflushed += copied.bytes;
+            let is_near = copied.is_complete || copied.bytes < SMALL_BYTES;
+            if is_near || unflushed > UNFLUSHED_BYTES_MAX {
+                future.flush().map_err(PartitionError::Storage)?;
+                unflushed = 0;
+            }
+            self.pay_for(copied.bytes, future);
+            if is_near && partition.finish_move(CHUNK_BYTES, clock::now())? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Waits as the rate limit requires. Returns early if the limit changes or the move ends.
+    fn pay_for(&self, bytes: u64, future: &Arc<FutureLog>) {
+        let limit = self.move_bytes_per_second();
+        let goes_on = || {
+            let stands = self.move_bytes_per_second().to_bits() == limit.to_bits();
+            stands && self.node.log_manager.is_moving(future) && !self.node.shutdown.is_cancelled()
+        };
+        self.throttle.set_limit(limit);
+        self.throttle.pay(bytes, goes_on);
+    }
+
+    fn move_bytes_per_second(&self) -> f64 {
+        let limit = self.node.live.broker_number(keys::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND);
+        limit.map_or(f64::MAX, |limit| limit as f64)
+    }
+}

@@ -1,0 +1,82 @@
+//! Periodic log maintenance: retention, `flush.ms` flushes and removal of old files.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use model::TopicPartition;
+use network::file_work;
+use node::{Node, clock};
+use replication::ReplicaManager;
+use storage::log::LogConfig;
+use storage::log_manager::RetentionPass;
+use storage::retention_clock::RetentionClock;
+
+/// Interval between retention passes while some logs are still unchecked.
+const CUT_SHORT_INTERVAL: Duration = Duration::from_secs(1);
+/// Longest interval between file maintenance runs.
+const FILES_INTERVAL_MAX: Duration = Duration::from_secs(1);
+
+/// Returns the topic id and log configuration of a partition on this broker.
+pub(crate) fn known_log(replicas: &ReplicaManager, id: &TopicPartition) -> Option<(model::Uuid, LogConfig)> {
+    let topic = replicas.topic(&id.topic)?;
+    topic.partition(id.partition)?;
+    Some((topic.id, LogConfig::clone(&topic.config())))
+}
+
+/// Runs retention and file maintenance.
+#[derive(Debug)]
+pub(crate) struct Retention {
+    pub(crate) node: Arc<Node>,
+}
+
+impl Retention {
+    /// Deletes old segments every `log.retention.check.interval.ms`, until the broker stops.
+    pub(crate) async fn enforce_retention(self: Arc<Self>) {
+        let interval = self.duration(keys::LOG_RETENTION_CHECK_INTERVAL_MS);
+        let mut clock = RetentionClock::default();
+        let mut wait = self.duration(keys::LOG_INITIAL_TASK_DELAY_MS);
+        while self.sleep(wait).await {
+            let now = clock.now(clock::now(), clock::since_boot());
+            if clock.is_held_back() {
+                tracing::warn!("the clock was set forwards: retention goes by the old time for an hour");
+            }
+            let this = Arc::clone(&self);
+            let pass = move || {
+                this.node.log_manager.enforce_retention(&|id| known_log(&this.node.replicas, id), now)
+            };
+            let pass = file_work::begin(pass).await.unwrap_or_default();
+            self.node.metrics.retention.add(&pass.expired);
+            wait = if pass.is_cut_short { CUT_SHORT_INTERVAL.min(interval) } else { interval };
+            if pass != RetentionPass::default() {
+                tracing::debug!(?pass, "retention");
+            }
+        }
+    }
+
+    /// Flushes logs whose `flush.ms` has expired and removes the files of deleted segments, until the broker
+    /// stops.
+    pub(crate) async fn look_after_files(self: Arc<Self>) {
+        let wait = self.duration(keys::LOG_FLUSH_SCHEDULER_INTERVAL_MS).min(FILES_INTERVAL_MAX);
+        while self.sleep(wait).await {
+            self.node.log_manager.flush_overdue(clock::monotonic());
+            if self.node.log_manager.has_old_files() {
+                let log_manager = Arc::clone(&self.node.log_manager);
+                // What cannot be removed is logged where it happens.
+                drop(file_work::begin(move || log_manager.remove_old_files(clock::monotonic())).await);
+            }
+        }
+    }
+
+    fn duration(&self, key: &'static str) -> Duration {
+        Duration::from_millis(u64::try_from(self.node.config.get_long(key)).unwrap_or(0).max(1))
+    }
+
+    /// Returns false if the broker stops meanwhile.
+    async fn sleep(&self, wait: Duration) -> bool {
+        tokio::select! {
+            () = tokio::time::sleep(wait) => true,
+            () = self.node.shutdown.cancelled() => false,
+        }
+    }
+}

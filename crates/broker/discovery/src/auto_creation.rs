@@ -1,0 +1,30 @@
+//! Creates the topics that a Metadata request names but that do not exist (`auto.create.topics.enable`).
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use config::keys;
+use controller::NewTopic;
+use model::ErrorCode;
+use node::Node;
+
+/// Auto-creates topics with the broker's defaults and returns the errors by topic name. A topic that
+/// another request created concurrently is not an error.
+pub(crate) async fn create_missing_topics(
+    node: &Node,
+    names: BTreeSet<Arc<str>>,
+) -> HashMap<Arc<str>, ErrorCode> {
+    // This broker's settings take precedence over those of the controller, which may be another node.
+    let said = |key: &'static str| node.config.static_value(key).map(|_| node.config.get_int(key));
+    let partitions = said(keys::NUM_PARTITIONS).unwrap_or(-1);
+    let factor = said(keys::DEFAULT_REPLICATION_FACTOR).and_then(|factor| i16::try_from(factor).ok());
+    let topic = |name: &Arc<str>| NewTopic {
+        partitions,
+        replication_factor: factor.unwrap_or(-1),
+        ..NewTopic::with_defaults(Arc::clone(name))
+    };
+    let topics: Vec<NewTopic> = names.iter().map(topic).collect();
+    let created = node.controller_channel.create_topics(topics).await;
+    let failed = names.into_iter().zip(created).filter_map(|(name, result)| Some((name, result.err()?.code)));
+    failed.filter(|(_, error)| *error != ErrorCode::TopicAlreadyExists).collect()
+}

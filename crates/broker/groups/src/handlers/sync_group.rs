@@ -1,0 +1,45 @@
+//! SyncGroup, versions 0 to 5. Responds once the leader's assignment is committed.
+//!
+//! Version 3 (KIP-345) adds static members. From version 5 (KIP-559) on, a member must send both the protocol
+//! type and the protocol name.
+
+use std::ops::RangeInclusive;
+
+use coordinator::group::{GroupRequest, GroupResponse};
+use model::ErrorCode;
+use network::connection::Reply;
+use protocol::Decoder;
+use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
+
+use crate::Context;
+use crate::replies::{self, Outcome};
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
+const PROTOCOL_SINCE: i16 = 5;
+
+pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+    let request: SyncGroupRequest = context.decode(input)?;
+    let names_protocol = request.protocol_type.is_some() && request.protocol_name.is_some();
+    if context.api_version >= PROTOCOL_SINCE && !names_protocol {
+        return Ok(context.reply(&failed(ErrorCode::InconsistentGroupProtocol)));
+    }
+    if request.group_id.is_empty() {
+        return Ok(context.reply(&failed(ErrorCode::InvalidGroupId)));
+    }
+    let group_id = request.group_id.clone();
+    let request = GroupRequest::SyncGroup { client: replies::client(&context), request };
+    let submitted = context.service.coordinator.submit(&group_id, request);
+    Ok(replies::answer(context, submitted, respond))
+}
+
+fn respond(outcome: Outcome) -> SyncGroupResponse {
+    match outcome {
+        Ok(GroupResponse::SyncGroup(response)) => response,
+        Ok(other) => failed(replies::unexpected(&other)),
+        Err(error) => failed(error),
+    }
+}
+
+fn failed(error: ErrorCode) -> SyncGroupResponse {
+    SyncGroupResponse { error_code: error.code(), ..SyncGroupResponse::default() }
+}

@@ -1,0 +1,78 @@
+//! Consumer groups and streams groups: membership, assignment and committed offsets.
+//!
+//! The state machines are in the `coordinator` crate. This crate runs their shards on the node, and translates
+//! between them and the protocol.
+
+mod collector;
+pub mod group_cluster;
+pub mod group_coordinator;
+mod handlers;
+pub mod replies;
+mod streams_topics;
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use metadata::{MetadataDelta, MetadataImage};
+use metrics::Collector;
+use network::task;
+use node::Node;
+use node::api::Api;
+use node::context::ServiceContext;
+use node::service::{Service, Tasks, Tick};
+use node::shards::{self, Places};
+
+use collector::GroupCollector;
+use group_coordinator::GroupCoordinator;
+use streams_topics::StreamsTopics;
+
+type Context = ServiceContext<Groups>;
+
+#[derive(Debug)]
+pub struct Groups {
+    node: Arc<Node>,
+    pub coordinator: Arc<GroupCoordinator>,
+    streams_topics: StreamsTopics,
+}
+
+impl Groups {
+    #[must_use]
+    pub fn new(node: &Arc<Node>) -> Arc<Self> {
+        let coordinator = Arc::new(GroupCoordinator::new(&node.config, Places::of(node)));
+        Arc::new(Self { node: Arc::clone(node), coordinator, streams_topics: StreamsTopics::default() })
+    }
+}
+
+impl Service for Groups {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        handlers::apis(&self)
+    }
+
+    fn load(&self, image: &Arc<MetadataImage>) {
+        self.coordinator.elect(image);
+    }
+
+    fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        self.coordinator.apply(image, delta);
+    }
+
+    fn run(self: Arc<Self>, _: &Tasks) {
+        task::spawn(Arc::clone(&self.coordinator).run_timers());
+    }
+
+    fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if tick.every(shards::RETRY_TICKS) {
+                self.coordinator.retry_loads(&self.node.image());
+            }
+        })
+    }
+
+    fn stop(&self) {
+        self.coordinator.stop();
+    }
+
+    fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {
+        Some(Box::new(GroupCollector::new(self)))
+    }
+}

@@ -1,0 +1,87 @@
+//! The names of `jmx_exporter` with the rules of Confluent's monitoring stacks: lower-case JMX names and
+//! labels. Also includes the aliases used by Grafana Cloud's consumer group exporter and OpenTelemetry's
+//! receiver.
+
+use super::{Row, Spelling, Zero, is_meter, is_of_jmx, row};
+use crate::catalog::{self, Metric};
+
+/// Names that the rules do not produce.
+const NAMES: &[(&str, &str)] = &[
+    (
+        "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
+        "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate",
+    ),
+    (
+        "kafka_network_socketserver_networkprocessoravgidle_percent",
+        "kafka_network_socketserver_networkprocessoravgidlepercent",
+    ),
+    (
+        "kafka_server_socket_server_metrics_connections_software",
+        "kafka_server_socketservermetrics_connections",
+    ),
+];
+const PREFIXES: &[(&str, &str)] = &[
+    ("kafka_server_socket_server_metrics_", "kafka_server_socketservermetrics_"),
+    ("kafka_server_raftmetrics_", "kafka_server_raft_metrics_"),
+    ("kafka_server_raftchannelmetrics_", "kafka_server_raft_channel_metrics_"),
+];
+const LABELS: &[(&str, &str)] =
+    &[("clientSoftwareName", "client_software_name"), ("clientSoftwareVersion", "client_software_version")];
+
+const GROUP: &[&str] = &["consumergroup", "topic", "partition"];
+
+/// Additional aliases.
+const ALSO: &[Row] = &[
+    row("kafka_network_requestmetrics_requestspersec", catalog::FETCHES, &[]).with(&[("request", "Fetch")]),
+    row("kafka_consumergroup_uncommitted_offsets", catalog::GROUP_LAG, GROUP),
+    row("kafka_consumer_group_lag_ratio", catalog::GROUP_LAG, &["group", "topic", "partition"]),
+    row("kafka_consumer_group_lag_sum_ratio", catalog::GROUP_LAG_SUM, &["group", "topic"]),
+    row("kafka_partition_replicas", catalog::PARTITION_REPLICAS, &["topic", "partition"]),
+    row("kafka_log_log_tiersize", catalog::TOPIC_SIZE, &["topic"])
+        .times(0.0)
+        .meaning("Always 0: all of a log is on the broker's disks."),
+];
+
+pub(super) const ZEROS: &[Zero] = &[
+    Zero {
+        name: "kafka_network_acceptor_acceptorblockedpercent",
+        help: "Always 0: who accepts connections hands them on without a queue.",
+    },
+    Zero {
+        name: "kafka_server_replicamanager_straypartitionscount",
+        help: "Always 0: logs of no known topic are set aside when the broker starts.",
+    },
+    Zero {
+        name: "kafka_server_replicamanager_straypartitionsmisclassifiedcount",
+        help: "Always 0, likewise.",
+    },
+    Zero { name: "kafka_server_replicamanager_straypartitionstotalsize", help: "Always 0, likewise." },
+    Zero { name: "kafka_tier_tasks_archive_tierarchiver_bytespersec", help: "Always 0, likewise." },
+    Zero { name: "kafka_tier_tasks_archive_tierarchiver_retriespersec", help: "Always 0, likewise." },
+    Zero { name: "kafka_tier_tasks_archive_tierarchiver_totallag", help: "Always 0, likewise." },
+    Zero { name: "kafka_tier_tasks_tiertasks_numpartitionsinerror", help: "Always 0, likewise." },
+];
+
+pub(super) fn spellings(metric: &'static Metric) -> Vec<Spelling> {
+    if is_of_jmx(metric) {
+        return Vec::new();
+    }
+    let labels = metric.labels.iter().map(|label| {
+        let found = LABELS.iter().find(|(ours, _)| ours == label);
+        found.map_or_else(|| label.to_ascii_lowercase().into(), |(_, theirs)| (*theirs).into())
+    });
+    let own = Spelling { name: name(metric).into(), labels: labels.collect(), ..Spelling::of(metric) };
+    let also = ALSO.iter().filter(|row| row.metric.index == metric.index).map(Row::spelling);
+    std::iter::once(own).chain(also).collect()
+}
+
+fn name(metric: &Metric) -> String {
+    if let Some((_, theirs)) = NAMES.iter().find(|(ours, _)| *ours == metric.name) {
+        return (*theirs).to_owned();
+    }
+    if let Some(meter) = metric.name.strip_suffix("_total").filter(|_| is_meter(metric)) {
+        return format!("{meter}persec");
+    }
+    let renamed = PREFIXES.iter().find_map(|(ours, theirs)| Some((theirs, metric.name.strip_prefix(ours)?)));
+    renamed.map_or_else(|| metric.name.to_owned(), |(theirs, rest)| format!("{theirs}{rest}"))
+}

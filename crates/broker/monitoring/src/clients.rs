@@ -1,0 +1,132 @@
+//! Exposes the metrics that clients have pushed, in Prometheus format.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use metrics::families::{escaped, number};
+use model::Uuid;
+use node::Node;
+use telemetry::{Attribute, Client};
+use timebase::Monotonic;
+
+/// Info metric: always 1, with the client's details as labels.
+const INFO: &str = "ottla_telemetry_client_info";
+const LOST: &str = "ottla_telemetry_lost_total";
+
+/// Values by formatted label set, which must be unique per sample.
+type Samples = BTreeMap<String, f64>;
+
+/// Prometheus' text of what every client said last.
+pub fn clients(node: Option<&Node>, now: Monotonic) -> String {
+    let Some(node) = node else { return String::new() };
+    let (clients, lost) = node.live.telemetry.clients(now);
+    let mut text = encode(&clients);
+    let _ = write!(
+        text,
+        "# HELP {LOST} Numbers that clients have pushed and for which there was no room.\n# TYPE {LOST} counter\n{LOST} {lost}\n"
+    );
+    text
+}
+
+fn encode(clients: &[(Uuid, Client)]) -> String {
+    let mut families: BTreeMap<String, (bool, Samples)> = BTreeMap::new();
+    let mut info = Samples::new();
+    for (id, client) in clients {
+        let id = id.to_string();
+        let details = &client.details;
+        let own = [("client_instance_id", &*id), ("client_id", &*details.client_id)];
+        let more = [
+            ("software_name", &*details.software_name),
+            ("software_version", &*details.software_version),
+            ("address", &*details.address),
+        ];
+        info.insert(labels(own.into_iter().chain(more), &client.resource), 1.0);
+        for point in &client.points {
+            let family = families.entry(identifier(&point.name)).or_default();
+            family.0 = point.is_counter;
+            family.1.insert(labels(own.into_iter(), &point.attributes), point.value);
+        }
+    }
+    let mut text = String::new();
+    let head = "Always 1, with what is known of a client that pushes its metrics.";
+    push_family(&mut text, INFO, head, (false, info));
+    for (name, family) in families {
+        push_family(&mut text, &name, "Told by clients.", family);
+    }
+    text
+}
+
+fn push_family(text: &mut String, name: &str, help: &str, (is_counter, samples): (bool, Samples)) {
+    if samples.is_empty() {
+        return;
+    }
+    let kind = if is_counter { "counter" } else { "gauge" };
+    let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
+    for (labels, value) in samples {
+        let _ = writeln!(text, "{name}{{{labels}}} {}", number(value));
+    }
+}
+
+/// Formats a label set. Clients choose their attribute names freely, so duplicates are dropped.
+fn labels<'a>(own: impl Iterator<Item = (&'a str, &'a str)>, attributes: &'a [Attribute]) -> String {
+    let mut all: BTreeMap<String, &str> = BTreeMap::new();
+    let pushed = attributes.iter().map(|(name, value)| (&**name, &**value));
+    for (name, value) in own.chain(pushed) {
+        all.entry(identifier(name)).or_insert(value);
+    }
+    let mut text = String::new();
+    for (name, value) in all {
+        text.push_str(if text.is_empty() { "" } else { "," });
+        text.push_str(&name);
+        text.push_str("=\"");
+        escaped(&mut text, value);
+        text.push('"');
+    }
+    text
+}
+
+/// Converts a name to a Prometheus identifier: `org.apache.kafka.x` becomes `org_apache_kafka_x`.
+fn identifier(name: &str) -> String {
+    let fits = |character: char| character.is_ascii_alphanumeric() || character == '_';
+    let mut text: String =
+        name.chars().map(|character| if fits(character) { character } else { '_' }).collect();
+    if text.chars().next().is_none_or(|first| first.is_ascii_digit()) {
+        text.insert(0, '_');
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use telemetry::{Caller, Details, Point, Pushed, Receiver};
+
+    use super::*;
+
+    #[test]
+    fn what_clients_say_is_told_with_who_they_are_and_never_twice() {
+        let mut receiver = Receiver::new(1000);
+        let id = Uuid::from_u128(1 << 100);
+        let details = Details { client_id: "app \"1\"\n".to_owned(), ..Details::default() };
+        receiver.subscribe(id, Caller { connection: 1, details }, Monotonic(0)).unwrap();
+        let point = |name: &str, value| Point {
+            name: name.to_owned(),
+            attributes: vec![
+                ("client.id".to_owned(), "lie".to_owned()),
+                ("topic".to_owned(), "t".to_owned()),
+            ],
+            value,
+            is_counter: true,
+            is_delta: false,
+        };
+        let pushed = Pushed { points: vec![point("a.b", 1.0), point("a_b", 2.0)], ..Pushed::default() };
+        receiver.keep(id, Ok(pushed));
+        let clients: Vec<_> =
+            receiver.clients(Monotonic(0)).map(|(id, client)| (id, client.clone())).collect();
+        let text = encode(&clients);
+        let expected = format!(
+            "# TYPE a_b counter\na_b{{client_id=\"app \\\"1\\\"\\n\",client_instance_id=\"{id}\",topic=\"t\"}} 2\n"
+        );
+        assert!(text.ends_with(&expected), "{text}");
+        assert_eq!(identifier("9 lives"), "_9_lives");
+    }
+}

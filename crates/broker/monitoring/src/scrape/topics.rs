@@ -1,0 +1,218 @@
+//! Topic and partition metrics. Traffic is reported per topic; per-partition metrics are limited to those
+//! that dashboards use.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use config::{DynamicBrokerConfigs, TopicConfig, keys};
+use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage, TopicImage};
+use metrics::catalog::{self, Metric};
+use metrics::families::Families;
+use model::{BrokerId, TopicPartition};
+use node::Node;
+use replication::counters::Traffic;
+use replication::{LogSize, PartitionStatus};
+use storage::log_manager::LogManager;
+use timebase::Monotonic;
+
+use super::{Memory, jmx};
+
+pub(super) fn collect(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+    collect_traffic(node, memory, now, families);
+    collect_retention(node, families);
+    let image = node.image();
+    let dynamic = DynamicBrokerConfigs::of(&image, node.node_id);
+    let mut sums = Sums::default();
+    let mut still_closed = HashMap::new();
+    for topic in image.topics() {
+        let min_isr = min_insync_replicas(node, &image, &dynamic, &topic.name);
+        let mut collected = OfTopic::default();
+        for (index, partition) in (0i32..).zip(&topic.partitions) {
+            if !partition.replicas.contains(&node.node_id) {
+                continue;
+            }
+            collected.replicas += 1;
+            let status = status(node, topic, index);
+            sums.add(node.node_id, min_isr, partition, status.is_some());
+            let Some(status) = status else { continue };
+            collected.segments += status.segment_count;
+            let id = TopicPartition { topic: Arc::clone(&topic.name), partition: index };
+            let known = memory.closed_sizes.get(&id).copied();
+            let (size, is_closed) = size_bytes(&status.size, known, &node.log_manager);
+            collected.size_bytes += size;
+            let number = index.to_string();
+            let labels = [&*topic.name, &*number];
+            families.set(catalog::LOG_SIZE, &labels, size);
+            families.set(catalog::LOG_START, &labels, status.log_start_offset.0);
+            families.set(catalog::LOG_END, &labels, status.log_end_offset.0);
+            families.set(catalog::JMX_LOG, &["Size", &topic.name, &number], size);
+            if partition.leader == Some(node.node_id) {
+                collected.current_offsets += status.high_watermark.0;
+                collected.oldest_offsets += status.log_start_offset.0;
+                collected.led += 1;
+                collect_led(&labels, min_isr, partition, &status, families);
+            }
+            if is_closed {
+                still_closed.insert(id, size);
+            }
+        }
+        if collected.replicas > 0 {
+            families.set(catalog::TOPIC_SIZE, &[&topic.name], collected.size_bytes);
+            families.set(catalog::LOG_SEGMENTS, &[&topic.name], collected.segments);
+            sums.size_bytes += collected.size_bytes;
+        }
+        if collected.led > 0 {
+            families.set(catalog::TOPIC_CURRENT_SUM, &[&topic.name], collected.current_offsets);
+            families.set(catalog::TOPIC_OLDEST_SUM, &[&topic.name], collected.oldest_offsets);
+        }
+    }
+    memory.closed_sizes = still_closed;
+    sums.tell(node.node_id, families);
+}
+
+fn collect_retention(node: &Node, families: &mut Families) {
+    let expired = &node.metrics.retention;
+    families.set(catalog::SEGMENTS_EXPIRED, &["time"], expired.by_time.get());
+    families.set(catalog::SEGMENTS_EXPIRED, &["size"], expired.by_size.get());
+    families.set(catalog::BYTES_EXPIRED, &[], expired.bytes.get());
+    families.set(catalog::SEGMENTS_DELETED, &[], node.log_manager.segments_deleted());
+    families.set(catalog::LOGS_MISSING_RECORDS, &[], node.log_manager.logs_missing_records().len());
+}
+
+fn min_insync_replicas(
+    node: &Node,
+    image: &MetadataImage,
+    dynamic: &DynamicBrokerConfigs,
+    topic: &str,
+) -> usize {
+    let none = ConfigImage::default();
+    let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
+    let min_isr = TopicConfig::new(&node.config, dynamic, overrides).int(keys::topic::MIN_INSYNC_REPLICAS);
+    usize::try_from(min_isr).unwrap_or(1)
+}
+
+#[derive(Default)]
+struct OfTopic {
+    size_bytes: u64,
+    segments: usize,
+    replicas: usize,
+    led: usize,
+    /// Sum over the partitions that this broker leads, like `oldest_offsets`.
+    current_offsets: i64,
+    oldest_offsets: i64,
+}
+
+fn status(node: &Node, topic: &TopicImage, index: i32) -> Option<PartitionStatus> {
+    node.replicas.topic_by_id(topic.id)?.partition(index)?.status()
+}
+
+/// Returns a log's size, and whether the log is closed.
+fn size_bytes(size: &LogSize, known: Option<u64>, log_manager: &LogManager) -> (u64, bool) {
+    match size {
+        LogSize::Known(size) => (*size, false),
+        LogSize::OnDisk(closed) => {
+            (known.unwrap_or_else(|| log_manager.closed_size_bytes(closed).unwrap_or(0)), true)
+        }
+    }
+}
+
+fn collect_traffic(node: &Node, memory: &mut Memory, now: Monotonic, families: &mut Families) {
+    let (topics, deleted) = node.replicas.traffic();
+    let mut sum = deleted;
+    topics.iter().for_each(|(_, traffic)| sum.add_traffic(traffic));
+    sum.failed_produce_requests += node.metrics.unknown_partitions.produce.get();
+    sum.failed_fetch_requests += node.metrics.unknown_partitions.fetch.get();
+    type Value = fn(&Traffic) -> u64;
+    let of_traffic: [(&'static Metric, Value); 8] = [
+        (catalog::MESSAGES_IN, |traffic| traffic.messages_in),
+        (catalog::BYTES_IN, |traffic| traffic.bytes_in),
+        (catalog::BYTES_OUT, |traffic| traffic.bytes_out),
+        (catalog::BYTES_REJECTED, |traffic| traffic.bytes_rejected),
+        (catalog::PRODUCE_REQUESTS, |traffic| traffic.produce_requests),
+        (catalog::FETCH_REQUESTS, |traffic| traffic.fetch_requests),
+        (catalog::FAILED_PRODUCE_REQUESTS, |traffic| traffic.failed_produce_requests),
+        (catalog::FAILED_FETCH_REQUESTS, |traffic| traffic.failed_fetch_requests),
+    ];
+    for (metric, value) in of_traffic {
+        families.set(metric, &[], value(&sum));
+        for (topic, traffic) in &topics {
+            families.set(metric, &[topic], value(traffic));
+        }
+    }
+    families.set(catalog::REPLICATION_BYTES_IN, &[], sum.replication_bytes_in);
+    families.set(catalog::REPLICATION_BYTES_OUT, &[], sum.replication_bytes_out);
+    families.set(catalog::PRODUCE_CONVERSIONS, &[], 0);
+    families.set(catalog::FETCH_CONVERSIONS, &[], 0);
+    families.set(catalog::ISR_SHRINKS, &[], sum.isr_shrinks);
+    families.set(catalog::ISR_EXPANDS, &[], sum.isr_expands);
+    jmx::traffic(&sum, &topics, &mut memory.traffic_rates, now, families);
+}
+
+/// Collects the metrics that only a partition's leader reports.
+fn collect_led(
+    labels: &[&str; 2],
+    min_isr: usize,
+    partition: &PartitionImage,
+    status: &PartitionStatus,
+    families: &mut Families,
+) {
+    families.set(catalog::CURRENT_OFFSET, labels, status.high_watermark.0);
+    families.set(catalog::OLDEST_OFFSET, labels, status.log_start_offset.0);
+    families.set(catalog::PARTITION_LEADER, labels, partition.leader.map_or(-1, |leader| leader.0));
+    let is_preferred = partition.replicas.first().copied() == partition.leader;
+    let (replicas, in_sync) = (partition.replicas.len(), partition.isr.len());
+    families.set(catalog::LEADER_IS_PREFERRED, labels, is_preferred);
+    families.set(catalog::PARTITION_REPLICAS, labels, replicas);
+    families.set(catalog::PARTITION_ISR, labels, in_sync);
+    families.set(catalog::PARTITION_UNDER_REPLICATED, labels, in_sync < replicas);
+    families.set(catalog::IS_UNDER_REPLICATED, labels, in_sync < replicas);
+    families.set(catalog::IS_UNDER_MIN_ISR, labels, in_sync < min_isr.min(replicas));
+    families.set(catalog::IS_AT_MIN_ISR, labels, in_sync == min_isr.min(replicas));
+    families.set(catalog::REPLICAS_COUNT, labels, replicas);
+}
+
+/// Counts over all partitions of this broker.
+#[derive(Default)]
+struct Sums {
+    partitions: usize,
+    leaders: usize,
+    under_replicated: usize,
+    under_min_isr: usize,
+    at_min_isr: usize,
+    offline: usize,
+    reassigning: usize,
+    moving_here: usize,
+    moving_away: usize,
+    size_bytes: u64,
+}
+
+impl Sums {
+    fn add(&mut self, node_id: BrokerId, min_isr: usize, partition: &PartitionImage, is_online: bool) {
+        self.partitions += 1;
+        self.offline += usize::from(!is_online);
+        self.moving_here += usize::from(partition.adding.contains(&node_id));
+        self.moving_away += usize::from(partition.removing.contains(&node_id));
+        if partition.leader != Some(node_id) {
+            return;
+        }
+        self.leaders += 1;
+        self.under_replicated += usize::from(partition.isr.len() < partition.replicas.len());
+        self.reassigning += usize::from(!partition.adding.is_empty() || !partition.removing.is_empty());
+        let min_isr = min_isr.min(partition.replicas.len());
+        self.under_min_isr += usize::from(partition.isr.len() < min_isr);
+        self.at_min_isr += usize::from(partition.isr.len() == min_isr);
+    }
+
+    fn tell(&self, node_id: BrokerId, families: &mut Families) {
+        families.set(catalog::BROKER_SIZE, &[&node_id.to_string()], self.size_bytes);
+        families.set(catalog::MOVING_HERE, &[], self.moving_here);
+        families.set(catalog::MOVING_AWAY, &[], self.moving_away);
+        families.set(catalog::PARTITIONS, &[], self.partitions);
+        families.set(catalog::LEADERS, &[], self.leaders);
+        families.set(catalog::UNDER_REPLICATED, &[], self.under_replicated);
+        families.set(catalog::UNDER_MIN_ISR, &[], self.under_min_isr);
+        families.set(catalog::AT_MIN_ISR, &[], self.at_min_isr);
+        families.set(catalog::OFFLINE_REPLICAS, &[], self.offline);
+        families.set(catalog::REASSIGNING, &[], self.reassigning);
+    }
+}

@@ -1,0 +1,68 @@
+//! Authorization: the cluster's ACLs decide, a table lists the permissions each API needs, and denials are
+//! logged.
+//!
+//! ```text
+//! request ─▶ gate (in `server`): checks the whole request
+//!         ─▶ handler ─▶ RequestContext::may: checks each topic, group …
+//! ```
+//!
+//! Without an authorizer, the only cost is checking an `Option`. With `ottla.audit`, decisions are recorded
+//! ([`audit`]).
+
+pub mod audit;
+mod denials;
+mod table;
+
+use model::Millis;
+use security::acl::{AclIndex, Authorizer, Decision, Operation, Question, ResourceType};
+
+use denials::Denials;
+pub use table::{Right, Without, operation_on, rights};
+
+/// The authorizer of this node.
+#[derive(Debug)]
+pub struct Authorization {
+    pub authorizer: Authorizer,
+    denials: Denials,
+}
+
+impl Authorization {
+    #[must_use]
+    pub fn new(authorizer: Authorizer) -> Self {
+        Self { authorizer, denials: Denials::default() }
+    }
+
+    /// Returns whether the ACLs allow the operation.
+    #[must_use]
+    pub fn allows(&self, acls: &AclIndex, question: &Question<'_>) -> bool {
+        self.authorizer.authorize(acls, question).is_allowed
+    }
+
+    /// Returns the decision and the rule behind it, and logs a denial. `api` names the request in the log.
+    #[must_use]
+    pub fn decide(
+        &self,
+        acls: &AclIndex,
+        question: &Question<'_>,
+        api: &'static str,
+        now: Millis,
+    ) -> Decision {
+        let decision = self.authorizer.authorize(acls, question);
+        if !decision.is_allowed {
+            self.denials.note(question, &decision.rule, api, now);
+        }
+        decision
+    }
+
+    /// Returns whether the principal may write to at least one topic.
+    #[must_use]
+    pub fn may_write_somewhere(&self, acls: &AclIndex, question: &Question<'_>) -> bool {
+        let wanted = (Operation::Write, ResourceType::Topic);
+        self.authorizer.authorize_by_resource_type(acls, question.principal, question.host, wanted)
+    }
+
+    /// Logs how often previously logged denials have recurred.
+    pub fn tell_repetitions(&self, now: Millis) {
+        self.denials.tell_repetitions(now);
+    }
+}

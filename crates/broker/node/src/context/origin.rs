@@ -1,0 +1,54 @@
+//! The origin of a connection's requests.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
+
+use crate::counters::software::Software;
+
+/// The remote end of a connection.
+#[derive(Debug)]
+pub struct Origin {
+    /// In Kafka's format: `/127.0.0.1`.
+    pub host: Arc<str>,
+    /// 0 if another node forwarded the request.
+    pub port: u16,
+    /// The client software name and version, once the client has sent them.
+    pub software: OnceLock<Software>,
+}
+
+impl Origin {
+    #[must_use]
+    pub fn new(peer: SocketAddr) -> Arc<Self> {
+        Arc::new(Self { host: java_host(peer), port: peer.port(), software: OnceLock::new() })
+    }
+
+    /// Returns the address without the leading slash.
+    #[must_use]
+    pub fn address(&self) -> &str {
+        self.host.trim_start_matches('/')
+    }
+}
+
+/// Formats an address like Java's `InetAddress.toString`, without a host name.
+pub fn java_host(peer: SocketAddr) -> Arc<str> {
+    match peer.ip().to_canonical() {
+        std::net::IpAddr::V4(address) => format!("/{address}").into(),
+        std::net::IpAddr::V6(address) => {
+            let groups: Vec<String> = address.segments().iter().map(|group| format!("{group:x}")).collect();
+            format!("/{}", groups.join(":")).into()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::java_host;
+
+    #[test]
+    fn a_clients_address_is_written_as_java_writes_it() {
+        let written = |address: &str| java_host((address.parse::<std::net::IpAddr>().unwrap(), 1).into());
+        assert_eq!(&*written("10.0.0.9"), "/10.0.0.9");
+        assert_eq!(&*written("::ffff:10.0.0.9"), "/10.0.0.9");
+        assert_eq!(&*written("fe80::1a"), "/fe80:0:0:0:0:0:0:1a");
+    }
+}

@@ -1,0 +1,174 @@
+//! A request's use of the memory budget and the compute pool.
+
+use std::future::Future;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use network::compute::{Job, JobOptions, Lane, Tenant};
+use network::connection::{Reply, ReplyFuture};
+use network::memory::{Kind, Reservation};
+use parking_lot::Mutex;
+use protocol::ApiKey;
+
+use super::{RequestContext, Usage};
+
+/// Bytes that [`RequestContext::reserve`] always grants, and the step in which it takes more from the budget.
+const RESERVE_STEP_BYTES: usize = 64 << 10;
+/// Encoded responses up to this size do not count against the budget.
+const SMALL_RESPONSE_BYTES: usize = 16 << 10;
+/// A produce or fetch request that holds less than this is assumed to have a small response.
+const SMALL_HANDLER_BYTES: usize = 1 << 20;
+
+/// The memory and pool state of one request. The memory is released when the last clone of its context is dropped.
+#[derive(Debug)]
+pub struct Resources {
+    tenant: Arc<Tenant>,
+    memory: Mutex<HandlerMemory>,
+    is_offloaded: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+struct HandlerMemory {
+    /// Covers the decoded request and a response of proportional size.
+    estimate: Option<Reservation>,
+    /// Covers what the handler asked for with [`RequestContext::reserve`].
+    extra: Option<Reservation>,
+    extra_used_bytes: usize,
+}
+
+impl Resources {
+    pub fn new(tenant: &Arc<Tenant>) -> Arc<Self> {
+        let (memory, is_offloaded) = (Mutex::default(), AtomicBool::new(false));
+        Arc::new(Self { tenant: Arc::clone(tenant), memory, is_offloaded })
+    }
+
+    /// Sets the memory held for handling the request to `bytes`. Waits for it if none is held yet; otherwise it can only shrink, because
+    /// waiting while holding some could deadlock.
+    pub async fn hold(&self, bytes: usize) {
+        if !self.try_hold(bytes) {
+            let (mut reservation, bytes) = (self.reservation(Kind::Handlers), bytes.min(self.bytes_max()));
+            reservation.grow(bytes, bytes).await;
+            self.memory.lock().estimate = Some(reservation);
+        }
+    }
+
+    /// Like [`Self::hold`], but returns `false` instead of waiting.
+    pub fn try_hold(&self, bytes: usize) -> bool {
+        let mut memory = self.memory.lock();
+        match &mut memory.estimate {
+            Some(reservation) => reservation.shrink(bytes),
+            None if bytes == 0 => {}
+            None => {
+                let mut reservation = self.reservation(Kind::Handlers);
+                if !reservation.try_add(bytes.min(self.bytes_max())) {
+                    return false;
+                }
+                memory.estimate = Some(reservation);
+            }
+        }
+        true
+    }
+
+    /// Returns an empty reservation on the connection's account.
+    pub fn reservation(&self, kind: Kind) -> Reservation {
+        self.tenant.account().reservation(kind)
+    }
+
+    /// Records an encoded response of `len` bytes.
+    pub(super) fn for_response(&self, len: usize) -> Option<Box<Reservation>> {
+        (len > SMALL_RESPONSE_BYTES).then(|| Box::new(self.reservation(Kind::Responses).with_allocated(len)))
+    }
+
+    /// Returns whether some of the request has been handed to the compute pool.
+    pub fn is_offloaded(&self) -> bool {
+        self.is_offloaded.load(Ordering::Relaxed)
+    }
+
+    /// Runs `job` in the compute pool. Returns `None` if the broker is stopping.
+    pub fn offload<T: Send + 'static>(
+        &self,
+        options: JobOptions,
+        job: Job<T>,
+    ) -> impl Future<Output = Option<T>> + Send + use<T> {
+        self.is_offloaded.store(true, Ordering::Relaxed);
+        Arc::clone(&self.tenant).run(options, job)
+    }
+
+    fn bytes_max(&self) -> usize {
+        self.tenant.account().budget().reservation_bytes_max(Kind::Handlers)
+    }
+}
+
+impl RequestContext {
+    /// Reserves memory for a part of the response that is not proportional to the request. Returns `false` if the budget cannot cover it: the
+    /// handler must then answer that part with an error.
+    pub fn reserve(&self, bytes: usize) -> bool {
+        let resources = &self.resources;
+        let mut memory = resources.memory.lock();
+        let used_bytes = memory.extra_used_bytes.saturating_add(bytes);
+        let held_bytes = memory.extra.as_ref().map_or(0, Reservation::bytes);
+        let missing_bytes = used_bytes.saturating_sub(RESERVE_STEP_BYTES + held_bytes);
+        if missing_bytes > 0 {
+            let extra = memory.extra.get_or_insert_with(|| resources.reservation(Kind::Handlers));
+            if used_bytes > resources.bytes_max() || !extra.try_add(missing_bytes.max(RESERVE_STEP_BYTES)) {
+                return false;
+            }
+        }
+        memory.extra_used_bytes = used_bytes;
+        true
+    }
+
+    /// Returns a scheduler for the request, which stays usable after this context has moved into its handler.
+    pub fn scheduler(&self) -> Scheduler {
+        Scheduler { api_key: self.api_key, usage: self.usage.clone(), resources: Arc::clone(&self.resources) }
+    }
+}
+
+/// Moves the stages of one request to the compute pool, and charges their time to its quota.
+#[derive(Clone, Debug)]
+pub struct Scheduler {
+    api_key: ApiKey,
+    usage: Option<Arc<Usage>>,
+    resources: Arc<Resources>,
+}
+
+impl Scheduler {
+    /// Continues the first stage in the compute pool.
+    pub fn defer(&self, lane: Lane, stage: ReplyFuture) -> Reply {
+        let job = self.resources.offload(self.job_options(lane), self.timed(stage));
+        Reply::Deferred(Box::pin(async move {
+            job.await.unwrap_or_else(|| Reply::CloseQuietly("the request was abandoned".to_owned()))
+        }))
+    }
+
+    /// Wraps a deferred first stage so that its polls count as work.
+    pub fn timed(&self, stage: ReplyFuture) -> ReplyFuture {
+        match &self.usage {
+            Some(usage) => usage.timed(stage),
+            None => stage,
+        }
+    }
+
+    /// Prepares what follows the handler's `reply`. A request that has used the compute pool also has its second stage there.
+    pub fn continue_after(&self, lane: Lane, reply: Reply) -> Reply {
+        let reply = match &self.usage {
+            Some(usage) => usage.watch(reply),
+            None => reply,
+        };
+        match reply {
+            Reply::Exclusive(response) if self.resources.is_offloaded() => {
+                let job = self.resources.offload(self.job_options(lane), response);
+                Reply::Exclusive(Box::pin(async move { job.await.flatten() }))
+            }
+            reply => reply,
+        }
+    }
+
+    /// Ordinary produce and fetch requests continue while other clients leave their responses unread.
+    fn job_options(&self, lane: Lane) -> JobOptions {
+        let held_bytes = self.resources.memory.lock().estimate.as_ref().map_or(0, Reservation::bytes);
+        let is_ordinary =
+            matches!(self.api_key, ApiKey::Produce | ApiKey::Fetch) && held_bytes < SMALL_HANDLER_BYTES;
+        JobOptions { lane, needs_response_memory: !is_ordinary }
+    }
+}

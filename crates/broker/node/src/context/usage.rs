@@ -1,0 +1,195 @@
+//! Measures a request's quota usage and computes the client's throttle time.
+//!
+//! While no quota is set, a request has no [`Usage`] and nothing is measured.
+
+use std::future::Future;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use network::compute::Job;
+use network::connection::Reply;
+use protocol::ApiKey;
+use tokio::time::Instant;
+
+use super::RequestContext;
+use crate::client_quotas::{Client, ClientQuotas, QuotaKind};
+
+/// Inter-broker APIs, whose work is not charged to any quota.
+const OF_BROKERS: [ApiKey; 6] = [
+    ApiKey::WriteTxnMarkers,
+    ApiKey::InitializeShareGroupState,
+    ApiKey::ReadShareGroupState,
+    ApiKey::WriteShareGroupState,
+    ApiKey::DeleteShareGroupState,
+    ApiKey::ReadShareGroupStateSummary,
+];
+
+/// The usage of one request that is subject to a quota.
+#[derive(Debug)]
+pub struct Usage {
+    request_len: usize,
+    received: Instant,
+    /// Thread time spent on the request before the current poll, in nanoseconds.
+    worked: AtomicU64,
+    /// Start of the current poll, in nanoseconds since the request was received; 0 between polls.
+    turn: AtomicU64,
+    /// Whether any request time quota is set.
+    is_timed: bool,
+}
+
+impl Usage {
+    /// Returns `None` if no quota is set that could apply to this request.
+    #[inline]
+    pub fn of(
+        quotas: &ClientQuotas,
+        api_key: ApiKey,
+        request_len: usize,
+        received: Instant,
+    ) -> Option<Arc<Self>> {
+        let counts = match api_key {
+            ApiKey::Produce => quotas.is_any_set(&[QuotaKind::Produce, QuotaKind::Request]),
+            ApiKey::Fetch | ApiKey::ShareFetch => quotas.is_any_set(&[QuotaKind::Fetch, QuotaKind::Request]),
+            _ => quotas.is_any_set(&[QuotaKind::Request]) && !OF_BROKERS.contains(&api_key),
+        };
+        counts.then(|| {
+            let is_timed = quotas.is_any_set(&[QuotaKind::Request]);
+            let (worked, turn) = (AtomicU64::new(0), AtomicU64::new(1));
+            Arc::new(Self { request_len, received, worked, turn, is_timed })
+        })
+    }
+
+    /// Ends the timing of the first stage. From then on, polls count as work but waiting does not.
+    pub(super) fn watch(self: &Arc<Self>, reply: Reply) -> Reply {
+        if !self.is_timed {
+            return reply;
+        }
+        self.end_turn();
+        match reply {
+            Reply::Overlapping(response) => Reply::Overlapping(self.timed(response)),
+            Reply::Exclusive(response) => Reply::Exclusive(self.timed(response)),
+            other => other,
+        }
+    }
+
+    /// Wraps `response` so that its polls count as work.
+    pub(super) fn timed<T: 'static>(self: &Arc<Self>, response: Job<T>) -> Job<T> {
+        if self.is_timed { Box::pin(Watched { usage: Arc::clone(self), response }) } else { response }
+    }
+
+    /// Times work that another thread does for the request.
+    fn work<T>(&self, work: impl FnOnce() -> T) -> T {
+        let began = Instant::now();
+        let done = work();
+        self.worked.fetch_add(nanos(began.elapsed()), Ordering::Relaxed);
+        done
+    }
+
+    fn begin_turn(&self) {
+        self.turn.store(nanos(self.received.elapsed()).max(1), Ordering::Relaxed);
+    }
+
+    fn end_turn(&self) {
+        let turn = self.present_turn();
+        self.worked.fetch_add(turn, Ordering::Relaxed);
+        self.turn.store(0, Ordering::Relaxed);
+    }
+
+    fn present_turn(&self) -> u64 {
+        match self.turn.load(Ordering::Relaxed) {
+            0 => 0,
+            began => nanos(self.received.elapsed()).saturating_sub(began),
+        }
+    }
+
+    fn worked(&self) -> Duration {
+        Duration::from_nanos(self.worked.load(Ordering::Relaxed) + self.present_turn())
+    }
+}
+
+fn nanos(duration: Duration) -> u64 {
+    u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
+}
+
+/// Times the polls of a pending response.
+struct Watched<T> {
+    usage: Arc<Usage>,
+    response: Job<T>,
+}
+
+impl<T> Future for Watched<T> {
+    type Output = T;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.usage.begin_turn();
+        let response = self.response.as_mut().poll(context);
+        self.usage.end_turn();
+        response
+    }
+}
+
+impl RequestContext {
+    /// Returns the client's identity for quota purposes.
+    pub fn client(&self) -> Client<'_> {
+        Client { user: &self.principal.name, client_id: &self.client_id }
+    }
+
+    /// Records the request's usage, with a response of `response_len` bytes, and returns the throttle time.
+    pub fn charge(&self, response_len: usize) -> Duration {
+        let Some(usage) = &self.usage else { return Duration::ZERO };
+        let quotas = &self.node.live.client_quotas;
+        let (kind, wait) = match self.api_key {
+            ApiKey::Produce => (QuotaKind::Produce, quotas.produced(self.client(), usage.request_len)),
+            ApiKey::ShareFetch => (QuotaKind::Fetch, quotas.fetched(self.client(), response_len)),
+            _ => (QuotaKind::Request, Duration::ZERO),
+        };
+        self.longer(kind, wait, self.charge_work())
+    }
+
+    /// Like [`Self::charge`], for a produce request without a response. Its thread time is not charged, as in
+    /// Kafka.
+    pub fn charge_unanswered(&self) -> Duration {
+        let Some(usage) = &self.usage else { return Duration::ZERO };
+        let wait = self.node.live.client_quotas.produced(self.client(), usage.request_len);
+        self.longer(QuotaKind::Produce, wait, Duration::ZERO)
+    }
+
+    /// Like [`Self::charge`], for a consumer's fetch that found `bytes` of records. The flag is true if the
+    /// records must be withheld until after the throttle time; they are then not counted.
+    pub fn charge_fetch(&self, bytes: usize) -> (Duration, bool) {
+        if self.usage.is_none() {
+            return (Duration::ZERO, false);
+        }
+        let (quotas, client) = (&self.node.live.client_quotas, self.client());
+        let wait = quotas.fetched(client, bytes);
+        let comes_later = !wait.is_zero() && quotas.take_back_fetched(client, bytes);
+        (self.longer(QuotaKind::Fetch, wait, self.charge_work()), comes_later)
+    }
+
+    fn charge_work(&self) -> Duration {
+        match &self.usage {
+            Some(usage) if usage.is_timed => {
+                self.node.live.client_quotas.worked(self.client(), usage.worked())
+            }
+            _ => Duration::ZERO,
+        }
+    }
+
+    fn longer(&self, kind: QuotaKind, wait: Duration, for_work: Duration) -> Duration {
+        let (kind, wait) = if wait > for_work { (kind, wait) } else { (QuotaKind::Request, for_work) };
+        if !wait.is_zero() {
+            self.node.live.client_quotas.throttled(kind, self.client(), wait);
+        }
+        wait
+    }
+
+    /// Runs `work`, which may block on the disk, and charges its time to the request.
+    pub fn work<T>(&self, work: impl FnOnce() -> T) -> T {
+        match &self.usage {
+            Some(usage) if usage.is_timed => usage.work(work),
+            _ => work(),
+        }
+    }
+}

@@ -1,0 +1,290 @@
+//! Sends requests to the active controller, in this process or on another node.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::future::Future;
+use std::net::{IpAddr, Ipv4Addr};
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use bytes::{BufMut, Bytes, BytesMut};
+use controller::{Controller, NewTopic};
+use model::{ApiError, BrokerId, ErrorCode, Offset};
+use network::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
+use parking_lot::Mutex;
+use protocol::header::{decode_response, encode_request};
+use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
+use protocol::messages::envelope::EnvelopeRequest;
+use protocol::records::data::default_principal_data::DefaultPrincipalData;
+use protocol::{ApiKey, Message as _, Request, Wire as _};
+use security::Principal;
+use tokio::time::Instant;
+
+/// Timeout for the node's own requests to the active controller.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// Interval between attempts to reach an active controller.
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// Timeout of one attempt.
+const ATTEMPT_MAX: Duration = Duration::from_secs(30);
+/// Longest wait for this node to apply a change that it forwarded to another node.
+const CATCH_UP_MAX: Duration = Duration::from_secs(2);
+/// Number of cached connections to current or former controller addresses.
+const CLIENTS_MAX: usize = 48;
+const CREATE_TOPICS_VERSION: i16 = 7;
+/// Tagged field of an Envelope response: the metadata offset that the controller had applied.
+pub const METADATA_OFFSET_TAG: u32 = 20_000;
+
+/// The client on whose behalf an in-process request is made.
+#[derive(Clone, Debug)]
+pub struct Caller {
+    pub host: IpAddr,
+    /// `None` for this node's own requests.
+    pub principal: Option<Arc<Principal>>,
+}
+
+/// Serves in-process requests as a controller listener would.
+pub trait AnswerHere: fmt::Debug + Send + Sync {
+    /// Request and response have no size prefix. Returns `None` where a listener would close the connection.
+    fn answer(&self, caller: Caller, request: Bytes) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>>;
+}
+
+/// Selects the connection to the controller. A connection answers in order, so each purpose has its own: a heartbeat must not wait behind a
+/// client's request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Purpose {
+    Heartbeats,
+    Broker,
+    Clients,
+}
+
+impl Purpose {
+    fn of<Q: Request>() -> Self {
+        match ApiKey::from_code(Q::API_KEY) {
+            Some(ApiKey::BrokerHeartbeat) => Self::Heartbeats,
+            Some(ApiKey::Envelope | ApiKey::CreateTopics) => Self::Clients,
+            _ => Self::Broker,
+        }
+    }
+}
+
+/// Host and port of a controller, its id, and the connection's purpose.
+type Route = ((String, u16), BrokerId, Purpose);
+
+/// The channel to whichever node is the active controller.
+#[derive(Debug)]
+pub struct ControllerChannel {
+    node_id: BrokerId,
+    controller: Arc<Controller>,
+    clients: Mutex<HashMap<Route, Arc<PeerClient>>>,
+    /// Serves requests while the active controller is in this process.
+    here: OnceLock<Box<dyn AnswerHere>>,
+    security: PeerSecurity,
+}
+
+/// Reason why an attempt failed. A retry may succeed.
+struct Failed(String);
+
+/// The outcome of one attempt to forward a request.
+#[derive(Debug)]
+pub enum Forwarded {
+    Answered(Bytes),
+    /// The controller cannot decode or answer the request. Sending it again would fail the same way.
+    Malformed,
+    /// No controller answered. A retry may succeed.
+    Failed,
+}
+
+impl ControllerChannel {
+    /// `security` holds the settings for connecting to controller listeners.
+    pub fn new(node_id: BrokerId, controller: Arc<Controller>, security: PeerSecurity) -> Self {
+        Self { node_id, controller, clients: Mutex::default(), here: OnceLock::new(), security }
+    }
+
+    /// Enables in-process requests.
+    pub fn attach(&self, here: Box<dyn AnswerHere>) {
+        self.here.get_or_init(|| here);
+    }
+
+    /// Calls [`AnswerHere::answer`]. Also returns `None` before `attach` has been called.
+    pub async fn answer_here(&self, caller: Caller, request: Bytes) -> Option<Bytes> {
+        self.here.get()?.answer(caller, request).await
+    }
+
+    /// Sends a request to the active controller, and retries until it responds or `timeout` expires.
+    ///
+    /// # Errors
+    /// NOT_CONTROLLER if no active controller responded in time.
+    pub async fn send<Q: Request>(
+        &self,
+        timeout: Duration,
+        version: i16,
+        request: &Q,
+    ) -> Result<Q::Response, ApiError> {
+        let deadline = Instant::now() + timeout;
+        loop {
+            let rest = deadline.saturating_duration_since(Instant::now());
+            let failed = match tokio::time::timeout(rest, self.attempt(version, request)).await {
+                Ok(Ok(response)) => return Ok(response),
+                Ok(Err(Failed(reason))) => reason,
+                Err(_) => "the active controller does not answer".to_owned(),
+            };
+            if Instant::now() + RETRY_INTERVAL >= deadline {
+                return Err(ApiError::new(ErrorCode::NotController, failed));
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    async fn attempt<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, Failed> {
+        let response = if self.controller.is_active() {
+            self.ask_here(version, request).await?
+        } else {
+            let client = self.client(Purpose::of::<Q>())?;
+            let sent = client.send_within(ATTEMPT_MAX, version, request).await;
+            sent.map_err(|error| Failed(error.to_string()))?
+        };
+        let mut is_active = true;
+        response.visit_error_codes(&mut |code| is_active &= code != ErrorCode::NotController.code());
+        if is_active { Ok(response) } else { Err(Failed("the active controller has changed".to_owned())) }
+    }
+
+    async fn ask_here<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, Failed> {
+        let unreadable = |error: protocol::Error| Failed(error.to_string());
+        let frame = encode_request(request, version, 0, "").map_err(unreadable)?;
+        let caller = Caller { host: Ipv4Addr::LOCALHOST.into(), principal: None };
+        let answer = self.answer_here(caller, without_size(&frame)).await;
+        let answer = answer.ok_or_else(|| {
+            Failed("this node is starting or stopping, or does not understand the request".to_owned())
+        })?;
+        decode_response::<Q>(answer, version).map_err(unreadable)
+    }
+
+    /// Returns the client for the active controller on another node.
+    fn client(&self, purpose: Purpose) -> Result<Arc<PeerClient>, Failed> {
+        let Some((leader, _)) = self.controller.leader() else {
+            return Err(Failed("no controller is active".to_owned()));
+        };
+        if leader == self.node_id {
+            return Err(Failed("this controller is not active yet, or not any more".to_owned()));
+        }
+        let Some(place) = self.controller.address_of(leader) else {
+            return Err(Failed(format!("controller {leader} is active, and its address is not known")));
+        };
+        let route = (place, leader, purpose);
+        let mut clients = self.clients.lock();
+        if let Some(client) = clients.get(&route) {
+            return Ok(Arc::clone(client));
+        }
+        if clients.len() >= CLIENTS_MAX {
+            clients.clear();
+        }
+        let options = PeerOptions {
+            expected: Some(ExpectedNode::new(&self.controller.image(), leader)),
+            security: self.security.clone(),
+            ..PeerOptions::new(&route.0.0, route.0.1, &format!("broker-{}", self.node_id))
+        };
+        let client = Arc::new(PeerClient::new(options));
+        clients.insert(route, Arc::clone(&client));
+        Ok(client)
+    }
+
+    /// Forwards a client's request to the active controller on another node, and returns the response without
+    /// its size prefix. Returns `Failed` if there is no such controller or it did not respond; it may still
+    /// have executed the request.
+    pub async fn forward(&self, frame: &Bytes, client_address: &[u8], principal: &Principal) -> Forwarded {
+        let Ok(client) = self.client(Purpose::of::<EnvelopeRequest>()) else { return Forwarded::Failed };
+        let request = EnvelopeRequest {
+            request_data: frame.clone(),
+            request_principal: principal_data(principal),
+            client_host_address: Bytes::copy_from_slice(client_address),
+            ..EnvelopeRequest::default()
+        };
+        let response = match client.send_within(ATTEMPT_MAX, 0, &request).await {
+            Ok(response) => response,
+            Err(error) => {
+                tracing::debug!(%error, "request not forwarded");
+                return Forwarded::Failed;
+            }
+        };
+        match ErrorCode::from_code(response.error_code) {
+            ErrorCode::None => {}
+            ErrorCode::UnsupportedVersion | ErrorCode::InvalidRequest => return Forwarded::Malformed,
+            _ => return Forwarded::Failed,
+        }
+        let offset = response.unknown_tags.get(METADATA_OFFSET_TAG).and_then(|tag| tag.first_chunk::<8>());
+        if let Some(offset) = offset {
+            let applied = self.controller.applied(Offset(i64::from_be_bytes(*offset)));
+            // Wait so that the client's next request to this node sees its change. The timeout covers a node
+            // that lags far behind.
+            drop(tokio::time::timeout(CATCH_UP_MAX, applied).await);
+        }
+        response.response_data.map_or(Forwarded::Failed, Forwarded::Answered)
+    }
+
+    /// Creates topics. The results are in the order of `topics`.
+    pub async fn create_topics(&self, topics: Vec<NewTopic>) -> Vec<Result<(), ApiError>> {
+        if self.controller.is_active() {
+            let created = self.controller.create_topics(topics, false).await;
+            return created.into_iter().map(|result| result.map(drop)).collect();
+        }
+        let asked = CreateTopicsRequest {
+            topics: topics.iter().map(creatable).collect(),
+            timeout_ms: i32::try_from(ATTEMPT_MAX.as_millis()).unwrap_or(i32::MAX),
+            ..CreateTopicsRequest::default()
+        };
+        match self.send(ATTEMPT_MAX, CREATE_TOPICS_VERSION, &asked).await {
+            Ok(response) => {
+                let answers: HashMap<&str, _> =
+                    response.topics.iter().map(|answer| (&*answer.name, answer)).collect();
+                let result = |topic: &NewTopic| {
+                    let answer = answers.get(&*topic.name);
+                    let code = answer.map_or(ErrorCode::UnknownServerError, |answer| {
+                        ErrorCode::from_code(answer.error_code)
+                    });
+                    let message = answer.and_then(|answer| answer.error_message.as_ref());
+                    match (code, message) {
+                        (ErrorCode::None, _) => Ok(()),
+                        (code, Some(message)) => Err(ApiError::new(code, message.to_string())),
+                        (code, None) => Err(code.into()),
+                    }
+                };
+                topics.iter().map(result).collect()
+            }
+            Err(error) => vec![Err(error); topics.len()],
+        }
+    }
+}
+
+fn creatable(topic: &NewTopic) -> CreatableTopic {
+    let config = |(name, value): &(String, Option<String>)| CreatableTopicConfig {
+        name: name.as_str().into(),
+        value: value.as_deref().map(Into::into),
+        ..CreatableTopicConfig::default()
+    };
+    CreatableTopic {
+        name: (&*topic.name).into(),
+        num_partitions: topic.partitions,
+        replication_factor: topic.replication_factor,
+        configs: topic.configs.iter().map(config).collect(),
+        ..CreatableTopic::default()
+    }
+}
+
+/// Serializes a principal with a version prefix, as Kafka does.
+pub fn principal_data(principal: &Principal) -> Option<Bytes> {
+    let principal = DefaultPrincipalData {
+        type_: (&*principal.kind).into(),
+        name: (&*principal.name).into(),
+        token_authenticated: principal.token_authenticated,
+        ..DefaultPrincipalData::default()
+    };
+    let mut bytes = BytesMut::new();
+    bytes.put_i16(0);
+    bytes.extend_from_slice(&principal.to_bytes(0).ok()?);
+    Some(bytes.freeze())
+}
+
+fn without_size(frame: &Bytes) -> Bytes {
+    frame.slice(frame.len().min(4)..)
+}

@@ -1,0 +1,59 @@
+//! File descriptor budget: raises the limit to the system's maximum and reserves half for files, however many
+//! clients connect.
+
+use rustix::process::{Resource, getrlimit, setrlimit};
+
+/// Most descriptors reserved for other uses than files and client connections: listeners, peer connections
+/// and HTTP.
+const OTHERS_MAX: u64 = 64;
+/// With a low limit, only the limit divided by this is reserved for those uses.
+const SHARE_OF_OTHERS: u64 = 8;
+/// A warning is logged if the limit allows fewer connections than this.
+const CONNECTIONS_WISHED: usize = 1_000;
+
+/// Raises the soft limit on open files to the hard limit. Call this before anything reads the limit.
+pub fn raise_limit() {
+    let mut limit = getrlimit(Resource::Nofile);
+    if limit.current != limit.maximum {
+        limit.current = limit.maximum;
+        if let Err(error) = setrlimit(Resource::Nofile, limit) {
+            tracing::warn!(%error, "the limit of open files stays as it is");
+        }
+    }
+    let (files, connections) = (getrlimit(Resource::Nofile).current, connections_max());
+    if connections < CONNECTIONS_WISHED {
+        tracing::warn!(
+            "at most {connections} connections at a time, as this process may open {} files only: raise the hard limit \
+             (ulimit -Hn, LimitNOFILE of systemd, --ulimit nofile of Docker)",
+            files.unwrap_or(u64::MAX)
+        );
+    }
+}
+
+/// Returns the number of connections that leaves enough descriptors for files. Further connections wait until
+/// one closes, as with `max.connections`.
+pub(super) fn connections_max() -> usize {
+    getrlimit(Resource::Nofile).current.map_or(usize::MAX, connections_of)
+}
+
+fn connections_of(descriptors: u64) -> usize {
+    let others = OTHERS_MAX.min(descriptors / SHARE_OF_OTHERS);
+    usize::try_from((descriptors / 2).saturating_sub(others)).unwrap_or(usize::MAX).max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn connections_leave_one_half_of_the_descriptors_to_files() {
+        assert_eq!([0, 64, 1_024, 1 << 20].map(connections_of), [1, 24, 448, (1 << 19) - 64]);
+    }
+
+    #[test]
+    fn the_limit_is_the_hard_one() {
+        raise_limit();
+        let limit = getrlimit(Resource::Nofile);
+        assert_eq!(limit.current, limit.maximum);
+    }
+}

@@ -1,0 +1,110 @@
+//! Looks up the high watermarks of partitions, whichever broker leads them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use futures_util::future::join_all;
+use model::{BrokerId, ErrorCode, LeaderEpoch, Offset, TopicPartition};
+use network::peer::PeerPool;
+use protocol::Str;
+use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+use replication::{FetchIsolation, ReplicaManager};
+
+use crate::clock;
+use crate::live_configs::LiveConfigs;
+
+const LIST_OFFSETS_VERSION: i16 = 7;
+/// ListOffsets timestamp that requests the latest offset.
+const LATEST: i64 = -1;
+/// ListOffsets replica id of a consumer, which sees only committed records.
+const CONSUMER: i32 = -1;
+
+/// Connections to the leaders of partitions.
+#[derive(Debug)]
+pub struct EndOffsets {
+    live: Arc<LiveConfigs>,
+    replicas: Arc<ReplicaManager>,
+    leaders: PeerPool,
+}
+
+/// End offsets by partition. Partitions without a response are omitted.
+pub type Ends = BTreeMap<TopicPartition, Result<Offset, ErrorCode>>;
+
+impl EndOffsets {
+    #[must_use]
+    pub fn new(live: &Arc<LiveConfigs>, replicas: &Arc<ReplicaManager>) -> Self {
+        let timeout_ms = u64::try_from(live.config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
+        let timeout = Duration::from_millis(timeout_ms);
+        let leaders = live.to_brokers("end-offsets", timeout);
+        Self { live: Arc::clone(live), replicas: Arc::clone(replicas), leaders }
+    }
+
+    /// Returns the partitions' high watermarks, with one request per leader.
+    pub async fn get(&self, partitions: Vec<TopicPartition>) -> Ends {
+        let image = self.live.image();
+        let mut ends = Ends::new();
+        let mut elsewhere: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
+        for id in partitions {
+            let leader = image.topic(&id.topic).and_then(|topic| topic.partition(id.partition)?.leader);
+            match leader {
+                Some(leader) if leader == self.replicas.host().node_id => {
+                    let end = self.end_offset(&id);
+                    ends.insert(id, end);
+                }
+                Some(leader) => elsewhere.entry(leader).or_default().push(id),
+                None => drop(ends.insert(id, Err(ErrorCode::LeaderNotAvailable))),
+            }
+        }
+        let asked = elsewhere.into_iter().map(|(leader, partitions)| self.ask_leader(leader, partitions));
+        ends.extend(join_all(asked).await.into_iter().flatten());
+        ends
+    }
+
+    fn end_offset(&self, id: &TopicPartition) -> Result<Offset, ErrorCode> {
+        let topic = self.replicas.topic(&id.topic);
+        let partition = topic.and_then(|topic| topic.partition(id.partition));
+        let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let offsets = partition.offsets(LeaderEpoch::NONE, clock::now());
+        let end = offsets.and_then(|offsets| offsets.known_upper_bound(FetchIsolation::HighWatermark));
+        end.map_err(|error| error.error_code())
+    }
+
+    async fn ask_leader(&self, leader: BrokerId, partitions: Vec<TopicPartition>) -> Ends {
+        let mut topics: BTreeMap<Str, Vec<ListOffsetsPartition>> = BTreeMap::new();
+        for id in &partitions {
+            topics.entry(Str::from(&*id.topic)).or_default().push(ListOffsetsPartition {
+                partition_index: id.partition,
+                current_leader_epoch: LeaderEpoch::NONE.0,
+                timestamp: LATEST,
+                ..ListOffsetsPartition::default()
+            });
+        }
+        let topic = |(name, partitions)| ListOffsetsTopic { name, partitions, ..ListOffsetsTopic::default() };
+        let request = ListOffsetsRequest {
+            replica_id: CONSUMER,
+            topics: topics.into_iter().map(topic).collect(),
+            ..ListOffsetsRequest::default()
+        };
+        let answered = match self.leaders.broker(&self.live.image(), leader) {
+            Some(client) => client.send(LIST_OFFSETS_VERSION, &request).await.ok(),
+            None => None,
+        };
+        let Some(answered) = answered else {
+            return partitions.into_iter().map(|id| (id, Err(ErrorCode::NetworkException))).collect();
+        };
+        let topics = answered.topics.into_iter().flat_map(|topic| {
+            let topic_name: Arc<str> = Arc::from(&*topic.name);
+            topic.partitions.into_iter().map(move |partition| {
+                let id = TopicPartition { topic: topic_name.clone(), partition: partition.partition_index };
+                let end = match ErrorCode::from_code(partition.error_code) {
+                    ErrorCode::None => Ok(Offset(partition.offset)),
+                    error => Err(error),
+                };
+                (id, end)
+            })
+        });
+        topics.collect()
+    }
+}

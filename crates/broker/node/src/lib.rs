@@ -1,0 +1,35 @@
+//! The foundation that every broker feature builds on.
+//!
+//! A feature is a [`Service`](service::Service). It owns its state, declares the [APIs](api) that it serves,
+//! and reaches everything else through the [`Node`]: configuration, metadata image, replicas, the channel to
+//! the controller, authorization and quotas. This crate knows none of the features.
+
+pub mod api;
+pub mod authorization;
+pub mod client_quotas;
+pub mod client_telemetry;
+pub mod clock;
+pub mod connection_limits;
+pub mod context;
+pub mod controller_channel;
+pub mod cordons;
+pub mod counters;
+pub mod delegation_tokens;
+pub mod descriptors;
+pub mod end_offsets;
+pub mod live_configs;
+pub mod memory;
+mod node;
+pub mod peers;
+pub mod publisher;
+pub mod reader;
+pub mod remote_log_metadata;
+pub mod request_batcher;
+pub mod response_memory;
+pub mod responses;
+pub mod service;
+pub mod shards;
+pub mod topic_writer;
+pub mod topics;
+
+pub use node::{Node, Settings};

@@ -1,0 +1,153 @@
+//! Broker and topic configuration, including dynamic changes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use config::keys::topic;
+use config::{Config, DynamicBrokerConfigs, TopicConfig, Value, broker_value, keys, topic_log_config};
+use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage};
+use model::{BrokerEpoch, BrokerId};
+use network::peer::PeerPool;
+use network::tls::ServerTls;
+use parking_lot::Mutex;
+use replication::{Brokers, ThrottledReplicas, TopicConfigs, TopicThrottles};
+use storage::log::LogConfig;
+use tokio::sync::Notify;
+
+use crate::authorization::audit::AuditTrail;
+use crate::client_quotas::ClientQuotas;
+use crate::client_telemetry::ClientTelemetry;
+use crate::delegation_tokens::DelegationTokens;
+use crate::peers::Peers;
+use crate::remote_log_metadata;
+use crate::topics::{REMOTE_LOG_METADATA, may_be_tiered};
+
+/// The configuration of this broker and of its topics, as of the current image.
+#[derive(Debug)]
+pub struct LiveConfigs {
+    pub config: Arc<Config>,
+    /// The newest image. It is stored before the partitions and services apply it, because they consult it.
+    pub image: ArcSwap<MetadataImage>,
+    /// The newest image that the partitions and services have applied.
+    pub applied_image: ArcSwap<MetadataImage>,
+    /// Notified when this broker's dynamic configuration changes.
+    pub listeners_changed: Notify,
+    /// TLS state of each listener that uses TLS.
+    pub listener_tls: Mutex<Vec<Arc<ServerTls>>>,
+    /// Security settings for connections to other nodes.
+    pub peers: Peers,
+    /// `None` if delegation tokens are disabled.
+    pub delegation_tokens: Option<DelegationTokens>,
+    /// `None` if `ottla.audit` is off.
+    pub audit: Option<Arc<AuditTrail>>,
+    pub client_quotas: ClientQuotas,
+    pub telemetry: ClientTelemetry,
+}
+
+impl LiveConfigs {
+    #[must_use]
+    pub fn new(config: Arc<Config>, peers: Peers) -> Self {
+        let delegation_tokens = DelegationTokens::new(&config);
+        let audit = (config.get_str(keys::OTTLA_AUDIT) != "off").then(Arc::default);
+        let image = ArcSwap::from_pointee(MetadataImage::default());
+        let (client_quotas, listeners_changed) = (ClientQuotas::new(&config), Notify::new());
+        let listener_tls = Mutex::default();
+        let telemetry = ClientTelemetry::new(&config);
+        Self {
+            config,
+            applied_image: ArcSwap::new(image.load_full()),
+            image,
+            listeners_changed,
+            listener_tls,
+            peers,
+            delegation_tokens,
+            audit,
+            client_quotas,
+            telemetry,
+        }
+    }
+
+    #[must_use]
+    pub fn image(&self) -> Arc<MetadataImage> {
+        self.image.load_full()
+    }
+
+    /// Returns the image from which to tell clients about leaders and coordinators. If it names this broker,
+    /// the broker has already taken on that role. [`Self::image`] may be ahead of it.
+    #[must_use]
+    pub fn applied_image(&self) -> Arc<MetadataImage> {
+        self.applied_image.load_full()
+    }
+
+    /// Returns the configuration with the current dynamic listener settings applied.
+    pub fn listeners_config(&self) -> Config {
+        let dynamic = DynamicBrokerConfigs::of(&self.image.load(), BrokerId(self.config.node_id()));
+        self.config.with_listeners_of(&dynamic)
+    }
+
+    /// Creates a pool of connections to other brokers. `timeout` is the request timeout.
+    pub fn to_brokers(&self, client_id: &str, timeout: Duration) -> PeerPool {
+        let mut listener_name = self.config.inter_broker_listener_name();
+        if listener_name.is_empty() {
+            // On a controller-only node. As in Kafka, the listener name defaults to the protocol name.
+            self.config.get_str(keys::SECURITY_INTER_BROKER_PROTOCOL).clone_into(&mut listener_name);
+        }
+        PeerPool::new(&listener_name, client_id, timeout, self.peers.brokers.clone())
+    }
+
+    /// Returns the current value of an integer broker setting.
+    pub fn broker_number(&self, name: &str) -> Option<i64> {
+        let dynamic = DynamicBrokerConfigs::of(&self.image.load(), BrokerId(self.config.node_id()));
+        match keys::broker_key(name).map(|key| broker_value(&self.config, &dynamic, key)) {
+            Some(Value::Number(number)) => Some(number),
+            _ => None,
+        }
+    }
+}
+
+impl TopicConfigs for LiveConfigs {
+    fn log_config(&self, topic: &str) -> LogConfig {
+        let image = self.image.load();
+        let none = ConfigImage::default();
+        let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
+        let dynamic = DynamicBrokerConfigs::of(&image, BrokerId(self.config.node_id()));
+        let mut config = topic_log_config(&self.config, &dynamic, overrides);
+        config.tiered = config.tiered.filter(|_| may_be_tiered(topic));
+        if topic == REMOTE_LOG_METADATA {
+            remote_log_metadata::keep_for_ever(&mut config);
+        }
+        config
+    }
+
+    fn throttles(&self, topic: &str) -> TopicThrottles {
+        let image = self.image.load();
+        let Some(overrides) = image.configs(&ConfigResource::topic(topic)) else {
+            return TopicThrottles::default();
+        };
+        let dynamic = DynamicBrokerConfigs::default();
+        let config = TopicConfig::new(&self.config, &dynamic, overrides);
+        let replicas = |key: &'static str| ThrottledReplicas::parse(&config.list(key));
+        TopicThrottles {
+            leader: replicas(topic::LEADER_REPLICATION_THROTTLED_REPLICAS),
+            follower: replicas(topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS),
+        }
+    }
+
+    fn throttled_rates(&self) -> (i64, i64) {
+        let rate = |key| self.broker_number(key).unwrap_or(i64::MAX);
+        (rate(keys::LEADER_REPLICATION_THROTTLED_RATE), rate(keys::FOLLOWER_REPLICATION_THROTTLED_RATE))
+    }
+}
+
+impl Brokers for LiveConfigs {
+    fn is_eligible(&self, id: BrokerId, epoch: BrokerEpoch) -> bool {
+        let image = self.image.load();
+        let is_current = |registered: BrokerEpoch| epoch.0 < 0 || epoch == registered;
+        image.broker(id).is_some_and(|broker| broker.is_active() && is_current(broker.epoch))
+    }
+
+    fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, min_isr: usize) -> bool {
+        self.image.load().directory_bars_from_isr(partition, id, min_isr)
+    }
+}

@@ -1,0 +1,116 @@
+//! The state that all features of a node share.
+
+use std::sync::Arc;
+
+use config::{Config, keys};
+use controller::Controller;
+use metadata::MetadataImage;
+use model::{BrokerEpoch, BrokerId};
+use network::compute::ComputePool;
+use network::limits::ConnectionRegistry;
+use replication::ReplicaManager;
+use storage::log_manager::LogManager;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use crate::authorization::Authorization;
+use crate::controller_channel::ControllerChannel;
+use crate::counters::Metrics;
+use crate::end_offsets::EndOffsets;
+use crate::live_configs::LiveConfigs;
+use crate::reader::PartitionReader;
+use crate::response_memory::ResponseMemory;
+
+/// A registered node. A controller-only node has one too, but leads and follows no partitions.
+#[derive(Debug)]
+pub struct Node {
+    pub node_id: BrokerId,
+    /// −1 on a controller-only node.
+    pub broker_epoch: BrokerEpoch,
+    pub config: Arc<Config>,
+    pub settings: Settings,
+    pub live: Arc<LiveConfigs>,
+    /// `None` if there is no authorizer, which allows everything.
+    pub authorization: Option<Arc<Authorization>>,
+
+    pub log_manager: Arc<LogManager>,
+    pub replicas: Arc<ReplicaManager>,
+    pub reader: Arc<PartitionReader>,
+    pub end_offsets: EndOffsets,
+
+    pub controller: Arc<Controller>,
+    pub controller_channel: Arc<ControllerChannel>,
+
+    pub connections: Arc<ConnectionRegistry>,
+    pub compute: Arc<ComputePool>,
+    pub response_memory: ResponseMemory,
+    pub metrics: Arc<Metrics>,
+
+    pub shutdown: CancellationToken,
+    /// The fatal error that forces the node to stop, if there is one.
+    pub failure: watch::Sender<Option<String>>,
+}
+
+/// Upper bound for `look_at_all_ms`, so that consumers learn of deletions by retention within this time.
+const LOOK_AT_ALL_MS_MAX: u64 = 5_000;
+
+/// Settings that every request reads, resolved once at startup.
+#[derive(Clone, Copy, Debug)]
+pub struct Settings {
+    /// `socket.request.max.bytes`
+    pub request_bytes_max: usize,
+    /// `fetch.max.bytes`
+    pub fetch_max_bytes: usize,
+    /// Interval in milliseconds at which a fetch session scans all its partitions. A follower's unchanged
+    /// partitions must count as fetched several times per `replica.lag.time.max.ms`.
+    pub look_at_all_ms: u64,
+    /// `auto.create.topics.enable`
+    pub auto_create_topics: bool,
+    /// `replica.selector.class`: whether consumers are redirected to a replica in their rack.
+    pub rack_aware: bool,
+}
+
+impl Settings {
+    #[must_use]
+    pub fn of(config: &Config) -> Self {
+        let bytes = |key: &'static str| usize::try_from(config.get_int(key)).unwrap_or(0);
+        Self {
+            request_bytes_max: bytes(keys::SOCKET_REQUEST_MAX_BYTES),
+            fetch_max_bytes: bytes(keys::FETCH_MAX_BYTES),
+            look_at_all_ms: (config.get_long(keys::REPLICA_LAG_TIME_MAX_MS).unsigned_abs() / 6)
+                .min(LOOK_AT_ALL_MS_MAX),
+            auto_create_topics: config.get_bool(keys::AUTO_CREATE_TOPICS_ENABLE),
+            rack_aware: config.is_rack_aware(),
+        }
+    }
+}
+
+impl Node {
+    /// Returns whether this node serves clients, which a controller-only node does not.
+    #[must_use]
+    pub fn is_broker(&self) -> bool {
+        self.broker_epoch.0 >= 0
+    }
+
+    /// Returns the current metadata image.
+    #[must_use]
+    pub fn image(&self) -> Arc<MetadataImage> {
+        self.live.image()
+    }
+
+    /// Stops the broker because of a fatal error. Only the first reason is kept.
+    pub fn fail(&self, reason: String) {
+        self.failure.send_if_modified(|failure| {
+            let is_first = failure.is_none();
+            failure.get_or_insert(reason);
+            is_first
+        });
+    }
+
+    /// Waits for a fatal error and returns its reason.
+    pub async fn failed(&self) -> String {
+        let mut failure = self.failure.subscribe();
+        let failed = failure.wait_for(Option::is_some).await.ok().and_then(|reason| reason.clone());
+        failed.unwrap_or_default()
+    }
+}

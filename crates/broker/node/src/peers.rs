@@ -1,0 +1,61 @@
+//! TLS and SASL settings for connecting to the other nodes of the cluster.
+
+use std::sync::Arc;
+
+use config::{Config, OwnLogin, TlsConfig, keys};
+use network::counters::peers::PeerTraffic;
+use network::peer::{PeerLogin, PeerSecurity};
+use network::tls::ClientTls;
+
+/// Connection settings for broker and controller listeners. A single node does not need them and may leave
+/// them unconfigured.
+#[derive(Clone, Debug, Default)]
+pub struct Peers {
+    pub brokers: PeerSecurity,
+    pub controllers: PeerSecurity,
+    /// Traffic counters for replication of the metadata log.
+    pub quorum_traffic: Arc<PeerTraffic>,
+}
+
+impl Peers {
+    /// Builds the settings, which reads certificate files.
+    #[must_use]
+    pub fn new(config: &Config) -> Self {
+        let controllers = config.get_list(keys::CONTROLLER_LISTENER_NAMES);
+        let controllers = controllers.first().map_or("", String::as_str);
+        Self {
+            brokers: security(
+                config,
+                &config.inter_broker_listener_name(),
+                keys::SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+            ),
+            controllers: security(config, controllers, keys::SASL_MECHANISM_CONTROLLER_PROTOCOL),
+            quorum_traffic: Arc::default(),
+        }
+    }
+
+    /// Returns all TLS clients, so that they can be reloaded when certificates change.
+    pub fn tls(&self) -> impl Iterator<Item = &Arc<ClientTls>> {
+        [&self.brokers, &self.controllers].into_iter().filter_map(|security| security.tls.as_ref())
+    }
+}
+
+fn security(config: &Config, listener: &str, mechanism_key: &'static str) -> PeerSecurity {
+    let protocol = config.protocol_of(listener);
+    let tls = protocol.has_tls().then(|| {
+        let settings = TlsConfig::of_client(config, listener).map_err(|problem| problem.to_string())?;
+        ClientTls::new(settings).map(Arc::new).map_err(|error| error.to_string())
+    });
+    let login = protocol.has_sasl().then(|| {
+        let login = OwnLogin::new(config, listener, mechanism_key).map_err(|problem| problem.to_string())?;
+        let OwnLogin { mechanism, user, password } = login;
+        Ok::<_, String>(Arc::new(PeerLogin::Password { mechanism, user, password }))
+    });
+    match (tls.transpose(), login.transpose()) {
+        (Ok(tls), Ok(login)) => PeerSecurity { tls, login, refusal: None },
+        (Err(refusal), _) | (_, Err(refusal)) => {
+            let refusal = refusal.replace("\n    ", "; ");
+            PeerSecurity { refusal: Some(refusal.into()), ..PeerSecurity::default() }
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Applies metadata changes to the node.
+//!
+//! ```text
+//! new image ─▶ configuration ─▶ partitions ─▶ services ─▶ visible to clients ─▶ command answered
+//! ```
+
+mod topic_events;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::{CordonedLogDirs, DynamicBrokerConfigs, keys};
+use controller::ImagePublisher;
+use metadata::{
+    ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, TopicImage,
+};
+use model::BrokerId;
+use network::limits::ConnectionRegistry;
+use network::{file_work, task};
+use parking_lot::Mutex;
+use replication::ReplicaManager;
+use storage::fs::serving::elsewhere;
+use storage::log_manager::LogManager;
+use tokio::runtime::Handle;
+
+use crate::connection_limits::{connection_limits, creation_limits};
+use crate::live_configs::LiveConfigs;
+use crate::service::{Service, ServiceRegistry};
+
+/// Applies each new image to the configuration and the partitions before the command that produced it is
+/// answered.
+#[derive(Debug)]
+pub struct BrokerPublisher {
+    pub live: Arc<LiveConfigs>,
+    pub replicas: Arc<ReplicaManager>,
+    pub log_manager: Arc<LogManager>,
+    pub connections: Arc<ConnectionRegistry>,
+    pub services: Arc<ServiceRegistry>,
+    /// Whether the first image has been applied. The lock is held while an image is applied.
+    pub is_loaded: Mutex<bool>,
+    /// Delay before the files of a reassigned replica are removed. A deleted topic's files stay for as long
+    /// as it can be undeleted.
+    pub delete_delay: Duration,
+    /// The serving runtime, which runs the tasks that a change starts.
+    pub runtime: Handle,
+}
+
+impl ImagePublisher for BrokerPublisher {
+    fn publish(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        // The caller is the control runtime's only worker, and a change takes locks that client requests may hold.
+        elsewhere(|| {
+            let _serving = self.runtime.enter();
+            let mut is_loaded = self.is_loaded.lock();
+            let before = self.live.image.swap(Arc::clone(image));
+            if std::mem::replace(&mut *is_loaded, true) {
+                self.apply(&before, image, delta);
+            } else {
+                self.load(image);
+            }
+            self.live.applied_image.store(Arc::clone(image));
+        });
+    }
+}
+
+impl BrokerPublisher {
+    /// Has the services load the current image, and passes every later change on to them.
+    pub fn attach(&self, services: &Arc<[Arc<dyn Service>]>, is_broker: bool) {
+        let is_loaded = self.is_loaded.lock();
+        assert!(*is_loaded, "the first image is published before the services are attached");
+        let image = self.live.image();
+        for service in services.iter().filter(|service| is_broker || service.runs_on_controllers()) {
+            service.load(&image);
+        }
+        self.services.set(services);
+    }
+
+    fn load(&self, image: &MetadataImage) {
+        image.deleted_topics().for_each(|deleted| self.log_manager.keep_deleted(deleted.topic.id));
+        if self.replicas.load(image) {
+            self.remove_deleted_later(self.delete_delay);
+        }
+        self.live.client_quotas.update(image);
+        self.live.telemetry.update(image);
+        self.update_connection_limits(image);
+        self.update_cordons(image);
+        self.warn_of_overridden_min_isr(image);
+    }
+
+    fn apply(&self, before: &MetadataImage, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        topic_events::log(before, image, delta);
+        let may_return = |topic: &&Arc<TopicImage>| image.deleted_topic(topic.id).is_some();
+        let kept = delta.topics_deleted.iter().filter(may_return);
+        kept.for_each(|topic| self.log_manager.keep_deleted(topic.id));
+        if self.replicas.apply(delta) {
+            self.remove_deleted_later(self.delete_delay);
+        }
+        let mut gone = delta.topics_gone.iter().filter(|topic| !may_return(topic)).peekable();
+        if gone.peek().is_some() {
+            gone.for_each(|topic| self.log_manager.release_deleted(topic.id));
+            self.remove_deleted_later(Duration::ZERO);
+        }
+        let has_changed = |kind| delta.configs_changed.iter().any(|resource| resource.kind == kind);
+        if delta.features_changed || has_changed(ConfigResourceKind::Broker) {
+            self.update_cordons(image);
+        }
+        self.services.get().iter().for_each(|service| service.apply(image, delta));
+        if delta.client_quotas_changed {
+            self.live.client_quotas.update(image);
+            self.update_connection_limits(image);
+        }
+        for resource in &delta.configs_changed {
+            match resource.kind {
+                ConfigResourceKind::Topic => self.replicas.update_config(&resource.name),
+                ConfigResourceKind::Broker => {
+                    self.live.listeners_changed.notify_one();
+                    self.replicas.update_all_configs();
+                    self.update_connection_limits(image);
+                }
+                _ => {}
+            }
+        }
+        // Once per delta: an update rebuilds every subscription.
+        if has_changed(ConfigResourceKind::ClientMetrics) {
+            self.live.telemetry.update(image);
+        }
+    }
+
+    fn update_connection_limits(&self, image: &MetadataImage) {
+        let config = &self.live.config;
+        let dynamic = DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));
+        self.connections.set_limits(connection_limits(config, &dynamic));
+        self.connections.creation_rates.set(creation_limits(config, &dynamic, image));
+    }
+
+    fn update_cordons(&self, image: &MetadataImage) {
+        let config = &self.live.config;
+        let dynamic = DynamicBrokerConfigs::of(image, BrokerId(config.node_id()));
+        let cordoned = CordonedLogDirs::of(config, &dynamic);
+        let is_supported = image.feature_level(METADATA_VERSION) >= MetadataVersion::CORDONED_LOG_DIRS;
+        for dir in self.log_manager.dirs() {
+            dir.set_cordoned(is_supported && cordoned.contains(dir.path()));
+        }
+    }
+
+    /// A cluster with eligible leader replicas stores `min.insync.replicas` at its first start, so later edits of the file are ignored.
+    fn warn_of_overridden_min_isr(&self, image: &MetadataImage) {
+        let config = &self.live.config;
+        let configured = i64::from(config.get_int(keys::MIN_INSYNC_REPLICAS));
+        let effective = self.live.broker_number(keys::MIN_INSYNC_REPLICAS).unwrap_or(configured);
+        let is_set = config.static_value(keys::MIN_INSYNC_REPLICAS).is_some();
+        if is_set
+            && configured != effective
+            && image.feature_level(metadata::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0
+        {
+            tracing::warn!(
+                configured,
+                effective,
+                "min.insync.replicas of this node is overridden by the cluster-wide value; change that with \
+                 `ottla config set brokers min.insync.replicas={configured}`"
+            );
+        }
+    }
+
+    fn remove_deleted_later(&self, delay: Duration) {
+        let log_manager = Arc::clone(&self.log_manager);
+        task::spawn(async move {
+            let renaming = Arc::clone(&log_manager);
+            drop(file_work::begin(move || renaming.finish_deletions()).await);
+            tokio::time::sleep(delay).await;
+            // The result is ignored: the next start finds any leftovers.
+            drop(file_work::begin(move || log_manager.remove_deleted()).await);
+        });
+    }
+}

@@ -1,0 +1,130 @@
+//! Protects `__remote_log_metadata`. It is the only index of the records in remote storage, which are lost
+//! without it.
+//!
+//! Its records are retained forever, whatever is configured. This also protects a topic that Apache Kafka
+//! created with a retention limit, or that inherits one from a broker's defaults.
+
+use std::sync::Arc;
+
+use config::keys::topic;
+use config::{TopicConfig, Value};
+use metadata::{ConfigImage, ConfigResource, MetadataImage, TopicImage};
+use model::{ApiError, ErrorCode};
+use storage::log::{CleanupPolicy, LogConfig};
+
+use crate::topics::{REMOTE_LOG_METADATA, may_be_tiered};
+
+/// Returns a topic that may have records in remote storage, if there is one.
+pub fn tiered_topic(image: &MetadataImage) -> Option<&Arc<TopicImage>> {
+    image.topics().find(|topic| {
+        let configs = image.configs(&ConfigResource::topic(&*topic.name));
+        configs.is_some_and(|configs| is_tiered(&topic.name, configs))
+    })
+}
+
+fn is_tiered(name: &str, configs: &ConfigImage) -> bool {
+    let is_on = configs
+        .get(topic::REMOTE_STORAGE_ENABLE)
+        .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+    is_on && may_be_tiered(name)
+}
+
+/// Forces the log settings that keep the topic's records, regardless of its configuration.
+pub(super) fn keep_for_ever(config: &mut LogConfig) {
+    config.retention_ms = -1;
+    config.retention_bytes = -1;
+    // A "copy finished" record must survive a power loss, because the local segments may be deleted by then.
+    config.flush_messages = 1;
+    config.cleanup_policy = CleanupPolicy { compact: false, delete: true };
+}
+
+/// # Errors
+/// A setting would delete records, or would have no effect: see [`keep_for_ever`].
+pub fn check_settings(settings: &TopicConfig<'_>) -> Result<(), ApiError> {
+    let has_no = |key: &str| settings.value(key) == Value::Boolean(false);
+    for (key, wanted, is_so) in [
+        (topic::CLEANUP_POLICY, "delete", settings.list(topic::CLEANUP_POLICY) == ["delete"]),
+        (topic::RETENTION_MS, "-1", settings.long(topic::RETENTION_MS) < 0),
+        (topic::RETENTION_BYTES, "-1", settings.long(topic::RETENTION_BYTES) < 0),
+        (topic::REMOTE_STORAGE_ENABLE, "false", has_no(topic::REMOTE_STORAGE_ENABLE)),
+        (topic::UNCLEAN_LEADER_ELECTION_ENABLE, "false", has_no(topic::UNCLEAN_LEADER_ELECTION_ENABLE)),
+    ] {
+        if !is_so {
+            let message = format!(
+                "{REMOTE_LOG_METADATA} says which records are in remote storage, and they are lost with it: {key} must be {wanted}, and \
+                 would be {}. Set {key}={wanted}.",
+                settings.value(key)
+            );
+            return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+        }
+    }
+    Ok(())
+}
+
+/// # Errors
+/// Remote storage holds records that only this topic describes.
+pub fn check_deletion(image: &MetadataImage) -> Result<(), ApiError> {
+    let refuse = |name: &str, remedy: &str| {
+        let message = format!(
+            "{REMOTE_LOG_METADATA} says where the records of topic {name} are in remote storage, and they are lost with it: {remedy}."
+        );
+        Err(ApiError::new(ErrorCode::PolicyViolation, message))
+    };
+    if let Some(topic) = tiered_topic(image) {
+        return refuse(&topic.name, "delete first all topics that have remote.storage.enable=true");
+    }
+    let mut deleted = image.deleted_topics();
+    match deleted.find(|deleted| is_tiered(&deleted.topic.name, &deleted.configs)) {
+        Some(deleted) => {
+            refuse(&deleted.topic.name, "it was deleted and can still come back, so wait until it cannot")
+        }
+        None => Ok(()),
+    }
+}
+
+/// # Errors
+/// Always: the partition that holds a topic's metadata depends on the partition count.
+pub fn check_growth() -> Result<(), ApiError> {
+    let message = format!(
+        "{REMOTE_LOG_METADATA} cannot have more partitions: what is in remote storage would be looked for in the wrong one."
+    );
+    Err(ApiError::new(ErrorCode::PolicyViolation, message))
+}
+
+#[cfg(test)]
+mod tests {
+    use config::{Config, DynamicBrokerConfigs};
+
+    use super::*;
+
+    #[test]
+    fn settings_that_let_go_of_records_are_refused_also_where_they_come_from_the_broker() {
+        let safe = [
+            (topic::RETENTION_MS, "-1"),
+            (topic::RETENTION_BYTES, "-1"),
+            (topic::CLEANUP_POLICY, "delete"),
+            (topic::REMOTE_STORAGE_ENABLE, "false"),
+        ];
+        let (config, dynamic) = (Config::from_pairs(&[]).unwrap(), DynamicBrokerConfigs::default());
+        let refused = |changed: &[(&str, &str)]| {
+            let overrides: ConfigImage = safe.iter().chain(changed).copied().collect();
+            let checked = check_settings(&TopicConfig::new(&config, &dynamic, &overrides));
+            checked.err().and_then(|error| error.message).unwrap_or_default()
+        };
+        assert_eq!(refused(&[]), "");
+        assert_eq!(refused(&[(topic::MIN_INSYNC_REPLICAS, "2")]), "");
+        for wrong in [
+            (topic::RETENTION_MS, "60000"),
+            (topic::RETENTION_BYTES, "1"),
+            (topic::CLEANUP_POLICY, "compact"),
+            (topic::CLEANUP_POLICY, "compact,delete"),
+            (topic::REMOTE_STORAGE_ENABLE, "true"),
+            (topic::UNCLEAN_LEADER_ELECTION_ENABLE, "true"),
+        ] {
+            assert!(refused(&[wrong]).contains(&format!("Set {}=", wrong.0)), "{wrong:?}");
+        }
+        let nothing = ConfigImage::default();
+        let inherited = check_settings(&TopicConfig::new(&config, &dynamic, &nothing));
+        assert!(inherited.is_err(), "a week is the default");
+    }
+}

@@ -1,0 +1,343 @@
+//! Incremental fetch sessions (KIP-227): a reader lists its partitions once, and afterwards only the changes.
+//!
+//! No clock and no I/O. The handler resolves a request with [`FetchSessionCache::begin`], checks the
+//! session's partitions that are due (`partitions.rs`), and lets the session decide which of them go into the
+//! response.
+//!
+//! ```text
+//! request (id, epoch)   meaning
+//! (0, -1)               sessionless: all partitions in, all partitions out
+//! (0,  0)               full fetch that opens a session, if the cache has room
+//! (n,  0)               closes session n and opens another
+//! (n, -1)               closes session n, sessionless
+//! (n,  e)               incremental; e must be one more than the last
+//! ```
+//!
+//! Sessions count against the memory budget. One that does not fit is not cached, and its client continues
+//! with full requests.
+
+mod partitions;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use model::{ErrorCode, Offset, Uuid};
+use network::memory::{Account, Kind, MemoryBudget, Reservation};
+use parking_lot::Mutex;
+use replication::{FetchIsolation, Watch};
+use storage::fs::serving::lock;
+use timebase::Monotonic;
+
+pub(crate) use partitions::{FetchOutcome, SessionPartition, SessionPartitions, Urgency};
+
+/// A session that has been unused for this long can be evicted by any new one.
+const EVICTION_MS: i64 = 120_000;
+/// An unused session of this size is closed after [`EVICTION_MS`] even if no new one needs its memory.
+const LARGE_SESSION_BYTES: usize = 1 << 20;
+
+pub(crate) const INITIAL_EPOCH: i32 = 0;
+pub(crate) const FINAL_EPOCH: i32 = -1;
+const INVALID_SESSION_ID: i32 = 0;
+
+/// A partition as fetch requests identify it: by topic id from version 13 on, by name before that. The unused
+/// field is empty.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct FetchKey {
+    pub topic_id: Uuid,
+    pub topic: Arc<str>,
+    pub partition: i32,
+}
+
+/// The fetch parameters for one partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct FetchWish {
+    pub fetch_offset: Offset,
+    pub log_start_offset: Offset,
+    pub max_bytes: i32,
+    pub current_leader_epoch: i32,
+    pub last_fetched_epoch: i32,
+    /// For a follower, the end of its fsynced log.
+    pub durable_end: Offset,
+}
+
+/// The partitions that one reader fetches. A sessionless fetch has one for the duration of its request.
+#[derive(Debug)]
+pub(crate) struct FetchSession {
+    /// The epoch that the next request must carry.
+    epoch: i32,
+    uses_topic_ids: bool,
+    privileged: bool,
+    last_used: Monotonic,
+    isolation: FetchIsolation,
+    pub partitions: SessionPartitions,
+    /// Receives the partitions' change notifications.
+    pub watch: Arc<Watch>,
+    /// When all partitions were looked at last.
+    pub looked_at: Monotonic,
+    /// `None` until the session is cached.
+    memory: Option<Reservation>,
+}
+
+/// The session-related fields of a fetch request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FetchMetadata {
+    pub session_id: i32,
+    pub epoch: i32,
+    pub uses_topic_ids: bool,
+    pub is_from_follower: bool,
+    pub isolation: FetchIsolation,
+    /// The most partitions that the session may have.
+    pub partitions_max: usize,
+}
+
+/// The sessions of a broker, at most `max.incremental.fetch.session.cache.slots`.
+#[derive(Debug)]
+pub(crate) struct FetchSessionCache {
+    slots_max: usize,
+    sessions: Mutex<HashMap<i32, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>>,
+    /// Number of sessions evicted.
+    pub evictions: AtomicU64,
+    account: Arc<Account>,
+}
+
+/// The session that a request resolved to.
+#[derive(Clone, Debug)]
+pub(crate) struct FetchContext {
+    pub session: Arc<Mutex<FetchSession>>,
+    /// Whether the response lists all partitions, not only those that changed.
+    pub is_full: bool,
+    /// The session id that the response carries; 0 for none.
+    pub session_id: i32,
+}
+
+impl FetchContext {
+    fn without_session(session: FetchSession) -> Self {
+        Self { session: Arc::new(Mutex::new(session)), is_full: true, session_id: INVALID_SESSION_ID }
+    }
+}
+
+impl FetchSessionCache {
+    pub(crate) fn new(slots_max: usize, budget: &Arc<MemoryBudget>) -> Self {
+        Self {
+            slots_max,
+            sessions: Mutex::default(),
+            evictions: AtomicU64::new(0),
+            account: Account::new(budget),
+        }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.sessions.lock().len()
+    }
+
+    /// Returns the total number of partitions in all sessions.
+    pub(crate) fn partition_count(&self) -> usize {
+        let sessions: Vec<_> = self.sessions.lock().values().cloned().collect();
+        sessions.iter().map(|session| session.lock().partitions.len()).sum()
+    }
+
+    /// Merges a request into its session.
+    ///
+    /// `next_id` gives random positive ids for a session that is opened.
+    ///
+    /// # Errors
+    /// `FETCH_SESSION_ID_NOT_FOUND`, `INVALID_FETCH_SESSION_EPOCH`, `FETCH_SESSION_TOPIC_ID_ERROR`: top-level, with no partitions.
+    pub(crate) fn begin(
+        &self,
+        request: FetchMetadata,
+        wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
+        forgotten: &[FetchKey],
+        now: Monotonic,
+        next_id: impl FnMut() -> i32,
+    ) -> Result<FetchContext, ErrorCode> {
+        if request.epoch == INITIAL_EPOCH || request.epoch == FINAL_EPOCH {
+            if request.session_id != INVALID_SESSION_ID {
+                self.close(request.session_id);
+            }
+            let mut session = FetchSession::new(request, wishes, now);
+            if request.epoch == FINAL_EPOCH
+                || session.partitions.is_empty()
+                || !self.reserve(&mut session, request, now)
+            {
+                return Ok(FetchContext::without_session(session));
+            }
+            return Ok(self.open(session, now, next_id));
+        }
+        let session = self.sessions.lock().get(&request.session_id).cloned();
+        let session = session.ok_or(ErrorCode::FetchSessionIdNotFound)?;
+        let mut locked = lock(&session);
+        let is_empty = locked.merge(request, wishes, forgotten, now)?;
+        let fits = self.reserve(&mut locked, request, now);
+        drop(locked);
+        if !fits {
+            self.close(request.session_id);
+            return Err(ErrorCode::FetchSessionIdNotFound);
+        }
+        if is_empty {
+            // An empty session is useless, so close it. The reader starts over with a full fetch.
+            self.close(request.session_id);
+            return Ok(FetchContext { session, is_full: true, session_id: INVALID_SESSION_ID });
+        }
+        Ok(FetchContext { session, is_full: false, session_id: request.session_id })
+    }
+
+    /// Reserves the memory that `session` has grown by, evicting stale or less valuable sessions if necessary. Returns whether it fits.
+    fn reserve(&self, session: &mut FetchSession, request: FetchMetadata, now: Monotonic) -> bool {
+        let bytes = session.partitions.heap_bytes();
+        let missing_bytes = bytes.saturating_sub(session.reserved_bytes());
+        if missing_bytes == 0 {
+            return true;
+        }
+        if session.partitions.len() > request.partitions_max
+            || bytes > self.account.budget().reservation_bytes_max(Kind::FetchSessions)
+        {
+            return false;
+        }
+        let empty = || self.account.reservation(Kind::FetchSessions);
+        while !session.memory.get_or_insert_with(empty).try_add(missing_bytes) {
+            let (evicted, _) = make_room(&mut self.sessions.lock(), 0, session, now);
+            if evicted.is_none() {
+                return false;
+            }
+            self.evictions.fetch_add(1, Ordering::Relaxed);
+        }
+        true
+    }
+
+    /// Closes large sessions that their clients have abandoned. Returns the memory that they held, in bytes.
+    pub(crate) fn expire_large_sessions(&self, now: Monotonic) -> usize {
+        let is_expired =
+            |session: &FetchSession| session.is_stale(now) && session.reserved_bytes() >= LARGE_SESSION_BYTES;
+        let expired: Vec<_> = self
+            .sessions
+            .lock()
+            .extract_if(|_, session| session.try_lock().is_some_and(|session| is_expired(&session)))
+            .collect();
+        self.evictions.fetch_add(expired.len() as u64, Ordering::Relaxed);
+        expired.iter().map(|(_, session)| session.lock().reserved_bytes()).sum()
+    }
+
+    fn open(&self, session: FetchSession, now: Monotonic, mut next_id: impl FnMut() -> i32) -> FetchContext {
+        let mut sessions = self.sessions.lock();
+        let (evicted, has_room) = make_room(&mut sessions, self.slots_max, &session, now);
+        if !has_room {
+            return FetchContext::without_session(session);
+        }
+        let session_id = loop {
+            let id = next_id();
+            if id > 0 && !sessions.contains_key(&id) {
+                break id;
+            }
+        };
+        let session = Arc::new(Mutex::new(session));
+        sessions.insert(session_id, session.clone());
+        drop(sessions);
+        self.evictions.fetch_add(u64::from(evicted.is_some()), Ordering::Relaxed);
+        // Drop it outside the lock: it unregisters from each of its partitions.
+        drop(evicted);
+        FetchContext { session, is_full: true, session_id }
+    }
+
+    pub(crate) fn close(&self, session_id: i32) {
+        let closed = self.sessions.lock().remove(&session_id);
+        drop(closed);
+    }
+}
+
+/// Frees a slot if necessary, by evicting a session that is stale or has lower priority than `new`. Returns
+/// the evicted session and whether there is room.
+fn make_room(
+    sessions: &mut HashMap<i32, Arc<Mutex<FetchSession>>, foldhash::fast::RandomState>,
+    slots_max: usize,
+    new: &FetchSession,
+    now: Monotonic,
+) -> (Option<Arc<Mutex<FetchSession>>>, bool) {
+    if sessions.len() < slots_max {
+        return (None, true);
+    }
+    let victim = sessions
+        .iter()
+        .filter_map(|(id, session)| {
+            // Skip locked sessions: they are in use, and may be waiting for a disk.
+            let session = session.try_lock()?;
+            Some((
+                !session.is_stale(now),
+                session.privileged,
+                session.partitions.len(),
+                session.last_used,
+                *id,
+            ))
+        })
+        .min();
+    match victim {
+        Some((fresh, other_privileged, other_size, _, id))
+            if !fresh || (new.privileged, new.partitions.len()) > (other_privileged, other_size) =>
+        {
+            // A session that is not stale is evicted only if it is a consumer's and the new one is a
+            // follower's.
+            if fresh && (!new.privileged || other_privileged) {
+                return (None, false);
+            }
+            (sessions.remove(&id), true)
+        }
+        _ => (None, false),
+    }
+}
+
+impl FetchSession {
+    fn new(
+        request: FetchMetadata,
+        wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
+        now: Monotonic,
+    ) -> Self {
+        let mut partitions = SessionPartitions::default();
+        wishes.into_iter().for_each(|(key, wish)| partitions.ask(key, wish));
+        Self {
+            epoch: 1,
+            uses_topic_ids: request.uses_topic_ids,
+            privileged: request.is_from_follower,
+            last_used: now,
+            isolation: request.isolation,
+            partitions,
+            watch: Arc::default(),
+            looked_at: now,
+            memory: None,
+        }
+    }
+
+    fn is_stale(&self, now: Monotonic) -> bool {
+        now.0.saturating_sub(self.last_used.0) > EVICTION_MS
+    }
+
+    fn reserved_bytes(&self) -> usize {
+        self.memory.as_ref().map_or(0, Reservation::bytes)
+    }
+
+    /// Applies an incremental request, and returns whether the session is now empty.
+    fn merge(
+        &mut self,
+        request: FetchMetadata,
+        wishes: impl IntoIterator<Item = (FetchKey, FetchWish)>,
+        forgotten: &[FetchKey],
+        now: Monotonic,
+    ) -> Result<bool, ErrorCode> {
+        if request.epoch != self.epoch {
+            return Err(ErrorCode::InvalidFetchSessionEpoch);
+        }
+        if request.uses_topic_ids != self.uses_topic_ids {
+            return Err(ErrorCode::FetchSessionTopicIdError);
+        }
+        self.epoch = self.epoch.checked_add(1).unwrap_or(1);
+        self.last_used = now;
+        if std::mem::replace(&mut self.isolation, request.isolation) != request.isolation {
+            self.partitions.mark_all();
+        }
+        wishes.into_iter().for_each(|(key, wish)| self.partitions.ask(key, wish));
+        forgotten.iter().for_each(|key| self.partitions.forget(key));
+        Ok(self.partitions.is_empty())
+    }
+}
+
+#[cfg(test)]
+mod tests;

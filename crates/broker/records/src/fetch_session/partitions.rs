@@ -1,0 +1,246 @@
+//! The partitions of a fetch session, and which of them are due for a check.
+//!
+//! A partition is due when the request lists it, when it has changed, and for as long as it has data that the
+//! reader has not fetched. The others cost nothing, however many there are.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use model::{ErrorCode, Offset};
+use replication::Watching;
+
+use super::{FetchKey, FetchWish};
+
+/// Memory per slot: the slot, its entries in the map and lists, and the result that a waiting request holds for it.
+const SLOT_BYTES: usize = 512;
+
+/// The facts that decide whether a partition goes into an incremental response.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FetchOutcome {
+    pub error: ErrorCode,
+    pub has_records: bool,
+    /// There are records, but the response is full.
+    pub has_more: bool,
+    pub has_diverging_epoch: bool,
+    pub has_preferred_replica: bool,
+    pub high_watermark: Offset,
+    pub log_start_offset: Offset,
+}
+
+/// Whether a partition's result must be sent without waiting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Urgency {
+    /// The result can wait. This includes a persistent error that was already reported: responding at once
+    /// would make the reader poll in a tight loop.
+    Waits,
+    /// The partition does not exist, but the fetch still waits for the others.
+    WaitsForOthers,
+    AtOnce,
+}
+
+impl FetchOutcome {
+    fn is_unknown(&self) -> bool {
+        matches!(self.error, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
+    }
+
+    /// `before` is the previous result, or `None` if the reader has listed the partition again since.
+    fn urgency(&self, before: Option<ErrorCode>) -> Urgency {
+        if self.has_diverging_epoch || self.has_preferred_replica {
+            return Urgency::AtOnce;
+        }
+        match before {
+            _ if !self.error.is_error() => Urgency::Waits,
+            Some(before) if before == self.error => Urgency::Waits,
+            None if self.is_unknown() => Urgency::WaitsForOthers,
+            _ => Urgency::AtOnce,
+        }
+    }
+
+    /// Returns whether the next request must check the partition again, even without a notification.
+    fn lasts(&self) -> bool {
+        self.has_records
+            || self.has_more
+            || self.error.is_error()
+            || self.has_diverging_epoch
+            || self.has_preferred_replica
+    }
+}
+
+/// A partition of a session. It keeps its slot for as long as it is in the session.
+#[derive(Debug)]
+pub(crate) struct SessionPartition {
+    pub key: FetchKey,
+    pub wish: FetchWish,
+    /// Subscription to the partition's changes, set up by the first check.
+    pub watching: Option<Watching>,
+    /// Name of the topic, if it was deleted while being fetched by id.
+    pub gone_topic: Option<Arc<str>>,
+    /// The offsets last sent to the reader.
+    high_watermark: Offset,
+    log_start_offset: Offset,
+    is_due: bool,
+    /// Result of the last check, or `None` if the reader has listed the partition since.
+    found: Option<ErrorCode>,
+    is_unknown: bool,
+    /// Sequence number of the last time it returned records. The partition that has waited longest goes
+    /// first.
+    served: u64,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct SessionPartitions {
+    slots: Vec<Option<SessionPartition>>,
+    by_key: HashMap<FetchKey, u32, foldhash::fast::RandomState>,
+    free: Vec<u32>,
+    due: Vec<u32>,
+    servings: u64,
+    /// Number of partitions that do not exist.
+    unknown: usize,
+    /// Total length of the partitions' topic names.
+    name_bytes: usize,
+}
+
+impl SessionPartitions {
+    #[must_use]
+    pub(crate) fn len(&self) -> usize {
+        self.by_key.len()
+    }
+
+    #[must_use]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_key.is_empty()
+    }
+
+    /// Returns the number of partitions that the next request has to check.
+    #[must_use]
+    pub(crate) fn due_len(&self) -> usize {
+        self.due.len()
+    }
+
+    /// Returns an estimate of the memory in use. Slots of forgotten partitions stay allocated.
+    #[must_use]
+    pub(crate) fn heap_bytes(&self) -> usize {
+        self.slots.len() * SLOT_BYTES + self.name_bytes
+    }
+
+    /// Adds or updates a partition that the request lists.
+    pub(crate) fn ask(&mut self, key: FetchKey, wish: FetchWish) {
+        if let Some(slot) = self.by_key.get(&key).copied() {
+            if let Some(partition) = self.get_mut(slot) {
+                partition.wish = wish;
+                partition.found = None;
+            }
+            self.mark(slot);
+            return;
+        }
+        let partition = SessionPartition {
+            key: key.clone(),
+            wish,
+            watching: None,
+            gone_topic: None,
+            high_watermark: Offset::NONE,
+            log_start_offset: Offset::NONE,
+            is_due: false,
+            found: None,
+            is_unknown: false,
+            served: 0,
+        };
+        let slot = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(None);
+            // A request of 2^32 partitions is larger than any frame.
+            u32::try_from(self.slots.len() - 1).unwrap_or(u32::MAX)
+        });
+        if let Some(place) = self.slots.get_mut(slot as usize) {
+            *place = Some(partition);
+            self.name_bytes += key.topic.len();
+            self.by_key.insert(key, slot);
+            self.mark(slot);
+        }
+    }
+
+    pub(crate) fn forget(&mut self, key: &FetchKey) {
+        if let Some(slot) = self.by_key.remove(key) {
+            let forgotten = self.slots[slot as usize].take();
+            self.unknown -= usize::from(forgotten.is_some_and(|partition| partition.is_unknown));
+            self.name_bytes -= key.topic.len();
+            self.free.push(slot);
+        }
+    }
+
+    pub(crate) fn get_mut(&mut self, slot: u32) -> Option<&mut SessionPartition> {
+        self.slots.get_mut(slot as usize)?.as_mut()
+    }
+
+    /// Marks a partition as due. Ignores a slot whose partition has left the session.
+    pub(crate) fn mark(&mut self, slot: u32) {
+        if let Some(partition) = self.slots.get_mut(slot as usize).and_then(Option::as_mut)
+            && !partition.is_due
+        {
+            partition.is_due = true;
+            self.due.push(slot);
+        }
+    }
+
+    /// Discards results that were never sent. All partitions are checked as if the reader had listed them
+    /// again.
+    pub(crate) fn untold(&mut self) {
+        self.slots.iter_mut().flatten().for_each(|partition| partition.found = None);
+        self.mark_all();
+    }
+
+    pub(crate) fn mark_all(&mut self) {
+        (0..).take(self.slots.len()).for_each(|slot| self.mark(slot));
+    }
+
+    /// Takes the due partitions, in the order in which they may fill the response. Report each result with
+    /// [`Self::note`].
+    pub(crate) fn take_due(&mut self) -> Vec<u32> {
+        let mut due = std::mem::take(&mut self.due);
+        // The list may contain a reused slot twice, or an empty slot.
+        due.retain(|slot| self.get_mut(*slot).is_some_and(|it| std::mem::take(&mut it.is_due)));
+        if due.len() > 1 {
+            let served = |slot: u32| self.slots[slot as usize].as_ref().map_or(0, |it| it.served);
+            due.sort_unstable_by_key(|slot| (served(*slot), *slot));
+        }
+        due
+    }
+
+    /// Returns whether at least one partition exists, according to the checks so far.
+    #[must_use]
+    pub(crate) fn has_known(&self) -> bool {
+        self.len() > self.unknown
+    }
+
+    /// Records the result of checking a partition, and returns its urgency.
+    pub(crate) fn note(&mut self, slot: u32, outcome: &FetchOutcome) -> Urgency {
+        if outcome.has_records {
+            self.servings += 1;
+            let servings = self.servings;
+            self.get_mut(slot).into_iter().for_each(|partition| partition.served = servings);
+        }
+        if outcome.lasts() {
+            self.mark(slot);
+        }
+        let Some(partition) = self.get_mut(slot) else { return Urgency::Waits };
+        let was_unknown = std::mem::replace(&mut partition.is_unknown, outcome.is_unknown());
+        let before = partition.found.replace(outcome.error);
+        self.unknown = self.unknown + usize::from(outcome.is_unknown()) - usize::from(was_unknown);
+        outcome.urgency(before)
+    }
+}
+
+impl SessionPartition {
+    /// Returns whether the partition belongs in an incremental response, and records the offsets as sent.
+    pub(crate) fn tell(&mut self, outcome: &FetchOutcome) -> bool {
+        let is_news = self.high_watermark != outcome.high_watermark
+            || self.log_start_offset != outcome.log_start_offset
+            || outcome.has_records
+            || outcome.error.is_error()
+            || outcome.has_diverging_epoch
+            || outcome.has_preferred_replica;
+        self.log_start_offset = outcome.log_start_offset;
+        // After an error, the partition is sent again as soon as it recovers.
+        self.high_watermark = if outcome.error.is_error() { Offset::NONE } else { outcome.high_watermark };
+        is_news
+    }
+}

@@ -1,0 +1,228 @@
+use timebase::Monotonic;
+
+use super::*;
+
+fn key(partition: i32) -> FetchKey {
+    FetchKey { topic_id: Uuid::from_u128(7), topic: "".into(), partition }
+}
+
+fn wish(offset: i64) -> FetchWish {
+    FetchWish {
+        fetch_offset: Offset(offset),
+        log_start_offset: Offset::NONE,
+        max_bytes: 1024,
+        current_leader_epoch: -1,
+        last_fetched_epoch: -1,
+        durable_end: Offset::NONE,
+    }
+}
+
+fn request(session_id: i32, epoch: i32) -> FetchMetadata {
+    FetchMetadata {
+        session_id,
+        epoch,
+        uses_topic_ids: true,
+        is_from_follower: false,
+        isolation: FetchIsolation::HighWatermark,
+        partitions_max: 100_000,
+    }
+}
+
+fn cache_of(slots: usize) -> FetchSessionCache {
+    FetchSessionCache::new(slots, &MemoryBudget::new(1 << 32, None))
+}
+
+fn idle(high_watermark: i64) -> FetchOutcome {
+    FetchOutcome {
+        error: ErrorCode::None,
+        has_records: false,
+        has_more: false,
+        has_diverging_epoch: false,
+        has_preferred_replica: false,
+        high_watermark: Offset(high_watermark),
+        log_start_offset: Offset(0),
+    }
+}
+
+fn with_records() -> FetchOutcome {
+    FetchOutcome { has_records: true, has_more: true, ..idle(9) }
+}
+
+fn open(cache: &FetchSessionCache, partitions: i32) -> FetchContext {
+    let wishes = (0..partitions).map(|index| (key(index), wish(0)));
+    cache.begin(request(0, 0), wishes, &[], Monotonic(0), || 5).unwrap()
+}
+
+fn next(cache: &FetchSessionCache, epoch: i32, wishes: &[(FetchKey, FetchWish)]) -> FetchContext {
+    cache.begin(request(5, epoch), wishes.to_vec(), &[], Monotonic(1), || 6).unwrap()
+}
+
+/// Checks the due partitions with the given `outcome`, and returns each with whether it is in the response.
+fn look(context: &FetchContext, outcome: impl Fn(i32) -> FetchOutcome) -> Vec<(i32, bool)> {
+    let mut session = context.session.lock();
+    let due = session.partitions.take_due();
+    let look = due.into_iter().map(|slot| {
+        let partition = session.partitions.get_mut(slot).unwrap().key.partition;
+        let outcome = outcome(partition);
+        session.partitions.note(slot, &outcome);
+        (partition, session.partitions.get_mut(slot).unwrap().tell(&outcome))
+    });
+    look.collect()
+}
+
+#[test]
+fn partitions_are_looked_at_when_they_have_news_and_told_when_something_changed() {
+    let cache = cache_of(10);
+    let first = open(&cache, 3);
+    assert!(first.is_full && first.session_id == 5);
+    assert_eq!(look(&first, |_| idle(0)).len(), 3);
+
+    let second = next(&cache, 1, &[]);
+    assert!(!second.is_full);
+    assert_eq!(look(&second, |_| idle(0)), []);
+    second.session.lock().partitions.mark(1);
+    second.session.lock().partitions.mark(1);
+    assert_eq!(look(&second, |_| idle(3)), [(1, true)]);
+
+    let third = next(&cache, 2, &[(key(1), wish(3))]);
+    assert_eq!(look(&third, |_| idle(3)), [(1, false)], "asked for, and known");
+}
+
+#[test]
+fn what_failed_is_looked_at_again_and_told_once_it_is_well() {
+    let cache = cache_of(10);
+    look(&open(&cache, 2), |_| idle(3));
+    let failed = FetchOutcome { error: ErrorCode::NotLeaderOrFollower, ..idle(-1) };
+    let second = next(&cache, 1, &[(key(1), wish(0))]);
+    assert_eq!(look(&second, |_| failed), [(1, true)]);
+    assert_eq!(look(&next(&cache, 2, &[]), |_| idle(3)), [(1, true)]);
+    assert_eq!(look(&next(&cache, 3, &[]), |_| idle(3)), []);
+}
+
+#[test]
+fn who_was_served_waits_for_the_others() {
+    let cache = cache_of(10);
+    look(&open(&cache, 3), |partition| if partition == 0 { with_records() } else { idle(0) });
+    let second = next(&cache, 1, &[]);
+    assert_eq!(look(&second, |_| with_records()), [(0, true)], "there was more");
+    let third = next(&cache, 2, &[]);
+    third.session.lock().partitions.mark_all();
+    assert_eq!(look(&third, |_| with_records()).iter().map(|it| it.0).collect::<Vec<_>>(), [1, 2, 0]);
+}
+
+#[test]
+fn a_slot_that_changed_hands_is_looked_at_once() {
+    let mut partitions = SessionPartitions::default();
+    partitions.ask(key(0), wish(0));
+    partitions.forget(&key(0));
+    partitions.ask(key(1), wish(0));
+    assert_eq!((partitions.take_due(), partitions.len()), (vec![0], 1));
+    partitions.forget(&key(1));
+    partitions.mark(0);
+    assert!(partitions.take_due().is_empty());
+}
+
+#[test]
+fn epochs_ids_and_topic_ids_are_checked() {
+    let cache = cache_of(10);
+    open(&cache, 2);
+    let begin = |request| cache.begin(request, vec![], &[], Monotonic(1), || 6).map(|_| ());
+    assert_eq!(begin(request(5, 2)), Err(ErrorCode::InvalidFetchSessionEpoch));
+    assert_eq!(begin(request(9, 1)), Err(ErrorCode::FetchSessionIdNotFound));
+    let by_name = FetchMetadata { uses_topic_ids: false, ..request(5, 1) };
+    assert_eq!(begin(by_name), Err(ErrorCode::FetchSessionTopicIdError));
+    assert_eq!(begin(request(5, -1)), Ok(()));
+    assert_eq!(cache.len(), 0, "closed");
+}
+
+#[test]
+fn forgetting_all_partitions_closes_the_session() {
+    let cache = cache_of(10);
+    open(&cache, 2);
+    let context = cache.begin(request(5, 1), vec![], &[key(0), key(1)], Monotonic(1), || 6).unwrap();
+    assert_eq!((context.session_id, cache.len()), (0, 0));
+}
+
+#[test]
+fn a_full_cache_gives_up_only_stale_sessions() {
+    let cache = cache_of(1);
+    open(&cache, 2);
+    let more = |now| {
+        cache.begin(request(0, 0), vec![(key(0), wish(0)); 1], &[], Monotonic(now), || 6).unwrap().session_id
+    };
+    assert_eq!(more(1), 0, "no room");
+    assert_eq!(more(EVICTION_MS + 1), 6);
+}
+
+/// Checks the due partitions. Returns their urgencies, and whether any partition exists.
+fn urgencies(context: &FetchContext, error: impl Fn(i32) -> ErrorCode) -> (Vec<Urgency>, bool) {
+    let mut session = context.session.lock();
+    let due = session.partitions.take_due();
+    let look = due.into_iter().map(|slot| {
+        let partition = session.partitions.get_mut(slot).unwrap().key.partition;
+        session.partitions.note(slot, &FetchOutcome { error: error(partition), ..idle(-1) })
+    });
+    (look.collect(), session.partitions.has_known())
+}
+
+#[test]
+fn an_error_is_urgent_once() {
+    let cache = cache_of(10);
+    let refused = |_| ErrorCode::NotLeaderOrFollower;
+    assert_eq!(urgencies(&open(&cache, 1), refused).0, [Urgency::AtOnce]);
+    assert_eq!(urgencies(&next(&cache, 1, &[]), refused).0, [Urgency::Waits], "was told");
+    assert_eq!(urgencies(&next(&cache, 2, &[(key(0), wish(0))]), refused).0, [Urgency::AtOnce], "asked anew");
+    assert_eq!(urgencies(&next(&cache, 3, &[]), |_| ErrorCode::KafkaStorageError).0, [Urgency::AtOnce]);
+}
+
+#[test]
+fn a_partition_that_there_is_not_waits_for_the_others() {
+    let cache = cache_of(10);
+    let missing = |partition| if partition == 0 { ErrorCode::UnknownTopicId } else { ErrorCode::None };
+    let both = (vec![Urgency::WaitsForOthers, Urgency::Waits], true);
+    assert_eq!(urgencies(&open(&cache, 2), missing), both);
+    let all = |_| ErrorCode::UnknownTopicOrPartition;
+    let second = next(&cache, 1, &[(key(1), wish(0))]);
+    assert_eq!(urgencies(&second, all), (vec![Urgency::AtOnce, Urgency::WaitsForOthers], false));
+    second.session.lock().partitions.forget(&key(1));
+    assert!(!second.session.lock().partitions.has_known(), "one is left, which there is not");
+    assert_eq!(urgencies(&next(&cache, 2, &[]), missing), (vec![Urgency::AtOnce], false));
+}
+
+/// Tries to open session `id`, and returns the id in the response.
+fn open_as(cache: &FetchSessionCache, id: i32, request: FetchMetadata, partitions: i32) -> i32 {
+    let wishes = (0..partitions).map(|index| (key(index), wish(0)));
+    cache.begin(request, wishes, &[], Monotonic(0), || id).unwrap().session_id
+}
+
+#[test]
+fn sessions_stay_within_their_memory_and_followers_come_first() {
+    // Room for 2,048 partitions.
+    let budget = MemoryBudget::new(16 << 20, None);
+    let cache = FetchSessionCache::new(10, &budget);
+    assert_eq!(open_as(&cache, 1, request(0, 0), 1025), 0, "over half of the share");
+    assert_eq!([1, 2, 3].map(|id| open_as(&cache, id, request(0, 0), 900)), [1, 2, 0]);
+    assert_eq!(open_as(&cache, 4, FetchMetadata { is_from_follower: true, ..request(0, 0) }, 900), 4);
+    assert_eq!((cache.len(), budget.used_bytes(Kind::FetchSessions)), (2, 1800 * 512));
+}
+
+#[test]
+fn a_session_cannot_have_far_more_partitions_than_the_cluster() {
+    let cache = cache_of(10);
+    let limited = |id, epoch| FetchMetadata { partitions_max: 3, ..request(id, epoch) };
+    assert_eq!([4, 3].map(|partitions| open_as(&cache, 5, limited(0, 0), partitions)), [0, 5]);
+    let grown = cache.begin(limited(5, 1), [(key(3), wish(0))], &[], Monotonic(0), || 6);
+    assert_eq!((grown.err(), cache.len()), (Some(ErrorCode::FetchSessionIdNotFound), 0));
+}
+
+#[test]
+fn an_abandoned_session_expires_only_if_it_is_large() {
+    let cache = cache_of(10);
+    assert_eq!(
+        [(1, 3000), (2, 3)].map(|(id, partitions)| open_as(&cache, id, request(0, 0), partitions)),
+        [1, 2]
+    );
+    assert_eq!(cache.expire_large_sessions(Monotonic(EVICTION_MS)), 0);
+    assert_eq!(cache.expire_large_sessions(Monotonic(EVICTION_MS + 1)), 3000 * 512);
+    assert_eq!(cache.partition_count(), 3);
+}

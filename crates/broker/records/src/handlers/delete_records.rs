@@ -1,0 +1,113 @@
+//! DeleteRecords, versions 0 to 2: raises a partition's log start offset.
+//!
+//! Offset −1 means the high watermark. Records already acknowledged to an `acks=1` producer are included, and
+//! their commit is awaited. The response is sent once all live replicas have followed, so that none of them
+//! can bring the records back as leader. Compact-only topics and `__remote_log_metadata` do not allow it.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use model::{ErrorCode, Offset};
+use network::file_work;
+use node::clock;
+use node::context::RequestContext;
+use node::topics::{REMOTE_LOG_METADATA, is_internal};
+use protocol::messages::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse,
+    DeleteRecordsTopicResult,
+};
+use replication::{Partition, PartitionError, Topic};
+use security::acl::ResourceType;
+use tokio::time::Instant;
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
+const HIGH_WATERMARK: i64 = -1;
+
+/// A partition and the offset before which its records are deleted. `None` means the high watermark.
+type Wish = (Arc<Partition>, Option<Offset>);
+
+pub(super) async fn handle(context: RequestContext, request: DeleteRecordsRequest) -> DeleteRecordsResponse {
+    let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+    let deadline = Instant::now() + timeout;
+    let topics = request.topics.into_iter().filter(|topic| !topic.partitions.is_empty());
+    let wishes = topics.map(|topic| {
+        let local = context.node.replicas.topic(&topic.name);
+        let is_allowed = context.may(ResourceType::Topic, &topic.name);
+        let find = |asked: &DeleteRecordsPartition| {
+            let denied = || Err(ErrorCode::TopicAuthorizationFailed);
+            (asked.partition_index, if is_allowed { find(local.as_deref(), asked) } else { denied() })
+        };
+        (topic.name, topic.partitions.iter().map(find).collect::<Vec<_>>())
+    });
+    let wishes: Vec<_> = wishes.collect();
+    let partitions = wishes.iter().flat_map(|(_, partitions)| partitions);
+    let found: Vec<Wish> = partitions.filter_map(|(_, wish)| wish.clone().ok()).collect();
+    let written = file_work::run(move || {
+        let end = |(partition, before): Wish| {
+            let end = partition.to_be_committed(before, clock::now())?;
+            Some((partition, end))
+        };
+        found.into_iter().filter_map(end).collect::<Vec<_>>()
+    });
+    for (partition, end) in written.await {
+        // Ignore the result: whatever is committed by then can be deleted.
+        drop(partition.wait_for_high_watermark(end, deadline).await);
+    }
+    // Delete in all partitions before waiting, so that the followers catch up in parallel.
+    let deleted = file_work::run(move || {
+        let delete = |(index, wish): (i32, Result<Wish, ErrorCode>)| (index, wish.and_then(delete));
+        let of_topic =
+            |(name, partitions): (_, Vec<_>)| (name, partitions.into_iter().map(delete).collect::<Vec<_>>());
+        wishes.into_iter().map(of_topic).collect::<Vec<_>>()
+    });
+    let mut response = DeleteRecordsResponse::default();
+    for (name, deleted) in deleted.await {
+        let mut partitions = Vec::with_capacity(deleted.len());
+        for (partition_index, deleted) in deleted {
+            let (low_watermark, error) = match deleted {
+                Ok((partition, start)) => followed(&partition, start, deadline).await,
+                Err(error) => (Offset::NONE, error),
+            };
+            partitions.push(DeleteRecordsPartitionResult {
+                partition_index,
+                low_watermark: low_watermark.0,
+                error_code: error.code(),
+                ..DeleteRecordsPartitionResult::default()
+            });
+        }
+        response.topics.push(DeleteRecordsTopicResult { name, partitions, ..Default::default() });
+    }
+    response
+}
+
+fn find(topic: Option<&Topic>, asked: &DeleteRecordsPartition) -> Result<Wish, ErrorCode> {
+    let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    if is_internal(&topic.name) {
+        return Err(ErrorCode::InvalidTopicException);
+    }
+    let partition = topic.partition(asked.partition_index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    let policy = topic.config().cleanup_policy;
+    // The records of `__remote_log_metadata` are the only index of remote storage.
+    if policy.compact && !policy.delete || *topic.name == *REMOTE_LOG_METADATA {
+        return Err(ErrorCode::PolicyViolation);
+    }
+    Ok((partition, Some(Offset(asked.offset)).filter(|offset| offset.0 != HIGH_WATERMARK)))
+}
+
+/// Deletes the records, and returns the partition with its new log start offset.
+fn delete((partition, before): Wish) -> Result<(Arc<Partition>, Offset), ErrorCode> {
+    let start = partition.delete_records(before, clock::now()).map_err(|error| error.error_code())?;
+    Ok((partition, start))
+}
+
+/// Returns the low watermark once all replicas have followed, or its value at the deadline.
+async fn followed(partition: &Partition, start: Offset, deadline: Instant) -> (Offset, ErrorCode) {
+    match partition.wait_for_low_watermark(start, deadline).await {
+        Ok(low_watermark) => (low_watermark, ErrorCode::None),
+        Err(error @ PartitionError::TimedOut) => {
+            (partition.low_watermark().unwrap_or(Offset::NONE), error.error_code())
+        }
+        Err(error) => (Offset::NONE, error.error_code()),
+    }
+}

@@ -1,0 +1,422 @@
+//! Fetch, versions 4 to 18, for consumers and followers.
+//!
+//! - Version 7 (KIP-227): incremental sessions.
+//! - Version 9: leader epochs are checked.
+//! - Version 11 (KIP-392): a consumer sends its rack. With `replica.selector.class`, the leader redirects it
+//!   to a replica in that rack. Every replica serves consumers the records that it knows to be committed.
+//! - Version 12 (KIP-595): log divergence is reported.
+//! - Version 13 (KIP-516): topic ids.
+//! - Version 15 (KIP-903): a follower sends its broker epoch.
+//! - Version 16 (KIP-951): NOT_LEADER_OR_FOLLOWER comes with the current leader.
+//!
+//! The first partition with records returns at least one batch, however large; after that the limits are
+//! strict. A request waits up to `max.wait.ms` for `min.bytes`, unless there is an error or nothing to wait
+//! for. Record bytes are not touched here: the response refers to slices of segment files. A session's
+//! partitions are checked only when they change (`look.rs`), so idle ones cost nothing.
+//!
+//! Followers fetch like consumers, but up to the log end offset. A private tagged field carries the end of
+//! their fsynced log (docs/formats.md). Their fetch offset is an acknowledgement, and is recorded before the
+//! partition is read.
+//!
+//! Requesting records that are only in remote storage starts their download. The request waits for them as
+//! for new records, for at least `remote.fetch.max.wait.ms` (the `tiering` crate). Until the client has read
+//! them, they count against a memory limit that all responses share (`node::response_memory`).
+//!
+//! A consumer that has exceeded its quota gets a throttle time and no records (KIP-219).
+
+mod look;
+mod read;
+mod room;
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use model::{BrokerEpoch, BrokerId, ErrorCode, Offset};
+use network::compute::Lane;
+use network::connection::Reply;
+use network::file_work;
+use network::response::Response;
+use node::clock;
+use node::counters::waiting::Operation;
+use node::responses::endpoints;
+use node::responses::entries::{UNKNOWN_PARTITIONS_MAX, truncate_topic_name};
+use protocol::Decoder;
+use protocol::messages::fetch::{
+    FetchPartition, FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData,
+};
+use protocol::{Str, UnknownTags};
+use replication::{FetchIsolation, Partition, PartitionRead};
+use storage::log::LogSlice;
+use tokio::time::Instant;
+
+use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchWish};
+use crate::replica_fetchers::DURABLE_END_TAG;
+use look::Round;
+use read::{Found, Limits};
+use room::Turn;
+
+use crate::Context;
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 4..=18;
+/// First version with topic ids.
+const TOPIC_IDS_SINCE: i16 = 13;
+/// First version in which consumers can fetch from followers.
+const FOLLOWERS_SINCE: i16 = 11;
+/// A small request that makes its session check more partitions than this continues in the compute pool.
+const INLINE_PARTITIONS_MAX: usize = 1000;
+
+pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+    let request: FetchRequest = context.decode(input)?;
+    if !is_isolation_level(request.isolation_level) {
+        return Ok(context.reply(&refused_all(context.api_version, &request)));
+    }
+    let session = match begin_session(&context, &request) {
+        Ok(session) => session,
+        Err(error) => {
+            return Ok(context.reply(&FetchResponse { error_code: error.code(), ..FetchResponse::default() }));
+        }
+    };
+    let is_expensive = session.session.lock().partitions.due_len() > INLINE_PARTITIONS_MAX;
+    let fetch = Fetch::new(context, &request, session);
+    let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+    if is_expensive && !fetch.context.resources.is_offloaded() {
+        return Ok(fetch.context.scheduler().defer(Lane::Light, Box::pin(async move { start(fetch, wait) })));
+    }
+    Ok(start(fetch, wait))
+}
+
+/// Answers with what the partitions have now, or waits up to `wait` for more.
+fn start(mut fetch: Fetch, wait: Duration) -> Reply {
+    fetch.look();
+    if fetch.is_done() {
+        return match fetch.respond() {
+            Some(response) => Reply::Now(response),
+            None => Reply::Close("fetch response cannot be encoded".to_owned()),
+        };
+    }
+    let wait = fetch.remote_wait().map_or(wait, |remote| wait.max(remote));
+    let deadline = Instant::now() + wait;
+    Reply::Exclusive(Box::pin(async move {
+        let service = Arc::clone(&fetch.context.service);
+        let wait = service.node.metrics.waiting.begin(Operation::Fetch);
+        let fetch = fetch.wait(deadline).await;
+        drop(wait);
+        fetch.respond()
+    }))
+}
+
+/// Builds Kafka's response to an unknown isolation level. In versions with topic ids, it has only the
+/// top-level error.
+fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
+    let error_code = ErrorCode::UnknownServerError.code();
+    let mut responses = Vec::new();
+    let topics = if version < TOPIC_IDS_SINCE { request.topics.as_slice() } else { &[] };
+    for topic in topics {
+        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
+        for asked in &topic.partitions {
+            let key =
+                FetchKey { topic_id: topic.topic_id, topic: Arc::clone(&name), partition: asked.partition };
+            let (data, _) = Found::failed(ErrorCode::UnknownServerError)
+                .into_data(asked.partition, FetchIsolation::HighWatermark);
+            push(&mut responses, &key, data);
+        }
+    }
+    FetchResponse { error_code, session_id: request.session_id, responses, ..FetchResponse::default() }
+}
+
+fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchContext, ErrorCode> {
+    let wishes = request.topics.iter().flat_map(|topic| {
+        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
+        topic.partitions.iter().map(move |asked| {
+            let wish = FetchWish {
+                fetch_offset: Offset(asked.fetch_offset),
+                log_start_offset: Offset(asked.log_start_offset),
+                max_bytes: asked.partition_max_bytes,
+                current_leader_epoch: asked.current_leader_epoch,
+                last_fetched_epoch: asked.last_fetched_epoch,
+                durable_end: durable_end(asked),
+            };
+            let key =
+                FetchKey { topic_id: topic.topic_id, topic: Arc::clone(&name), partition: asked.partition };
+            (key, wish)
+        })
+    });
+    let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
+        let name: Arc<str> = Arc::from(truncate_topic_name(&topic.topic));
+        let key = move |partition: &i32| FetchKey {
+            topic_id: topic.topic_id,
+            topic: Arc::clone(&name),
+            partition: *partition,
+        };
+        topic.partitions.iter().map(key)
+    });
+    let forgotten: Vec<FetchKey> = forgotten.collect();
+    let metadata = FetchMetadata {
+        session_id: request.session_id,
+        epoch: request.session_epoch,
+        uses_topic_ids: context.api_version >= TOPIC_IDS_SINCE,
+        is_from_follower: replica(request).is_some(),
+        isolation: isolation(request),
+        partitions_max: context.node.image().partition_count() + UNKNOWN_PARTITIONS_MAX,
+    };
+    let next_id = || rand::random::<i32>() & i32::MAX;
+    context.service.fetch_sessions.begin(metadata, wishes, &forgotten, clock::monotonic(), next_id)
+}
+
+/// Returns whether `level` is read uncommitted or read committed.
+pub(super) fn is_isolation_level(level: i8) -> bool {
+    matches!(level, 0 | 1)
+}
+
+/// Returns how far the reader may read. Consumers see committed records; other brokers and debugging
+/// consumers (replica id −2) see everything.
+fn isolation(request: &FetchRequest) -> FetchIsolation {
+    let is_consumer =
+        request.replica_id < 0 && request.replica_state.replica_id < 0 && request.replica_id != -2;
+    match (is_consumer, request.isolation_level) {
+        (false, _) => FetchIsolation::LogEnd,
+        (true, 1) => FetchIsolation::TxnCommitted,
+        (true, _) => FetchIsolation::HighWatermark,
+    }
+}
+
+/// Returns the end of a follower's fsynced log. Without the tagged field, nothing counts as fsynced.
+fn durable_end(asked: &FetchPartition) -> Offset {
+    let tag = asked.unknown_tags.get(DURABLE_END_TAG).and_then(|bytes| bytes.first_chunk::<8>());
+    tag.map_or(Offset::NONE, |bytes| Offset(i64::from_be_bytes(*bytes)))
+}
+
+/// Returns the follower's broker id and epoch, or `None` for a consumer.
+fn replica(request: &FetchRequest) -> Option<(BrokerId, BrokerEpoch)> {
+    let state = &request.replica_state;
+    if state.replica_id >= 0 {
+        return Some((BrokerId(state.replica_id), BrokerEpoch(state.replica_epoch)));
+    }
+    (request.replica_id >= 0).then_some((BrokerId(request.replica_id), BrokerEpoch(-1)))
+}
+
+/// A fetch request in progress.
+struct Fetch {
+    context: Context,
+    session: FetchContext,
+    limits: Limits,
+    /// The consumer's rack, if it may be redirected to a nearby replica.
+    rack: Option<Str>,
+    min_bytes: usize,
+    may_wait: bool,
+    /// Whether the request subscribes to partition changes. Without a session, that only pays off once it has
+    /// to wait.
+    is_watching: bool,
+    round: Round,
+    turn: Turn,
+}
+
+impl Fetch {
+    fn new(context: Context, request: &FetchRequest, session: FetchContext) -> Self {
+        let isolation = isolation(request);
+        let asked = usize::try_from(request.max_bytes).unwrap_or(0);
+        let replica = replica(request);
+        let quota_max = match replica {
+            Some(_) => usize::MAX,
+            None => context.node.live.client_quotas.fetch_bytes_max(context.client()),
+        };
+        let max_bytes = asked.min(context.node.settings.fetch_max_bytes).min(quota_max);
+        let min_bytes = usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes);
+        let may_wait = request.max_wait_ms > 0 && !session.session.lock().partitions.is_empty();
+        let may_follow = isolation != FetchIsolation::LogEnd && context.api_version >= FOLLOWERS_SINCE;
+        let limits = Limits { max_bytes, isolation, replica, may_follow };
+        let is_sent = may_follow && context.node.settings.rack_aware && !request.rack_id.is_empty();
+        let rack = is_sent.then(|| request.rack_id.clone());
+        let is_watching = session.session_id != 0;
+        let (round, turn) = (Round::default(), Turn::default());
+        Self { context, session, limits, rack, min_bytes, may_wait, is_watching, round, turn }
+    }
+
+    /// Returns a redirect if another replica is in the consumer's rack.
+    fn elsewhere(&self, partition: &Partition, offset: Offset) -> Option<PartitionRead> {
+        let rack = self.rack.as_deref()?;
+        let image = self.context.node.image();
+        let is_near = |id: BrokerId| {
+            image.broker(id).is_some_and(|broker| {
+                let mut listeners = broker.endpoints.iter().map(|endpoint| &endpoint.listener_name);
+                broker.rack.as_deref() == Some(rack)
+                    && listeners.any(|name| **name == *self.context.listener_name)
+            })
+        };
+        partition.read_elsewhere(offset, is_near)
+    }
+
+    /// Returns the wait time for records that are being fetched from remote storage, or `None` if there are
+    /// none.
+    fn remote_wait(&self) -> Option<Duration> {
+        let is_awaited =
+            |found: &Found| matches!(found, Found::Read(read) if read.is_remote && read.slice.is_none());
+        let is_any = self.round.findings.iter().any(|finding| is_awaited(&finding.found));
+        let service = is_any.then_some(&self.context.service)?;
+        let wait_ms = service.node.live.broker_number(keys::REMOTE_FETCH_MAX_WAIT_MS)?;
+        Some(Duration::from_millis(u64::try_from(wait_ms).unwrap_or(0)))
+    }
+
+    /// Returns whether the response can be sent now.
+    fn is_done(&self) -> bool {
+        !self.round.is_cut_short
+            && (!self.may_wait || self.round.bytes >= self.min_bytes || self.round.is_urgent)
+    }
+
+    /// Rechecks the partitions whenever one changes, until there is enough data or the deadline passes.
+    async fn wait(mut self, deadline: Instant) -> Self {
+        self = self.finish_look().await;
+        if self.is_done() {
+            return self;
+        }
+        if !self.is_watching {
+            // Subscribe and check again: records that arrived since the first check triggered no
+            // notification.
+            self.is_watching = true;
+            self.look_at_all();
+            self = self.finish_look().await;
+            if self.is_done() {
+                return self;
+            }
+        }
+        let watch = Arc::clone(&self.session.session.lock().watch);
+        while self.hears_news(&watch, deadline).await {
+            self.look();
+            self = self.finish_look().await;
+            if self.is_done() {
+                return self;
+            }
+        }
+        self.look();
+        self.finish_look().await
+    }
+
+    /// Finishes the last check on a blocking thread, if it stopped to avoid waiting for the disk.
+    async fn finish_look(mut self) -> Self {
+        if !self.round.is_cut_short {
+            return self;
+        }
+        let context = self.context.clone();
+        let look = move || {
+            context.work(|| self.look());
+            self
+        };
+        file_work::run(look).await
+    }
+
+    fn uses_topic_ids(&self) -> bool {
+        self.context.api_version >= TOPIC_IDS_SINCE
+    }
+
+    /// Updates the partitions' byte counters and, for consumers only, their request counters.
+    fn count(&self) {
+        if self.limits.replica.is_some() {
+            for finding in &self.round.findings {
+                if let (Some(partition), Found::Read(read)) = (&finding.partition, &finding.found) {
+                    let bytes = read.slice.as_ref().map_or(0, LogSlice::len) as u64;
+                    partition.counters.replication_bytes_out.add(bytes);
+                }
+            }
+            return;
+        }
+        for finding in &self.round.findings {
+            let Some(partition) = &finding.partition else {
+                self.context.node.metrics.unknown_partitions.fetch.add(1);
+                continue;
+            };
+            let counters = &partition.counters;
+            counters.fetch_requests.add(1);
+            match &finding.found {
+                Found::Read(read) => {
+                    counters.bytes_out.add(read.slice.as_ref().map_or(0, LogSlice::len) as u64);
+                }
+                Found::Failed { .. } => counters.failed_fetch_requests.add(1),
+            }
+        }
+    }
+
+    fn respond(mut self) -> Option<Response> {
+        let (wait, comes_later) = match self.limits.replica {
+            Some(_) => (Duration::ZERO, false),
+            None => self.context.charge_fetch(self.round.bytes),
+        };
+        if comes_later {
+            return self.respond_without_records(wait);
+        }
+        self.count();
+        let (mut slices, mut responses, now) = (Vec::new(), Vec::new(), clock::now());
+        let mut session = self.session.session.lock();
+        for finding in self.round.take(self.session.is_full) {
+            let Some(partition) = session.partitions.get_mut(finding.slot) else { continue };
+            let is_news = partition.tell(&finding.found.outcome());
+            if is_news || self.session.is_full {
+                let (data, slice) = finding.found.into_data(partition.key.partition, self.limits.isolation);
+                slices.extend(slice.map(|slice| slice.seen_at(now)));
+                push(&mut responses, &partition.key, data);
+            }
+        }
+        drop(session);
+        let mut response =
+            FetchResponse { session_id: self.session.session_id, responses, ..Default::default() };
+        if self.context.api_version >= 16 {
+            fill_endpoints(&self.context, &mut response);
+        } else {
+            clear_leaders(&mut response);
+        }
+        self.context.encode_and_charge(&response, slices, &|_| wait)
+    }
+
+    /// Responds with only a throttle time. The session is left unchanged, so the next request finds the same
+    /// records.
+    fn respond_without_records(self, wait: Duration) -> Option<Response> {
+        let session_id = if self.session.is_full {
+            // Close the new session: the reader starts over and never learns its id.
+            self.context.service.fetch_sessions.close(self.session.session_id);
+            0
+        } else {
+            self.session.session.lock().partitions.untold();
+            self.session.session_id
+        };
+        let response = FetchResponse { session_id, ..FetchResponse::default() };
+        self.context.encode_and_charge(&response, Vec::new(), &|_| wait)
+    }
+}
+
+/// Adds a partition to the response, reusing the last topic entry if it matches, as it usually does.
+fn push(responses: &mut Vec<FetchableTopicResponse>, key: &FetchKey, data: PartitionData) {
+    let is_same =
+        |topic: &FetchableTopicResponse| topic.topic_id == key.topic_id && *topic.topic == *key.topic;
+    if let Some(topic) = responses.last_mut().filter(|topic| is_same(topic)) {
+        topic.partitions.push(data);
+        return;
+    }
+    responses.push(FetchableTopicResponse {
+        topic: (&*key.topic).into(),
+        topic_id: key.topic_id,
+        partitions: vec![data],
+        unknown_tags: UnknownTags::default(),
+    });
+}
+
+fn clear_leaders(response: &mut FetchResponse) {
+    for partition in response.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        partition.current_leader = Default::default();
+    }
+}
+
+fn fill_endpoints(context: &Context, response: &mut FetchResponse) {
+    let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+    let leaders = partitions.map(|partition| partition.current_leader.leader_id);
+    let endpoints = endpoints::of_leaders(context, leaders).into_iter();
+    response.node_endpoints = endpoints
+        .map(|leader| NodeEndpoint {
+            node_id: leader.node_id,
+            host: leader.host,
+            port: leader.port,
+            rack: leader.rack,
+            unknown_tags: UnknownTags::default(),
+        })
+        .collect();
+}

@@ -1,0 +1,183 @@
+//! Checks those partitions of a fetch request that may have changed.
+
+use std::sync::Arc;
+
+use model::ErrorCode;
+use node::clock;
+use replication::{Partition, ReplicaManager, Watching};
+use security::acl::{CLUSTER_NAME, ResourceType};
+use storage::fs::serving::{lock, without_waiting};
+use storage::log::LogSlice;
+use timebase::Now;
+
+use super::Fetch;
+use super::read::{Found, read_one};
+use crate::fetch_session::{FetchKey, SessionPartition, Urgency};
+
+/// The results collected so far.
+#[derive(Default)]
+pub(super) struct Round {
+    pub(super) findings: Vec<Finding>,
+    /// Bytes of records.
+    pub(super) bytes: usize,
+    /// The part of `bytes` that came from remote storage.
+    pub(super) remote_bytes: usize,
+    /// Whether a result must be sent at once. Never set for a persistent condition, or the client would poll
+    /// in a tight loop.
+    pub(super) is_urgent: bool,
+    /// Whether some partitions were skipped because this thread would have blocked on the disk.
+    pub(super) is_cut_short: bool,
+}
+
+pub(super) struct Finding {
+    /// The partition's slot in the session.
+    pub(super) slot: u32,
+    pub(super) partition: Option<Arc<Partition>>,
+    pub(super) found: Found,
+}
+
+impl Round {
+    /// Discards the results of the partitions that are checked again. That always includes those with records
+    /// or an error.
+    fn begin(&mut self, due: &[u32]) {
+        if !self.findings.is_empty() {
+            let mut due = due.to_vec();
+            due.sort_unstable();
+            self.findings.retain(|finding| due.binary_search(&finding.slot).is_err());
+        }
+        // Keep the flag when resuming an interrupted check, because a session reports an error as urgent only
+        // once.
+        self.is_urgent &= self.is_cut_short;
+        (self.bytes, self.remote_bytes, self.is_cut_short) = (0, 0, false);
+    }
+
+    fn add(&mut self, finding: Finding) {
+        if let Found::Read(read) = &finding.found {
+            self.bytes += read.slice.as_ref().map_or(0, LogSlice::len);
+        }
+        self.findings.push(finding);
+    }
+
+    /// Takes the results. With `is_full`, they are in the order of the request.
+    pub(super) fn take(&mut self, is_full: bool) -> Vec<Finding> {
+        let mut findings = std::mem::take(&mut self.findings);
+        if is_full {
+            findings.sort_by_key(|finding| finding.slot);
+        }
+        findings
+    }
+}
+
+impl Fetch {
+    /// Passes `found` through if the reader is authorized: a broker on the cluster, a consumer on the topic.
+    fn authorized(
+        &self,
+        key: &FetchKey,
+        found: Result<Arc<Partition>, ErrorCode>,
+    ) -> Result<Arc<Partition>, ErrorCode> {
+        let name = match &found {
+            Ok(partition) => &partition.id().topic,
+            Err(ErrorCode::UnknownTopicId) => return found,
+            Err(_) => &key.topic,
+        };
+        let is_allowed = match self.limits.replica {
+            Some(_) => self.context.may(ResourceType::Cluster, CLUSTER_NAME),
+            None => self.context.may(ResourceType::Topic, name),
+        };
+        if is_allowed { found } else { Err(ErrorCode::TopicAuthorizationFailed) }
+    }
+
+    pub(super) fn look_at_all(&mut self) {
+        self.session.session.lock().partitions.mark_all();
+        self.look();
+    }
+
+    /// Checks the partitions that the request lists, that have changed, or that had records before.
+    pub(super) fn look(&mut self) {
+        let Now { wall: now, monotonic } = clock::read();
+        let session = Arc::clone(&self.session.session);
+        let mut session = lock(&session);
+        let session = &mut *session;
+        let (partitions, watch) = (&mut session.partitions, &session.watch);
+        watch.take_news(|slot| partitions.mark(slot));
+        // Partitions tell a session what it waits for, and that the high watermark or, by request, the log start has moved. For the
+        // rest (what retention deleted, a follower that is still there) all are checked periodically.
+        if monotonic.0.abs_diff(session.looked_at.0) >= self.context.node.settings.look_at_all_ms {
+            session.looked_at = monotonic;
+            partitions.mark_all();
+        }
+        let due = partitions.take_due();
+        self.round.begin(&due);
+        let mut is_one_missing = false;
+        for slot in due {
+            if self.round.is_cut_short {
+                partitions.mark(slot);
+                continue;
+            }
+            let Some(asked) = partitions.get_mut(slot) else { continue };
+            let partition = find(&self.context.node.replicas, &asked.key, self.uses_topic_ids());
+            let partition = self.authorized(&asked.key, partition);
+            let found = match &partition {
+                Ok(partition) => {
+                    if self.is_watching {
+                        let watching = asked.watching.take().filter(|watching| watching.is_of(partition));
+                        let watching = watching.unwrap_or_else(|| Watching::new(partition, watch, slot));
+                        watching.arm(asked.wish.fetch_offset, self.limits.isolation);
+                        asked.watching = Some(watching);
+                    }
+                    let left = self.limits.max_bytes.saturating_sub(self.round.bytes);
+                    let read = || match self.elsewhere(partition, asked.wish.fetch_offset) {
+                        Some(read) => Found::Read(read),
+                        None => {
+                            read_one(partition, asked.wish, (left, self.round.bytes == 0), self.limits, now)
+                        }
+                    };
+                    let Some(found) = without_waiting(read) else {
+                        partitions.mark(slot);
+                        self.round.is_cut_short = true;
+                        continue;
+                    };
+                    self.hold(found)
+                }
+                Err(error) => Found::failed(gone(&self.context.node.replicas, asked, *error)),
+            };
+            match partitions.note(slot, &found.outcome()) {
+                Urgency::Waits => {}
+                Urgency::WaitsForOthers => is_one_missing = true,
+                Urgency::AtOnce => self.round.is_urgent = true,
+            }
+            // Remote records are cached only briefly, so do not wait for other records. Kafka does the same.
+            self.round.is_urgent |=
+                matches!(&found, Found::Read(read) if read.is_remote && read.slice.is_some());
+            self.round.add(Finding { slot, partition: partition.ok(), found });
+        }
+        // A follower has its own backoff for partitions that its leader does not know yet.
+        self.round.is_urgent |= is_one_missing && (self.limits.replica.is_some() || !partitions.has_known());
+    }
+}
+
+fn find(
+    replicas: &ReplicaManager,
+    key: &FetchKey,
+    uses_topic_ids: bool,
+) -> Result<Arc<Partition>, ErrorCode> {
+    let (topic, unknown) = if uses_topic_ids {
+        (replicas.topic_by_id(key.topic_id), ErrorCode::UnknownTopicId)
+    } else {
+        (replicas.topic(&key.topic), ErrorCode::UnknownTopicOrPartition)
+    };
+    topic.ok_or(unknown)?.partition(key.partition).ok_or(ErrorCode::UnknownTopicOrPartition)
+}
+
+/// Returns the error for a partition that was not found. As in Kafka, a reader whose topic is deleted while
+/// it fetches by id does not get UNKNOWN_TOPIC_ID, because its id was valid.
+fn gone(replicas: &ReplicaManager, asked: &mut SessionPartition, error: ErrorCode) -> ErrorCode {
+    if let Some(watching) = asked.watching.take() {
+        asked.gone_topic = Some(Arc::clone(&watching.partition().id().topic));
+    }
+    let Some(topic) = asked.gone_topic.as_ref().filter(|_| error == ErrorCode::UnknownTopicId) else {
+        return error;
+    };
+    let successor = replicas.topic(topic).and_then(|topic| topic.partition(asked.key.partition));
+    if successor.is_some() { ErrorCode::InconsistentTopicId } else { ErrorCode::UnknownTopicOrPartition }
+}

@@ -1,0 +1,299 @@
+//! ListOffsets, versions 1 to 11.
+//!
+//! Looks up an offset by timestamp, or by one of the special values: −1 latest, −2 earliest, −3 maximum
+//! timestamp (since version 7), −4 earliest local (8), −5 latest tiered (9), −6 earliest pending upload (11).
+//!
+//! Version 2 added the isolation level, version 4 the leader epoch, version 5 a distinct error for a new
+//! leader that does not know its end offset yet, and version 10 a timeout for lookups in remote storage.
+//!
+//! The maximum timestamp covers only the records on the broker's disk, as in Apache Kafka.
+
+use std::collections::{BTreeSet, HashMap};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use futures_util::{StreamExt, stream};
+use model::{ErrorCode, LeaderEpoch, Offset};
+use network::file_work;
+use node::clock;
+use node::context::RequestContext;
+use node::reader::LookupError;
+use node::responses::entries::retain_first;
+use protocol::Str;
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
+    ListOffsetsTopic, ListOffsetsTopicResponse,
+};
+use replication::{FetchIsolation, Partition, PartitionError};
+use security::acl::ResourceType;
+use storage::log::{Log, TimestampOffset};
+use tokio::time::{Instant, timeout_at};
+
+use super::fetch::is_isolation_level;
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 1..=11;
+
+const LEADER_EPOCH_SINCE: i16 = 4;
+const OFFSET_NOT_AVAILABLE_SINCE: i16 = 5;
+const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
+const MAX_TIMESTAMP: i64 = -3;
+const EARLIEST_LOCAL: i64 = -4;
+const LATEST_TIERED: i64 = -5;
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
+
+/// Longest wait for a single replica to flush. As in Kafka, a record acknowledged with `acks=1` counts even
+/// if it is not on disk yet.
+const DISK_MAX: Duration = Duration::from_secs(1);
+
+/// Number of concurrent remote storage lookups per request.
+const LOOK_UPS_MAX: usize = 10;
+/// Largest margin by which the response precedes the client's timeout.
+const ANSWER_MS_MAX: i64 = 1_000;
+
+pub(super) async fn handle(context: RequestContext, request: ListOffsetsRequest) -> ListOffsetsResponse {
+    let begun = Instant::now();
+    for (partition, end) in written(&context, &request) {
+        // Ignore the result: the response reports whatever is committed by then.
+        drop(partition.wait_for_high_watermark(end, begun + DISK_MAX).await);
+    }
+    let remote = in_remote_storage(&context, &request, begun).await;
+    file_work::run(move || answer(&context, request, &remote)).await
+}
+
+/// Results of timestamp lookups in tiered partitions, by topic and partition.
+type InRemoteStorage = HashMap<(Str, i32), Result<Option<TimestampOffset>, ErrorCode>>;
+
+async fn in_remote_storage(
+    context: &RequestContext,
+    request: &ListOffsetsRequest,
+    begun: Instant,
+) -> InRemoteStorage {
+    let reader = &context.node.reader;
+    let timeout_ms = match request.timeout_ms {
+        asked if asked > 0 => i64::from(asked),
+        _ => context.node.config.get_long(keys::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS),
+    };
+    let wait_ms = timeout_ms - (timeout_ms / 10).min(ANSWER_MS_MAX);
+    let deadline = begun + Duration::from_millis(u64::try_from(wait_ms).unwrap_or(0));
+    let isolation = isolation(request);
+    let look_ups = by_time(context, request).into_iter().map(|(key, partition, asked)| async move {
+        let (timestamp, epoch) = asked;
+        let find = reader.find_by_timestamp(&partition, timestamp, isolation, epoch);
+        let found = match timeout_at(deadline, find).await {
+            Ok(found) => found.map_err(|error| {
+                if let LookupError::Remote(error) = &error {
+                    tracing::warn!(partition = %partition.id(), %error, "time not looked up in remote storage");
+                }
+                error.error_code()
+            }),
+            Err(_) => Err(ErrorCode::RequestTimedOut),
+        };
+        (key, found)
+    });
+    stream::iter(look_ups).buffer_unordered(LOOK_UPS_MAX).collect().await
+}
+
+type ByTime = ((Str, i32), Arc<Partition>, (i64, LeaderEpoch));
+
+/// Returns the tiered partitions for which the request has a timestamp.
+fn by_time(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<ByTime> {
+    let mut found = Vec::new();
+    for topic in &request.topics {
+        let local = context.node.replicas.topic(&topic.name);
+        let Some(local) = local.filter(|local| local.config().tiered.is_some()) else { continue };
+        if !context.may(ResourceType::Topic, &topic.name) {
+            continue;
+        }
+        for asked in topic.partitions.iter().filter(|asked| asked.timestamp >= 0) {
+            let Some(partition) = local.partition(asked.partition_index) else { continue };
+            let time = (asked.timestamp, LeaderEpoch(asked.current_leader_epoch));
+            found.push(((topic.name.clone(), asked.partition_index), partition, time));
+        }
+    }
+    // A repeated partition is refused later, so one lookup for it is already more than needed.
+    retain_first(&mut found, |(key, ..)| key.clone());
+    found
+}
+
+fn written(context: &RequestContext, request: &ListOffsetsRequest) -> Vec<(Arc<Partition>, Offset)> {
+    if request.replica_id != -1 {
+        return Vec::new();
+    }
+    let of_topic = |topic: &ListOffsetsTopic| {
+        let local = context.node.replicas.topic(&topic.name);
+        let needs_end = |asked: &&ListOffsetsPartition| !matches!(asked.timestamp, EARLIEST | EARLIEST_LOCAL);
+        let asked = topic.partitions.iter().filter(needs_end);
+        let partitions = asked.filter_map(|asked| local.as_ref()?.partition(asked.partition_index));
+        let ends = partitions.filter_map(|partition| partition.commit_written().map(|end| (partition, end)));
+        ends.collect::<Vec<_>>()
+    };
+    request.topics.iter().flat_map(of_topic).collect()
+}
+
+fn answer(
+    context: &RequestContext,
+    request: ListOffsetsRequest,
+    remote: &InRemoteStorage,
+) -> ListOffsetsResponse {
+    if !is_isolation_level(request.isolation_level) {
+        return refused_all(request);
+    }
+    let isolation = isolation(&request);
+    let mut counts: HashMap<Str, HashMap<i32, usize>> = HashMap::new();
+    for topic in &request.topics {
+        let counts = counts.entry(topic.name.clone()).or_default();
+        for partition in &topic.partitions {
+            *counts.entry(partition.partition_index).or_default() += 1;
+        }
+    }
+    let topics = request.topics.into_iter().filter(|topic| !topic.partitions.is_empty()).map(|topic| {
+        let local = context.node.replicas.topic(&topic.name);
+        let is_allowed = context.may(ResourceType::Topic, &topic.name);
+        let counts = counts.get(&topic.name);
+        let answer = |asked: &ListOffsetsPartition| {
+            if !is_allowed {
+                return refused(asked, ErrorCode::TopicAuthorizationFailed);
+            }
+            if counts.and_then(|counts| counts.get(&asked.partition_index)).is_some_and(|count| *count > 1) {
+                return refused(asked, ErrorCode::InvalidRequest);
+            }
+
+            match local.as_ref().and_then(|local| local.partition(asked.partition_index)) {
+                Some(partition) => {
+                    let remote = remote.get(&(topic.name.clone(), asked.partition_index));
+                    look_up(context, &partition, asked, (isolation, remote))
+                }
+                None => refused(asked, ErrorCode::UnknownTopicOrPartition),
+            }
+        };
+        // A partition that is listed twice gets one result.
+        let mut answered = BTreeSet::new();
+        let once = topic.partitions.iter().filter(|asked| answered.insert(asked.partition_index));
+        let partitions = once.map(answer).collect();
+        ListOffsetsTopicResponse { name: topic.name.clone(), partitions, ..Default::default() }
+    });
+    ListOffsetsResponse { topics: topics.collect(), ..ListOffsetsResponse::default() }
+}
+
+fn isolation(request: &ListOffsetsRequest) -> FetchIsolation {
+    match (request.replica_id, request.isolation_level) {
+        // Consumers send −1; anything else is a replica or a debugging consumer.
+        (replica, _) if replica != -1 => FetchIsolation::LogEnd,
+        (_, 1) => FetchIsolation::TxnCommitted,
+        _ => FetchIsolation::HighWatermark,
+    }
+}
+
+/// Builds Kafka's response to an unknown isolation level.
+fn refused_all(request: ListOffsetsRequest) -> ListOffsetsResponse {
+    let topics = request.topics.into_iter().map(|topic| {
+        let refuse = |asked| refused(asked, ErrorCode::UnknownServerError);
+        let partitions = topic.partitions.iter().map(refuse).collect();
+        ListOffsetsTopicResponse { name: topic.name, partitions, ..Default::default() }
+    });
+    ListOffsetsResponse { topics: topics.collect(), ..ListOffsetsResponse::default() }
+}
+
+/// Returns the first version that allows this timestamp value.
+fn version_of(timestamp: i64) -> Option<i16> {
+    Some(match timestamp {
+        EARLIEST_PENDING_UPLOAD => 11,
+        LATEST_TIERED => 9,
+        EARLIEST_LOCAL => 8,
+        MAX_TIMESTAMP => 7,
+        LATEST | EARLIEST | 0.. => 0,
+        _ => return None,
+    })
+}
+
+fn look_up(
+    context: &RequestContext,
+    partition: &Partition,
+    asked: &ListOffsetsPartition,
+    (isolation, by_time): (FetchIsolation, Option<&Result<Option<TimestampOffset>, ErrorCode>>),
+) -> ListOffsetsPartitionResponse {
+    match version_of(asked.timestamp) {
+        Some(version) if version <= context.api_version => {}
+        _ => return refused(asked, ErrorCode::UnsupportedVersion),
+    }
+    // This checks leadership and the leader epoch for both tiers.
+    let found = find(partition, asked, isolation);
+    let found = match (found, by_time) {
+        (Ok(_), Some(Ok(Some(first)))) => Ok(*first),
+        (Ok(_), Some(Err(error))) => return refused(asked, *error),
+        (found, _) => found,
+    };
+    match found {
+        Ok(found) => ListOffsetsPartitionResponse {
+            partition_index: asked.partition_index,
+            timestamp: found.timestamp,
+            offset: found.offset.0,
+            // Earlier versions cannot encode it.
+            leader_epoch: if context.api_version >= LEADER_EPOCH_SINCE { found.leader_epoch.0 } else { -1 },
+            ..Default::default()
+        },
+        Err(PartitionError::EndUnknown) if context.api_version < OFFSET_NOT_AVAILABLE_SINCE => {
+            refused(asked, ErrorCode::LeaderNotAvailable)
+        }
+        Err(error) => refused(asked, error.error_code()),
+    }
+}
+
+fn find(
+    partition: &Partition,
+    asked: &ListOffsetsPartition,
+    isolation: FetchIsolation,
+) -> Result<TimestampOffset, PartitionError> {
+    let (epoch, now) = (LeaderEpoch(asked.current_leader_epoch), clock::now());
+    let (_, leader_epoch) = partition.leader();
+    let at = |offset: Offset, leader_epoch| TimestampOffset { offset, timestamp: -1, leader_epoch };
+    let nothing = at(Offset::NONE, LeaderEpoch::NONE);
+    match asked.timestamp {
+        LATEST => {
+            let offsets = partition.offsets(epoch, now)?;
+            Ok(at(offsets.known_upper_bound(isolation)?, leader_epoch))
+        }
+        EARLIEST | EARLIEST_LOCAL => partition.with_log(epoch, now, |log, offsets| {
+            let is_local = asked.timestamp == EARLIEST_LOCAL;
+            let start = if is_local { offsets.local_log_start_offset } else { offsets.log_start_offset };
+            Ok(at(start, log.epoch_for_offset(start).unwrap_or(leader_epoch)))
+        }),
+        MAX_TIMESTAMP => {
+            let found =
+                partition.find_offset(|log, _| log.offset_of_max_timestamp(), isolation, epoch, now)?;
+            Ok(found.unwrap_or(nothing))
+        }
+        LATEST_TIERED | EARLIEST_PENDING_UPLOAD => partition.with_log(epoch, now, |log, offsets| {
+            let offset = match log.copied_up_to() {
+                None => return Ok(nothing),
+                Some(end) if end > Offset::ZERO && asked.timestamp == LATEST_TIERED => {
+                    // The record may have been deleted since, along with its epoch.
+                    let last = Offset(end.0 - 1);
+                    return Ok(at(last, log.epoch_for_offset(last).unwrap_or(LeaderEpoch::NONE)));
+                }
+                Some(end) if end > Offset::ZERO => end.max(offsets.log_start_offset),
+                // Nothing has been copied, or the copied offset is not known yet.
+                Some(_) if asked.timestamp == LATEST_TIERED => return Ok(nothing),
+                Some(_) if offsets.log_start_offset < offsets.local_log_start_offset => return Ok(nothing),
+                Some(_) => offsets.log_start_offset,
+            };
+            Ok(at(offset, log.epoch_for_offset(offset).unwrap_or(leader_epoch)))
+        }),
+        timestamp => {
+            let find = |log: &mut Log, end| log.offset_for_timestamp(timestamp, end);
+            let found = partition.find_offset(find, isolation, epoch, now)?;
+            Ok(found.unwrap_or(nothing))
+        }
+    }
+}
+
+fn refused(asked: &ListOffsetsPartition, error: ErrorCode) -> ListOffsetsPartitionResponse {
+    ListOffsetsPartitionResponse {
+        partition_index: asked.partition_index,
+        error_code: error.code(),
+        ..Default::default()
+    }
+}

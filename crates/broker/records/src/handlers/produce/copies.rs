@@ -1,0 +1,89 @@
+//! Appends copies of another cluster's batches (`ottla import`), preserving their offsets, producer ids and
+//! control batches.
+//!
+//! A client requests this with an Ottla tagged field on each partition. It can then write batches that no
+//! producer could, under any producer's identity. So it needs Alter on the cluster, which already lets it
+//! grant itself every other permission. ClusterAction is not used, because that is meant for brokers and no
+//! person should have it.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use model::{ErrorCode, Offset};
+use node::clock;
+use node::context::RequestContext;
+use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse, ProduceRequest};
+use replication::{Partition, PartitionError};
+use security::acl::{CLUSTER_NAME, Operation, ResourceType};
+use storage::log::{AppendError, CopiedBatches};
+
+use super::{Appended, failed, not_appended};
+
+/// An int64: the source log's start offset in the request, and this log's end offset in the response. A
+/// broker without this extension omits it from the response.
+const COPIES_TAG: u32 = 20_000;
+
+/// Returns whether the request contains copies.
+pub(super) fn are_in(request: &ProduceRequest) -> bool {
+    partitions(request).any(|data| data.unknown_tags.get(COPIES_TAG).is_some())
+}
+
+/// Returns the error if a request with copies is rejected as a whole.
+pub(super) fn refuse_all(context: &RequestContext, request: &ProduceRequest) -> Option<ErrorCode> {
+    if !context.may_also(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME) {
+        return Some(ErrorCode::ClusterAuthorizationFailed);
+    }
+    let are_all_copies = partitions(request).all(|data| log_start_offset(data).is_some());
+    let is_sound = are_all_copies && request.acks == -1 && request.transactional_id.is_none();
+    (!is_sound).then_some(ErrorCode::InvalidRequest)
+}
+
+fn partitions(request: &ProduceRequest) -> impl Iterator<Item = &PartitionProduceData> {
+    request.topic_data.iter().flat_map(|topic| &topic.partition_data)
+}
+
+/// Returns the source log's start offset, or `None` for a producer's ordinary records.
+pub(super) fn log_start_offset(data: &PartitionProduceData) -> Option<Offset> {
+    let field = data.unknown_tags.get(COPIES_TAG)?;
+    field.as_ref().try_into().ok().map(i64::from_be_bytes).map(Offset)
+}
+
+pub(super) fn append(
+    partition: &Arc<Partition>,
+    index: i32,
+    batches: Bytes,
+    log_start_offset: Offset,
+) -> Result<Appended, PartitionProduceResponse> {
+    let now = clock::now();
+    let copies =
+        CopiedBatches::check(batches, log_start_offset).map_err(|invalid| PartitionProduceResponse {
+            error_message: Some(invalid.to_string().into()),
+            ..failed(index, ErrorCode::CorruptMessage)
+        })?;
+    let info = partition.append_copies(&copies, now).map_err(|error| {
+        let response = not_appended(partition, index, &error, now);
+        let PartitionError::Append(AppendError::OffsetTaken { log_end_offset, .. }) = error else {
+            return response;
+        };
+        with_end(
+            PartitionProduceResponse { error_message: Some(error.to_string().into()), ..response },
+            log_end_offset,
+        )
+    })?;
+    partition.counters.messages_in.add(copies.records());
+    partition.counters.bytes_in.add(copies.size_bytes() as u64);
+    let end = Offset(info.last_offset.0 + 1);
+    let response = PartitionProduceResponse {
+        index,
+        base_offset: info.base_offset.0,
+        log_start_offset: info.log_start_offset.0,
+        ..PartitionProduceResponse::default()
+    };
+    let wait = (!partition.is_committed(end)).then(|| (Arc::clone(partition), (info.leader_epoch, end)));
+    Ok((with_end(response, end), wait))
+}
+
+fn with_end(mut response: PartitionProduceResponse, log_end_offset: Offset) -> PartitionProduceResponse {
+    response.unknown_tags.push(COPIES_TAG, Bytes::copy_from_slice(&log_end_offset.0.to_be_bytes()));
+    response
+}

@@ -1,0 +1,100 @@
+//! The data path: produce, fetch and offset lookups, and the fetchers with which this broker follows other
+//! leaders.
+
+mod collector;
+mod fetch_session;
+mod handlers;
+mod replica_fetchers;
+
+use std::sync::Arc;
+
+use config::keys;
+use futures_util::future::BoxFuture;
+use metadata::{MetadataDelta, MetadataImage};
+use metrics::Collector;
+use network::buffer::BufferPool;
+use network::file_work;
+use network::memory::release_free_memory;
+use node::Node;
+use node::api::Api;
+use node::clock;
+use node::context::ServiceContext;
+use node::service::{Service, Tick};
+use transactions::Transactions;
+
+use collector::FetchCollector;
+use fetch_session::FetchSessionCache;
+use replica_fetchers::ReplicaFetchers;
+
+type Context = ServiceContext<Records>;
+
+/// Ticks between attempts to return unused memory to the system.
+const RELEASE_TICKS: u32 = 5;
+/// After requests or sessions have used this much, the allocator is asked to return what it kept.
+const RELEASE_AFTER_BYTES: usize = 16 << 20;
+
+#[derive(Debug)]
+pub struct Records {
+    node: Arc<Node>,
+    /// Verifies a transaction before its first append to a partition.
+    transactions: Arc<Transactions>,
+    fetch_sessions: Arc<FetchSessionCache>,
+    fetchers: ReplicaFetchers,
+}
+
+impl Records {
+    #[must_use]
+    pub fn new(node: &Arc<Node>, transactions: &Arc<Transactions>) -> Arc<Self> {
+        let slots = node.config.get_int(keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
+        let sessions = FetchSessionCache::new(usize::try_from(slots).unwrap_or(0), node.connections.budget());
+        Arc::new(Self {
+            node: Arc::clone(node),
+            transactions: Arc::clone(transactions),
+            fetch_sessions: Arc::new(sessions),
+            fetchers: ReplicaFetchers::new(&node.config, Arc::clone(&node.replicas), Arc::clone(&node.live)),
+        })
+    }
+
+    /// Frees idle buffers and abandoned fetch sessions.
+    fn release_unused_memory(&self) {
+        BufferPool::shared().shrink();
+        let (sessions, node) = (Arc::clone(&self.fetch_sessions), Arc::clone(&self.node));
+        let release = move || {
+            let expired_bytes = sessions.expire_large_sessions(clock::monotonic());
+            if expired_bytes + node.connections.budget().take_recent_peak_bytes() >= RELEASE_AFTER_BYTES {
+                release_free_memory();
+            }
+        };
+        file_work::begin(release);
+    }
+}
+
+impl Service for Records {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        handlers::apis(&self)
+    }
+
+    fn load(&self, _: &Arc<MetadataImage>) {
+        self.fetchers.start(self.node.broker_epoch);
+    }
+
+    fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        self.fetchers.apply(delta);
+    }
+
+    fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if tick.every(RELEASE_TICKS) {
+                self.release_unused_memory();
+            }
+        })
+    }
+
+    fn stop(&self) {
+        self.fetchers.stop();
+    }
+
+    fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {
+        Some(Box::new(FetchCollector::new(self)))
+    }
+}

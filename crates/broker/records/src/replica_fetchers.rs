@@ -1,0 +1,145 @@
+//! Assigns this broker's follower replicas to fetchers.
+//!
+//! There are `num.replica.fetchers` fetchers for each leader broker. A partition keeps its fetcher for as
+//! long as it keeps its leader. Assignments follow the metadata image.
+
+mod endpoint;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::{Config, keys};
+use metadata::MetadataDelta;
+use model::{BrokerEpoch, BrokerId, LeaderEpoch};
+use network::task;
+use node::clock;
+use node::live_configs::LiveConfigs;
+use parking_lot::Mutex;
+use replication::fetcher::{Fetcher, Mailbox, PartitionKey};
+use replication::{Partition, ReplicaManager};
+
+use endpoint::{FetchSettings, PeerEndpoint};
+
+/// Tagged field of a partition in a follower's fetch: the end of its fsynced log, as an INT64.
+pub(crate) const DURABLE_END_TAG: u32 = 20_001;
+
+#[derive(Debug)]
+pub(crate) struct ReplicaFetchers {
+    replicas: Arc<ReplicaManager>,
+    live: Arc<LiveConfigs>,
+    settings: FetchSettings,
+    backoff_max: Duration,
+    fetchers_per_leader: usize,
+    state: Mutex<State>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// This broker's epoch. `None` until it is registered; nothing is fetched before that.
+    broker_epoch: Option<BrokerEpoch>,
+    fetchers: HashMap<FetcherId, Arc<Mailbox>>,
+    followed: HashMap<PartitionKey, (FetcherId, LeaderEpoch)>,
+    is_stopped: bool,
+}
+
+/// The leader broker, and a number below `num.replica.fetchers`.
+pub(crate) type FetcherId = (BrokerId, usize);
+
+impl ReplicaFetchers {
+    #[must_use]
+    pub(crate) fn new(config: &Config, replicas: Arc<ReplicaManager>, live: Arc<LiveConfigs>) -> Self {
+        let count = |key: &'static str| usize::try_from(config.get_int(key)).unwrap_or(1);
+        let millis = |key: &'static str| Duration::from_millis(config.get_int(key).unsigned_abs().into());
+        Self {
+            settings: FetchSettings::of(config),
+            backoff_max: millis(keys::REPLICA_FETCH_BACKOFF_MS),
+            fetchers_per_leader: count(keys::NUM_REPLICA_FETCHERS).max(1),
+            replicas,
+            live,
+            state: Mutex::default(),
+        }
+    }
+
+    /// Starts replication. Called once the broker is registered.
+    pub(crate) fn start(&self, broker_epoch: BrokerEpoch) {
+        let mut state = self.state.lock();
+        state.broker_epoch = Some(broker_epoch);
+        for topic in self.replicas.topics() {
+            topic.partitions().iter().for_each(|partition| self.follow(&mut state, partition));
+        }
+    }
+
+    /// Applies a metadata change. The replica manager has already applied it.
+    pub(crate) fn apply(&self, delta: &MetadataDelta) {
+        let mut state = self.state.lock();
+        if state.broker_epoch.is_none() {
+            return;
+        }
+        for topic in &delta.topics_deleted {
+            for index in (0..).take(topic.partitions.len()) {
+                state.leave((topic.id, index));
+            }
+        }
+        for topic in &delta.topics_created {
+            let Some(local) = self.replicas.topic_by_id(topic.id) else { continue };
+            local.partitions().iter().for_each(|partition| self.follow(&mut state, partition));
+        }
+        for change in &delta.topics_changed {
+            let Some(local) = self.replicas.topic_by_id(change.topic.id) else { continue };
+            let changed = change.partitions.iter().filter_map(|index| local.partition(*index));
+            changed.for_each(|partition| self.follow(&mut state, &partition));
+        }
+    }
+
+    /// Stops all fetchers at shutdown.
+    pub(crate) fn stop(&self) {
+        let mut state = self.state.lock();
+        state.is_stopped = true;
+        state.fetchers.drain().for_each(|(_, mailbox)| mailbox.stop());
+        state.followed.clear();
+    }
+
+    /// Returns the number of fetch responses that each fetcher has received.
+    #[must_use]
+    pub(crate) fn answered(&self) -> Vec<(FetcherId, u64)> {
+        let state = self.state.lock();
+        state.fetchers.iter().map(|(id, mailbox)| (*id, mailbox.answered.get())).collect()
+    }
+
+    fn follow(&self, state: &mut State, partition: &Arc<Partition>) {
+        let key = (partition.topic_id(), partition.id().partition);
+        let wanted = partition.followed_leader().map(|(leader, epoch)| {
+            let number =
+                usize::try_from(key.0.as_u128() % 31).unwrap_or(0) + usize::try_from(key.1).unwrap_or(0);
+            ((leader, number % self.fetchers_per_leader), epoch)
+        });
+        if state.is_stopped || state.followed.get(&key).copied() == wanted {
+            return;
+        }
+        state.leave(key);
+        let (Some((id, leader_epoch)), Some(broker_epoch)) = (wanted, state.broker_epoch) else { return };
+        let mailbox = state.fetchers.entry(id).or_insert_with(|| self.spawn(id, broker_epoch));
+        mailbox.follow(partition, leader_epoch);
+        state.followed.insert(key, (id, leader_epoch));
+    }
+
+    fn spawn(&self, (leader, number): FetcherId, broker_epoch: BrokerEpoch) -> Arc<Mailbox> {
+        let mailbox = Arc::new(Mailbox::default());
+        let replica = (self.replicas.host().node_id, broker_epoch);
+        let endpoint =
+            PeerEndpoint::new(replica, (leader, number), self.settings.clone(), Arc::clone(&self.live));
+        let fetcher = Fetcher::new(endpoint, Arc::clone(&mailbox), clock::now, self.backoff_max);
+        task::spawn(fetcher.run());
+        mailbox
+    }
+}
+
+impl State {
+    fn leave(&mut self, key: PartitionKey) {
+        let Some((id, _)) = self.followed.remove(&key) else { return };
+        if let Some(mailbox) = self.fetchers.get(&id) {
+            mailbox.leave(key);
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! A fetcher's connection to a leader broker. It sends Fetch requests in its own fetch session.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use config::{Config, keys};
+use indexmap::IndexMap;
+use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
+use network::peer::{ExpectedNode, PeerClient, PeerOptions};
+use node::live_configs::LiveConfigs;
+use protocol::messages::fetch::{
+    FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData, ReplicaState,
+};
+use protocol::{Records, UnknownTags};
+use replication::fetcher::{Answer, EndpointError, PartitionKey};
+use replication::{Fetched, LeaderEndpoint, LeaderOffsets, PartitionFetch};
+
+use super::DURABLE_END_TAG;
+use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
+
+/// The first Fetch version with both the follower's broker epoch and topic ids.
+const VERSION: i16 = 17;
+/// Allowance for response overhead and for a first batch that exceeds the requested size.
+const RESPONSE_SLACK_BYTES: usize = 128 << 20;
+
+#[derive(Clone, Debug)]
+pub(super) struct FetchSettings {
+    listener_name: String,
+    max_wait_ms: i32,
+    min_bytes: i32,
+    max_bytes: i32,
+    partition_max_bytes: i32,
+    timeout: Duration,
+}
+
+impl FetchSettings {
+    pub(super) fn of(config: &Config) -> Self {
+        let max_wait_ms = config.get_int(keys::REPLICA_FETCH_WAIT_MAX_MS).max(0);
+        let timeout_ms = config.get_int(keys::REPLICA_SOCKET_TIMEOUT_MS).max(0);
+        Self {
+            listener_name: config.inter_broker_listener_name(),
+            max_wait_ms,
+            min_bytes: config.get_int(keys::REPLICA_FETCH_MIN_BYTES),
+            max_bytes: config.get_int(keys::REPLICA_FETCH_RESPONSE_MAX_BYTES),
+            partition_max_bytes: config.get_int(keys::REPLICA_FETCH_MAX_BYTES),
+            timeout: Duration::from_millis(max_wait_ms.unsigned_abs().into())
+                + Duration::from_millis(timeout_ms.unsigned_abs().into()),
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct PeerEndpoint {
+    replica: (BrokerId, BrokerEpoch),
+    leader: (BrokerId, usize),
+    settings: FetchSettings,
+    live: Arc<LiveConfigs>,
+    client: Option<PeerClient>,
+    session_id: i32,
+    /// Whether the next request waits for records.
+    waits: bool,
+    /// Session epoch of the next request.
+    session_epoch: i32,
+    /// All fetched partitions: the contents of the session, or of every request if the leader keeps no
+    /// session.
+    asked: IndexMap<PartitionKey, PartitionFetch>,
+}
+
+impl PeerEndpoint {
+    pub(super) fn new(
+        replica: (BrokerId, BrokerEpoch),
+        leader: (BrokerId, usize),
+        settings: FetchSettings,
+        live: Arc<LiveConfigs>,
+    ) -> Self {
+        Self {
+            replica,
+            leader,
+            settings,
+            live,
+            client: None,
+            session_id: 0,
+            waits: true,
+            session_epoch: INITIAL_EPOCH,
+            asked: IndexMap::new(),
+        }
+    }
+
+    /// Returns a client for the leader's currently registered address.
+    fn client(&mut self) -> Result<&PeerClient, EndpointError> {
+        let (leader, number) = self.leader;
+        let image = self.live.image();
+        let broker = image.broker(leader);
+        let name = &self.settings.listener_name;
+        let endpoint = broker.and_then(|broker| {
+            broker.endpoints.iter().find(|it| it.listener_name.eq_ignore_ascii_case(name))
+        });
+        let Some(endpoint) = endpoint else {
+            return Err(failed(format!("broker {leader} has no listener {name}")));
+        };
+        let is_there = |client: &PeerClient| {
+            let options = client.options();
+            options.host == *endpoint.host && options.port == endpoint.port
+        };
+        if !self.client.as_ref().is_some_and(is_there) {
+            let max_bytes = usize::try_from(self.settings.max_bytes).unwrap_or(0);
+            let client_id = format!("broker-{}-fetcher-{number}", self.replica.0);
+            self.client = Some(PeerClient::new(PeerOptions {
+                request_timeout: self.settings.timeout,
+                expected: Some(ExpectedNode::new(&image, leader)),
+                in_flight_max: 1,
+                security: self.live.peers.brokers.clone(),
+                response_bytes_max: max_bytes.saturating_add(RESPONSE_SLACK_BYTES),
+                ..PeerOptions::new(&endpoint.host, endpoint.port, &client_id)
+            }));
+        }
+        self.client.as_ref().ok_or_else(|| failed("no client".to_owned()))
+    }
+
+    fn request(&self, changed: &[PartitionFetch], forgotten: &[(PartitionKey, Arc<str>)]) -> FetchRequest {
+        let is_incremental = self.session_epoch > INITIAL_EPOCH;
+        let mut topics: IndexMap<Uuid, FetchTopic> = IndexMap::new();
+        let mut add = |fetch: &PartitionFetch| {
+            let topic = topics.entry(fetch.key.0).or_insert_with(|| FetchTopic {
+                topic: (&*fetch.topic).into(),
+                topic_id: fetch.key.0,
+                partitions: Vec::new(),
+                unknown_tags: UnknownTags::default(),
+            });
+            topic.partitions.push(self.partition(fetch));
+        };
+        if is_incremental {
+            changed.iter().for_each(&mut add);
+        } else {
+            self.asked.values().for_each(&mut add);
+        }
+        let mut gone: IndexMap<Uuid, ForgottenTopic> = IndexMap::new();
+        for ((topic_id, index), topic) in forgotten.iter().filter(|_| is_incremental) {
+            let entry = gone.entry(*topic_id).or_insert_with(|| ForgottenTopic {
+                topic: (&**topic).into(),
+                topic_id: *topic_id,
+                partitions: Vec::new(),
+                unknown_tags: UnknownTags::default(),
+            });
+            entry.partitions.push(*index);
+        }
+        let (replica_id, replica_epoch) = self.replica;
+        FetchRequest {
+            replica_state: ReplicaState {
+                replica_id: replica_id.0,
+                replica_epoch: replica_epoch.0,
+                ..ReplicaState::default()
+            },
+            max_wait_ms: if self.waits { self.settings.max_wait_ms } else { 0 },
+            min_bytes: self.settings.min_bytes,
+            max_bytes: self.settings.max_bytes,
+            session_id: self.session_id,
+            session_epoch: self.session_epoch,
+            topics: topics.into_values().collect(),
+            forgotten_topics_data: gone.into_values().collect(),
+            ..FetchRequest::default()
+        }
+    }
+
+    fn partition(&self, fetch: &PartitionFetch) -> FetchPartition {
+        let position = fetch.position;
+        let mut unknown_tags = UnknownTags::default();
+        let durable_end = position.durable_end.0.to_be_bytes();
+        unknown_tags.push(DURABLE_END_TAG, Bytes::copy_from_slice(&durable_end));
+        FetchPartition {
+            partition: fetch.key.1,
+            current_leader_epoch: position.leader_epoch.0,
+            fetch_offset: position.offset.0,
+            last_fetched_epoch: position.last_fetched_epoch.0,
+            log_start_offset: position.log_start_offset.0,
+            partition_max_bytes: self.settings.partition_max_bytes,
+            unknown_tags,
+            ..FetchPartition::default()
+        }
+    }
+
+    fn note_session(&mut self, response: &FetchResponse) {
+        if response.session_id == 0 {
+            (self.session_id, self.session_epoch) = (0, INITIAL_EPOCH);
+            return;
+        }
+        let is_same = self.session_id == response.session_id;
+        self.session_id = response.session_id;
+        self.session_epoch = if is_same { self.session_epoch.checked_add(1).unwrap_or(1) } else { 1 };
+    }
+
+    fn forget_session(&mut self) {
+        self.asked.clear();
+        // The old session is closed with the next request.
+        self.session_epoch = INITIAL_EPOCH;
+    }
+}
+
+impl LeaderEndpoint for PeerEndpoint {
+    fn set_waits(&mut self, waits: bool) {
+        self.waits = waits;
+    }
+
+    async fn fetch(
+        &mut self,
+        changed: Vec<PartitionFetch>,
+        forgotten: Vec<(PartitionKey, Arc<str>)>,
+        interrupted: impl Future<Output = ()> + Send,
+    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
+        for (key, _) in &forgotten {
+            self.asked.swap_remove(key);
+        }
+        for fetch in &changed {
+            self.asked.insert(fetch.key, fetch.clone());
+        }
+        let request = self.request(&changed, &forgotten);
+        let response = match self.client() {
+            Ok(client) => match client.send_until(interrupted, VERSION, &request).await {
+                Some(response) => response.map_err(|error| failed(error.to_string())),
+                None => {
+                    self.forget_session();
+                    self.client = None;
+                    return Ok(None);
+                }
+            },
+            Err(error) => Err(error),
+        };
+        let response = response.inspect_err(|_| self.forget_session())?;
+        match ErrorCode::from_code(response.error_code) {
+            ErrorCode::None => {}
+            error => {
+                self.forget_session();
+                self.session_id = 0;
+                return Err(EndpointError { reason: error.to_string(), is_session_lost: true });
+            }
+        }
+        self.note_session(&response);
+        let topics = response.responses.into_iter();
+        let fetched = topics.flat_map(|topic| {
+            let id = topic.topic_id;
+            topic
+                .partitions
+                .into_iter()
+                .map(move |data| Fetched { key: (id, data.partition_index), answer: answer(data) })
+        });
+        Ok(Some(fetched.collect()))
+    }
+}
+
+fn failed(reason: String) -> EndpointError {
+    EndpointError { reason, is_session_lost: false }
+}
+
+fn answer(data: PartitionData) -> Answer {
+    match ErrorCode::from_code(data.error_code) {
+        ErrorCode::None => {}
+        ErrorCode::OffsetOutOfRange if data.log_start_offset >= 0 => {
+            return Answer::OutOfRange { log_start_offset: Offset(data.log_start_offset) };
+        }
+        ErrorCode::OffsetMovedToTieredStorage => return Answer::MovedToTieredStorage,
+        error => return Answer::Refused(error.to_string()),
+    }
+    let diverging = &data.diverging_epoch;
+    if diverging.end_offset >= 0 {
+        return Answer::Diverging {
+            epoch: LeaderEpoch(diverging.epoch),
+            end_offset: Offset(diverging.end_offset),
+        };
+    }
+    let records = match data.records {
+        Records::Bytes(bytes) => bytes,
+        Records::Null | Records::Elsewhere(_) => Bytes::new(),
+    };
+    let offsets = LeaderOffsets {
+        high_watermark: Offset(data.high_watermark),
+        log_start_offset: Offset(data.log_start_offset),
+    };
+    Answer::Records { records, offsets }
+}
+
+// A session is closed by opening a new one, not by sending the final epoch.
+const _: () = assert!(FINAL_EPOCH != INITIAL_EPOCH);

@@ -1,0 +1,71 @@
+//! Checks the table of permissions in the manual against the code.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use node::authorization::Without::{Hidden, Marked, Other, Refused};
+use node::authorization::{Right, rights};
+use protocol::ApiKey;
+
+use crate::start::test_node::is_served;
+
+const HEADING: &str = "## What each API needs\n\n";
+
+/// Renders the table for the manual. APIs with the same permissions share a row.
+fn table() -> String {
+    let mut rows: Vec<(Vec<&str>, &[Right])> = Vec::new();
+    for api in ApiKey::ALL.iter().filter(|api| is_served(**api)) {
+        match rows.iter_mut().find(|(_, known)| *known == rights(*api)) {
+            Some((names, _)) => names.push(api.name()),
+            None => rows.push((vec![api.name()], rights(*api))),
+        }
+    }
+    let mut table =
+        "| API | refused without | error at the resource without | resource not shown without |\n\
+                         |---|---|---|---|\n"
+            .to_owned();
+    for (names, rights) in rows {
+        let [refused, marked, hidden] = cells(rights);
+        writeln!(table, "| {} | {refused} | {marked} | {hidden} |", names.join(", ")).unwrap();
+    }
+    table
+}
+
+fn cells(rights: &[Right]) -> [String; 3] {
+    let (mut cells, mut column) = ([const { String::new() }; 3], 0);
+    for right in rights {
+        column = match right.without {
+            Refused => 0,
+            Marked => 1,
+            Hidden => 2,
+            Other => column,
+        };
+        let cell = &mut cells[column];
+        let between = match right.without {
+            _ if right.condition.starts_with("instead of that") => " or ",
+            Other => " or ",
+            _ if cell.is_empty() => "",
+            _ => "; ",
+        };
+        write!(cell, "{between}{} {}", right.operation.title(), right.resource_type.title()).unwrap();
+        if !["", "instead of that"].contains(&right.condition) {
+            write!(cell, " ({})", right.condition.trim_start_matches("instead of that, ")).unwrap();
+        }
+    }
+    cells
+}
+
+/// Run with `UPDATE=1` to regenerate the table.
+#[test]
+fn the_page_shows_this_table() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/security.md");
+    let page = std::fs::read_to_string(&path).unwrap();
+    let (before, shown) = page.split_once(HEADING).unwrap();
+    let end = shown.find("\n\n").map_or(shown.len(), |end| end + 1);
+    let table = table();
+    if std::env::var_os("UPDATE").is_some() {
+        std::fs::write(&path, [before, HEADING, &table, &shown[end..]].concat()).unwrap();
+        return;
+    }
+    assert_eq!(&shown[..end], table, "UPDATE=1 rewrites it");
+}

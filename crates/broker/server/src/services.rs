@@ -1,0 +1,50 @@
+//! The list of a node's features. To add one, implement [`Service`] in a new crate and add it here.
+
+use std::sync::Arc;
+
+use admin::Admin;
+use cluster::{LogMaintenance, Membership};
+use discovery::Discovery;
+use groups::Groups;
+use monitoring::Monitoring;
+use node::Node;
+use node::service::{Service, ServiceRegistry};
+use records::Records;
+use share::Share;
+use tiering::Tiering;
+use transactions::Transactions;
+
+#[derive(Debug)]
+pub(crate) struct Services {
+    /// In the order in which they are called.
+    pub(crate) all: Arc<[Arc<dyn Service>]>,
+    /// Startup, shutdown and the controller listeners use this one directly.
+    pub(crate) membership: Arc<Membership>,
+    /// The HTTP listener uses this one directly.
+    pub(crate) monitoring: Arc<Monitoring>,
+}
+
+impl Services {
+    /// # Errors
+    /// A service cannot work with this node's configuration. The message names the fix.
+    pub(crate) fn new(node: &Arc<Node>, registry: &Arc<ServiceRegistry>) -> Result<Self, String> {
+        let membership = Membership::new(node);
+        let monitoring = Monitoring::new(node, registry);
+        let groups = Groups::new(node);
+        let transactions = Transactions::new(node, &groups);
+        let share = Share::new(node, &groups);
+        let mut all: Vec<Arc<dyn Service>> = vec![
+            membership.clone(),
+            Records::new(node, &transactions),
+            LogMaintenance::new(node, &membership, registry),
+            groups.clone(),
+            transactions.clone(),
+            share.clone(),
+            Discovery::new(node, &groups, &transactions, &share),
+            Admin::new(&groups, &share),
+            monitoring.clone(),
+        ];
+        all.extend(Tiering::open(node)?.map(|tiering| tiering as _));
+        Ok(Self { all: all.into(), membership, monitoring })
+    }
+}

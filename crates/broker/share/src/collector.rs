@@ -1,0 +1,69 @@
+//! Share groups on the partitions that this broker leads.
+
+use std::sync::Arc;
+
+use metrics::Collector;
+use metrics::catalog;
+use metrics::families::Families;
+use timebase::Now;
+
+use crate::Share;
+
+#[derive(Debug)]
+pub(crate) struct ShareCollector(pub(crate) Arc<Share>);
+
+impl Collector for ShareCollector {
+    fn collect(&mut self, _: Now, families: &mut Families) {
+        if families.has_details() {
+            collect_partitions(&self.0, families);
+            collect_dead_letters(&self.0, families);
+        }
+    }
+}
+
+fn collect_partitions(service: &Share, families: &mut Families) {
+    let shares = &service.partitions;
+    let (sessions, partitions) = shares.session_counts();
+    families.set(catalog::SHARE_SESSIONS, &[], sessions);
+    families.set(catalog::SHARE_SESSION_PARTITIONS, &[], partitions);
+    for (kind, records) in shares.acknowledgements.iter() {
+        families.set(catalog::SHARE_ACKNOWLEDGEMENTS, &[kind], records);
+    }
+    for (group, partitions) in shares.groups() {
+        let (mut in_flight, mut acquired) = (0, 0);
+        for partition in partitions {
+            let of_partition = partition.in_flight();
+            in_flight += of_partition.0;
+            acquired += of_partition.1;
+            let id = partition.partition.id();
+            let labels = [&*group.id, &*id.topic, &*id.partition.to_string()];
+            families.set(catalog::SHARE_IN_FLIGHT, &labels, of_partition.0);
+        }
+        families.set(catalog::SHARE_IN_FLIGHT, &[&group.id], in_flight);
+        families.set(catalog::SHARE_ACQUIRED, &[&group.id], acquired);
+        let counters = &group.counters;
+        families.set(catalog::SHARE_LOCK_TIMEOUTS, &[&group.id], counters.timed_out.get());
+        for (outcome, counter) in [
+            ("delivered", &counters.acquired),
+            ("redelivered", &counters.redelivered),
+            ("acknowledged", &counters.acknowledged),
+            ("archived", &counters.archived),
+        ] {
+            families.set(catalog::SHARE_RECORDS, &[&group.id, outcome], counter.get());
+        }
+    }
+}
+
+fn collect_dead_letters(service: &Share, families: &mut Families) {
+    for status in service.dead_letters.status() {
+        let labels = [&*status.group_id];
+        families.set(catalog::DEAD_LETTERS, &labels, status.written);
+        families.set(catalog::DEAD_LETTER_REQUESTS, &labels, status.produce_requests);
+        families.set(catalog::DEAD_LETTER_FAILURES, &labels, status.failed_produce_requests);
+        families.set(catalog::DEAD_LETTERS_DROPPED, &labels, status.dropped);
+        families.set(catalog::DEAD_LETTERS_MISCONFIGURED, &labels, status.problem.is_some());
+        if let Some(age) = status.since_last_drop {
+            families.set(catalog::DEAD_LETTER_DROP_AGE, &labels, age.as_secs_f64());
+        }
+    }
+}

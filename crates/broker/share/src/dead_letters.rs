@@ -1,0 +1,192 @@
+//! Dead-letter queues of share groups (KIP-1191): a topic for records that a group rejects or that reach its delivery limit.
+//!
+//! Each offset gets one letter, even if retention or compaction has removed its record; the headers identify it (`letter.rs`). If the
+//! group asks for it, the key and value are copied from the log (`source.rs`). A letter that cannot be written is dropped, as in
+//! Kafka: at once if the topic is misconfigured (`queue.rs`), after retries if it is unavailable (`destination.rs`).
+
+mod destination;
+mod group;
+mod letter;
+mod queue;
+mod source;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use config::keys::{self, topic};
+use controller::NewTopic;
+use coordinator::share_partition::DeadLetter;
+use metadata::{ConfigResourceKind, MetadataImage, TopicImage};
+use model::{ApiError, Offset, TopicPartition};
+use node::clock;
+use node::controller_channel::ControllerChannel;
+use node::live_configs::LiveConfigs;
+use node::topic_writer::TopicWriter;
+use parking_lot::Mutex;
+use replication::{ReplicaManager, TopicConfigs as _};
+use tokio::sync::Semaphore;
+
+pub(crate) use group::DeadLetterStatus;
+use group::GroupState;
+use letter::Letters;
+use queue::QueueRules;
+use source::Contents;
+
+/// Number of attempts that run at a time. Each holds a batch and the records that it read in memory.
+const ATTEMPTS_MAX: usize = 32;
+
+/// Writes dead letters to the topics of their groups.
+#[derive(Debug)]
+pub(crate) struct DeadLetters {
+    live: Arc<LiveConfigs>,
+    replicas: Arc<ReplicaManager>,
+    writer: TopicWriter,
+    attempts: Semaphore,
+    /// Groups without a dead-letter topic are removed whenever the map would have to grow.
+    groups: Mutex<HashMap<Box<str>, Arc<GroupState>>>,
+}
+
+impl DeadLetters {
+    #[must_use]
+    pub(crate) fn new(
+        live: Arc<LiveConfigs>,
+        replicas: Arc<ReplicaManager>,
+        controller: Arc<ControllerChannel>,
+    ) -> Self {
+        let writer = TopicWriter::new("dead-letters", Arc::clone(&live), Arc::clone(&replicas), controller);
+        Self { live, replicas, writer, attempts: Semaphore::new(ATTEMPTS_MAX), groups: Mutex::default() }
+    }
+
+    /// Returns whether the group has a dead-letter topic and the cluster supports it. Otherwise records are archived directly.
+    #[must_use]
+    pub(crate) fn is_enabled(&self, group_id: &str) -> bool {
+        let image = self.live.image();
+        queue::is_supported(&image) && queue::topic_of(&image, group_id).is_some()
+    }
+
+    /// Logs a warning, once per problem, if the group names a dead-letter topic that cannot be used.
+    pub(crate) fn warn_if_misconfigured(&self, group_id: &str) {
+        let image = self.live.image();
+        if queue::topic_of(&image, group_id).is_some() {
+            let problem = QueueRules::new(&self.live, &image).queue_of(group_id).err();
+            self.group(group_id).set_problem(problem.as_ref());
+        }
+    }
+
+    /// Returns the status of every group that names a dead-letter topic, whether or not it has members.
+    #[must_use]
+    pub(crate) fn status(&self) -> Vec<DeadLetterStatus> {
+        let image = self.live.image();
+        let rules = QueueRules::new(&self.live, &image);
+        let resources = image.config_resources().map(|(resource, _)| resource);
+        let groups = resources.filter(|resource| {
+            resource.kind == ConfigResourceKind::Group && queue::topic_of(&image, &resource.name).is_some()
+        });
+        let statuses = groups.map(|group| DeadLetterStatus {
+            group_id: Arc::clone(&group.name),
+            problem: rules.queue_of(&group.name).err(),
+            ..self.groups.lock().get(&*group.name).map(|state| state.status()).unwrap_or_default()
+        });
+        statuses.collect()
+    }
+
+    /// Writes letters about records of `source`, which this broker leads. Returns when they are committed or dropped; a drop is
+    /// counted and logged. A letter may be written twice.
+    pub(crate) async fn send(&self, group_id: &str, source: &TopicPartition, dead_letter: &DeadLetter) {
+        let group = self.group(group_id);
+        let destination = {
+            let image = self.live.image();
+            let topic = queue::topic_of(&image, group_id).and_then(|name| image.topic(name));
+            group.destination(topic.map_or(0, |topic| partition_for(source, topic)))
+        };
+        let letters = Letters { group_id, source, dead_letter };
+        let mut next = dead_letter.first_offset;
+        while next <= dead_letter.last_offset {
+            match destination.write(|| self.attempt(&group, letters, next)).await {
+                Ok(end) => next = end,
+                Err(error) => return group.record_drop(source, &(next..=dead_letter.last_offset), &error),
+            }
+        }
+    }
+
+    /// Builds one batch of letters from `next` on and tries once to commit it. Returns the offset after its last record.
+    async fn attempt(
+        &self,
+        group: &GroupState,
+        letters: Letters<'_>,
+        next: Offset,
+    ) -> Result<Offset, ApiError> {
+        let _group_permit = group.attempts.acquire().await;
+        let _permit = self.attempts.acquire().await;
+        let image = self.live.image();
+        let queue = QueueRules::new(&self.live, &image).queue_of(letters.group_id)?;
+        let bytes_max = usize::try_from(self.live.log_config(queue.topic).max_message_bytes).unwrap_or(0);
+        let last = letters.dead_letter.last_offset;
+        let contents = if queue.copies_records {
+            self.read(letters.source, (next, last), bytes_max).await
+        } else {
+            Contents::none(last)
+        };
+        let (batch, end) = letters.batch((next, &contents), bytes_max, clock::now());
+        // Reading may have taken long enough for the settings to change.
+        let topic_of = |image: &MetadataImage| {
+            let queue = QueueRules::new(&self.live, image).queue_of(letters.group_id)?;
+            Ok(self.new_topic(image, queue.topic))
+        };
+        let index_of = |topic: &TopicImage| partition_for(letters.source, topic);
+        group.produce_requests.add(1);
+        let written = self.writer.attempt(&topic_of, &index_of, &batch).await;
+        written.inspect_err(|_| group.failed_produce_requests.add(1))?;
+        group.written.add(end.0.abs_diff(next.0));
+        Ok(end)
+    }
+
+    /// Describes an auto-created dead-letter topic. It is replicated at least as well as the share state, because an outage of its
+    /// only replica would stall every queue that uses it.
+    fn new_topic(&self, image: &MetadataImage, name: &str) -> NewTopic {
+        let set = |name: &str, value: &str| (name.to_owned(), Some(value.to_owned()));
+        let configs = vec![
+            set(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE, "true"),
+            set(topic::MESSAGE_TIMESTAMP_TYPE, "CreateTime"),
+        ];
+        let factor = |key| i16::try_from(self.live.config.get_int(key)).unwrap_or(1);
+        let wanted = factor(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR)
+            .max(factor(keys::DEFAULT_REPLICATION_FACTOR));
+        // Fenced brokers count: a restart at the wrong moment must not leave the topic with fewer replicas for good.
+        let brokers = image.brokers().filter(|broker| !broker.is_fully_cordoned()).count();
+        let replication_factor = wanted.min(i16::try_from(brokers.max(1)).unwrap_or(i16::MAX));
+        NewTopic { replication_factor, configs, ..NewTopic::with_defaults(name.into()) }
+    }
+
+    fn group(&self, group_id: &str) -> Arc<GroupState> {
+        let mut groups = self.groups.lock();
+        if let Some(group) = groups.get(group_id) {
+            return Arc::clone(group);
+        }
+        if groups.len() == groups.capacity() {
+            let image = self.live.image();
+            groups.retain(|id, _| queue::topic_of(&image, id).is_some());
+        }
+        let group = Arc::new(GroupState::new(group_id));
+        groups.insert(group_id.into(), Arc::clone(&group));
+        group
+    }
+
+    /// Reads the keys and values of the records, or of the first of them. Unreadable records get letters with headers only.
+    async fn read(
+        &self,
+        source: &TopicPartition,
+        (from, last): (Offset, Offset),
+        bytes_max: usize,
+    ) -> Contents {
+        let partition =
+            self.replicas.topic(&source.topic).and_then(|topic| topic.partition(source.partition));
+        let Some(partition) = partition else { return Contents::none(last) };
+        source::read(partition, (from, last), bytes_max).await
+    }
+}
+
+/// Returns the partition of the dead-letter topic that receives the letters of `source`.
+fn partition_for(source: &TopicPartition, queue: &TopicImage) -> i32 {
+    source.partition % i32::try_from(queue.partitions.len()).unwrap_or(i32::MAX).max(1)
+}

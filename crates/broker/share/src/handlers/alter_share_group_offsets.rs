@@ -1,0 +1,134 @@
+//! AlterShareGroupOffsets, version 0 (KIP-932): sets the start offsets of a share group that has no members.
+//! The group need not exist yet.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use coordinator::group::{GroupRequest, GroupResponse, ShareStatesRequest, ShareStatesResponse};
+use groups::replies;
+use metadata::{MetadataImage, TopicImage};
+use model::{ApiError, ErrorCode, Offset, Uuid};
+use node::responses::entries::is_group_id_affordable;
+use protocol::Str;
+use protocol::messages::alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestTopic, AlterShareGroupOffsetsResponse,
+    AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
+};
+use security::acl::ResourceType;
+
+use crate::Context;
+use crate::Share;
+use crate::share_group_states::Outcomes;
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
+
+pub(super) async fn handle(
+    context: Context,
+    request: AlterShareGroupOffsetsRequest,
+) -> AlterShareGroupOffsetsResponse {
+    if !replies::serves_share_groups(&context) {
+        return failed(ErrorCode::UnsupportedVersion.into());
+    }
+    if request.group_id.is_empty() {
+        return failed(ErrorCode::InvalidGroupId.into());
+    }
+    if !is_group_id_affordable(
+        &request.group_id,
+        request.topics.iter().map(|topic| topic.partitions.len()).sum(),
+    ) {
+        return failed(ApiError::new(
+            ErrorCode::InvalidRequest,
+            "Too many partitions for a group id of this length.",
+        ));
+    }
+    let image = context.node.image();
+    let may = |topic: &Str| context.may(ResourceType::Topic, topic);
+    let (topics, denied) = request.topics.into_iter().partition::<Vec<_>, _>(|topic| may(&topic.topic_name));
+    let outcomes = match alter(&context.service, request.group_id, offsets(&image, &topics)).await {
+        Ok(outcomes) => outcomes,
+        Err(error) => return failed(error),
+    };
+    let unknown = || {
+        let message = "This server does not host this topic-partition.";
+        Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message))
+    };
+    let refused = || Err(ErrorCode::TopicAuthorizationFailed.into());
+    let done = topics.into_iter().map(|topic| answered(&image, topic, &outcomes, &unknown));
+    let denied = denied.into_iter().map(|topic| answered(&image, topic, &Outcomes::new(), &refused));
+    AlterShareGroupOffsetsResponse {
+        responses: done.chain(denied).collect(),
+        ..AlterShareGroupOffsetsResponse::default()
+    }
+}
+
+/// Returns the requested offsets of the partitions that exist.
+fn offsets(
+    image: &MetadataImage,
+    topics: &[AlterShareGroupOffsetsRequestTopic],
+) -> BTreeMap<Uuid, BTreeMap<i32, Offset>> {
+    let mut offsets: BTreeMap<Uuid, BTreeMap<i32, Offset>> = BTreeMap::new();
+    for topic in topics {
+        let Some(known) = image.topic(&topic.topic_name) else { continue };
+        for partition in topic.partitions.iter().filter(|of| has_partition(known, of.partition_index)) {
+            let of_topic = offsets.entry(known.id).or_default();
+            of_topic.insert(partition.partition_index, Offset(partition.start_offset));
+        }
+    }
+    offsets
+}
+
+fn has_partition(topic: &TopicImage, partition: i32) -> bool {
+    usize::try_from(partition).is_ok_and(|partition| partition < topic.partitions.len())
+}
+
+async fn alter(
+    service: &Share,
+    group_id: Str,
+    offsets: BTreeMap<Uuid, BTreeMap<i32, Offset>>,
+) -> Result<Outcomes<()>, ApiError> {
+    let request =
+        GroupRequest::ShareStates { group_id: group_id.clone(), request: ShareStatesRequest::Alter(offsets) };
+    let submitted = service.groups.submit(&group_id, request);
+    match submitted.outcome(service.groups.commit_timeout_ms()).await? {
+        GroupResponse::ShareStates(ShareStatesResponse::Initialize(states)) => {
+            Ok(service.initialize_share_states(states?).await)
+        }
+        other => Err(replies::unexpected(&other).into()),
+    }
+}
+
+fn answered(
+    image: &MetadataImage,
+    topic: AlterShareGroupOffsetsRequestTopic,
+    outcomes: &Outcomes<()>,
+    otherwise: &dyn Fn() -> Result<(), ApiError>,
+) -> AlterShareGroupOffsetsResponseTopic {
+    let topic_id = image.topic(&topic.topic_name).map(|known| known.id).unwrap_or_default();
+    let partitions = topic.partitions.iter().map(|partition| {
+        let outcome = outcomes.get(&(topic_id, partition.partition_index)).cloned().unwrap_or_else(otherwise);
+        let (error_code, error_message) = match outcome {
+            Ok(()) => (ErrorCode::None, None),
+            Err(ApiError { code, message }) => (code, message.map(Str::from)),
+        };
+        AlterShareGroupOffsetsResponsePartition {
+            partition_index: partition.partition_index,
+            error_code: error_code.code(),
+            error_message,
+            ..AlterShareGroupOffsetsResponsePartition::default()
+        }
+    });
+    AlterShareGroupOffsetsResponseTopic {
+        partitions: partitions.collect(),
+        topic_name: topic.topic_name,
+        topic_id,
+        ..AlterShareGroupOffsetsResponseTopic::default()
+    }
+}
+
+fn failed(error: ApiError) -> AlterShareGroupOffsetsResponse {
+    AlterShareGroupOffsetsResponse {
+        error_code: error.code.code(),
+        error_message: error.message.map(Str::from),
+        ..AlterShareGroupOffsetsResponse::default()
+    }
+}

@@ -1,0 +1,192 @@
+//! DescribeShareGroupOffsets, versions 0 and 1 (KIP-932): returns the start offsets of share groups in their
+//! partitions.
+//!
+//! Version 1 (KIP-1226) adds the lag: the number of records whose delivery is not complete. A partition
+//! without state has start offset −1 and no error.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use coordinator::group::{GroupRequest, GroupResponse, ShareStatesRequest, ShareStatesResponse};
+use coordinator::share::StateSummary;
+use futures_util::{StreamExt, stream};
+use groups::replies;
+use model::{ErrorCode, Offset, TopicPartition, Uuid};
+use node::responses::entries::{Repeats, is_group_id_affordable};
+use protocol::Str;
+use protocol::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
+    DescribeShareGroupOffsetsResponse, DescribeShareGroupOffsetsResponseGroup,
+    DescribeShareGroupOffsetsResponsePartition, DescribeShareGroupOffsetsResponseTopic,
+};
+use security::acl::ResourceType;
+
+use crate::Context;
+use crate::Share;
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
+
+const UNKNOWN: i64 = -1;
+/// Number of a request's groups that are described concurrently.
+const AT_ONCE: usize = 16;
+
+type Partitions = BTreeMap<Uuid, BTreeSet<i32>>;
+
+pub(super) async fn handle(
+    context: Context,
+    mut request: DescribeShareGroupOffsetsRequest,
+) -> DescribeShareGroupOffsetsResponse {
+    // An entry without topics lists every partition of the group.
+    let mut listed = Repeats::default();
+    request.groups.retain(|group| group.topics.is_some() || listed.admit(group.group_id.clone()));
+    let is_served = replies::serves_share_groups(&context);
+    let groups = request.groups.into_iter().map(|group| {
+        let context = context.clone();
+        async move {
+            if !is_served {
+                failed(group.group_id, ErrorCode::UnsupportedVersion)
+            } else if context.may(ResourceType::Group, &group.group_id) {
+                describe(&context, group).await
+            } else {
+                failed(group.group_id, ErrorCode::GroupAuthorizationFailed)
+            }
+        }
+    });
+    let groups = stream::iter(groups).buffered(AT_ONCE).collect().await;
+    DescribeShareGroupOffsetsResponse { groups, ..DescribeShareGroupOffsetsResponse::default() }
+}
+
+async fn describe(
+    context: &Context,
+    group: DescribeShareGroupOffsetsRequestGroup,
+) -> DescribeShareGroupOffsetsResponseGroup {
+    let requested = group.topics.iter().flatten().map(|topic| topic.partitions.len()).sum();
+    if !is_group_id_affordable(&group.group_id, requested) {
+        return failed(group.group_id, ErrorCode::InvalidRequest);
+    }
+    let service = &context.service;
+    let image = service.node.image();
+    let mut topics = Vec::new();
+    let partitions = match group.topics {
+        None => match initialized(service, &group.group_id).await {
+            Ok(mut partitions) => {
+                partitions.retain(|topic_id, _| {
+                    let topic = image.topic_by_id(*topic_id);
+                    topic.is_some_and(|topic| context.may(ResourceType::Topic, &topic.name))
+                });
+                partitions
+            }
+            Err(error) => return failed(group.group_id, error),
+        },
+        Some(asked) => {
+            let mut partitions = Partitions::new();
+            for topic in asked {
+                if !context.may(ResourceType::Topic, &topic.topic_name) {
+                    topics.push(denied(topic.topic_name, topic.partitions));
+                    continue;
+                }
+                match image.topic(&topic.topic_name) {
+                    Some(known) => {
+                        let is_there = |partition: &i32| known.partition(*partition).is_some();
+                        let (there, absent) = topic.partitions.into_iter().partition::<Vec<_>, _>(is_there);
+                        partitions.entry(known.id).or_default().extend(there);
+                        if !absent.is_empty() {
+                            topics.push(unknown(topic.topic_name, absent));
+                        }
+                    }
+                    None => topics.push(unknown(topic.topic_name, topic.partitions)),
+                }
+            }
+            partitions
+        }
+    };
+    let summaries = service.share_state_summaries(&group.group_id, &partitions).await;
+    let name = |topic_id| image.topic_by_id(topic_id).map(|topic| topic.name.clone());
+    let with_lag = summaries.iter().filter(|(_, summary)| summary.as_ref().is_ok_and(has_lag));
+    let with_lag = with_lag.filter_map(|((topic_id, partition), _)| {
+        Some(TopicPartition { topic: name(*topic_id)?, partition: *partition })
+    });
+    let ends = service.node.end_offsets.get(with_lag.collect()).await;
+    let mut described: BTreeMap<Uuid, DescribeShareGroupOffsetsResponseTopic> = BTreeMap::new();
+    for ((topic_id, partition), summary) in summaries {
+        // Skip deleted topics.
+        let Some(topic) = name(topic_id) else { continue };
+        let of_topic = described.entry(topic_id).or_insert_with(|| DescribeShareGroupOffsetsResponseTopic {
+            topic_name: Str::from(&*topic),
+            topic_id,
+            ..DescribeShareGroupOffsetsResponseTopic::default()
+        });
+        let end = ends.get(&TopicPartition { topic, partition }).copied();
+        of_topic.partitions.push(described_partition(partition, summary.ok(), end));
+    }
+    let topics = described.into_values().chain(topics).collect();
+    DescribeShareGroupOffsetsResponseGroup {
+        group_id: group.group_id,
+        topics,
+        ..DescribeShareGroupOffsetsResponseGroup::default()
+    }
+}
+
+/// Returns the partitions for which the group has state.
+async fn initialized(service: &Share, group_id: &Str) -> Result<Partitions, ErrorCode> {
+    let request = GroupRequest::ShareStates { group_id: group_id.clone(), request: ShareStatesRequest::List };
+    let submitted = service.groups.submit(group_id, request);
+    match submitted.outcome(service.groups.commit_timeout_ms()).await? {
+        GroupResponse::ShareStates(ShareStatesResponse::Partitions(partitions)) => Ok(partitions),
+        other => Err(replies::unexpected(&other)),
+    }
+}
+
+fn has_lag(summary: &StateSummary) -> bool {
+    summary.start_offset.is_some() && summary.delivery_complete_count >= 0
+}
+
+fn described_partition(
+    partition_index: i32,
+    summary: Option<StateSummary>,
+    end: Option<Result<Offset, ErrorCode>>,
+) -> DescribeShareGroupOffsetsResponsePartition {
+    let start_offset = summary.and_then(|summary| summary.start_offset);
+    let described = DescribeShareGroupOffsetsResponsePartition {
+        partition_index,
+        start_offset: start_offset.map_or(UNKNOWN, |offset| offset.0),
+        leader_epoch: summary.map_or(0, |summary| summary.leader_epoch.0),
+        lag: UNKNOWN,
+        ..DescribeShareGroupOffsetsResponsePartition::default()
+    };
+    let (Some(summary), Some(start), Some(end)) = (summary, start_offset, end) else { return described };
+    match end {
+        Ok(end) => {
+            let lag = end.0 - start.0 - i64::from(summary.delivery_complete_count);
+            DescribeShareGroupOffsetsResponsePartition { lag, ..described }
+        }
+        Err(error) => DescribeShareGroupOffsetsResponsePartition {
+            partition_index,
+            error_code: error.code(),
+            ..DescribeShareGroupOffsetsResponsePartition::default()
+        },
+    }
+}
+
+fn denied(topic_name: Str, partitions: Vec<i32>) -> DescribeShareGroupOffsetsResponseTopic {
+    let mut topic = unknown(topic_name, partitions);
+    topic.partitions.iter_mut().for_each(|of| of.error_code = ErrorCode::TopicAuthorizationFailed.code());
+    topic
+}
+
+fn unknown(topic_name: Str, partitions: Vec<i32>) -> DescribeShareGroupOffsetsResponseTopic {
+    let partitions = partitions.into_iter().map(|partition| described_partition(partition, None, None));
+    DescribeShareGroupOffsetsResponseTopic {
+        topic_name,
+        partitions: partitions.collect(),
+        ..DescribeShareGroupOffsetsResponseTopic::default()
+    }
+}
+
+fn failed(group_id: Str, error: ErrorCode) -> DescribeShareGroupOffsetsResponseGroup {
+    DescribeShareGroupOffsetsResponseGroup {
+        group_id,
+        error_code: error.code(),
+        ..DescribeShareGroupOffsetsResponseGroup::default()
+    }
+}

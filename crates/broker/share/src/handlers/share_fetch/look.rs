@@ -1,0 +1,191 @@
+//! Checks the partitions of a share session and acquires the available records for the member.
+
+use std::sync::Arc;
+
+use coordinator::share_partition::Wish;
+use model::ErrorCode;
+use parking_lot::Mutex;
+use protocol::messages::share_fetch::ShareFetchRequest;
+use security::acl::ResourceType;
+use tokio::time::Instant;
+
+use super::wish;
+use crate::Context;
+use crate::share_partitions::{
+    Acquired, Asked, GroupPartition, Membership, PartitionKey, Records, ShareSession,
+};
+
+/// A share fetch in progress. The default value is a finished one.
+#[derive(Debug, Default)]
+pub(super) struct Looking {
+    member_id: Arc<str>,
+    session: Arc<Mutex<ShareSession>>,
+    /// In the order in which they may fill the response.
+    pub(super) partitions: Vec<(PartitionKey, Arc<GroupPartition>)>,
+    limits: Limits,
+    pub(super) found: Vec<(PartitionKey, Found)>,
+    records: i32,
+    bytes: usize,
+    /// Whether there are records, or an error that arose while waiting, to send to the client.
+    has_news: bool,
+    /// False during the first check.
+    pub(super) has_waited: bool,
+    /// Index of the partition at which a check resumes after it stopped to avoid blocking on the disk.
+    next: usize,
+    pub(super) is_cold: bool,
+    /// Whether the deadline has passed, so that fewer than `bytes_min` bytes are acceptable.
+    pub(super) is_last: bool,
+}
+
+#[derive(Debug)]
+struct Limits {
+    wish: Wish,
+    bytes_max: usize,
+    bytes_min: usize,
+    may_wait: bool,
+}
+
+#[derive(Debug)]
+pub(super) enum Found {
+    Records(Records),
+    Failed(ErrorCode),
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        let wish = wish(&ShareFetchRequest::default());
+        Self { wish, bytes_max: 0, bytes_min: 0, may_wait: false }
+    }
+}
+
+impl Looking {
+    pub(super) fn new(context: &Context, member: &Membership, request: &ShareFetchRequest) -> Self {
+        let asked = usize::try_from(request.max_bytes).unwrap_or(0);
+        // A larger response would throttle the member for longer than its locks last, so it could not
+        // acknowledge.
+        let quota_max = context.node.live.client_quotas.fetch_bytes_max(context.client()).max(1);
+        let bytes_max = asked.min(context.node.settings.fetch_max_bytes).min(quota_max);
+        let mut this = Self {
+            member_id: Arc::clone(&member.member_id),
+            session: Arc::clone(&member.session),
+            limits: Limits {
+                wish: wish(request),
+                bytes_max,
+                bytes_min: usize::try_from(request.min_bytes).unwrap_or(0).min(bytes_max),
+                may_wait: request.max_wait_ms > 0,
+            },
+            ..Self::default()
+        };
+        let mut session = member.session.lock();
+        let in_turn: Vec<_> = session.in_turn().collect();
+        let service = &context.service;
+        let services = (&service.states, &service.dead_letters, &service.node.reader);
+        let image = service.node.image();
+        for (key, opened) in in_turn {
+            let topic = image.topic_by_id(key.0);
+            if topic.is_some_and(|topic| !context.may(ResourceType::Topic, &topic.name)) {
+                this.found.push((key, Found::Failed(ErrorCode::TopicAuthorizationFailed)));
+                continue;
+            }
+            if let Some(partition) = opened.filter(|partition| !partition.is_closed()) {
+                this.partitions.push((key, partition));
+                continue;
+            }
+            match service.partitions.partition(&member.group, key, services) {
+                Ok(partition) => {
+                    session.opened(key, &partition);
+                    this.partitions.push((key, partition));
+                }
+                Err(error) => this.found.push((key, Found::Failed(error))),
+            }
+        }
+        drop(session);
+        let is_for_records = request.max_records > 0 && bytes_max > 0;
+        this.limits.may_wait &= is_for_records && !this.partitions.is_empty();
+        if !is_for_records {
+            this.partitions.clear();
+        }
+        this
+    }
+
+    /// Returns whether the response can be sent now. Errors that partitions had from the start do not end the
+    /// wait, or the client would poll in a tight loop.
+    pub(super) fn is_done(&self) -> bool {
+        !self.is_cold && (!self.limits.may_wait || self.is_last || self.has_news)
+    }
+
+    /// Acquires the available records.
+    pub(super) fn look(&mut self) {
+        let goes_on = std::mem::take(&mut self.is_cold);
+        let now = Instant::now();
+        let takes_any = goes_on || self.is_last || !self.limits.may_wait || self.limits.bytes_min <= 1;
+        if !takes_any && !self.has_bytes_min() {
+            return;
+        }
+        while let Some((key, partition)) = self.partitions.get(self.next) {
+            let (key, partition) = (*key, Arc::clone(partition));
+            let wish = Wish { records_max: self.limits.wish.records_max - self.records, ..self.limits.wish };
+            let bytes_left = self.limits.bytes_max.saturating_sub(self.bytes);
+            if wish.records_max <= 0 || bytes_left == 0 {
+                partition.pass_on();
+                self.next += 1;
+                continue;
+            }
+            if self.session.lock().is_over {
+                // The session has ended, so leave these records to other members.
+                partition.pass_on();
+                self.next += 1;
+                continue;
+            }
+            let (member_id, needs_one_batch) = (&self.member_id, self.bytes == 0);
+            let asked = Asked { member_id, wish, bytes_max: bytes_left, needs_one_batch };
+            match partition.acquire(now, &asked) {
+                Acquired::Records(records) => {
+                    self.records =
+                        self.records.saturating_add(i32::try_from(records.count).unwrap_or(i32::MAX));
+                    self.bytes += records.slice.len();
+                    self.session.lock().served(key);
+                    self.found.push((key, Found::Records(records)));
+                    self.has_news = true;
+                }
+                Acquired::Failed(error) | Acquired::Closed(Some(error)) => {
+                    self.found.push((key, Found::Failed(error)));
+                    self.has_news |= self.has_waited;
+                    // Report the error only once.
+                    self.partitions.remove(self.next);
+                    continue;
+                }
+                // The next fetch reopens a closed share partition.
+                Acquired::Nothing | Acquired::Closed(None) => {}
+                Acquired::Cold => {
+                    self.is_cold = true;
+                    return;
+                }
+            }
+            self.next += 1;
+        }
+        self.next = 0;
+    }
+
+    /// Returns whether at least `bytes_min` bytes are available. A read that would block on the disk counts
+    /// as enough.
+    fn has_bytes_min(&self) -> bool {
+        let now = Instant::now();
+        let mut bytes = 0;
+        for (_, partition) in &self.partitions {
+            let asked = Asked {
+                member_id: &self.member_id,
+                wish: self.limits.wish,
+                bytes_max: self.limits.bytes_max.saturating_sub(bytes),
+                needs_one_batch: bytes == 0,
+            };
+            let Some(available) = partition.available_bytes(now, &asked) else { return true };
+            bytes += available;
+            if bytes >= self.limits.bytes_min {
+                return true;
+            }
+        }
+        self.partitions.iter().for_each(|(_, partition)| partition.pass_on());
+        false
+    }
+}

@@ -1,0 +1,119 @@
+//! Builds the ShareFetch response: acquired records, errors and acknowledgement results.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use model::ApiError;
+use network::response::Response;
+use node::clock;
+use node::context::RequestContext;
+use node::responses::endpoints;
+use protocol::Records;
+use protocol::messages::share_fetch::{
+    AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchResponse,
+    ShareFetchableTopicResponse,
+};
+use storage::log::LogSlice;
+
+use super::look::{Found, Looking};
+use crate::handlers::share_members;
+use crate::share_partitions::{Membership, PartitionKey};
+
+/// Returns `None` if the response cannot be encoded.
+pub(super) fn respond(
+    context: &RequestContext,
+    member: &Membership,
+    looking: Looking,
+    acknowledged: Vec<(PartitionKey, Result<(), ApiError>)>,
+) -> Option<Response> {
+    let mut partitions: BTreeMap<PartitionKey, (PartitionData, Option<LogSlice>)> = BTreeMap::new();
+    for (key, found) in looking.found {
+        let told = tell(context, key, found);
+        partitions.insert(key, told);
+    }
+    for (key, outcome) in acknowledged {
+        let (data, _) = partitions.entry(key).or_insert_with(|| (nothing(key), None));
+        if let Err(error) = outcome {
+            data.acknowledge_error_code = error.code.code();
+            data.acknowledge_error_message = error.message.map(|message| (&*message).into());
+        }
+    }
+    count(looking.partitions.iter().map(|(key, partition)| (key, partition)), &partitions);
+    let (mut responses, mut slices): (Vec<ShareFetchableTopicResponse>, _) = (Vec::new(), Vec::new());
+    let now = clock::now();
+    for ((topic_id, _), (data, slice)) in partitions {
+        slices.extend(slice.map(|slice| slice.seen_at(now)));
+        match responses.last_mut().filter(|topic| topic.topic_id == topic_id) {
+            Some(topic) => topic.partitions.push(data),
+            None => {
+                let partitions = vec![data];
+                responses.push(ShareFetchableTopicResponse { topic_id, partitions, ..Default::default() });
+            }
+        }
+    }
+    let lock_ms = member.group.settings().partition.record_lock_duration_ms;
+    let response = ShareFetchResponse {
+        acquisition_lock_timeout_ms: i32::try_from(lock_ms).unwrap_or(i32::MAX),
+        node_endpoints: endpoints(context, &responses),
+        responses,
+        ..ShareFetchResponse::default()
+    };
+    context.encode(&response, slices)
+}
+
+fn nothing(key: PartitionKey) -> PartitionData {
+    PartitionData {
+        partition_index: key.1,
+        records: Records::Bytes(Bytes::new()),
+        ..PartitionData::default()
+    }
+}
+
+fn tell(context: &RequestContext, key: PartitionKey, found: Found) -> (PartitionData, Option<LogSlice>) {
+    let mut data = nothing(key);
+    match found {
+        Found::Failed(error) => {
+            data.error_code = error.code();
+            if let Some((leader_id, leader_epoch)) = share_members::current_leader(context, key, error.code())
+            {
+                data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch, ..Default::default() };
+            }
+            (data, None)
+        }
+        Found::Records(records) => {
+            let acquired = records.delivery.confirm().into_iter().map(|records| AcquiredRecords {
+                first_offset: records.first_offset.0,
+                last_offset: records.last_offset.0,
+                delivery_count: records.delivery_count,
+                ..AcquiredRecords::default()
+            });
+            data.acquired_records = acquired.collect();
+            data.records = Records::Elsewhere(records.slice.len());
+            (data, Some(context.node.response_memory.hold_all(records.slice)))
+        }
+    }
+}
+
+fn count<'a>(
+    fetched: impl Iterator<Item = (&'a PartitionKey, &'a std::sync::Arc<crate::share_partitions::GroupPartition>)>,
+    told: &BTreeMap<PartitionKey, (PartitionData, Option<LogSlice>)>,
+) {
+    for (key, partition) in fetched {
+        if let Some((_, Some(slice))) = told.get(key) {
+            partition.partition.counters.bytes_out.add(slice.len() as u64);
+        }
+    }
+}
+
+fn endpoints(context: &RequestContext, responses: &[ShareFetchableTopicResponse]) -> Vec<NodeEndpoint> {
+    let partitions = responses.iter().flat_map(|topic| &topic.partitions);
+    let leaders = partitions.map(|it| if it.error_code == 0 { -1 } else { it.current_leader.leader_id });
+    let endpoints = endpoints::of_leaders(context, leaders).into_iter().map(|leader| NodeEndpoint {
+        node_id: leader.node_id,
+        host: leader.host,
+        port: leader.port,
+        rack: leader.rack,
+        ..NodeEndpoint::default()
+    });
+    endpoints.collect()
+}

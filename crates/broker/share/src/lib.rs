@@ -1,0 +1,115 @@
+//! Share groups (KIP-932), which make a topic a queue.
+//!
+//! Three roles may be on three different brokers: the group coordinator assigns partitions to members
+//! (`share_group_states`), a partition's leader hands out its records (`share_partitions`), and the share
+//! coordinator stores which of them are done (`share_coordinator`, reached through `share_states`).
+
+mod collector;
+mod dead_letters;
+mod findings;
+mod handlers;
+pub mod share_coordinator;
+mod share_group_states;
+mod share_partitions;
+mod share_states;
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use groups::Groups;
+use groups::group_coordinator::GroupCoordinator;
+use health::Finding;
+use metadata::{MetadataDelta, MetadataImage};
+use metrics::Collector;
+use network::task;
+use node::Node;
+use node::api::Api;
+use node::context::ServiceContext;
+use node::service::{Service, Tasks, Tick};
+use node::shards::{self, Places};
+
+use collector::ShareCollector;
+use dead_letters::DeadLetters;
+use share_coordinator::ShareCoordinator;
+use share_group_states::Initializing;
+use share_partitions::SharePartitions;
+use share_states::ShareStates;
+
+type Context = ServiceContext<Share>;
+
+#[derive(Debug)]
+pub struct Share {
+    node: Arc<Node>,
+    groups: Arc<GroupCoordinator>,
+    pub coordinator: Arc<ShareCoordinator>,
+    states: Arc<ShareStates>,
+    partitions: Arc<SharePartitions>,
+    dead_letters: Arc<DeadLetters>,
+    initializing: Initializing,
+}
+
+impl Share {
+    #[must_use]
+    pub fn new(node: &Arc<Node>, groups: &Groups) -> Arc<Self> {
+        let Node { config, live, replicas, controller_channel: channel, .. } = &**node;
+        let coordinator = Arc::new(ShareCoordinator::new(config, Places::of(node), Arc::clone(live)));
+        let states =
+            ShareStates::new(config, Arc::clone(&coordinator), Arc::clone(live), Arc::clone(channel));
+        let dead_letters = DeadLetters::new(Arc::clone(live), Arc::clone(replicas), Arc::clone(channel));
+        Arc::new(Self {
+            node: Arc::clone(node),
+            groups: Arc::clone(&groups.coordinator),
+            coordinator,
+            states: Arc::new(states),
+            partitions: Arc::new(SharePartitions::new(config, live, replicas)),
+            dead_letters: Arc::new(dead_letters),
+            initializing: Initializing::default(),
+        })
+    }
+}
+
+impl Service for Share {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        handlers::apis(&self)
+    }
+
+    fn load(&self, image: &Arc<MetadataImage>) {
+        self.coordinator.elect(image);
+    }
+
+    fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        self.coordinator.apply(delta);
+        self.partitions.apply(delta);
+    }
+
+    fn run(self: Arc<Self>, _: &Tasks) {
+        task::spawn(Arc::clone(&self.coordinator).run_timers());
+        task::spawn(Arc::clone(&self.coordinator).run_pruning());
+        task::spawn(Arc::clone(&self.partitions).run_timers());
+    }
+
+    fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if tick.every(shards::RETRY_TICKS) {
+                self.coordinator.retry_loads(&self.node.image());
+            }
+        })
+    }
+
+    fn disconnected(&self, connection: u64) {
+        self.partitions.disconnected(connection);
+    }
+
+    /// The coordinator stops last, so that acknowledgements are written until the members have disconnected.
+    fn close(&self) {
+        self.coordinator.stop();
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        findings::of_dead_letters(self)
+    }
+
+    fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {
+        Some(Box::new(ShareCollector(self)))
+    }
+}

@@ -1,0 +1,362 @@
+//! A share partition: one share group's view of a partition that this broker leads.
+//!
+//! ```text
+//!           state read from the share coordinator
+//! Loading ─────────────────────────────────────────▶ Open
+//!    │ read failed                                    │ leadership moved, or the
+//!    └──────────────────▶ Closed ◀────────────────────┘ group's state was replaced
+//! ```
+//!
+//! A closed share partition stays closed; the next fetch opens a new one. `coordinator`'s [`SharePartition`]
+//! tracks the in-flight records under one short lock. The log is read without that lock. Lock order: this
+//! lock, then the queue's.
+
+mod delivery;
+mod fetching;
+mod loading;
+mod log_read;
+mod writing;
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use coordinator::share::SharePartitionKey;
+use coordinator::share_partition::{AcknowledgeBatch, Effect, SharePartition, SharePartitionConfig};
+use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
+use node::clock;
+use node::reader::PartitionReader;
+use parking_lot::Mutex;
+use replication::{Partition, Watch, Watching};
+use storage::fs::serving;
+use tokio::runtime::Handle;
+use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
+
+use super::Due;
+use super::alarm::Alarm;
+use super::group::ShareGroup;
+use super::queue::Queue;
+use super::retry_delays::RetryDelays;
+use crate::dead_letters::DeadLetters;
+use crate::share_states::ShareStates;
+pub(crate) use fetching::{Acquired, Asked, Records};
+use writing::Writes;
+
+/// Longest time for which an alarm is set. An alarm outlives its share partition, so those for long retry delays would pile up
+/// while workers reconnect.
+const ALARM_MAX: Duration = Duration::from_secs(60);
+
+#[derive(Debug)]
+pub(crate) struct GroupPartition {
+    pub group: Arc<ShareGroup>,
+    pub partition: Arc<Partition>,
+    key: SharePartitionKey,
+    /// Leader epoch in which this share partition was opened.
+    leader_epoch: LeaderEpoch,
+    host: Host,
+    queue: Arc<Queue>,
+    /// Notifies the queue of new records.
+    watching: Watching,
+    /// Hashes keys of records.
+    hasher: foldhash::fast::RandomState,
+    this: Weak<Self>,
+    state: Mutex<State>,
+}
+
+/// Services shared by all share partitions of a broker.
+#[derive(Clone, Debug)]
+pub(super) struct Host {
+    pub(super) states: Arc<ShareStates>,
+    pub(super) dead_letters: Arc<DeadLetters>,
+    pub(super) reader: Arc<PartitionReader>,
+    pub(super) alarm: Arc<Alarm<Due>>,
+    pub(super) retry_delays: Arc<RetryDelays>,
+    pub(super) runtime: Handle,
+}
+
+#[derive(Debug)]
+enum State {
+    Loading,
+    Open(Box<Open>),
+    /// Holds the error for members, or `None` if there is none that they would handle correctly.
+    Closed(Option<ErrorCode>),
+}
+
+#[derive(Debug)]
+struct Open {
+    core: SharePartition,
+    state_epoch: i32,
+    writes: Writes,
+    /// Number of record runs that are being written to the dead-letter queue.
+    letters: u32,
+    /// Deadline of the earliest alarm that is set.
+    alarm: Option<Instant>,
+}
+
+/// The state that a fetch observed before it tried to acquire records.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Seen {
+    news: u64,
+    /// End of the records that are visible to the group.
+    end: Offset,
+}
+
+/// The outcome of an acknowledgement.
+#[derive(Debug)]
+pub(crate) enum Acknowledged {
+    Done(Result<(), ApiError>),
+    /// Resolves when the share coordinator has written it.
+    Later(oneshot::Receiver<Result<(), ApiError>>),
+}
+
+impl Acknowledged {
+    pub(crate) async fn outcome(self) -> Result<(), ApiError> {
+        match self {
+            Self::Done(outcome) => outcome,
+            Self::Later(outcome) => {
+                // The partition was closed before it was written.
+                outcome.await.unwrap_or_else(|_| Err(ErrorCode::NotLeaderOrFollower.into()))
+            }
+        }
+    }
+}
+
+impl GroupPartition {
+    pub(super) fn new(
+        group: Arc<ShareGroup>,
+        (partition, leader_epoch): (Arc<Partition>, LeaderEpoch),
+        host: Host,
+    ) -> Arc<Self> {
+        let key = SharePartitionKey {
+            group_id: Arc::clone(&group.id),
+            topic_id: partition.topic_id(),
+            partition: partition.id().partition,
+        };
+        let queue = Arc::new(Queue::default());
+        let watch = Arc::new(Watch::calling(Arc::clone(&queue) as _));
+        let watching = Watching::new(&partition, &watch, 0);
+        Arc::new_cyclic(|this| Self {
+            group,
+            partition,
+            key,
+            leader_epoch,
+            host,
+            queue,
+            watching,
+            hasher: foldhash::fast::RandomState::default(),
+            this: this.clone(),
+            state: Mutex::new(State::Loading),
+        })
+    }
+
+    pub(super) fn leader_epoch(&self) -> LeaderEpoch {
+        self.leader_epoch
+    }
+
+    /// Applies a member's acknowledgements.
+    pub(crate) fn acknowledge(
+        &self,
+        now: Instant,
+        member_id: &str,
+        batches: &[AcknowledgeBatch],
+    ) -> Acknowledged {
+        let mut state = serving::lock(&self.state);
+        let open = match &mut *state {
+            State::Open(open) => open,
+            State::Loading => {
+                let message = "Batch record not found. The request batch offsets are not found in the cache.";
+                return Acknowledged::Done(Err(ApiError::new(ErrorCode::InvalidRecordState, message)));
+            }
+            State::Closed(_) => return Acknowledged::Done(Err(not_here())),
+        };
+        let effects = match open.core.acknowledge(now, member_id, batches) {
+            Ok(effects) => effects,
+            Err(error) => return Acknowledged::Done(Err(error)),
+        };
+        if !effects.iter().any(|effect| matches!(effect, Effect::Persist(_))) {
+            self.carry_out(open, effects, None);
+            return Acknowledged::Done(Ok(()));
+        }
+        let (reply, outcome) = oneshot::channel();
+        self.carry_out(open, effects, Some(reply));
+        Acknowledged::Later(outcome)
+    }
+
+    /// Releases the records of a member whose session has ended.
+    pub(super) fn release(&self, now: Instant, member_id: &str) {
+        if let State::Open(open) = &mut *serving::lock(&self.state) {
+            let effects = open.core.release(now, member_id);
+            self.carry_out(open, effects, None);
+        }
+    }
+
+    /// Handles the timeouts that have expired by `now`.
+    pub(super) fn expire(&self, now: Instant) {
+        if let State::Open(open) = &mut *serving::lock(&self.state) {
+            if open.alarm.is_none_or(|alarm| alarm > now) {
+                // An earlier alarm has already run and set the next one.
+                return;
+            }
+            open.alarm = None;
+            let (in_flight, effects) = (open.core.acquired(), open.core.expire(now));
+            self.group.counters.timed_out.add(in_flight - open.core.acquired());
+            self.carry_out(open, effects, None);
+        }
+    }
+
+    /// Reloads the group's settings, which may have changed.
+    pub(super) fn configure(&self) {
+        let config = self.config();
+        if let State::Open(open) = &mut *serving::lock(&self.state) {
+            open.core.configure(Instant::now(), config);
+            self.set_alarm(open);
+        }
+    }
+
+    fn config(&self) -> SharePartitionConfig {
+        self.host.dead_letters.warn_if_misconfigured(&self.group.id);
+        let is_dead_lettering = self.host.dead_letters.is_enabled(&self.group.id);
+        SharePartitionConfig { is_dead_lettering, ..self.group.settings().partition.clone() }
+    }
+
+    /// Closes the share partition. Waiting members receive the error `told`.
+    pub(super) fn close(&self, told: Option<ErrorCode>) {
+        self.mark_closed(&mut serving::lock(&self.state), told);
+        self.queue.wake_all();
+    }
+
+    /// Closes the share partition, unless state writes or dead letters are pending. Returns whether it is closed.
+    pub(super) fn close_if_idle(&self) -> bool {
+        let mut state = serving::lock(&self.state);
+        if matches!(&*state, State::Open(open) if open.writes.is_busy() || open.letters > 0) {
+            return false;
+        }
+        self.mark_closed(&mut state, None);
+        drop(state);
+        self.queue.wake_all();
+        true
+    }
+
+    fn mark_closed(&self, state: &mut State, told: Option<ErrorCode>) {
+        match state {
+            State::Closed(_) => return,
+            State::Loading => {}
+            State::Open(open) => {
+                let delayed = open.core.delayed();
+                self.host.retry_delays.save(Instant::now(), &self.key, delayed);
+            }
+        }
+        *state = State::Closed(told);
+    }
+
+    #[must_use]
+    pub(crate) fn is_closed(&self) -> bool {
+        matches!(&*serving::lock(&self.state), State::Closed(_))
+    }
+
+    /// Returns the number of in-flight records, and how many of them are acquired.
+    #[must_use]
+    pub(crate) fn in_flight(&self) -> (u64, u64) {
+        match &*serving::lock(&self.state) {
+            State::Open(open) => (u64::try_from(open.core.in_flight()).unwrap_or(0), open.core.acquired()),
+            _ => (0, 0),
+        }
+    }
+
+    /// Captures the current state for [`Self::wait`]. Call this before trying to acquire records.
+    #[must_use]
+    pub(crate) fn seen(&self) -> Seen {
+        let news = self.queue.news();
+        let isolation = self.group.settings().isolation;
+        let offsets = self.partition.offsets(LeaderEpoch::NONE, clock::now());
+        Seen { news, end: offsets.map_or(Offset(i64::MAX), |offsets| offsets.upper_bound(isolation)) }
+    }
+
+    /// Queues a fetch that found nothing, to be woken through `signal`. Returns false if something has
+    /// changed since `seen`; the fetch must then try again.
+    pub(crate) fn wait(&self, seen: &Seen, signal: &Arc<Notify>, now: Instant) -> bool {
+        if !self.queue.join(seen.news, signal) {
+            return false;
+        }
+        if self.is_full(now) {
+            // No member could acquire new records now. Any event that changes this wakes the queue.
+            return true;
+        }
+        !(self.listen(seen.end) && self.queue.leave(signal))
+    }
+
+    /// Subscribes the queue to records from `end` on. Returns true if some exist already, since they may have
+    /// arrived before the subscription.
+    fn listen(&self, end: Offset) -> bool {
+        let isolation = self.group.settings().isolation;
+        self.watching.arm(end, isolation);
+        let offsets = self.partition.offsets(LeaderEpoch::NONE, clock::now());
+        offsets.is_ok_and(|offsets| offsets.upper_bound(isolation) > end)
+    }
+
+    fn is_full(&self, now: Instant) -> bool {
+        match &*serving::lock(&self.state) {
+            State::Open(open) => open.core.next_read(now, 1).is_none(),
+            _ => true,
+        }
+    }
+
+    /// Removes a fetch from the queue. `has_looked` is false if it may have been woken without then trying to
+    /// acquire records.
+    pub(crate) fn leave(&self, signal: &Arc<Notify>, has_looked: bool) {
+        if self.queue.leave(signal) {
+            return;
+        }
+        if !has_looked {
+            self.queue.wake_next();
+        }
+        // The woken fetch takes the current records. Those queued behind it must be notified of later ones.
+        if !self.queue.is_empty() {
+            let seen = self.seen();
+            if seen.end < Offset(i64::MAX) && self.listen(seen.end) {
+                replication::OnNews::has_news(&*self.queue);
+            }
+        }
+    }
+
+    /// Wakes the next fetch. Called by a fetch that cannot use the available records.
+    pub(crate) fn pass_on(&self) {
+        self.queue.wake_next();
+    }
+
+    /// Executes the effects. `reply` receives the result of the state write.
+    fn carry_out(
+        &self,
+        open: &mut Open,
+        effects: Vec<Effect>,
+        mut reply: Option<oneshot::Sender<Result<(), ApiError>>>,
+    ) {
+        for effect in effects {
+            match effect {
+                Effect::Persist(write) => self.persist(open, write, reply.take()),
+                Effect::DeadLetter(dead_letter) => {
+                    if let Some(this) = self.this.upgrade() {
+                        open.letters += 1;
+                        self.host.runtime.spawn(async move { this.send_dead_letter(dead_letter).await });
+                    }
+                }
+                Effect::Wake => replication::OnNews::has_news(&*self.queue),
+            }
+        }
+        self.set_alarm(open);
+    }
+
+    fn set_alarm(&self, open: &mut Open) {
+        if let Some(deadline) = open.core.next_deadline()
+            && open.alarm.is_none_or(|alarm| deadline < alarm)
+        {
+            let at = deadline.min(Instant::now() + ALARM_MAX);
+            open.alarm = Some(at);
+            self.host.alarm.set(at, Due::Partition(self.this.clone()));
+        }
+    }
+}
+
+fn not_here() -> ApiError {
+    ApiError::new(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.")
+}

@@ -1,0 +1,187 @@
+//! Acquires records for a member: reads the log at the group's position and locks the records that no other
+//! member holds.
+
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+use coordinator::share_partition::{Fetched, Wish};
+use model::{ErrorCode, LeaderEpoch, Offset};
+use node::clock;
+use replication::{PartitionError, PartitionRead, ReadRequest};
+use storage::fs::serving::{self, without_waiting};
+use storage::log::LogSlice;
+use tokio::time::Instant;
+
+use super::delivery::Delivery;
+use super::log_read::Found;
+use super::{GroupPartition, State};
+
+/// Most log reads before a fetch yields to others. A read can be fruitless because another member was faster,
+/// or because it held nothing deliverable.
+const READS_MAX: u32 = 4;
+
+/// A fetch's request for one partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Asked<'a> {
+    pub member_id: &'a Arc<str>,
+    pub wish: Wish,
+    pub bytes_max: usize,
+    /// Whether the first batch is read even if it exceeds `bytes_max`.
+    pub needs_one_batch: bool,
+}
+
+#[derive(Debug)]
+pub(crate) enum Acquired {
+    Records(Records),
+    Nothing,
+    /// The read would block on the disk.
+    Cold,
+    /// The share partition is closed. With `None`, the caller should reopen it.
+    Closed(Option<ErrorCode>),
+    Failed(ErrorCode),
+}
+
+/// Records that the member has acquired.
+#[derive(Debug)]
+pub(crate) struct Records {
+    pub slice: LogSlice,
+    pub delivery: Delivery,
+    pub count: i64,
+}
+
+impl GroupPartition {
+    pub(crate) fn acquire(&self, now: Instant, asked: &Asked<'_>) -> Acquired {
+        let mut last = None;
+        for _ in 0..READS_MAX {
+            let range = match self.next_read(now, asked.wish.records_max) {
+                Ok(Some(range)) if last.as_ref() != Some(&range) => range,
+                Ok(_) => return Acquired::Nothing,
+                Err(closed) => return closed,
+            };
+            let Some(read) = without_waiting(|| self.read(&range, asked)) else { return Acquired::Cold };
+            match read {
+                Ok(Err(error)) => {
+                    let (group, partition) = (&*self.group.id, self.partition.id());
+                    tracing::error!(group, %partition, %error, "failed to read records for a share group");
+                    return Acquired::Failed(ErrorCode::KafkaStorageError);
+                }
+                Ok(Ok(Some(found))) => {
+                    if let Some(records) = self.take(now, asked, range.start, &found) {
+                        return Acquired::Records(records);
+                    }
+                }
+                Ok(Ok(None)) => return Acquired::Nothing,
+                Err(failed) if self.is_behind(range.start, &failed) => {}
+                // The offset is beyond the log end; records may arrive there later.
+                Err(PartitionError::OffsetOutOfRange { .. }) => return Acquired::Nothing,
+                Err(failed) => return Acquired::Failed(self.read_failed(&failed)),
+            }
+            last = Some(range);
+        }
+        // There may be more records further on.
+        replication::OnNews::has_news(&*self.queue);
+        Acquired::Nothing
+    }
+
+    /// Returns the number of bytes that a fetch would read here, up to `asked.bytes_max`. Returns `None` if
+    /// the records should be acquired now regardless of their size, or if the read would block on the disk.
+    #[must_use]
+    pub(crate) fn available_bytes(&self, now: Instant, asked: &Asked<'_>) -> Option<usize> {
+        let Ok(Some(range)) = self.next_read(now, asked.wish.records_max) else { return Some(0) };
+        let read = without_waiting(|| self.read_log(self.request(range.start, asked)))?;
+        match read {
+            // Records from remote storage are cached only briefly.
+            Ok(PartitionRead { is_remote: true, slice: Some(_), .. }) => None,
+            read => Some(read.ok().and_then(|read| read.slice).map_or(0, |slice| slice.len())),
+        }
+    }
+
+    fn next_read(&self, now: Instant, records_max: i32) -> Result<Option<Range<Offset>>, Acquired> {
+        match &*serving::lock(&self.state) {
+            State::Loading => Ok(None),
+            State::Open(open) => Ok(open.core.next_read(now, records_max)),
+            State::Closed(told) => Err(Acquired::Closed(*told)),
+        }
+    }
+
+    fn request(&self, offset: Offset, asked: &Asked<'_>) -> ReadRequest {
+        ReadRequest {
+            offset,
+            max_bytes: asked.bytes_max,
+            min_one_batch: asked.needs_one_batch,
+            isolation: self.group.settings().isolation,
+            current_leader_epoch: LeaderEpoch::NONE,
+            last_fetched_epoch: LeaderEpoch::NONE,
+        }
+    }
+
+    /// Reads the log. If the records are still being fetched from remote storage, the queue is notified when
+    /// they arrive.
+    fn read_log(&self, request: ReadRequest) -> Result<PartitionRead, PartitionError> {
+        let read = self.partition.read(request, clock::now())?;
+        if !read.is_remote || read.slice.is_some() {
+            return Ok(read);
+        }
+        self.watching.arm(request.offset, request.isolation);
+        // They may have arrived before the watch was armed.
+        self.partition.read(request, clock::now())
+    }
+
+    /// Reads and scans the batches in `range`. Returns `None` if there are none yet.
+    fn read(
+        &self,
+        range: &Range<Offset>,
+        asked: &Asked<'_>,
+    ) -> Result<io::Result<Option<Found>>, PartitionError> {
+        let read = self.read_log(self.request(range.start, asked))?;
+        let settings = self.group.settings();
+        let keys_from = settings.partition.is_ordered_by_key.then(|| match &*serving::lock(&self.state) {
+            State::Open(open) => open.core.first_unknown_key(),
+            _ => range.start,
+        });
+        Ok(Found::look(read, range.end, settings.isolation, keys_from, &self.hasher))
+    }
+
+    fn take(&self, now: Instant, asked: &Asked<'_>, fetch_offset: Offset, found: &Found) -> Option<Records> {
+        let mut state = serving::lock(&self.state);
+        let State::Open(open) = &mut *state else { return None };
+        let fetched = Fetched { fetch_offset, batches: &found.batches };
+        let acquired = open.core.acquire(now, asked.member_id, &asked.wish, &fetched);
+        if acquired.is_empty() {
+            return None;
+        }
+        self.set_alarm(open);
+        let is_more_available = open.core.next_read(now, 1).is_some_and(|next| next.start < found.end);
+        drop(state);
+        if is_more_available {
+            self.queue.wake_next();
+        }
+        let slice = found.slice_of(&acquired);
+        let count = acquired.iter().map(|records| records.last_offset.0 - records.first_offset.0 + 1).sum();
+        let delivery = Delivery::new(self.this.clone(), Arc::clone(asked.member_id), acquired);
+        Some(Records { slice, delivery, count })
+    }
+
+    /// Returns whether `offset` is below the log start offset, and if so advances the share partition to it.
+    fn is_behind(&self, offset: Offset, failed: &PartitionError) -> bool {
+        let PartitionError::OffsetOutOfRange { log_start_offset, .. } = failed else { return false };
+        if offset < *log_start_offset
+            && let State::Open(open) = &mut *serving::lock(&self.state)
+        {
+            open.core.log_start_moved(*log_start_offset);
+            return true;
+        }
+        false
+    }
+
+    /// Returns the error code for the member, and closes the share partition if this broker no longer leads
+    /// the partition.
+    fn read_failed(&self, failed: &PartitionError) -> ErrorCode {
+        let error = failed.error_code();
+        if matches!(error, ErrorCode::NotLeaderOrFollower | ErrorCode::UnknownTopicOrPartition) {
+            self.close(Some(error));
+        }
+        error
+    }
+}

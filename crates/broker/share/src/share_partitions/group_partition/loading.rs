@@ -1,0 +1,107 @@
+//! Loads a share partition's state and determines its start offset.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordinator::share::WriteState;
+use coordinator::share_partition::SharePartition;
+use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
+use network::file_work;
+use node::clock;
+use node::reader::LookupError;
+use replication::{FetchIsolation, Partition, PartitionError};
+use storage::fs::serving;
+use tokio::time::Instant;
+
+use super::writing::{Writes, as_told};
+use super::{GroupPartition, Open, State};
+use crate::share_partitions::settings::OffsetReset;
+
+/// Longest wait for written records to be flushed and committed.
+const DISK_MAX: Duration = Duration::from_secs(1);
+
+impl GroupPartition {
+    pub(in crate::share_partitions) async fn load(self: Arc<Self>) {
+        let loaded = self.read_state().await;
+        let (state_epoch, core, effects) = match loaded {
+            Ok(loaded) => loaded,
+            Err(error) => {
+                let (group, partition) = (&*self.group.id, self.partition.id());
+                tracing::warn!(group, %partition, %error, "failed to read share group state");
+                // A client would take the coordinator's troubles for its end. Its next fetch tries again.
+                let is_told = error.code != ErrorCode::CoordinatorNotAvailable;
+                return self.close(is_told.then_some(error.code));
+            }
+        };
+        let mut state = serving::lock(&self.state);
+        if matches!(&*state, State::Loading) {
+            let mut open =
+                Box::new(Open { core, state_epoch, writes: Writes::default(), letters: 0, alarm: None });
+            let now = Instant::now();
+            // The settings may have changed while the state was read.
+            open.core.configure(now, self.config());
+            let (leader_since, saved) = self.host.retry_delays.load(now, &self.key);
+            open.core.restore_delays(now, leader_since, &saved);
+            self.carry_out(&mut open, effects, None);
+            *state = State::Open(open);
+        }
+        drop(state);
+        self.queue.wake_all();
+    }
+
+    async fn read_state(
+        &self,
+    ) -> Result<(i32, SharePartition, Vec<coordinator::share_partition::Effect>), ApiError> {
+        let state = self.host.states.read(&self.key, self.leader_epoch).await.map_err(as_told)?;
+        let start_offset = match state.start_offset {
+            Some(start_offset) => start_offset,
+            None => {
+                let start_offset = self.first_offset(self.group.settings().reset).await?;
+                // Persist the start offset, so that the next leader does not start later if nothing has been
+                // acknowledged by then.
+                let write = WriteState {
+                    state_epoch: state.state_epoch,
+                    leader_epoch: self.leader_epoch,
+                    start_offset: Some(start_offset),
+                    delivery_complete_count: 0,
+                    batches: Vec::new(),
+                };
+                self.host.states.write(&self.key, &write).await.map_err(as_told)?;
+                start_offset
+            }
+        };
+        let (core, effects) = SharePartition::load(self.config(), start_offset, &state.batches);
+        Ok((state.state_epoch, core, effects))
+    }
+
+    async fn first_offset(&self, reset: OffsetReset) -> Result<Offset, ApiError> {
+        // Include records that were acknowledged with `acks=1` but may not be on disk yet.
+        if let Some(end) = self.partition.commit_written() {
+            drop(self.partition.wait_for_high_watermark(end, Instant::now() + DISK_MAX).await);
+        }
+        // Read the end first: a record that is appended during the search must not be skipped.
+        let partition = Arc::clone(&self.partition);
+        let bounds = file_work::run(move || bounds(&partition)).await;
+        let (start, end) = bounds.map_err(|error| ApiError::from(error.error_code()))?;
+        let timestamp = match reset {
+            OffsetReset::Earliest => return Ok(start),
+            OffsetReset::Latest => return Ok(end),
+            OffsetReset::ByDuration { ms } => clock::now().0.saturating_sub(ms).max(0),
+        };
+        let (isolation, epoch) = (FetchIsolation::HighWatermark, LeaderEpoch::NONE);
+        match self.host.reader.find_by_timestamp(&self.partition, timestamp, isolation, epoch).await {
+            Ok(found) => Ok(found.map_or(end, |found| found.offset)),
+            Err(LookupError::Partition(error)) => Err(error.error_code().into()),
+            // The next fetch tries again.
+            Err(LookupError::Remote(reason)) => {
+                Err(ApiError::new(ErrorCode::CoordinatorNotAvailable, reason))
+            }
+        }
+    }
+}
+
+/// Returns the partition's log start offset and high watermark.
+fn bounds(partition: &Partition) -> Result<(Offset, Offset), PartitionError> {
+    let offsets = partition.offsets(LeaderEpoch::NONE, clock::now())?;
+    Ok((offsets.log_start_offset, offsets.known_upper_bound(FetchIsolation::HighWatermark)?))
+}

@@ -1,0 +1,183 @@
+//! Client for share partition state, which is kept by the share coordinator on this or another broker.
+
+pub(crate) mod api;
+mod partitions;
+mod remote;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::Config;
+use coordinator::share::{SharePartitionKey, ShareState, StateSummary, WriteState};
+use model::{ApiError, BrokerId, ErrorCode, LeaderEpoch, Offset};
+use node::controller_channel::ControllerChannel;
+use node::live_configs::LiveConfigs;
+use node::topics::SHARE_GROUP_STATE;
+use protocol::UnknownTags;
+use protocol::messages::{
+    delete_share_group_state as delete, initialize_share_group_state as initialize,
+    read_share_group_state as read, read_share_group_state_summary as read_summary,
+    write_share_group_state as write,
+};
+use tokio::time::Instant;
+
+use crate::share_coordinator::ShareCoordinator;
+use api::{Answer, AskedPartition as _, Said};
+use remote::{Remote, RemoteApi};
+
+/// Time for which attempts are retried. The last attempt may end later.
+const ASK_MAX: Duration = Duration::from_secs(15);
+/// Initial backoff between attempts; it doubles.
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// Time allowed for another broker's response, in addition to its replication timeout.
+const ANSWER_MAX: Duration = Duration::from_secs(5);
+
+/// Routes requests to a share partition's coordinator, and retries while the coordinator changes.
+#[derive(Debug)]
+pub(crate) struct ShareStates {
+    node_id: BrokerId,
+    coordinator: Arc<ShareCoordinator>,
+    live: Arc<LiveConfigs>,
+    controller: Arc<ControllerChannel>,
+    remote: Remote,
+}
+
+impl ShareStates {
+    #[must_use]
+    pub(crate) fn new(
+        config: &Config,
+        coordinator: Arc<ShareCoordinator>,
+        live: Arc<LiveConfigs>,
+        controller: Arc<ControllerChannel>,
+    ) -> Self {
+        let timeout = Duration::from_millis(coordinator.write_timeout_ms()).saturating_add(ANSWER_MAX);
+        let (node_id, remote) = (BrokerId(config.node_id()), Remote::new(&live, timeout));
+        Self { node_id, coordinator, live, controller, remote }
+    }
+
+    /// Initializes a group's state for a partition. If `start_offset` is `None`, the partition's leader
+    /// determines it.
+    ///
+    /// # Errors
+    /// The share coordinator returned an error or is unreachable.
+    pub(crate) async fn initialize(
+        &self,
+        key: &SharePartitionKey,
+        state_epoch: i32,
+        start_offset: Option<Offset>,
+    ) -> Result<(), ApiError> {
+        let asked = initialize::PartitionData {
+            partition: key.partition,
+            state_epoch,
+            start_offset: start_offset.unwrap_or(Offset::NONE).0,
+            unknown_tags: UnknownTags::default(),
+        };
+        self.ask::<initialize::InitializeShareGroupStateRequest>(key, asked).await.map(drop)
+    }
+
+    /// Reads the state for the partition's leader, and fences writes by earlier leaders. The epoch, start
+    /// offset and batches are always returned; the other fields only if this broker is the coordinator.
+    ///
+    /// # Errors
+    /// See [`Self::initialize`].
+    pub(crate) async fn read(
+        &self,
+        key: &SharePartitionKey,
+        leader_epoch: LeaderEpoch,
+    ) -> Result<ShareState, ApiError> {
+        let (partition, unknown_tags) = (key.partition, UnknownTags::default());
+        let asked = read::PartitionData { partition, leader_epoch: leader_epoch.0, unknown_tags };
+        match self.ask::<read::ReadShareGroupStateRequest>(key, asked).await? {
+            Said::State(state) => Ok(state),
+            other => Err(not_asked(&other)),
+        }
+    }
+
+    /// # Errors
+    /// See [`Self::initialize`]. After an error, the write may or may not have been applied.
+    pub(crate) async fn write(&self, key: &SharePartitionKey, write: &WriteState) -> Result<(), ApiError> {
+        let asked = partitions::write_of(key.partition, write);
+        self.ask::<write::WriteShareGroupStateRequest>(key, asked).await.map(drop)
+    }
+
+    /// # Errors
+    /// See [`Self::initialize`].
+    pub(crate) async fn delete(&self, key: &SharePartitionKey) -> Result<(), ApiError> {
+        let asked = delete::PartitionData { partition: key.partition, unknown_tags: UnknownTags::default() };
+        self.ask::<delete::DeleteShareGroupStateRequest>(key, asked).await.map(drop)
+    }
+
+    /// Reads the group's position without fencing any leader.
+    ///
+    /// # Errors
+    /// See [`Self::initialize`].
+    pub(crate) async fn read_summary(&self, key: &SharePartitionKey) -> Result<StateSummary, ApiError> {
+        // Kafka's coordinator also ignores the leader epoch here.
+        let (partition, unknown_tags) = (key.partition, UnknownTags::default());
+        let asked = read_summary::PartitionData { partition, leader_epoch: 0, unknown_tags };
+        match self.ask::<read_summary::ReadShareGroupStateSummaryRequest>(key, asked).await? {
+            Said::Summary(summary) => Ok(summary),
+            other => Err(not_asked(&other)),
+        }
+    }
+
+    /// Retries while the coordinator moves, loads or waits for its replicas. A request may be executed twice,
+    /// which is harmless.
+    async fn ask<Q: RemoteApi>(&self, key: &SharePartitionKey, asked: Q::Partition) -> Answer {
+        let deadline = Instant::now() + ASK_MAX;
+        let mut backoff = BACKOFF_MIN;
+        loop {
+            let error = match self.attempt::<Q>(key, asked.clone()).await {
+                Err(error) if self.is_transient(key, error.code) => error,
+                done => return done,
+            };
+            if Instant::now() + backoff >= deadline {
+                tracing::warn!(share_partition = %key, %error, "no share coordinator answers");
+                return Err(error);
+            }
+            tokio::time::sleep(backoff).await;
+            backoff = (backoff * 2).min(BACKOFF_MAX);
+        }
+    }
+
+    async fn attempt<Q: RemoteApi>(&self, key: &SharePartitionKey, asked: Q::Partition) -> Answer {
+        if self.live.image().topic(SHARE_GROUP_STATE).is_none() {
+            self.coordinator.create_topic(&self.controller).await.map_err(|error| {
+                let message = format!("{SHARE_GROUP_STATE} is not created: {error}");
+                ApiError::new(ErrorCode::CoordinatorNotAvailable, message)
+            })?;
+        }
+        let image = self.live.image();
+        let Some(leader) = self.coordinator.leader_for(&image, key) else {
+            return Err(ErrorCode::CoordinatorNotAvailable.into());
+        };
+        if leader != self.node_id {
+            return self.remote.ask::<Q>((&image, leader), (key.clone(), asked)).await;
+        }
+        let submitted = self.coordinator.submit(key, asked.request(key.clone())?);
+        let response = submitted.outcome(self.coordinator.write_timeout_ms()).await?;
+        Said::of(response).unwrap_or_else(|| Err(ErrorCode::UnknownServerError.into()))
+    }
+
+    /// Returns whether a retry may succeed.
+    fn is_transient(&self, key: &SharePartitionKey, error: ErrorCode) -> bool {
+        match error {
+            ErrorCode::CoordinatorNotAvailable
+            | ErrorCode::CoordinatorLoadInProgress
+            | ErrorCode::NotCoordinator
+            | ErrorCode::NetworkException => true,
+            // The coordinator may not know a new topic yet.
+            ErrorCode::UnknownTopicOrPartition => {
+                let image = self.live.image();
+                image.topic_by_id(key.topic_id).is_some_and(|topic| topic.partition(key.partition).is_some())
+            }
+            _ => false,
+        }
+    }
+}
+
+fn not_asked(said: &Said) -> ApiError {
+    tracing::error!(?said, "a share coordinator answered another question");
+    ErrorCode::UnknownServerError.into()
+}

@@ -1,0 +1,189 @@
+//! Deletes segments from remote storage, including those of topics that were deleted or had remote storage
+//! disabled.
+//!
+//! The leader of a `__remote_log_metadata` partition deletes the leftovers that the partition describes. That
+//! broker knows all the segments, whichever broker led the topic and whether or not that one still exists.
+//!
+//! A deleted topic keeps its segments for as long as it can be undeleted. A topic that the cluster metadata merely lacks keeps them for
+//! good, because that metadata may be older than the topic: `orphans.rs` reports them.
+
+use std::sync::Arc;
+
+use config::{Config, DynamicBrokerConfigs, TopicConfig, Value, keys};
+use metadata::{ConfigImage, ConfigResource, MetadataImage};
+use model::{BrokerId, Uuid};
+use node::topics::REMOTE_LOG_METADATA;
+use node::{Node, clock};
+use remote::{
+    PartitionDeleteState, RemoteEvent, RemotePartition, RemoteSegment, SegmentState, SegmentUpdate,
+    TopicIdPartition,
+};
+
+use crate::Tiering;
+use crate::failure::Failure;
+use crate::newest_image::newest_image;
+
+impl Tiering {
+    pub(super) async fn delete(
+        &self,
+        node: &Node,
+        id: &TopicIdPartition,
+        segments: &[Arc<RemoteSegment>],
+    ) -> Result<(), Failure> {
+        // Mark all segments first, so that none still counts as a copy once objects are deleted.
+        for segment in segments.iter().filter(|it| it.state != SegmentState::DeleteStarted) {
+            self.update(node, id, segment.id, SegmentState::DeleteStarted).await?;
+        }
+        for segment in segments {
+            self.delete_one(node, id, segment).await?;
+        }
+        Ok(())
+    }
+
+    async fn delete_one(
+        &self,
+        node: &Node,
+        id: &TopicIdPartition,
+        segment: &RemoteSegment,
+    ) -> Result<(), Failure> {
+        self.delete_objects(id, segment).await?;
+        self.update(node, id, segment.id, SegmentState::DeleteFinished).await?;
+        tracing::debug!(partition = %id, start_offset = %segment.start_offset, "segment deleted from remote storage");
+        Ok(())
+    }
+
+    async fn delete_objects(&self, id: &TopicIdPartition, segment: &RemoteSegment) -> Result<(), Failure> {
+        self.counters.delete_requests.add(1);
+        let deleted = self.store.delete(id, segment).await;
+        Ok(deleted.inspect_err(|_| self.counters.write_failed(&self.counters.delete_errors))?)
+    }
+
+    /// Writes a segment's new state and waits until this broker has replayed it.
+    pub(super) async fn update(
+        &self,
+        node: &Node,
+        id: &TopicIdPartition,
+        segment_id: Uuid,
+        state: SegmentState,
+    ) -> Result<(), Failure> {
+        let update = SegmentUpdate {
+            segment_id,
+            state,
+            broker_id: node.node_id,
+            event_timestamp: clock::now(),
+            custom_metadata: None,
+        };
+        self.write(&node.config, id, RemoteEvent::Update(update)).await?;
+        let is_there = move |known: &RemotePartition| match state {
+            SegmentState::DeleteFinished => !known.is_known(segment_id),
+            _ => known.segments().iter().any(|it| it.id == segment_id && it.state == state),
+        };
+        if self.known.wait_until((id.topic_id, id.partition), is_there).await {
+            Ok(())
+        } else {
+            Err(Failure::NotReplayed)
+        }
+    }
+
+    /// Runs forever, in a separate task, because deletions can be slow and must not delay other work.
+    pub(super) async fn look_after_deleted_topics(self: Arc<Self>) {
+        loop {
+            let Some(node) = self.node.upgrade() else { return };
+            self.delete_what_topics_left(&node).await;
+            drop(node);
+            tokio::time::sleep(self.interval).await;
+        }
+    }
+
+    async fn delete_what_topics_left(&self, node: &Arc<Node>) {
+        let image = node.image();
+        let is_mine = |id: &TopicIdPartition| leader_of(&image, id) == Some(node.node_id);
+        for id in self.known.partitions().into_iter().filter(is_mine) {
+            if !is_there(&image, id.topic_id) && self.is_deletion_proven(node, &id) {
+                told(&id, self.delete_partition(node, &id).await);
+            } else if is_switched_off(&node.config, &image, &id) {
+                told(&id, self.delete_switched_off(node, &id).await);
+            }
+        }
+    }
+
+    /// Returns whether this broker saw the topic's deletion, or another one that did has started to delete the partition.
+    pub(super) fn is_deletion_proven(&self, node: &Node, id: &TopicIdPartition) -> bool {
+        node.replicas.has_seen_deletion(id.topic_id)
+            || self.known.with((id.topic_id, id.partition), |known| known.deletion().is_some())
+    }
+
+    /// Of a topic that lives. Its leader may not count on anything that goes here:
+    ///
+    /// - Remote storage cannot be re-enabled until all known segments are deleted (`switching_on.rs`). The
+    ///   segments listed here were recorded before the topic was seen to be disabled, so they are old ones.
+    /// - If it is re-enabled anyway, through a controller that cannot check, this stops before its next step.
+    ///   A segment marked for deletion no longer counts as a copy, and the leader finishes deleting it. This
+    ///   also holds after a crash, because no object is deleted until all segments are marked.
+    async fn delete_switched_off(&self, node: &Node, id: &TopicIdPartition) -> Result<(), Failure> {
+        self.catch_up(node, id).await?;
+        let segments = self.known.with((id.topic_id, id.partition), |known| known.segments());
+        for segment in segments.iter().filter(|it| it.state != SegmentState::DeleteStarted) {
+            if !is_switched_off(&node.config, &*newest_image(node).await?, id) {
+                return Ok(());
+            }
+            self.update(node, id, segment.id, SegmentState::DeleteStarted).await?;
+        }
+        for segment in &segments {
+            if !is_switched_off(&node.config, &*newest_image(node).await?, id) {
+                return Ok(());
+            }
+            self.delete_one(node, id, segment).await?;
+        }
+        Ok(())
+    }
+
+    async fn delete_partition(&self, node: &Node, id: &TopicIdPartition) -> Result<(), Failure> {
+        let event = |state| RemoteEvent::PartitionDelete {
+            state,
+            broker_id: node.node_id,
+            event_timestamp: clock::now(),
+        };
+        if is_there(&*newest_image(node).await?, id.topic_id) {
+            return Ok(());
+        }
+        self.catch_up(node, id).await?;
+        self.write(&node.config, id, event(PartitionDeleteState::Started)).await?;
+        for segment in self.known.with((id.topic_id, id.partition), |known| known.segments()) {
+            self.delete_objects(id, &segment).await?;
+        }
+        self.write(&node.config, id, event(PartitionDeleteState::Finished)).await?;
+        tracing::info!(partition = %id, "deleted topic removed from remote storage");
+        Ok(())
+    }
+}
+
+/// Logs a failed deletion. The next scan retries it.
+fn told(id: &TopicIdPartition, deleted: Result<(), Failure>) {
+    if let Err(error) = deleted {
+        tracing::warn!(partition = %id, %error, "what a topic left in remote storage stays there for now");
+    }
+}
+
+/// Whether the topic lives, or was deleted and can come back.
+pub(super) fn is_there(image: &MetadataImage, topic_id: Uuid) -> bool {
+    image.topic_by_id(topic_id).is_some() || image.deleted_topic(topic_id).is_some()
+}
+
+/// Returns the leader of the `__remote_log_metadata` partition that describes `id`.
+pub(super) fn leader_of(image: &MetadataImage, id: &TopicIdPartition) -> Option<BrokerId> {
+    let topic = image.topic(REMOTE_LOG_METADATA)?;
+    let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+    topic.partition(id.metadata_partition(count))?.leader
+}
+
+/// Returns whether the topic exists and has remote storage disabled with `remote.log.delete.on.disable`.
+fn is_switched_off(config: &Config, image: &MetadataImage, id: &TopicIdPartition) -> bool {
+    let Some(topic) = image.topic_by_id(id.topic_id) else { return false };
+    let none = ConfigImage::default();
+    let overrides = image.configs(&ConfigResource::topic(&*topic.name)).unwrap_or(&none);
+    let dynamic = DynamicBrokerConfigs::default();
+    let config = TopicConfig::new(config, &dynamic, overrides);
+    let is = |key| config.value(key) == Value::Boolean(true);
+    !is(keys::topic::REMOTE_STORAGE_ENABLE) && is(keys::topic::REMOTE_LOG_DELETE_ON_DISABLE)
+}

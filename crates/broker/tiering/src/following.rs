@@ -1,0 +1,68 @@
+//! Determines which local segments a follower may delete because they are in remote storage.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use model::Uuid;
+use node::topics::REMOTE_LOG_METADATA;
+use node::{Node, clock};
+use remote::RemoteSegment;
+use replication::Partition;
+
+use crate::leading::copied_up_to;
+use crate::position::Replayed;
+use crate::{Tiering, id_of, key_of, ms_ago, tiered_partitions};
+
+impl Tiering {
+    /// Runs forever, in a separate task, because it waits for other brokers and must not delay the leader
+    /// tasks.
+    pub(super) async fn follow_copies(self: Arc<Self>) {
+        loop {
+            let Some(node) = self.node.upgrade() else { return };
+            self.note_copies(&node).await;
+            drop(node);
+            tokio::time::sleep(self.interval).await;
+        }
+    }
+
+    async fn note_copies(&self, node: &Node) {
+        // A store that this broker has not verified may be a directory local to the leader.
+        let Some(store_id) = self.store.id() else { return };
+        let image = node.image();
+        let Some(topic) = image.topic(REMOTE_LOG_METADATA) else { return };
+        let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+        let mut followed = tiered_partitions(node);
+        followed.retain(|partition| partition.followed_leader().is_some());
+        let index_of = |partition: &Partition| id_of(partition).metadata_partition(count);
+        let indexes: BTreeSet<i32> = followed.iter().map(|partition| index_of(partition)).collect();
+        if indexes.is_empty() {
+            return;
+        }
+        // Catch up first: a record that is not yet replayed may say that a copy was deleted.
+        let caught_up = self.catch_up_with(node, topic, &indexes).await;
+        for partition in followed {
+            match caught_up.get(&index_of(&partition)) {
+                Some(Ok(replayed)) => self.note_copied(&partition, store_id, *replayed),
+                Some(Err(error)) => {
+                    tracing::debug!(partition = %partition.id(), %error, "what is copied is found out later");
+                }
+                None => {}
+            }
+        }
+    }
+
+    /// Updates the partition's copied offset. A copy counts only some time after it finished, because until
+    /// then another leader may treat it as unfinished.
+    fn note_copied(&self, partition: &Partition, store_id: Uuid, replayed: Replayed) {
+        let Some((start, epochs)) = partition.local_start() else { return };
+        let log = self.known.log(key_of(partition), &epochs);
+        let now = clock::now();
+        let counts = |segment: &RemoteSegment| {
+            segment.store_id() == Some(store_id) && ms_ago(now, segment.event_timestamp) > self.of_others_ms
+        };
+        let copied_up_to = copied_up_to(&log, start, counts);
+        if self.position.has_still(replayed) {
+            partition.set_copied_up_to(copied_up_to);
+        }
+    }
+}

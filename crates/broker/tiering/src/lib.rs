@@ -1,0 +1,320 @@
+//! Tiered storage (KIP-405): sealed segments are copied to remote storage, and read from there once they are
+//! no longer on disk.
+//!
+//! ```text
+//! leader      sealed segment ─▶ CopyStarted ─▶ objects written ─▶ CopyFinished
+//!             ─▶ all replicas may delete the local segment
+//! retention   log start raised ─▶ DeleteStarted ─▶ objects removed ─▶ DeleteFinished
+//! ```
+//!
+//! `__remote_log_metadata` (`metadata_log.rs`) records the contents of remote storage, and each broker
+//! replays the parts that it needs (`known.rs`). For each partition that this broker leads, one task copies
+//! and deletes segments (`leading.rs`). Only that task waits for remote storage, and it retries failures with
+//! a growing backoff.
+//!
+//! Readers are served from a cache of fetched records (`arrivals.rs`). A replica that starts after the copied
+//! segments restores the earlier state from them (`replica_start.rs`). Segments that topics leave behind are
+//! deleted (`deleting.rs`).
+//!
+//! A local segment is deleted in favour of a remote copy only if that copy is in the store that this broker
+//! has verified (`store_marker.rs`).
+//!
+//! None of this runs without `remote.log.storage.system.enable`.
+
+mod arrivals;
+mod asked_together;
+mod behind;
+mod collector;
+mod deleting;
+mod failure;
+mod following;
+mod known;
+mod leader_offsets;
+mod leading;
+mod log_start;
+mod look_up;
+mod metadata_log;
+pub mod metadata_topic;
+mod newest_image;
+mod orphans;
+mod position;
+mod replica_start;
+mod service;
+mod store_marker;
+mod switching_on;
+mod unseen_store;
+
+use std::collections::HashSet;
+use std::pin::pin;
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use config::{Config, keys};
+use metadata::MetadataImage;
+use model::{Millis, Uuid};
+use network::task;
+use node::remote_log_metadata::tiered_topic;
+use node::topic_writer::TopicWriter;
+use node::{Node, clock};
+use parking_lot::Mutex;
+use remote::{RemoteStore, StoreOptions, TopicIdPartition};
+use replication::Partition;
+use replication::counters::Counter;
+use replication::throttle::Throttle;
+use storage::retention_clock::RetentionClock;
+use timebase::Monotonic;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
+
+use arrivals::Arrivals;
+use asked_together::AskedTogether;
+use behind::Behind;
+use known::Known;
+use position::Position;
+
+/// Number of session timeouts after which an isolated broker is assumed to know that it has lost leadership.
+const SESSIONS: i64 = 7;
+
+/// A partition by topic id and index.
+type Key = (Uuid, i32);
+
+/// Number of partition tasks that may be starting at once. All partitions are scanned together, and their
+/// tasks compete with readers for disk work slots.
+const BEGINNING_MAX: usize = 16;
+/// A task that runs longer than this is copying or waiting, and lets the next one start.
+const BEGINNING: Duration = Duration::from_millis(250);
+
+/// A broker's tiered storage state.
+#[derive(Debug)]
+pub struct Tiering {
+    node: Weak<Node>,
+    store: RemoteStore,
+    writer: TopicWriter,
+    known: Known,
+    position: Position,
+    asked_together: AskedTogether,
+    arrivals: Arrivals,
+    /// Partitions that have a running task.
+    busy: Mutex<HashSet<Key>>,
+    /// Limits starting tasks to [`BEGINNING_MAX`].
+    looking: Arc<Semaphore>,
+    behind: Mutex<Behind>,
+    /// Replicas whose logs are being restarted after the segments in remote storage.
+    beginning: Mutex<HashSet<Key>>,
+    /// Clock for retention, which delays the effect of a forward jump of the system clock.
+    retention_clock: Mutex<RetentionClock>,
+    /// `remote.log.manager.copier.thread.pool.size`
+    copying: Semaphore,
+    /// `remote.log.reader.threads`
+    reading: Semaphore,
+    copy_quota: Arc<Throttle>,
+    fetch_quota: Throttle,
+    interval: Duration,
+    /// Time for which a copy started by another live broker may still be in progress. That broker may not
+    /// know yet that it has lost leadership.
+    of_others_ms: i64,
+    /// The result of the last complete scan, see `orphans.rs`.
+    unknown_objects: AtomicU64,
+    pub counters: Counters,
+}
+
+/// Counters of remote storage operations.
+#[derive(Debug, Default)]
+pub struct Counters {
+    pub copy_bytes: Counter,
+    pub copy_requests: Counter,
+    pub copy_errors: Counter,
+    pub fetch_bytes: Counter,
+    pub fetch_requests: Counter,
+    pub fetch_errors: Counter,
+    pub delete_requests: Counter,
+    pub delete_errors: Counter,
+    /// Time of the last failed upload or deletion.
+    pub last_write_error: Mutex<Option<Monotonic>>,
+}
+
+impl Counters {
+    /// Counts a failed upload or deletion in `errors`, and records its time.
+    fn write_failed(&self, errors: &Counter) {
+        errors.add(1);
+        *self.last_write_error.lock() = Some(clock::monotonic());
+    }
+}
+
+/// Returns an error message if topics have records in remote storage but this node has it disabled.
+fn missed_by(config: &Config, image: &MetadataImage) -> Option<String> {
+    if config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
+        return None;
+    }
+    let tiered = tiered_topic(image)?;
+    Some(format!(
+        "topic {} has remote.storage.enable = true, and this node has no remote storage: set {} = true and {} as the other \
+         brokers have them, or delete the topic before you switch tiered storage off",
+        tiered.name,
+        keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE,
+        keys::OTTLA_REMOTE_STORAGE
+    ))
+}
+
+impl Tiering {
+    /// Opens the remote storage and makes it available to readers. Returns `None` if the node does not use it.
+    ///
+    /// # Errors
+    /// The address is invalid, or topics need remote storage that this broker does not have. The message
+    /// names the fix.
+    pub fn open(node: &Arc<Node>) -> Result<Option<Arc<Self>>, String> {
+        let config = &node.config;
+        if !node.is_broker() {
+            return Ok(None);
+        }
+        if let Some(problem) = missed_by(config, &node.image()) {
+            return Err(problem);
+        }
+        if !config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
+            return Ok(None);
+        }
+        let count = |key: &'static str| usize::try_from(config.get_int(key)).unwrap_or(1).max(1);
+        let copy_quota = Arc::new(Throttle::default());
+        let pace = Arc::clone(&copy_quota);
+        let url = config.get_optional_str(keys::OTTLA_REMOTE_STORAGE).unwrap_or_default();
+        let options = StoreOptions {
+            copy_pace: Some(Arc::new(move |bytes: usize| {
+                let wait = pace.wait().unwrap_or_default();
+                pace.record(bytes);
+                wait
+            })),
+            ..StoreOptions::new(url, node.log_manager.cluster_id())
+        };
+        let store = RemoteStore::open(&options)
+            .map_err(|error| format!("{}: {error}", keys::OTTLA_REMOTE_STORAGE))?;
+        let (live, replicas) = (Arc::clone(&node.live), Arc::clone(&node.replicas));
+        let interval = u64::try_from(config.get_long(keys::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS)).unwrap_or(1);
+        let tiering = Arc::new(Self {
+            node: Arc::downgrade(node),
+            store,
+            writer: TopicWriter::new("tiering", live, replicas, Arc::clone(&node.controller_channel)),
+            known: Known::default(),
+            position: Position::new(&node.live),
+            asked_together: AskedTogether::default(),
+            arrivals: Arrivals::default(),
+            busy: Mutex::default(),
+            looking: Arc::new(Semaphore::new(BEGINNING_MAX)),
+            behind: Mutex::default(),
+            beginning: Mutex::default(),
+            retention_clock: Mutex::default(),
+            copying: Semaphore::new(count(keys::REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE)),
+            reading: Semaphore::new(count(keys::REMOTE_LOG_READER_THREADS)),
+            copy_quota,
+            fetch_quota: Throttle::default(),
+            interval: Duration::from_millis(interval.max(1)),
+            of_others_ms: i64::from(config.get_int(keys::BROKER_SESSION_TIMEOUT_MS)).saturating_mul(SESSIONS),
+            unknown_objects: AtomicU64::new(0),
+            counters: Counters::default(),
+        });
+        let reader = arrivals::Reader(Arc::clone(&tiering));
+        // Set only once, because these replicas belong to a single broker.
+        drop(node.replicas.host().remote.set(Arc::new(reader)));
+        node.reader.set_remote_tier(Arc::clone(&tiering) as _);
+        Ok(Some(tiering))
+    }
+
+    async fn look_after_partitions(self: Arc<Self>) {
+        loop {
+            let Some(node) = self.node.upgrade() else { return };
+            self.follow_quotas(&node);
+            // Keep the retention clock running. If it were first read on becoming leader, it could not detect
+            // an earlier jump.
+            self.retention_clock.lock().now(clock::now(), clock::since_boot());
+            self.arrivals.forget_old();
+            self.store.trim();
+            let mut led = tiered_partitions(&node);
+            led.retain(|it| it.leader().0 == Some(node.node_id) && !self.has_nothing_to_do(it));
+            for partition in led {
+                self.look_after(&node, partition).await;
+            }
+            drop(node);
+            tokio::time::sleep(self.interval).await;
+        }
+    }
+
+    /// Returns whether the partition has nothing to copy and nothing in remote storage.
+    fn has_nothing_to_do(&self, partition: &Partition) -> bool {
+        partition.is_one_segment() && self.known.with(key_of(partition), |known| known.segments().is_empty())
+    }
+
+    /// Returns the bytes and the number of closed segments that this broker has yet to copy.
+    pub(crate) fn copy_lag(&self) -> (u64, u64) {
+        let Some(node) = self.node.upgrade() else { return (0, 0) };
+        let led = tiered_partitions(&node).into_iter();
+        let led = led.filter(|partition| partition.leader().0 == Some(node.node_id));
+        let lags = led.map(|partition| partition.copy_lag());
+        lags.fold((0, 0), |sum, lag| (sum.0 + lag.0, sum.1 + lag.1))
+    }
+
+    fn follow_quotas(&self, node: &Node) {
+        let rate = |key| node.live.broker_number(key).unwrap_or(i64::MAX);
+        self.copy_quota.set_limit(rate(keys::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND));
+        self.fetch_quota.set_limit(rate(keys::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND));
+    }
+
+    /// Starts a task for the partition unless it has one. The task runs at most as long as this broker leads.
+    /// Waits for a start permit, so that of thousands of partitions only those that are starting or have work
+    /// have a task.
+    async fn look_after(self: &Arc<Self>, node: &Node, partition: Arc<Partition>) {
+        let key = key_of(&partition);
+        if !self.busy.lock().insert(key) {
+            return;
+        }
+        // The semaphore is never closed.
+        let Ok(place) = Arc::clone(&self.looking).acquire_owned().await else { return };
+        let (this, shutdown) = (Arc::clone(self), node.shutdown.clone());
+        task::spawn(async move {
+            shutdown.run_until_cancelled(this.work_for(&partition, place)).await;
+            this.behind.lock().caught_up(&key);
+            this.busy.lock().remove(&key);
+        });
+    }
+
+    async fn work_for(&self, partition: &Arc<Partition>, place: OwnedSemaphorePermit) {
+        let mut work = pin!(async {
+            match self.store.id() {
+                Some(_) => self.lead(partition).await,
+                // A broker that has not verified the store must not copy or delete there.
+                None => self.expire_without_store(partition).await,
+            }
+        });
+        if timeout(BEGINNING, &mut work).await.is_err() {
+            drop(place);
+            work.await;
+        }
+    }
+}
+
+fn until_shutdown(node: &Node, task: impl Future<Output = ()> + Send + 'static) {
+    let shutdown = node.shutdown.clone();
+    task::spawn(async move { shutdown.run_until_cancelled(task).await });
+}
+
+/// Returns this broker's partitions that use remote storage.
+fn tiered_partitions(node: &Node) -> Vec<Arc<Partition>> {
+    let topics = node.replicas.topics();
+    let tiered = topics.iter().filter(|topic| topic.config().tiered.is_some());
+    tiered.flat_map(|topic| topic.partitions()).filter(|partition| is_here(node, partition)).collect()
+}
+
+fn is_here(node: &Node, partition: &Partition) -> bool {
+    partition.leader().0 == Some(node.node_id) || partition.followed_leader().is_some()
+}
+
+fn key_of(partition: &Partition) -> Key {
+    (partition.topic_id(), partition.id().partition)
+}
+
+fn id_of(partition: &Partition) -> TopicIdPartition {
+    TopicIdPartition::new(partition.topic_id(), Arc::clone(&partition.id().topic), partition.id().partition)
+}
+
+fn ms_ago(now: Millis, then: Millis) -> i64 {
+    now.0.saturating_sub(then.0)
+}

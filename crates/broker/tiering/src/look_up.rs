@@ -1,0 +1,53 @@
+//! The node's access to remote storage for lookups that wait.
+
+use futures_util::future::BoxFuture;
+use metadata::TopicImage;
+use model::{ApiError, ErrorCode, Offset};
+use node::reader::RemoteTier;
+use remote::RemoteError;
+use replication::Partition;
+use storage::TimestampOffset;
+
+use crate::{Tiering, id_of, key_of};
+
+impl RemoteTier for Tiering {
+    fn find_by_timestamp<'a>(
+        &'a self,
+        partition: &'a Partition,
+        timestamp: i64,
+        start: Offset,
+    ) -> BoxFuture<'a, Result<Option<TimestampOffset>, String>> {
+        Box::pin(
+            async move { self.search(partition, timestamp, start).await.map_err(|error| error.to_string()) },
+        )
+    }
+
+    fn check_can_enable<'a>(&'a self, topic: &'a TopicImage) -> BoxFuture<'a, Result<(), ApiError>> {
+        Box::pin(async move {
+            let node = self.node.upgrade().ok_or(ErrorCode::BrokerNotAvailable)?;
+            self.check_nothing_is_left(&node, topic).await
+        })
+    }
+}
+
+impl Tiering {
+    async fn search(
+        &self,
+        partition: &Partition,
+        timestamp: i64,
+        start: Offset,
+    ) -> Result<Option<TimestampOffset>, RemoteError> {
+        let epochs = partition.local_start().map(|(_, epochs)| epochs).unwrap_or_default();
+        let log = self.known.log(key_of(partition), &epochs);
+        if log.holding(start).is_none() {
+            // An answer from the local log alone would make the reader skip earlier records.
+            let unknown = RemoteError::Unavailable {
+                action: "tell the times of",
+                object: partition.id().to_string(),
+                reason: format!("what it has from offset {start} on is not known yet"),
+            };
+            return Err(unknown);
+        }
+        self.store.find_by_timestamp(&id_of(partition), &log, timestamp, start).await
+    }
+}

@@ -1,0 +1,314 @@
+//! Reads and writes `__remote_log_metadata`, which records the contents of remote storage. A partition's
+//! leader writes its records, and every broker with a replica reads them.
+//!
+//! The topic is read from its partitions' leaders, every second or on demand. Each read checks for
+//! divergence: a partition that has lost records in an unclean election is replayed from the start.
+
+mod catching_up;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::Config;
+use metadata::TopicImage;
+use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches};
+use model::compression::{Compression, DECOMPRESSED_BYTES_MAX, decompress};
+use model::record::Records;
+use model::{ApiError, BatchBuilder, BrokerId, ErrorCode, LeaderEpoch, Offset, TopicPartition};
+use network::file_work;
+use node::topics::REMOTE_LOG_METADATA;
+use node::{Node, clock};
+use protocol::Records as WireRecords;
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use remote::{RemoteEvent, RemoteMetadataRecord, TopicIdPartition};
+use replication::{FetchIsolation, PartitionError, ReadRequest, Watch, Watching};
+use tokio::time::Instant;
+
+use crate::leader_offsets::earliest_offset;
+use crate::metadata_topic::new_topic;
+use crate::{Tiering, tiered_partitions};
+
+/// The session epoch of a fetch that uses no session.
+const NO_SESSION_EPOCH: i32 = -1;
+/// Longest interval between polls.
+const WAIT_MAX: Duration = Duration::from_secs(1);
+const READ_BYTES: usize = 1 << 20;
+pub(super) const FETCH_BYTES: i32 = 4 << 20;
+/// The first Fetch version with topic ids.
+pub(super) const FETCH_VERSION: i16 = 13;
+
+/// The partitions of the topic that this broker leads.
+#[derive(Debug, Default)]
+struct Led {
+    watch: Arc<Watch>,
+    watched: HashMap<i32, Watching>,
+}
+
+impl Tiering {
+    /// Replays the partitions of the topic that this broker needs. Never returns.
+    pub(super) async fn follow_metadata_log(self: Arc<Self>) {
+        let mut topic_id = None;
+        let mut led = Led::default();
+        let (mut needed, mut needed_until) = (BTreeSet::new(), Instant::now());
+        loop {
+            let Some(node) = self.node.upgrade() else { return };
+            let image = node.image();
+            let Some(topic) = image.topic(REMOTE_LOG_METADATA) else {
+                drop(node);
+                tokio::time::sleep(WAIT_MAX).await;
+                continue;
+            };
+            if topic_id.replace(topic.id) != Some(topic.id) {
+                self.position.begin_all_anew();
+                self.known.forget_all();
+                led = Led::default();
+                needed_until = Instant::now();
+            }
+            // Do not recompute this for every record: it scans all tiered partitions, and there may be
+            // thousands.
+            if needed_until <= Instant::now() {
+                needed = needed_by(&node, topic);
+                needed_until = Instant::now() + WAIT_MAX;
+            }
+            // A partition that was needed once continues to be replayed.
+            needed.extend(self.position.followed());
+            let is_led = |index: &i32| leader_of(topic, *index).0 == Some(node.node_id);
+            let (here, elsewhere): (Vec<i32>, Vec<i32>) = needed.iter().copied().partition(is_led);
+            led.watched.retain(|index, _| here.contains(index));
+            let (this, of_broker, of_topic) = (Arc::clone(&self), Arc::clone(&node), Arc::clone(topic));
+            let read = move || {
+                let mut has_news = false;
+                for index in here {
+                    has_news |= this.replay_led(&of_broker, &of_topic, &mut led, index);
+                }
+                (led, has_news)
+            };
+            let has_news;
+            (led, has_news) = file_work::run(read).await;
+            let has_news = self.replay_from_leaders(&node, topic, &elsewhere).await || has_news;
+            drop(node);
+            if !has_news {
+                tokio::select! {
+                    () = led.watch.notified() => {}
+                    () = self.position.wanted() => {}
+                    () = tokio::time::sleep(WAIT_MAX) => {}
+                }
+            }
+        }
+    }
+
+    /// Replays a partition that this broker leads. Returns whether there were new records.
+    fn replay_led(&self, node: &Node, topic: &TopicImage, led: &mut Led, index: i32) -> bool {
+        let local = node.replicas.topic(REMOTE_LOG_METADATA);
+        let Some(partition) = local.and_then(|topic| topic.partition(index)) else { return false };
+        let token = u32::try_from(index).unwrap_or(0);
+        let watching = led.watched.remove(&index).filter(|watching| watching.is_of(&partition));
+        let watching = watching.unwrap_or_else(|| Watching::new(&partition, &led.watch, token));
+        let (_, epoch) = leader_of(topic, index);
+        let mut has_news = false;
+        loop {
+            let place = self.position.of(index);
+            watching.arm(place.next, FetchIsolation::HighWatermark);
+            let request = ReadRequest {
+                isolation: FetchIsolation::HighWatermark,
+                current_leader_epoch: epoch,
+                last_fetched_epoch: place.last_epoch,
+                ..ReadRequest::by_leader(place.next, READ_BYTES)
+            };
+            let read = match partition.read(request, clock::now()) {
+                Ok(read) if read.diverging_epoch.is_none() => read,
+                Ok(_) => {
+                    self.forget(topic, index);
+                    continue;
+                }
+                Err(PartitionError::OffsetOutOfRange { log_start_offset, .. }) => {
+                    self.find_again(topic, index, log_start_offset);
+                    continue;
+                }
+                Err(error) => {
+                    tracing::debug!(partition = index, %error, "records of remote segments are read later");
+                    break;
+                }
+            };
+            let mut bytes = Vec::new();
+            if read.slice.is_some_and(|slice| slice.read_to(&mut bytes).is_err()) {
+                break;
+            }
+            let has_more = self.replay(index, &bytes);
+            self.position.agrees(index, epoch);
+            if !has_more {
+                break;
+            }
+            has_news = true;
+        }
+        led.watched.insert(index, watching);
+        has_news
+    }
+
+    async fn replay_from_leaders(&self, node: &Node, topic: &TopicImage, indexes: &[i32]) -> bool {
+        let mut by_leader: BTreeMap<BrokerId, Vec<FetchPartition>> = BTreeMap::new();
+        for index in indexes {
+            let (Some(leader), epoch) = leader_of(topic, *index) else { continue };
+            let place = self.position.of(*index);
+            by_leader.entry(leader).or_default().push(FetchPartition {
+                partition: *index,
+                current_leader_epoch: epoch.0,
+                last_fetched_epoch: place.last_epoch.0,
+                fetch_offset: place.next.0,
+                partition_max_bytes: FETCH_BYTES,
+                ..FetchPartition::default()
+            });
+        }
+        let mut has_news = false;
+        for (leader, partitions) in by_leader {
+            has_news |= self.replay_from(node, leader, topic, partitions).await;
+        }
+        has_news
+    }
+
+    async fn replay_from(
+        &self,
+        node: &Node,
+        leader: BrokerId,
+        topic: &TopicImage,
+        partitions: Vec<FetchPartition>,
+    ) -> bool {
+        let Some(client) = self.position.leader(&node.image(), leader) else { return false };
+        let request = FetchRequest {
+            max_wait_ms: 0,
+            max_bytes: FETCH_BYTES,
+            session_epoch: NO_SESSION_EPOCH,
+            topics: vec![FetchTopic {
+                topic: REMOTE_LOG_METADATA.into(),
+                topic_id: topic.id,
+                partitions,
+                ..FetchTopic::default()
+            }],
+            ..FetchRequest::default()
+        };
+        let Ok(response) = client.send(FETCH_VERSION, &request).await else { return false };
+        let mut has_news = false;
+        for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
+            let index = data.partition_index;
+            match ErrorCode::from_code(data.error_code) {
+                ErrorCode::None if data.diverging_epoch.end_offset >= 0 => {
+                    self.forget(topic, index);
+                    has_news = true;
+                }
+                ErrorCode::None => {
+                    if let WireRecords::Bytes(bytes) = data.records {
+                        has_news |= self.replay(index, &bytes);
+                    }
+                    self.position.agrees(index, leader_of(topic, index).1);
+                }
+                ErrorCode::OffsetOutOfRange => {
+                    let partition = TopicPartition { topic: REMOTE_LOG_METADATA.into(), partition: index };
+                    let start = earliest_offset(&client, node.node_id, &partition).await;
+                    if let Ok(start) = start {
+                        self.find_again(topic, index, start);
+                        has_news = true;
+                    }
+                }
+                error => {
+                    tracing::debug!(partition = index, %error, "records of remote segments are read later");
+                }
+            }
+        }
+        has_news
+    }
+
+    /// Handles a replay position that is outside the leader's log.
+    fn find_again(&self, topic: &TopicImage, index: i32, log_start_offset: Offset) {
+        let place = self.position.of(index);
+        if place.next >= log_start_offset {
+            return self.forget(topic, index);
+        }
+        tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, from = %place.next, to = %log_start_offset, "records are gone: what they said is in remote storage cannot be found");
+        self.position.set(index, log_start_offset, LeaderEpoch::NONE);
+    }
+
+    /// Restarts a partition's replay from the beginning, after an unclean election changed its history.
+    fn forget(&self, topic: &TopicImage, index: i32) {
+        tracing::warn!(
+            topic = REMOTE_LOG_METADATA,
+            partition = index,
+            "records were lost in an unclean election: those that are left are read again"
+        );
+        // Reset the position first, so that concurrent readers do not mistake partial state for complete
+        // state.
+        self.position.begin_anew(index);
+        self.known.forget(|id| id.metadata_partition(count_of(topic)) == index);
+    }
+
+    /// Replays whole batches of one partition. Returns false if there were none.
+    fn replay(&self, index: i32, bytes: &[u8]) -> bool {
+        let mut last = None;
+        for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
+            if header.next_offset() > self.position.of(index).next && !header.attributes.is_control() {
+                self.replay_batch(index, &header, batch);
+            }
+            last = Some(header);
+        }
+        let Some(last) = last else { return false };
+        self.position.set(index, last.next_offset(), last.partition_leader_epoch);
+        true
+    }
+
+    /// Skips records that are not in Kafka's format, so that one stray record does not hide all the others.
+    fn replay_batch(&self, index: i32, header: &BatchHeader, batch: &[u8]) {
+        let mut plain = Vec::new();
+        let stored = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
+        let block = match header.attributes.compression() {
+            Ok(Compression::None) => stored,
+            Ok(codec) if decompress(codec, stored, DECOMPRESSED_BYTES_MAX, &mut plain).is_ok() => &*plain,
+            _ => &[],
+        };
+        for record in Records::new(block, header.records_count).map_while(Result::ok) {
+            let value = bytes::Bytes::copy_from_slice(record.value.unwrap_or_default());
+            match RemoteMetadataRecord::decode(value) {
+                Ok(record) => self.known.replay(&record),
+                Err(error) => {
+                    tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, offset = %header.base_offset, %error, "record passed over");
+                }
+            }
+        }
+    }
+
+    /// Writes a record and waits until it is committed. It may be written twice, which is harmless.
+    pub(super) async fn write(
+        &self,
+        config: &Config,
+        id: &TopicIdPartition,
+        event: RemoteEvent,
+    ) -> Result<(), ApiError> {
+        let record = RemoteMetadataRecord { partition: id.clone(), event };
+        let value =
+            record.encode().map_err(|error| ApiError::new(ErrorCode::InvalidRecord, error.to_string()))?;
+        let mut batch = BatchBuilder::new();
+        batch.push(clock::now().0, None, Some(&value), &[]);
+        let index_of = |topic: &TopicImage| id.metadata_partition(count_of(topic));
+        self.writer.write(|image| Ok(new_topic(config, image)), index_of, &batch.build()).await?;
+        self.position.want_news();
+        Ok(())
+    }
+}
+
+/// Returns the topic's partitions that describe this broker's replicas, plus those that it leads, for which
+/// it cleans up after deleted topics.
+fn needed_by(node: &Node, topic: &TopicImage) -> BTreeSet<i32> {
+    let of_tiered = tiered_partitions(node);
+    let of_tiered =
+        of_tiered.iter().map(|partition| super::id_of(partition).metadata_partition(count_of(topic)));
+    let led = (0..).zip(&topic.partitions).filter(|(_, it)| it.leader == Some(node.node_id));
+    of_tiered.chain(led.map(|(index, _)| index)).collect()
+}
+
+fn count_of(topic: &TopicImage) -> i32 {
+    i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
+}
+
+fn leader_of(topic: &TopicImage, index: i32) -> (Option<BrokerId>, LeaderEpoch) {
+    let partition = topic.partition(index);
+    partition.map_or((None, LeaderEpoch::NONE), |partition| (partition.leader, partition.leader_epoch))
+}

@@ -1,0 +1,43 @@
+//! Creates `__remote_log_metadata` as Apache Kafka does, using the settings of Kafka's metadata manager
+//! plug-in.
+
+use config::{Config, keys};
+use controller::NewTopic;
+use metadata::MetadataImage;
+use node::shards;
+use node::topics::REMOTE_LOG_METADATA;
+
+/// Prefix of that plug-in's topic settings.
+const PREFIX: &str = "rlmm.config.remote.log.metadata.topic.";
+
+/// Describes the topic, with at most one replica per broker. The controller adds the missing replicas as
+/// brokers join.
+pub(super) fn new_topic(config: &Config, image: &MetadataImage) -> NewTopic {
+    let min_isr = set(config, "min.isr").unwrap_or(2).max(1);
+    let setting = |name: &str, value: &dyn ToString| (name.to_owned(), Some(value.to_string()));
+    NewTopic {
+        partitions: set(config, "num.partitions").and_then(|count| i32::try_from(count).ok()).unwrap_or(50),
+        replication_factor: shards::replication_factor(image, replication_factor(config)),
+        configs: vec![
+            // The plug-in's `retention.ms` is ignored: see `remote_log_metadata.rs`.
+            setting(keys::topic::RETENTION_MS, &-1),
+            setting(keys::topic::RETENTION_BYTES, &-1),
+            setting(keys::topic::CLEANUP_POLICY, &"delete"),
+            setting(keys::topic::REMOTE_STORAGE_ENABLE, &"false"),
+            setting(keys::topic::UNCLEAN_LEADER_ELECTION_ENABLE, &"false"),
+            // If the topic has fewer replicas than this, all of them must be in sync.
+            setting(keys::topic::MIN_INSYNC_REPLICAS, &min_isr),
+        ],
+        ..NewTopic::with_defaults(REMOTE_LOG_METADATA.into())
+    }
+}
+
+/// Returns the topic's target replication factor.
+pub fn replication_factor(config: &Config) -> i16 {
+    let set = set(config, "replication.factor").and_then(|factor| i16::try_from(factor).ok());
+    set.filter(|factor| *factor > 0).unwrap_or(3)
+}
+
+fn set(config: &Config, name: &str) -> Option<i64> {
+    config.extra(&format!("{PREFIX}{name}")).and_then(|text| text.trim().parse().ok())
+}

@@ -1,0 +1,99 @@
+//! Verifies the store's identity by its marker, and writes the marker of a new store.
+//!
+//! ```text
+//! marker present ─────────────────────────▶ verified: segments are copied, and copies count
+//! no marker, but copies were made before ─▶ wrong store: no copying, no deletion, local segments are kept
+//! no marker, and nothing was ever copied ─▶ the leader of __remote_log_metadata-0 writes the marker
+//! ```
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::TopicImage;
+use model::{ApiError, ErrorCode, Offset, TopicPartition};
+use node::remote_log_metadata::tiered_topic;
+use node::topics::REMOTE_LOG_METADATA;
+use node::{Node, shards};
+use remote::RemoteError;
+
+use crate::failure::Failure;
+use crate::leading::random_id;
+use crate::{Tiering, metadata_topic, tiered_partitions};
+
+/// Interval between checks of a verified store, so that its disappearance is logged.
+const BETWEEN_LOOKS: Duration = Duration::from_secs(60);
+/// Interval between checks while the store is not verified.
+const BETWEEN_LOOKS_AT_FIRST: Duration = Duration::from_secs(1);
+/// An error is logged once it has occurred this many times in a row. A topic that was just created has no
+/// leaders yet.
+const TOLD_AFTER: u32 = 3;
+
+impl Tiering {
+    /// Checks the store periodically. Never returns.
+    pub(super) async fn look_after_store(self: Arc<Self>) {
+        let (mut last, mut times, mut last_id) = (String::new(), 0, None);
+        loop {
+            let Some(node) = self.node.upgrade() else { return };
+            let error = self.see_store(&node).await.err().map(|error| error.to_string()).unwrap_or_default();
+            let id = self.store.id();
+            if id.is_none() || last_id.replace(id) != Some(id) {
+                // The copies may be gone or in another store. Keep all local segments until that is known.
+                tiered_partitions(&node).iter().for_each(|it| it.set_copied_up_to(Offset::ZERO));
+            }
+            drop(node);
+            times = if error == last { times + 1 } else { 1 };
+            if times == TOLD_AFTER && !error.is_empty() {
+                tracing::warn!(%error, "remote storage is not there: nothing is copied, and nothing leaves the disks for it");
+            }
+            let is_well = error.is_empty() && self.store.id().is_some();
+            last = error;
+            tokio::time::sleep(if is_well {
+                BETWEEN_LOOKS
+            } else {
+                self.interval.min(BETWEEN_LOOKS_AT_FIRST)
+            })
+            .await;
+        }
+    }
+
+    async fn see_store(&self, node: &Node) -> Result<(), Failure> {
+        let error = match self.store.check_again().await {
+            Err(error @ RemoteError::NoStore { .. }) => error,
+            seen => return Ok(seen.map(drop)?),
+        };
+        let image = node.image();
+        if tiered_topic(&image).is_none() {
+            // No topic needs a store yet.
+            return Ok(());
+        }
+        let Some(topic) = image.topic(REMOTE_LOG_METADATA) else {
+            let topic = metadata_topic::new_topic(&node.config, &image);
+            return Ok(shards::create(&node.controller_channel, topic).await?);
+        };
+        if !is_empty(node, topic).await? {
+            return Err(error.into());
+        }
+        if topic.partition(0).and_then(|partition| partition.leader) == Some(node.node_id) {
+            let store_id = self.store.mark(random_id()).await?;
+            tracing::info!(%store_id, "remote storage is new, and marked as this cluster's");
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether the topic never had a record, which means that nothing was ever copied.
+async fn is_empty(node: &Node, topic: &TopicImage) -> Result<bool, ApiError> {
+    let partitions = (0..).zip(&topic.partitions);
+    let partitions =
+        partitions.map(|(partition, _)| TopicPartition { topic: Arc::clone(&topic.name), partition });
+    let ends = node.end_offsets.get(partitions.collect()).await;
+    if ends.len() < topic.partitions.len() {
+        return Err(ErrorCode::LeaderNotAvailable.into());
+    }
+    for end in ends.into_values() {
+        if end? > Offset::ZERO {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}

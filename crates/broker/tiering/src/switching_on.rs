@@ -1,0 +1,69 @@
+//! Allows re-enabling a topic's remote storage only after all its earlier segments have been deleted.
+//!
+//! ```text
+//! disabled ─▶ all segments DeleteStarted ─▶ objects removed ─▶ all DeleteFinished ─▶ may be enabled
+//! ```
+//!
+//! Deleting (`deleting.rs`) and copying run on different brokers. If both ran at once, a leader could count a
+//! segment as copied just before the other broker removes it, and delete the local records.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use metadata::TopicImage;
+use model::{ApiError, ErrorCode};
+use node::Node;
+use node::topics::REMOTE_LOG_METADATA;
+use remote::TopicIdPartition;
+
+use crate::Tiering;
+
+/// Timeout for replaying the topic's metadata records. Clients wait for 30 s.
+const LOOK_MAX: Duration = Duration::from_secs(15);
+
+impl Tiering {
+    /// # Errors
+    /// Segments remain, or their state cannot be determined.
+    pub(crate) async fn check_nothing_is_left(
+        &self,
+        node: &Node,
+        topic: &TopicImage,
+    ) -> Result<(), ApiError> {
+        let image = node.image();
+        // If the metadata topic does not exist, nothing was ever copied.
+        let Some(records) = image.topic(REMOTE_LOG_METADATA) else { return Ok(()) };
+        let count = i32::try_from(records.partitions.len()).unwrap_or(i32::MAX);
+        let partitions = (0..).zip(&topic.partitions);
+        let ids: Vec<TopicIdPartition> =
+            partitions.map(|(index, _)| TopicIdPartition::new(topic.id, topic.name.clone(), index)).collect();
+        let with_records: BTreeMap<i32, &TopicIdPartition> =
+            ids.iter().map(|id| (id.metadata_partition(count), id)).collect();
+        with_records.keys().for_each(|index| self.position.follow(*index));
+        let look = async {
+            for id in with_records.values() {
+                self.catch_up(node, id).await?;
+            }
+            Ok::<(), ApiError>(())
+        };
+        let looked = tokio::time::timeout(LOOK_MAX, look).await;
+        let refuse = |message: String| Err(ApiError::new(ErrorCode::InvalidConfig, message));
+        if let Err(error) = looked.unwrap_or_else(|_| Err(ErrorCode::RequestTimedOut.into())) {
+            return refuse(format!(
+                "Nobody can tell whether remote storage still has segments of topic {} from before, try again later: \
+                 {REMOTE_LOG_METADATA} is not read: {error}",
+                topic.name
+            ));
+        }
+        let is_left = |id: &TopicIdPartition| {
+            self.known.with((id.topic_id, id.partition), |known| !known.segments().is_empty())
+        };
+        if ids.iter().any(is_left) {
+            return refuse(format!(
+                "What topic {} had in remote storage before is being deleted, try again in a moment. Until then \
+                 remote.log.delete.on.disable has to stay true.",
+                topic.name
+            ));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,42 @@
+//! AddOffsetsToTxn, versions 0 to 4: adds a group's partition of `__consumer_offsets` to a transaction. With
+//! `transaction.version` 2, clients skip it, because TxnOffsetCommit adds the partition itself.
+//!
+//! Version 2 adds PRODUCER_FENCED.
+
+use std::ops::RangeInclusive;
+
+use coordinator::txn::{TransactionVersion, TxnRequest, TxnResponse};
+use model::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
+use network::connection::Reply;
+use node::topics::CONSUMER_OFFSETS;
+use protocol::Decoder;
+use protocol::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
+
+use super::replies::{self, Outcome};
+use crate::Context;
+
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=4;
+const PRODUCER_FENCED_SINCE: i16 = 2;
+
+pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+    let request: AddOffsetsToTxnRequest = context.decode(input)?;
+    let version = context.api_version;
+    let partition = context.service.groups.partition_for(&request.group_id);
+    let add = TxnRequest::AddPartitions {
+        transactional_id: request.transactional_id.clone(),
+        producer: (ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)),
+        partitions: vec![TopicPartition::new(CONSUMER_OFFSETS, partition)],
+        client_version: TransactionVersion::V0,
+    };
+    let respond = move |outcome| respond(version, outcome);
+    Ok(replies::answer(context, request.transactional_id, add, respond))
+}
+
+fn respond(version: i16, outcome: Outcome) -> AddOffsetsToTxnResponse {
+    let error = match outcome {
+        Ok(TxnResponse::AddPartitions(error)) | Err(error) => error,
+        Ok(other) => replies::unexpected(&other),
+    };
+    let error: ErrorCode = replies::known_to(version, PRODUCER_FENCED_SINCE, error);
+    AddOffsetsToTxnResponse { error_code: error.code(), ..AddOffsetsToTxnResponse::default() }
+}

@@ -1,0 +1,73 @@
+//! Helpers shared by the transaction handlers: waiting for the coordinator, and mapping errors for old
+//! clients.
+
+use std::sync::Arc;
+
+use coordinator::runtime::Submitted;
+use coordinator::txn::{TxnRequest, TxnResponse};
+use model::ErrorCode;
+use network::connection::Reply;
+use protocol::{Message, Str};
+
+use crate::Context;
+use crate::Transactions;
+
+/// A shard's response, or the coordinator's error if the shard gave none.
+pub(super) type Outcome = Result<TxnResponse, ErrorCode>;
+
+/// Replies once the transactional id's coordinator has responded.
+pub(super) fn answer<S: Message>(
+    context: Context,
+    transactional_id: Str,
+    request: TxnRequest,
+    respond: impl FnOnce(Outcome) -> S + Send + 'static,
+) -> Reply {
+    let submitted = context.service.coordinator.submit(&transactional_id, request.clone());
+    match submitted {
+        Submitted::Done(outcome) if !is_out_of_ids(&outcome) => context.reply(&respond(outcome)),
+        submitted => {
+            let service = Arc::clone(&context.service);
+            context.reply_later(async move {
+                let first = submitted.outcome(service.coordinator.commit_timeout_ms()).await;
+                respond(if is_out_of_ids(&first) {
+                    ask(&service, &transactional_id, request).await
+                } else {
+                    first
+                })
+            })
+        }
+    }
+}
+
+/// Submits a request to the coordinator. If it has run out of producer ids, refills them and retries.
+pub(super) async fn ask(service: &Transactions, transactional_id: &str, request: TxnRequest) -> Outcome {
+    loop {
+        let submitted = service.coordinator.submit(transactional_id, request.clone());
+        let outcome = submitted.outcome(service.coordinator.commit_timeout_ms()).await;
+        if !is_out_of_ids(&outcome) {
+            return outcome;
+        }
+        if let Err(error) = service.refill_producer_ids().await {
+            tracing::warn!(%error, "no producer ids");
+            return Err(ErrorCode::CoordinatorLoadInProgress);
+        }
+    }
+}
+
+fn is_out_of_ids(outcome: &Outcome) -> bool {
+    matches!(outcome, Ok(TxnResponse::OutOfProducerIds))
+}
+
+/// Replaces PRODUCER_FENCED for versions before `since`, which do not know it.
+pub(super) fn known_to(version: i16, since: i16, error: ErrorCode) -> ErrorCode {
+    match error {
+        ErrorCode::ProducerFenced if version < since => ErrorCode::InvalidProducerEpoch,
+        other => other,
+    }
+}
+
+/// Handles a shard response of the wrong type. This is a bug, which the client sees as UNKNOWN_SERVER_ERROR.
+pub(super) fn unexpected(response: &TxnResponse) -> ErrorCode {
+    tracing::error!(?response, "a transaction shard answered another question");
+    ErrorCode::UnknownServerError
+}

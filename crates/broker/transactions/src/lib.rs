@@ -1,0 +1,95 @@
+//! Transactions and producer ids: the transaction coordinator, its markers, and the verification that
+//! partition leaders ask it for.
+
+mod collector;
+mod handlers;
+mod markers;
+mod producer_ids;
+pub mod transaction_coordinator;
+pub mod verification;
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use groups::Groups;
+use groups::group_coordinator::GroupCoordinator;
+use metadata::{MetadataDelta, MetadataImage};
+use metrics::Collector;
+use network::task;
+use node::Node;
+use node::api::Api;
+use node::context::ServiceContext;
+use node::service::{Service, Tasks, Tick};
+use node::shards::{self, Places};
+use tokio::sync::Semaphore;
+
+use collector::TransactionCollector;
+use producer_ids::ProducerIds;
+use transaction_coordinator::{ShardHost, TransactionCoordinator};
+
+type Context = ServiceContext<Transactions>;
+
+#[derive(Debug)]
+pub struct Transactions {
+    node: Arc<Node>,
+    /// Holds the offsets that transactions commit.
+    groups: Arc<GroupCoordinator>,
+    pub coordinator: Arc<TransactionCoordinator>,
+    producer_ids: Arc<ProducerIds>,
+    /// Held while a new block of producer ids is requested.
+    refilling: Semaphore,
+}
+
+impl Transactions {
+    #[must_use]
+    pub fn new(node: &Arc<Node>, groups: &Groups) -> Arc<Self> {
+        let producer_ids = Arc::new(ProducerIds::default());
+        let host = ShardHost { producer_ids: Arc::clone(&producer_ids), live: Arc::clone(&node.live) };
+        Arc::new(Self {
+            node: Arc::clone(node),
+            groups: Arc::clone(&groups.coordinator),
+            coordinator: Arc::new(TransactionCoordinator::new(&node.config, Places::of(node), host)),
+            producer_ids,
+            refilling: Semaphore::new(1),
+        })
+    }
+}
+
+impl Service for Transactions {
+    fn apis(self: Arc<Self>) -> Vec<Api> {
+        handlers::apis(&self)
+    }
+
+    fn load(&self, image: &Arc<MetadataImage>) {
+        self.coordinator.elect(image);
+    }
+
+    fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        self.coordinator.apply(delta);
+    }
+
+    fn run(self: Arc<Self>, _: &Tasks) {
+        task::spawn(Arc::clone(&self.coordinator).run_timers());
+        task::spawn(Arc::clone(&self.coordinator).run_markers(self));
+    }
+
+    fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if tick.every(shards::RETRY_TICKS) {
+                self.coordinator.retry_loads(&self.node.image());
+            }
+            if self.producer_ids.take_wanted() && self.refill_producer_ids().await.is_err() {
+                // The next caller that needs an id triggers another attempt.
+                tracing::warn!("the controller gives no producer ids");
+            }
+        })
+    }
+
+    fn stop(&self) {
+        self.coordinator.stop();
+    }
+
+    fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {
+        Some(Box::new(TransactionCollector::new(Arc::clone(&self.coordinator))))
+    }
+}

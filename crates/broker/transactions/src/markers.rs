@@ -1,0 +1,89 @@
+//! Appends transaction markers to the partitions that this broker leads.
+
+use std::sync::Arc;
+
+use model::{EndTxnMarker, ErrorCode, Offset, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker};
+use node::clock;
+use node::topics::CONSUMER_OFFSETS;
+use replication::{Partition, PartitionError};
+use tokio::time::Instant;
+
+use crate::Transactions;
+
+/// The outcome of a producer's transaction, identical for all its partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TransactionEnd {
+    pub producer: (ProducerId, ProducerEpoch),
+    pub marker: EndTxnMarker,
+    /// Transaction version. From 2 on, the marker's producer epoch is higher than that of the transaction's
+    /// records.
+    pub transaction_version: i16,
+}
+
+/// A marker that is appended but not yet committed.
+#[derive(Debug)]
+pub struct AppendedMarker {
+    partition: Arc<Partition>,
+    /// Offset after the marker.
+    end: Offset,
+}
+
+impl AppendedMarker {
+    /// Waits until the marker is committed.
+    ///
+    /// # Errors
+    /// The deadline passed, or this broker lost leadership.
+    pub async fn committed(self, deadline: Instant) -> Result<(), ErrorCode> {
+        let waited = self.partition.wait_for_high_watermark(self.end, deadline).await;
+        waited.map_err(|error| error.error_code())
+    }
+}
+
+impl Transactions {
+    /// Writes a transaction marker to one partition. In a partition of `__consumer_offsets`, the
+    /// transaction's offset commits also take effect or are discarded.
+    ///
+    /// # Errors
+    /// The codes that a transaction coordinator expects: UNKNOWN_TOPIC_OR_PARTITION or NOT_LEADER_OR_FOLLOWER
+    /// if it should look up the leader again, INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED if it
+    /// should not.
+    pub fn append_marker(
+        &self,
+        id: &TopicPartition,
+        end: TransactionEnd,
+    ) -> Result<AppendedMarker, ErrorCode> {
+        let topic = self.node.replicas.topic(&id.topic);
+        let partition = topic.and_then(|topic| topic.partition(id.partition));
+        let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let append = || {
+            let TransactionEnd { producer, marker, transaction_version } = end;
+            let appended = partition.append_marker(producer, marker, transaction_version, clock::now());
+            appended.map_err(|error| {
+                if let PartitionError::Append(error) = &error {
+                    let (producer_id, epoch) = producer;
+                    tracing::info!(topic = %id.topic, partition = id.partition, %producer_id, %epoch, %error, "marker refused");
+                }
+                error.error_code()
+            })
+        };
+        let end = if &*id.topic == CONSUMER_OFFSETS {
+            let is_commit = end.marker.marker == TransactionMarker::Commit;
+            let ended = self.groups.end_transaction(id.partition, end.producer, is_commit, append);
+            ended.map_err(group_error)?
+        } else {
+            append()?
+        };
+        Ok(AppendedMarker { partition, end })
+    }
+}
+
+/// Maps group coordinator errors, which a transaction coordinator does not expect, to one that makes it
+/// retry.
+fn group_error(error: ErrorCode) -> ErrorCode {
+    match error {
+        ErrorCode::CoordinatorNotAvailable
+        | ErrorCode::CoordinatorLoadInProgress
+        | ErrorCode::NotCoordinator => ErrorCode::NotLeaderOrFollower,
+        other => other,
+    }
+}

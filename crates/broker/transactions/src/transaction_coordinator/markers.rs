@@ -1,0 +1,223 @@
+//! Completes decided transactions by writing their markers to every partition, however long that takes.
+//!
+//! One task per shard collects decided transactions. Each transaction gets its own task, so that a leaderless
+//! partition does not delay the others. Markers for partitions on other brokers are sent there, and deleted
+//! partitions are skipped. The shard is notified once all markers are committed. All tasks end when
+//! leadership is lost; the next leader starts over.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordinator::runtime::Submitted;
+use coordinator::txn::{Markers, TxnRequest, TxnResponse};
+use futures_util::future::{join, join_all};
+use model::{BrokerId, EndTxnMarker, ErrorCode, TopicPartition, TransactionMarker};
+use network::task;
+use node::clock;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::TransactionCoordinator;
+use crate::Transactions;
+use crate::markers::TransactionEnd;
+
+/// Initial backoff before markers are retried; it doubles.
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// In effect no timeout. A decision may wait for replication for as long as leadership lasts, and must not be
+/// acted on before then.
+const FOR_EVER_MS: u64 = 1 << 40;
+
+/// Partitions whose shards are loaded but have no marker task yet.
+#[derive(Debug, Default)]
+pub(super) struct LoadedPartitions {
+    partitions: Mutex<Vec<i32>>,
+    changed: Notify,
+}
+
+impl LoadedPartitions {
+    pub(super) fn add(&self, partition: i32) {
+        self.partitions.lock().push(partition);
+        self.changed.notify_one();
+    }
+}
+
+impl TransactionCoordinator {
+    /// Starts a marker task for each loaded shard. Never returns.
+    pub async fn run_markers(self: Arc<Self>, service: Arc<Transactions>) {
+        loop {
+            let loaded = std::mem::take(&mut *self.loaded.partitions.lock());
+            for partition in loaded {
+                task::spawn(Arc::clone(&self).run_partition(partition, Arc::clone(&service)));
+            }
+            self.loaded.changed.notified().await;
+        }
+    }
+
+    /// Collects one shard's decided transactions until leadership is lost.
+    async fn run_partition(self: Arc<Self>, partition: i32, service: Arc<Transactions>) {
+        let over = CancellationToken::new();
+        let _at_the_end = over.clone().drop_guard();
+        loop {
+            let asked = self.runtime.submit(partition, clock::read(), TxnRequest::NextMarkers);
+            // Only the shard itself can say that it is gone; a new load is heard of by itself. An error that comes later may be one
+            // of a write, and the shard goes on.
+            let is_gone = |error: &ErrorCode| {
+                matches!(error, ErrorCode::NotCoordinator | ErrorCode::CoordinatorLoadInProgress)
+            };
+            if matches!(&asked, Submitted::Done(Err(error)) if is_gone(error)) {
+                return;
+            }
+            match asked.outcome(FOR_EVER_MS).await {
+                // Another task has taken over.
+                Ok(TxnResponse::NextMarkers(all)) if all.is_empty() => return,
+                Ok(TxnResponse::NextMarkers(all)) => {
+                    for markers in all {
+                        let ending = Ending {
+                            coordinator: Arc::clone(&self),
+                            service: Arc::clone(&service),
+                            partition,
+                            over: over.clone(),
+                        };
+                        task::spawn(ending.run(markers));
+                    }
+                }
+                Ok(other) => {
+                    tracing::error!(?other, "a transaction shard answered another question");
+                    sleep(BACKOFF_MAX).await;
+                }
+                // The decision could not be written, or the shard was dropped.
+                Err(_) => sleep(BACKOFF_MIN).await,
+            }
+        }
+    }
+}
+
+/// A transaction whose markers are being written.
+#[derive(Debug)]
+struct Ending {
+    coordinator: Arc<TransactionCoordinator>,
+    service: Arc<Transactions>,
+    /// Partition of `__transaction_state`.
+    partition: i32,
+    /// Cancelled when leadership is lost.
+    over: CancellationToken,
+}
+
+/// The result of writing a marker to one partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Outcome {
+    Done,
+    Again,
+    /// Another coordinator has taken over.
+    Fenced,
+}
+
+impl Ending {
+    async fn run(self, markers: Markers) {
+        let over = self.over.clone();
+        tokio::select! {
+            () = over.cancelled() => {}
+            () = self.end(markers) => {}
+        }
+    }
+
+    async fn end(&self, markers: Markers) {
+        let end = TransactionEnd {
+            producer: markers.producer,
+            marker: EndTxnMarker {
+                marker: if markers.is_commit { TransactionMarker::Commit } else { TransactionMarker::Abort },
+                coordinator_epoch: markers.coordinator_epoch,
+            },
+            transaction_version: markers.client_version.level(),
+        };
+        let mut left = markers.partitions;
+        let mut backoff = BACKOFF_MIN;
+        while !left.is_empty() {
+            let outcomes = self.write(&left, end).await;
+            if outcomes.contains(&Outcome::Fenced) {
+                tracing::warn!(
+                    transactional_id = &*markers.id.transactional_id,
+                    "another coordinator has written to a partition of the transaction"
+                );
+                return;
+            }
+            let mut outcomes = outcomes.into_iter();
+            left.retain(|_| outcomes.next() == Some(Outcome::Again));
+            if !left.is_empty() {
+                self.wait(&mut backoff).await;
+            }
+        }
+        loop {
+            let written = TxnRequest::MarkersWritten(markers.id.clone());
+            let told = self.coordinator.runtime.submit(self.partition, clock::read(), written);
+            match told {
+                // No need to wait for the commit: if the record is lost, the markers are written again.
+                Submitted::Done(Ok(_)) | Submitted::Later(_) => return,
+                // The disk may be full, for example. Losing leadership cancels this loop.
+                Submitted::Done(Err(_)) => self.wait(&mut backoff).await,
+            }
+        }
+    }
+
+    async fn wait(&self, backoff: &mut Duration) {
+        sleep(*backoff).await;
+        *backoff = (*backoff * 2).min(BACKOFF_MAX);
+    }
+
+    /// Makes one attempt to write the markers, and returns one outcome per partition.
+    async fn write(&self, partitions: &[TopicPartition], end: TransactionEnd) -> Vec<Outcome> {
+        let image = self.service.node.image();
+        let mut outcomes = vec![Outcome::Again; partitions.len()];
+        let mut appended = Vec::new();
+        let mut elsewhere: BTreeMap<BrokerId, Vec<usize>> = BTreeMap::new();
+        for (place, id) in partitions.iter().enumerate() {
+            let partition = image.topic(&id.topic).and_then(|topic| topic.partition(id.partition));
+            let Some(partition) = partition else {
+                // The partition was deleted, so no reader can see the transaction there.
+                outcomes[place] = Outcome::Done;
+                continue;
+            };
+            match partition.leader {
+                None => {}
+                Some(leader) if leader == self.service.node.node_id => {
+                    match self.service.append_marker(id, end) {
+                        Ok(marker) => appended.push((place, marker)),
+                        Err(error) => outcomes[place] = outcome(id, error),
+                    }
+                }
+                Some(leader) => elsewhere.entry(leader).or_default().push(place),
+            }
+        }
+        let deadline = Instant::now() + Duration::from_millis(self.coordinator.commit_timeout_ms);
+        let here = appended.into_iter().map(|(place, marker)| async move {
+            (place, marker.committed(deadline).await.err().unwrap_or(ErrorCode::None))
+        });
+        let elsewhere = elsewhere.into_iter().map(|(leader, places)| {
+            let ids = places.iter().map(|&place| partitions[place].clone()).collect();
+            let written = self.coordinator.remote.write_markers(&image, leader, end, ids);
+            async move { places.into_iter().zip(written.await).collect::<Vec<_>>() }
+        });
+        let (here, elsewhere) = join(join_all(here), join_all(elsewhere)).await;
+        for (place, code) in here.into_iter().chain(elsewhere.into_iter().flatten()) {
+            outcomes[place] = outcome(&partitions[place], code);
+        }
+        outcomes
+    }
+}
+
+fn outcome(id: &TopicPartition, error: ErrorCode) -> Outcome {
+    match error {
+        ErrorCode::None => Outcome::Done,
+        ErrorCode::TransactionCoordinatorFenced => Outcome::Fenced,
+        // The partition has seen a later producer epoch, so this transaction has already ended there.
+        ErrorCode::InvalidProducerEpoch => {
+            tracing::warn!(partition = %id, "a marker comes after a later epoch of its producer");
+            Outcome::Done
+        }
+        _ => Outcome::Again,
+    }
+}

@@ -1,0 +1,211 @@
+//! Transaction requests to other brokers: markers for the partitions that they lead, and verification by the
+//! coordinators that they host.
+
+use std::collections::HashMap;
+use std::hash::Hash;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::{Config, keys};
+use coordinator::txn::Producer;
+use metadata::MetadataImage;
+use model::{BrokerId, ErrorCode, ProducerEpoch, ProducerId, TopicPartition, TransactionMarker};
+use network::peer::{PeerClient, PeerPool, PeerSecurity};
+use node::request_batcher::Gathered;
+use parking_lot::Mutex;
+use protocol::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult,
+    AddPartitionsToTxnTransaction,
+};
+use protocol::messages::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerResult, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+};
+use protocol::{Str, UnknownTags};
+
+use crate::markers::TransactionEnd;
+
+const WRITE_TXN_MARKERS_VERSION: i16 = 2;
+/// AddPartitionsToTxn versions for verifying and for adding partitions.
+const VERIFY_VERSION: i16 = 4;
+const ADD_VERSION: i16 = 5;
+
+/// One error code per requested partition.
+type Codes = Vec<ErrorCode>;
+type ByKey<Key, Item> = Mutex<HashMap<Key, Arc<Gathered<Item, Codes>>>>;
+
+/// Connections to other brokers, and the request batchers for them.
+#[derive(Debug)]
+pub(super) struct Remote {
+    /// Separate connections for each purpose, because marker responses wait for replication.
+    marker_clients: PeerPool,
+    coordinator_clients: PeerPool,
+    markers: ByKey<BrokerId, (TransactionEnd, Vec<TopicPartition>)>,
+    /// Keyed by broker and by whether partitions are added.
+    questions: ByKey<(BrokerId, bool), Question>,
+}
+
+/// A request to verify that partitions are part of a transaction, or to add them.
+#[derive(Clone, Debug)]
+pub(super) struct Question {
+    pub(super) transactional_id: Str,
+    pub(super) producer: Producer,
+    pub(super) partitions: Vec<TopicPartition>,
+}
+
+impl Remote {
+    pub(super) fn new(config: &Config, security: &PeerSecurity) -> Self {
+        let timeout_ms = u64::try_from(config.get_int(keys::REQUEST_TIMEOUT_MS)).unwrap_or(0);
+        let pool = |client_id: &str| {
+            let listener_name = config.inter_broker_listener_name();
+            PeerPool::new(&listener_name, client_id, Duration::from_millis(timeout_ms), security.clone())
+        };
+        Self {
+            marker_clients: pool("transaction-markers"),
+            coordinator_clients: pool("transaction-partitions"),
+            markers: Mutex::default(),
+            questions: Mutex::default(),
+        }
+    }
+
+    /// Sends the markers to the partitions' leader.
+    pub(super) async fn write_markers(
+        &self,
+        image: &MetadataImage,
+        leader: BrokerId,
+        end: TransactionEnd,
+        partitions: Vec<TopicPartition>,
+    ) -> Codes {
+        let unreachable = vec![ErrorCode::NetworkException; partitions.len()];
+        let Some(client) = self.marker_clients.broker(image, leader) else { return unreachable };
+        let send = move |batch| write_markers(Arc::clone(&client), batch);
+        gathered(&self.markers, leader).ask((end, partitions), send).await.unwrap_or(unreachable)
+    }
+
+    /// Sends the request to the broker that coordinates the transactional id.
+    pub(super) async fn ask(
+        &self,
+        image: &MetadataImage,
+        coordinator: BrokerId,
+        adds: bool,
+        question: Question,
+    ) -> Codes {
+        let unreachable = vec![ErrorCode::NetworkException; question.partitions.len()];
+        let Some(client) = self.coordinator_clients.broker(image, coordinator) else { return unreachable };
+        let send = move |batch| ask(Arc::clone(&client), adds, batch);
+        gathered(&self.questions, (coordinator, adds)).ask(question, send).await.unwrap_or(unreachable)
+    }
+}
+
+fn gathered<Key: Eq + Hash, Item>(by_key: &ByKey<Key, Item>, key: Key) -> Arc<Gathered<Item, Codes>> {
+    Arc::clone(by_key.lock().entry(key).or_default())
+}
+
+async fn write_markers(
+    client: Arc<PeerClient>,
+    batch: Vec<(TransactionEnd, Vec<TopicPartition>)>,
+) -> Vec<Codes> {
+    let marker = |(end, partitions): &(TransactionEnd, Vec<TopicPartition>)| {
+        let (ProducerId(producer_id), ProducerEpoch(producer_epoch)) = end.producer;
+        let topic = |(name, partition_indexes)| WritableTxnMarkerTopic {
+            name,
+            partition_indexes,
+            unknown_tags: UnknownTags::default(),
+        };
+        WritableTxnMarker {
+            producer_id,
+            producer_epoch,
+            transaction_result: end.marker.marker == TransactionMarker::Commit,
+            topics: by_topic(partitions).into_iter().map(topic).collect(),
+            coordinator_epoch: end.marker.coordinator_epoch,
+            transaction_version: i8::try_from(end.transaction_version).unwrap_or(i8::MAX),
+            unknown_tags: UnknownTags::default(),
+        }
+    };
+    let request = WriteTxnMarkersRequest {
+        markers: batch.iter().map(marker).collect(),
+        unknown_tags: UnknownTags::default(),
+    };
+    let results = match client.send(WRITE_TXN_MARKERS_VERSION, &request).await {
+        Ok(response) => response.markers,
+        Err(error) => {
+            tracing::info!(%error, markers = batch.len(), "markers not written by another broker");
+            Vec::new()
+        }
+    };
+    // The results are in request order.
+    let mut results = results.into_iter();
+    batch.iter().map(|(end, partitions)| marker_codes(*end, partitions, results.next())).collect()
+}
+
+fn marker_codes(
+    end: TransactionEnd,
+    partitions: &[TopicPartition],
+    result: Option<WritableTxnMarkerResult>,
+) -> Codes {
+    let result = result.filter(|result| result.producer_id == end.producer.0.0);
+    let topics = result.map(|result| result.topics).unwrap_or_default();
+    let code = |id: &TopicPartition| {
+        let topic = topics.iter().find(|topic| *topic.name == *id.topic)?;
+        let partition = topic.partitions.iter().find(|of| of.partition_index == id.partition)?;
+        Some(ErrorCode::from_code(partition.error_code))
+    };
+    partitions.iter().map(|id| code(id).unwrap_or(ErrorCode::NetworkException)).collect()
+}
+
+async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<Question>) -> Vec<Codes> {
+    let transaction = |question: &Question| {
+        let (ProducerId(producer_id), ProducerEpoch(producer_epoch)) = question.producer;
+        let topic = |(name, partitions)| AddPartitionsToTxnTopic {
+            name,
+            partitions,
+            unknown_tags: UnknownTags::default(),
+        };
+        AddPartitionsToTxnTransaction {
+            transactional_id: question.transactional_id.clone(),
+            producer_id,
+            producer_epoch,
+            verify_only: !adds,
+            topics: by_topic(&question.partitions).into_iter().map(topic).collect(),
+            unknown_tags: UnknownTags::default(),
+        }
+    };
+    let request = AddPartitionsToTxnRequest {
+        transactions: batch.iter().map(transaction).collect(),
+        ..AddPartitionsToTxnRequest::default()
+    };
+    let version = if adds { ADD_VERSION } else { VERIFY_VERSION };
+    let (error, results) = match client.send(version, &request).await {
+        Ok(response) => (response.error_code, response.results_by_transaction),
+        Err(error) => {
+            tracing::info!(%error, "a transaction coordinator does not answer");
+            (ErrorCode::NetworkException.code(), Vec::new())
+        }
+    };
+    let error = ErrorCode::from_code(error);
+    let otherwise = if error == ErrorCode::None { ErrorCode::NetworkException } else { error };
+    // The results are in request order.
+    let mut results = results.into_iter();
+    let codes = |question: &Question| {
+        let result = results.next().filter(|result| result.transactional_id == question.transactional_id);
+        let topics = result.map(|result| result.topic_results).unwrap_or_default();
+        question.partitions.iter().map(|id| question_code(&topics, id).unwrap_or(otherwise)).collect()
+    };
+    batch.iter().map(codes).collect()
+}
+
+fn question_code(topics: &[AddPartitionsToTxnTopicResult], id: &TopicPartition) -> Option<ErrorCode> {
+    let topic = topics.iter().find(|topic| *topic.name == *id.topic)?;
+    let partition = topic.results_by_partition.iter().find(|of| of.partition_index == id.partition)?;
+    Some(ErrorCode::from_code(partition.partition_error_code))
+}
+
+fn by_topic(partitions: &[TopicPartition]) -> Vec<(Str, Vec<i32>)> {
+    let mut topics: Vec<(Str, Vec<i32>)> = Vec::new();
+    for id in partitions {
+        match topics.iter_mut().find(|(name, _)| **name == *id.topic) {
+            Some((_, indexes)) => indexes.push(id.partition),
+            None => topics.push((Str::from(&*id.topic), vec![id.partition])),
+        }
+    }
+    topics
+}

@@ -1,0 +1,50 @@
+//! Lets partition leaders verify that partitions are part of a transaction (KIP-890), with the coordinator on
+//! this or another broker.
+
+use coordinator::txn::{Producer, TransactionVersion, TxnRequest, TxnResponse};
+use metadata::MetadataImage;
+use model::{ErrorCode, TopicPartition};
+use node::topics::TRANSACTION_STATE;
+use protocol::Str;
+
+use super::TransactionCoordinator;
+use super::remote::Question;
+
+impl TransactionCoordinator {
+    /// Verifies that the partitions are part of the transaction or, with `adds`, adds them. Returns the
+    /// coordinator's error code for each.
+    pub async fn verify_or_add(
+        &self,
+        image: &MetadataImage,
+        (transactional_id, producer): (&Str, Producer),
+        partitions: Vec<TopicPartition>,
+        adds: bool,
+    ) -> Vec<ErrorCode> {
+        let count = partitions.len();
+        let topic = image.topic(TRANSACTION_STATE);
+        let partition = topic.and_then(|topic| topic.partition(self.partition_for(transactional_id)));
+        let Some(coordinator) = partition.and_then(|partition| partition.leader) else {
+            return vec![ErrorCode::CoordinatorNotAvailable; count];
+        };
+        let transactional_id = transactional_id.clone();
+        if coordinator != self.places.node_id {
+            let question = Question { transactional_id, producer, partitions };
+            return self.remote.ask(image, coordinator, adds, question).await;
+        }
+        let request = if adds {
+            let (transactional_id, client_version) = (transactional_id.clone(), TransactionVersion::V2);
+            TxnRequest::AddPartitions { transactional_id, producer, partitions, client_version }
+        } else {
+            let transactional_id = transactional_id.clone();
+            TxnRequest::VerifyPartitions { transactional_id, producer, partitions }
+        };
+        match self.submit(&transactional_id, request).outcome(self.commit_timeout_ms).await {
+            Ok(TxnResponse::VerifyPartitions(codes)) => codes,
+            Ok(TxnResponse::AddPartitions(error)) | Err(error) => vec![error; count],
+            Ok(other) => {
+                tracing::error!(?other, "a transaction shard answered another question");
+                vec![ErrorCode::UnknownServerError; count]
+            }
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! Rate-limits the log. A repeated warning or error is logged once, followed by a line with the number of repetitions.
+//!
+//! ```text
+//! line ──▶ new within ten seconds? ──yes──▶ log
+//!                                 └──no──▶ counted ──▶ after that time one line with the count
+//! ```
+//!
+//! Events (INFO lines whose target ends in `::events`) are all distinct, so only their number is limited.
+
+use std::collections::{HashMap, HashSet};
+use std::fmt::{self, Write as _};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use tracing::callsite::Identifier;
+use tracing::field::{Field, Visit};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::Layer;
+use tracing_subscriber::layer::Context;
+
+/// Time for which an identical line counts as a repeat.
+const INTERVAL: Duration = Duration::from_secs(10);
+/// Limit on distinct lines per call site and interval. One failed disk affects thousands of partitions.
+const LINES_MAX: usize = 20;
+/// Events that one call site may log in that time.
+const EVENTS_MAX: u32 = 100;
+const EVENT_TARGET_SUFFIX: &str = "::events";
+/// What is repeated of a message, in characters.
+const SHOWN_MAX: usize = 200;
+/// Log target of the summary lines.
+const OWN_TARGET: &str = "repeated";
+/// Exempt targets: those that aggregate by user or cause themselves, and the audit log, which needs every
+/// line.
+const OTHERS: [&str; 3] = ["audit", "server::login::notices", "node::authorization::denials"];
+
+static BURSTS: Mutex<Option<HashMap<Identifier, Burst>>> = Mutex::new(None);
+
+/// The recent lines of one call site.
+#[derive(Debug)]
+struct Burst {
+    since: Instant,
+    lines: HashSet<u64>,
+    events: u32,
+    /// Lines that were not told, and the first of them.
+    again: u64,
+    message: String,
+    level: Level,
+}
+
+/// A layer that suppresses repeated lines.
+#[derive(Debug)]
+pub(super) struct Once;
+
+impl<S: Subscriber> Layer<S> for Once {
+    fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
+        let metadata = event.metadata();
+        let is_exempt = || metadata.target() == OWN_TARGET || OTHERS.contains(&metadata.target());
+        let is_event = *metadata.level() == Level::INFO && metadata.target().ends_with(EVENT_TARGET_SUFFIX);
+        if (*metadata.level() > Level::WARN && !is_event) || is_exempt() {
+            return true;
+        }
+        let mut line = Line::default();
+        event.record(&mut line);
+        let mut bursts = BURSTS.lock();
+        let bursts = bursts.get_or_insert_with(HashMap::new);
+        let burst = bursts.entry(metadata.callsite()).or_insert_with(|| Burst::new(*metadata.level()));
+        if is_event { burst.admits_event(line) } else { burst.is_new(line) }
+    }
+}
+
+impl Burst {
+    fn new(level: Level) -> Self {
+        Self {
+            since: Instant::now(),
+            lines: HashSet::new(),
+            events: 0,
+            again: 0,
+            message: String::new(),
+            level,
+        }
+    }
+
+    fn is_new(&mut self, line: Line) -> bool {
+        let hash = line.hash.finish();
+        if self.lines.len() < LINES_MAX && self.lines.insert(hash) {
+            return true;
+        }
+        self.suppress(line);
+        false
+    }
+
+    fn admits_event(&mut self, line: Line) -> bool {
+        if self.events < EVENTS_MAX {
+            self.events += 1;
+            return true;
+        }
+        self.suppress(line);
+        false
+    }
+
+    fn suppress(&mut self, line: Line) {
+        if self.again == 0 {
+            self.message = line.message;
+        }
+        self.again += 1;
+    }
+}
+
+/// Logs the repeat counts of the bursts whose interval has expired, or of all bursts if `is_end`. Call this
+/// periodically.
+pub fn tell_repetitions(is_end: bool) {
+    let now = Instant::now();
+    let mut over = Vec::new();
+    if let Some(bursts) = &mut *BURSTS.lock() {
+        bursts.retain(|_, burst| {
+            let is_over = is_end || now.saturating_duration_since(burst.since) >= INTERVAL;
+            if is_over && burst.again > 0 {
+                over.push((burst.again, std::mem::take(&mut burst.message), burst.level));
+            }
+            !is_over
+        });
+    }
+    for (again, message, level) in over {
+        if level == Level::ERROR {
+            tracing::error!(target: OWN_TARGET, again, "{message}");
+        } else if level == Level::INFO {
+            tracing::info!(target: OWN_TARGET, event = message.as_str(), suppressed = again, "log lines suppressed");
+        } else {
+            tracing::warn!(target: OWN_TARGET, again, "{message}");
+        }
+    }
+}
+
+/// A hash of all of an event's fields, and its message.
+#[derive(Default)]
+struct Line {
+    hash: DefaultHasher,
+    message: String,
+}
+
+impl Visit for Line {
+    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
+        let mut text = String::new();
+        // Writing to a string does not fail.
+        let _ = write!(text, "{value:?}");
+        (field.name(), &text).hash(&mut self.hash);
+        if field.name() == "message" {
+            self.message = text.chars().take(SHOWN_MAX).collect();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn line(text: &str) -> Line {
+        let mut line = Line { message: text.to_owned(), ..Line::default() };
+        text.hash(&mut line.hash);
+        line
+    }
+
+    #[test]
+    fn a_line_is_new_once_and_so_many_different_ones_are() {
+        let mut burst = Burst::new(Level::WARN);
+        assert!(burst.is_new(line("a")) && burst.is_new(line("b")));
+        assert!(!burst.is_new(line("a")) && !burst.is_new(line("b")));
+        let new = (0..100).filter(|n| burst.is_new(line(&n.to_string()))).count();
+        assert_eq!((new, burst.again, &*burst.message), (LINES_MAX - 2, 2 + 100 - new as u64, "a"));
+    }
+}
