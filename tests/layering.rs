@@ -13,19 +13,22 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("timebase", &["model"]),
     ("protocol-derive", &[]),
     ("protocol", &["model", "protocol-derive"]),
-    ("storage", &["model", "timebase"]),
+    ("log-config", &["model"]),
+    ("topic-pattern", &[]),
+    ("storage", &["model", "timebase", "log-config"]),
     ("remote", &["model", "protocol", "storage"]),
     ("metadata", &["model", "protocol", "security"]),
     ("security", &["model", "timebase"]),
-    ("config", &["model", "metadata", "storage", "security"]),
-    ("network", &["model", "timebase", "protocol", "storage", "metadata", "security", "config"]),
-    ("client", &["model", "protocol", "security", "config", "network"]),
+    ("config", &["model", "metadata", "log-config", "security"]),
+    ("transport", &["model", "protocol", "security", "config"]),
+    ("network", &["model", "timebase", "protocol", "storage", "metadata", "security", "transport"]),
+    ("client", &["model", "protocol", "security", "config", "transport"]),
     ("health", &["model", "protocol", "client"]),
-    ("commands", &["model", "protocol", "security", "config", "client", "health", "remote"]),
+    ("commands", &["model", "protocol", "security", "config", "client", "health"]),
     ("telemetry", &["model", "timebase"]),
     ("controller", &["model", "timebase", "protocol", "metadata", "security", "storage"]),
     ("replication", &["model", "timebase", "metadata", "storage"]),
-    ("coordinator", &["model", "timebase", "metadata", "protocol"]),
+    ("coordinator", &["model", "timebase", "metadata", "protocol", "topic-pattern"]),
     ("logging", &[]),
     ("metrics", &[]),
     ("node", &["metrics"]),
@@ -70,13 +73,16 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "node",
             "admin",
             "server",
+            "transport",
+            "remote",
+            "client",
             "kafka-tools",
             "commands",
             "health",
         ],
     ),
-    ("kafka-tools", &["model", "protocol", "security", "coordinator", "config", "client"]),
-    ("console", &["model", "protocol", "security", "config", "network", "client", "health"]),
+    ("kafka-tools", &["model", "protocol", "security", "topic-pattern", "config", "client"]),
+    ("console", &["model", "protocol", "security", "config", "transport", "client", "health"]),
     ("testkit", &["model", "protocol"]),
     ("simulation", &[]),
 ];
@@ -122,6 +128,35 @@ fn crates_use_only_what_the_table_allows() {
         let extra = ours.difference(&allowed).filter(|used| !(is_in(name, "broker") && is_below(used)));
         let extra: Vec<_> = extra.collect();
         assert!(extra.is_empty(), "crate {name} uses {extra:?}, which the table does not allow");
+    }
+}
+
+/// An edit in the log engine or a coordinator must not rebuild the client tools, nor their tests.
+#[test]
+fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
+    const TOOLS: &[&str] = &["config", "transport", "client", "health", "commands", "kafka-tools", "console"];
+    const ENGINE: &[&str] = &["storage", "coordinator", "remote", "network", "replication", "controller"];
+    let crates = crates();
+    let dependencies = |name: &str, section: &str| -> Vec<String> {
+        let manifest = std::fs::read_to_string(crates[name].join("Cargo.toml")).unwrap();
+        let manifest: toml::Table = manifest.parse().unwrap();
+        let names =
+            manifest.get(section).and_then(toml::Value::as_table).into_iter().flat_map(|it| it.keys());
+        names.filter(|name| crates.contains_key(*name)).cloned().collect()
+    };
+    assert!(ENGINE.iter().all(|name| crates.contains_key(*name)), "an engine crate was renamed");
+    for tool in TOOLS {
+        let direct = [dependencies(tool, "dependencies"), dependencies(tool, "dev-dependencies")].concat();
+        let mut pending: Vec<_> =
+            direct.into_iter().map(|name| (format!("{tool} -> {name}"), name)).collect();
+        let mut visited = BTreeSet::new();
+        while let Some((path, name)) = pending.pop() {
+            assert!(!ENGINE.contains(&&*name), "{path}");
+            if visited.insert(name.clone()) {
+                let next = dependencies(&name, "dependencies").into_iter();
+                pending.extend(next.map(|next| (format!("{path} -> {next}"), next)));
+            }
+        }
     }
 }
 

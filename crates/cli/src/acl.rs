@@ -11,7 +11,6 @@ use clap::{Args, Subcommand};
 use config::listeners::split_address;
 use logging::output::{answer, complain};
 use model::{ErrorCode, Uuid};
-use network::peer::{PeerClient, PeerOptions};
 use protocol::Bytes;
 use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse};
 use security::Principal;
@@ -19,6 +18,7 @@ use security::acl::{
     Acl, AclIndex, Authorizer, CLUSTER_NAME, HostPattern, Operation, PatternType, Permission, Question,
     ResourceType, Rule,
 };
+use transport::peer::{PeerClient, PeerOptions};
 
 use super::EXIT_FAILED;
 

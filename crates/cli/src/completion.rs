@@ -6,6 +6,8 @@ use clap::{Command, CommandFactory};
 
 use logging::output::answer;
 
+use super::remote;
+
 pub(super) fn run(shell: clap_complete::Shell) -> ExitCode {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut whole(), "ottla", &mut script);
@@ -17,7 +19,8 @@ fn whole() -> Command {
     let mut whole = super::Cli::command();
     let nouns: Vec<String> = whole.get_subcommands().map(|noun| noun.get_name().to_owned()).collect();
     for noun in nouns {
-        let Some(full) = commands::command(&noun) else { continue };
+        let full = if noun == remote::NOUN { Some(remote::command()) } else { commands::command(&noun) };
+        let Some(full) = full else { continue };
         whole = whole.mut_subcommand(&noun, |light| {
             let about = light.get_about().cloned().unwrap_or_default();
             if light.has_subcommands() {

@@ -7,8 +7,8 @@ use std::process::ExitCode;
 use super::{ConfigArgs, EXIT_USAGE, report};
 use config::{Config, TlsConfig};
 use logging::output::{answer, complain};
-use network::tls::{Material, ServerTls};
 use node::clock;
+use transport::tls::{Material, ServerTls};
 
 const DAY_S: i64 = 24 * 60 * 60;
 

@@ -13,6 +13,7 @@ mod docker;
 mod generate;
 mod health;
 mod install_tools;
+mod remote;
 mod serve;
 mod start_error;
 mod storage;
@@ -272,7 +273,7 @@ fn run() -> ExitCode {
         return docker::run(&arguments.collect::<Vec<_>>());
     }
     if let Some(noun) = help_wanted() {
-        return commands::run(noun, ["--help".into()]);
+        return run_noun(noun, vec!["--help".into()]);
     }
     let cli = Cli::parse();
     match cli.verb {
@@ -294,7 +295,7 @@ fn run() -> ExitCode {
         Some(Verb::Cluster(_)) => command("cluster"),
         Some(Verb::Broker(_)) => command("broker"),
         Some(Verb::Partition(_)) => command("partition"),
-        Some(Verb::Remote(_)) => command("remote"),
+        Some(Verb::Remote(_)) => command(remote::NOUN),
         Some(Verb::Doctor(_)) => command("doctor"),
         Some(Verb::User(_)) => command("user"),
         Some(Verb::Token(_)) => command("token"),
@@ -321,12 +322,17 @@ fn help_wanted() -> Option<&'static str> {
     let name = arguments.next().filter(|first| first == "help").and_then(|_| arguments.next())?;
     // These two also have node-local subcommands.
     commands::noun(name.to_str()?)
+        .or((name == remote::NOUN).then_some(remote::NOUN))
         .filter(|noun| !matches!(*noun, "config" | "acl") && arguments.next().is_none())
 }
 
 /// Runs a cluster command with the arguments that follow its noun.
 fn command(noun: &'static str) -> ExitCode {
-    commands::run(noun, std::env::args_os().skip(2))
+    run_noun(noun, std::env::args_os().skip(2).collect())
+}
+
+fn run_noun(noun: &'static str, arguments: Vec<OsString>) -> ExitCode {
+    if noun == remote::NOUN { remote::run(&arguments) } else { commands::run(noun, arguments) }
 }
 
 /// Prints all configuration errors and warnings to stderr.

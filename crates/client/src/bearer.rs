@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::Secret;
-use network::peer::TokenSource;
-use network::tls::ClientTls;
-use network::web::{WebAddress, WebQuestion, basic, encoded};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
+use transport::peer::TokenSource;
+use transport::tls::ClientTls;
+use transport::web::{WebAddress, WebQuestion, basic, encoded};
 
 /// Assumed lifetime of a token if the provider reports none.
 const LIFETIME: Duration = Duration::from_secs(60);

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use network::tls::TlsStream;
 use rustls::pki_types::ServerName;
 use security::Certificate;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use transport::tls::TlsStream;
 
 use super::ClientOptions;
 

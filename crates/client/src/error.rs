@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use model::ErrorCode;
-use network::peer::PeerError;
+use transport::peer::PeerError;
 
 /// A failed operation. The message names the operation, the value seen and, where possible, the likely fix.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

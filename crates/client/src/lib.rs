@@ -4,7 +4,7 @@
 //! ```text
 //! admin, Producer, Reader, GroupConsumer
 //!         │ requests
-//! Cluster: leaders, coordinators, version negotiation ──▶ network's PeerClient, two per broker
+//! Cluster: leaders, coordinators, version negotiation ──▶ transport's PeerClient, two per broker
 //! ```
 //!
 //! Connections open on demand and nothing runs at startup, so linking this crate costs nothing until it is

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use config::{Secret, Store};
-use network::peer::{BearerLogin, PeerLogin, TokenSource};
-use network::tls::ClientTls;
-use network::web::{WebAddress, without_user};
 use security::{LoginModule, Mechanism};
+use transport::peer::{BearerLogin, PeerLogin, TokenSource};
+use transport::tls::ClientTls;
+use transport::web::{WebAddress, without_user};
 
 use super::bearer::{ClientCredentials, Credentials, TokenFile};
 use super::tls::client_tls;

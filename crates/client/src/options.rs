@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::listeners::split_address;
-use network::peer::PeerSecurity;
+use transport::peer::PeerSecurity;
 
 use super::login::login;
 use super::tls::tls;
@@ -97,8 +97,8 @@ fn security(properties: &Properties) -> Result<PeerSecurity, PropertyError> {
 
 #[cfg(test)]
 mod tests {
-    use network::peer::PeerLogin;
     use security::Mechanism;
+    use transport::peer::PeerLogin;
 
     use super::*;
 

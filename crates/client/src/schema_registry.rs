@@ -6,9 +6,9 @@ mod id;
 use std::sync::Arc;
 
 use config::{Secret, Store};
-use network::tls::ClientTls;
-use network::web::{WebAddress, WebQuestion, basic, encoded, without_user};
 use serde_json::Value;
+use transport::tls::ClientTls;
+use transport::web::{WebAddress, WebQuestion, basic, encoded, without_user};
 
 use super::tls::client_tls;
 use super::{ClientError, Properties, PropertyError};

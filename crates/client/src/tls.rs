@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use config::{ClientAuth, Secret, Store, TlsConfig, TlsVersion};
-use network::tls::{ClientTls, TlsError};
 use security::PrincipalMapping;
+use transport::tls::{ClientTls, TlsError};
 
 use super::{Properties, PropertyError};
 

@@ -1,8 +1,8 @@
 //! One broker's connections and version negotiation.
 
-use network::peer::{PeerClient, PeerError, PeerOptions};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use tokio::sync::OnceCell;
+use transport::peer::{PeerClient, PeerError, PeerOptions};
 
 use super::Way;
 use super::question::Question;

@@ -1,10 +1,9 @@
 //! A topic's effective configuration: its overrides, then the broker's layers, then the defaults.
 
+use log_config::{CleanupPolicy, LogConfig, TieredConfig, TopicCompression};
 use metadata::ConfigImage;
 use model::batch::TimestampType;
 use model::compression::Compression;
-use storage::log::{CleanupPolicy, LogConfig, TieredConfig};
-use storage::validate::TopicCompression;
 
 use super::dynamic::{DynamicBrokerConfigs, broker_value_of_synonyms};
 use super::keys::{self, topic};

@@ -45,10 +45,4 @@ pub use request::{
 };
 pub use visible_topics::VisibleTopics;
 
-/// Returns the reason why a topic subscription pattern is invalid, or `None` if it is valid.
-#[must_use]
-pub fn pattern_fault(pattern: &str) -> Option<String> {
-    consumer::pattern::fault(pattern)
-}
-
 type GroupEffect = crate::shard::Effect<GroupResponse, GroupTag>;

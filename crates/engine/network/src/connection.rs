@@ -28,12 +28,12 @@ use storage::wakeups::together;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
+use transport::frame::{FrameError, FrameLens, FrameReader};
+use transport::stream::Stream;
 
-use super::frame::{FrameError, FrameLens, FrameReader};
 use super::limits::{Activity, ConnectionEntry, ConnectionSlot};
-use super::memory::Reservation;
+use super::memory::{Account, Reservation};
 use super::response::Response;
-use super::stream::Stream;
 use super::unsent::unsent_bytes;
 use super::watchdog;
 use crate::counters::requests::RequestStamp;
@@ -202,7 +202,7 @@ enum End {
 struct Connection<'a> {
     stream: &'a Stream,
     entry: &'a ConnectionEntry,
-    reader: FrameReader,
+    reader: FrameReader<Account>,
     in_flight: VecDeque<InFlight>,
     /// The unfinished first stage of the request after those in flight.
     deferred: Option<ReplyFuture>,

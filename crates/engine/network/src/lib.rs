@@ -6,23 +6,27 @@
 //!                          └────────── response queue, answered in request order ◀──┘
 //! ```
 
-pub mod buffer;
 pub mod compute;
 pub mod connection;
 pub mod counters;
 pub mod creation_rates;
 pub mod file_work;
-pub mod frame;
 pub mod limits;
 pub mod listener;
 pub mod memory;
 pub mod newcomers;
-pub mod peer;
+mod peer_pool;
 pub mod port_holder;
 pub mod response;
-pub mod stream;
 pub mod task;
-pub mod tls;
 mod unsent;
 pub mod watchdog;
-pub mod web;
+
+pub use transport::{buffer, frame, stream, tls, web};
+
+/// Connections to other nodes.
+pub mod peer {
+    pub use transport::peer::*;
+
+    pub use crate::peer_pool::PeerPool;
+}

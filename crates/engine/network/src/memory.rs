@@ -16,6 +16,7 @@
 //! - While requests wait, connections that hold memory without making progress are closed (`limits/eviction.rs`).
 
 mod account;
+mod frames;
 mod share;
 mod system;
 

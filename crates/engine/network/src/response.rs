@@ -6,15 +6,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use rustix::net::SendFlags;
 use storage::LogSlice;
+use storage::fs::Viewed;
 use storage::fs::serving::without_waiting;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
+use transport::stream::Stream;
+use transport::tls::TlsStream;
 
 use crate::counters::requests::RequestStamp;
 use crate::file_work;
 use crate::memory::Reservation;
-use crate::stream::Stream;
-use crate::tls::TlsStream;
 
 /// Below this, copying a slice into the response costs less than a `sendfile` call.
 const SENDFILE_MIN: usize = 16 << 10;
@@ -134,7 +135,7 @@ impl Response {
 async fn send_slice_encrypted(stream: &TlsStream, slice: &LogSlice, progress: &impl Fn()) -> io::Result<()> {
     let mut sent = 0;
     while sent < slice.len() {
-        if let Some(taken) = stream.encrypt_mapped(&slice.part(sent..sent + MAPPED_BYTES))? {
+        if let Some(taken) = encrypt_mapped(stream, &slice.part(sent..sent + MAPPED_BYTES))? {
             sent += taken;
         } else {
             let bytes = read(slice.part(sent..sent + ENCRYPTED_BYTES), Vec::new(), progress).await?;
@@ -146,6 +147,26 @@ async fn send_slice_encrypted(stream: &TlsStream, slice: &LogSlice, progress: &i
         }
     }
     Ok(())
+}
+
+/// Encrypts the start of `slice` straight from its map, to be sent by the next flush. Returns the number of bytes taken,
+/// or `None` if the slice has to be read instead.
+///
+/// # Errors
+/// The segment became unreadable meanwhile. The socket is shut down then.
+fn encrypt_mapped(stream: &TlsStream, slice: &LogSlice) -> io::Result<Option<usize>> {
+    stream.with_writer(|writer| {
+        let mut taken = Ok(0);
+        match slice.view(&mut |bytes| taken = writer.write(bytes)) {
+            Viewed::Valid => taken.map(Some),
+            Viewed::Unavailable => Ok(None),
+            Viewed::Invalid => {
+                // The session may now hold zeros in place of records. Shut down under its lock, so that they never leave.
+                rustix::net::shutdown(stream.socket(), rustix::net::Shutdown::Both)?;
+                Err(io::Error::other("failed to read a mapped segment: it was truncated, or the disk failed"))
+            }
+        }
+    })
 }
 
 async fn send_bytes(

@@ -26,19 +26,9 @@ pub use records::NO_KEY;
 use records::{check_records, check_sizes};
 use rewrite::Stored;
 
-use crate::log::LogConfig;
+pub use log_config::TopicCompression;
 
-/// `compression.type` of a topic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub enum TopicCompression {
-    /// Keep the producer's codec.
-    #[default]
-    Producer,
-    Codec {
-        codec: Compression,
-        level: Option<i32>,
-    },
-}
+use crate::log::LogConfig;
 
 /// A topic's validation settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

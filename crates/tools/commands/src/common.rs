@@ -19,7 +19,7 @@ const ANSWER: &str = "Answer";
 const WATCH_PAUSE_MIN: Duration = Duration::from_millis(100);
 
 #[derive(Args, Clone, Debug)]
-pub(crate) struct Common {
+pub struct Common {
     /// Brokers to ask for the others [default: localhost:9092; environment: OTTLA_BROKERS, KAFKA_BROKERS]
     #[arg(short, long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,…", help_heading = CONNECTION)]
     brokers: Option<String>,
@@ -57,15 +57,16 @@ pub(crate) struct Common {
 }
 
 /// The context of one command invocation.
-pub(crate) struct Session {
-    pub(crate) cluster: Arc<Cluster>,
+#[derive(Debug)]
+pub struct Session {
+    pub cluster: Arc<Cluster>,
     pub(crate) common: Common,
 }
 
 impl Session {
     /// Asks for confirmation of a destructive action. Returns whether to proceed, which is false with
     /// `--dry-run`.
-    pub(crate) fn may_destroy(&self, question: &str) -> Result<bool, Failure> {
+    pub fn may_destroy(&self, question: &str) -> Result<bool, Failure> {
         if self.common.dry_run {
             return Ok(false);
         }
@@ -150,11 +151,7 @@ impl Common {
     /// Connects, runs `work` and prints the result.
     // Taken by value because callers write the closure inline.
     #[allow(clippy::needless_pass_by_value)]
-    pub(crate) fn run(
-        self,
-        command: &str,
-        work: impl AsyncFn(&Session) -> Result<Answer, Failure>,
-    ) -> ExitCode {
+    pub fn run(self, command: &str, work: impl AsyncFn(&Session) -> Result<Answer, Failure>) -> ExitCode {
         self.run_any(command, &work)
     }
 

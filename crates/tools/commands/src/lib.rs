@@ -25,7 +25,6 @@ mod partition;
 mod produce;
 mod profile;
 mod quota;
-mod remote;
 mod schemas;
 mod share;
 mod streams;
@@ -41,9 +40,11 @@ use std::process::ExitCode;
 
 use clap::{Args, Command, FromArgMatches, Subcommand};
 
-use ui::{Answer, Failure, Output};
+pub use common::{Common, Session};
+use ui::Output;
+pub use ui::{Answer, Column, Failure, col};
 
-const NOUNS: [&str; 20] = [
+const NOUNS: [&str; 19] = [
     "topic",
     "produce",
     "consume",
@@ -57,7 +58,6 @@ const NOUNS: [&str; 20] = [
     "token",
     "quota",
     "partition",
-    "remote",
     "txn",
     "share",
     "streams",
@@ -91,7 +91,6 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "token" => verbs(noun, &arguments, token::run),
         "quota" => verbs(noun, &arguments, quota::run),
         "partition" => verbs(noun, &arguments, partition::run),
-        "remote" => verbs(noun, &arguments, remote::run),
         "txn" => verbs(noun, &arguments, txn::run),
         "share" => verbs(noun, &arguments, share::run),
         "streams" => verbs(noun, &arguments, streams::run),
@@ -124,7 +123,6 @@ pub fn command(noun: &str) -> Option<Command> {
         "token" => token::TokenVerb::augment_subcommands(command),
         "quota" => quota::QuotaVerb::augment_subcommands(command),
         "partition" => partition::PartitionVerb::augment_subcommands(command),
-        "remote" => remote::RemoteVerb::augment_subcommands(command),
         "txn" => txn::TxnVerb::augment_subcommands(command),
         "share" => share::ShareVerb::augment_subcommands(command),
         "streams" => streams::StreamsVerb::augment_subcommands(command),
@@ -135,7 +133,8 @@ pub fn command(noun: &str) -> Option<Command> {
     })
 }
 
-fn verbs<V: Subcommand>(noun: &'static str, arguments: &[OsString], run: fn(V) -> ExitCode) -> ExitCode {
+/// Parses `arguments` as one of a noun's verbs, and runs it. Public for nouns that are defined outside this crate.
+pub fn verbs<V: Subcommand>(noun: &'static str, arguments: &[OsString], run: fn(V) -> ExitCode) -> ExitCode {
     let command = V::augment_subcommands(Command::new(noun).bin_name(format!("ottla {noun}")));
     parse(noun, command.subcommand_required(true).arg_required_else_help(true), arguments, run)
 }

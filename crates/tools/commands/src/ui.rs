@@ -9,12 +9,13 @@ mod table;
 mod terminal;
 mod yaml;
 
-pub(crate) use answer::Answer;
-pub(crate) use failure::Failure;
+pub use answer::Answer;
+pub use failure::Failure;
 pub(crate) use output::Output;
 pub(crate) use progress::Progress;
 pub(crate) use prompt::confirm;
-pub(crate) use table::{Column, col, table, wide};
+pub use table::{Column, col};
+pub(crate) use table::{table, wide};
 pub(crate) use terminal::{clear_screen, escape, say, write_out};
 
 /// Exit code for a failed command.

@@ -1,8 +1,8 @@
 //! Options that the hosting server passes to the console.
 
 use model::Millis;
-use network::peer::PeerSecurity;
 use security::Mechanism;
+use transport::peer::PeerSecurity;
 
 /// The cluster's address, and the ways in which the console may be reached.
 #[derive(Clone, Debug)]

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use config::Secret;
-use network::peer::{PeerLogin, PeerSecurity};
 use parking_lot::Mutex;
 use protocol::messages::metadata::MetadataRequest;
 use security::Mechanism;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
+use transport::peer::{PeerLogin, PeerSecurity};
 
 use crate::answer::Failure;
 use crate::arrival::Arrival;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{ClientOptions, Cluster};
-use network::peer::PeerSecurity;
+use transport::peer::PeerSecurity;
 
 use crate::command::Command;
 use crate::history::History;

@@ -125,7 +125,7 @@ fn check_dry_run(options: &Options, console: &mut Console) -> Outcome {
 
 fn run(options: &Options, console: &mut Console) -> Outcome {
     if let Some(pattern) = options.text(&opt::VALIDATE_REGEX)? {
-        console.say(match coordinator::group::pattern_fault(pattern) {
+        console.say(match topic_pattern::compile(pattern).err() {
             None => format!("The regular expression `{pattern}` is valid."),
             Some(fault) => format!("The regular expression `{pattern}` is invalid: {fault}."),
         });

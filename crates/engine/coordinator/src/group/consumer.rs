@@ -43,7 +43,6 @@ pub(super) mod heartbeat;
 pub(super) mod leave;
 pub(super) mod member;
 pub(super) mod pattern;
-mod re2;
 mod reconcile;
 pub(super) mod record;
 pub(super) mod served;

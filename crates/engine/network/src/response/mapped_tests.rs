@@ -14,10 +14,10 @@ use storage::{Log, LogConfig, LogSlice, OpenHint};
 use tempfile::TempDir;
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpStream};
+use transport::stream::Stream;
+use transport::tls::TlsStream;
 
 use super::{Part, Response};
-use crate::stream::Stream;
-use crate::tls::TlsStream;
 
 /// Returns the server's and the client's end of a TLS connection.
 async fn connect() -> (Stream, TlsStream) {

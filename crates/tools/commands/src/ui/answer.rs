@@ -9,7 +9,7 @@ use super::{EXIT_FAILED, Failure, Output, escape, say, write_out, yaml};
 
 /// A command's result items and how to display them. Any failure makes the exit code 1.
 #[derive(Debug, Default)]
-pub(crate) struct Answer {
+pub struct Answer {
     items: Vec<Value>,
     failures: Vec<Failure>,
     /// Number of failures already printed.
@@ -29,17 +29,17 @@ impl Answer {
     }
 
     /// Returns a table. Each item is a JSON object, and each column names one of its keys.
-    pub(crate) fn table(columns: &'static [Column], items: Vec<Value>) -> Self {
+    pub fn table(columns: &'static [Column], items: Vec<Value>) -> Self {
         Self { items, columns, ..Self::default() }
     }
 
     /// Sets the text to print instead of the table.
-    pub(crate) fn text(self, text: String) -> Self {
+    pub fn text(self, text: String) -> Self {
         Self { text: Some(text), ..self }
     }
 
     /// Records a completed action as a line of text and an item.
-    pub(crate) fn done(&mut self, line: &str, item: Value) {
+    pub fn done(&mut self, line: &str, item: Value) {
         let text = self.text.get_or_insert_default();
         text.push_str(&escape(line));
         text.push('\n');
@@ -57,7 +57,7 @@ impl Answer {
         self.said = self.failures.len();
     }
 
-    pub(crate) fn failed(mut self, failure: impl Into<Failure>) -> Self {
+    pub fn failed(mut self, failure: impl Into<Failure>) -> Self {
         self.fail(failure);
         self
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{EXIT_FAILED, EXIT_USAGE, escape, say};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Failure {
+pub struct Failure {
     /// A Kafka error name, or one of ours such as `UNREACHABLE`.
     pub(crate) code: String,
     pub(crate) message: String,
@@ -17,7 +17,7 @@ pub(crate) struct Failure {
 const USAGE: &str = "USAGE";
 
 impl Failure {
-    pub(crate) fn new(code: &str, message: String) -> Self {
+    pub fn new(code: &str, message: String) -> Self {
         Self { code: code.to_owned(), message, hint: None }
     }
 
@@ -26,7 +26,7 @@ impl Failure {
         Self::new(USAGE, message)
     }
 
-    pub(crate) fn with_hint(self, hint: &'static str) -> Self {
+    pub fn with_hint(self, hint: &'static str) -> Self {
         Self { hint: Some(hint), ..self }
     }
 

@@ -6,13 +6,13 @@ use super::escape;
 
 /// A column heading and the item key whose values it shows.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Column {
+pub struct Column {
     head: &'static str,
     key: &'static str,
     is_wide: bool,
 }
 
-pub(crate) const fn col(head: &'static str, key: &'static str) -> Column {
+pub const fn col(head: &'static str, key: &'static str) -> Column {
     Column { head, key, is_wide: false }
 }
 

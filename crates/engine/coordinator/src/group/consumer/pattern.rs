@@ -5,9 +5,8 @@ use std::sync::Arc;
 
 use metadata::MetadataImage;
 use model::{ApiError, ErrorCode, Millis};
-use regex::{Regex, RegexBuilder};
+use regex::Regex;
 
-use super::re2;
 use crate::group::VisibleTopics;
 
 /// The topics that match a pattern: a ConsumerGroupRegularExpression record.
@@ -22,7 +21,6 @@ pub(in crate::group) struct Matched {
 
 /// Limits the cost of a pattern, which is matched against every topic in the cluster.
 const PATTERN_BYTES_MAX: usize = 4_096;
-const COMPILED_BYTES_MAX: usize = 1 << 20;
 
 /// # Errors
 /// INVALID_REGULAR_EXPRESSION, with the reason.
@@ -31,22 +29,9 @@ pub(super) fn compile(pattern: &str) -> Result<Regex, ApiError> {
         let message = format!("SubscribedTopicRegex has more than {PATTERN_BYTES_MAX} bytes.");
         return Err(ApiError::new(ErrorCode::InvalidRegularExpression, message));
     }
-    build(pattern).map_err(|why| {
+    topic_pattern::compile(pattern).map_err(|why| {
         let message = format!("SubscribedTopicRegex `{pattern}` is not a valid regular expression: {why}.");
         ApiError::new(ErrorCode::InvalidRegularExpression, message)
-    })
-}
-
-/// Returns the reason why a pattern is invalid, or `None` if it is valid.
-pub(in crate::group) fn fault(pattern: &str) -> Option<String> {
-    build(pattern).err()
-}
-
-fn build(pattern: &str) -> Result<Regex, String> {
-    let whole = format!(r"\A(?:{})\z", re2::translate(pattern)?);
-    RegexBuilder::new(&whole).size_limit(COMPILED_BYTES_MAX).build().map_err(|error| {
-        let text = error.to_string();
-        text.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned()
     })
 }
 

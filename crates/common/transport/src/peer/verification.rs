@@ -56,7 +56,9 @@ pub(super) async fn verify(
         return Ok(());
     }
     MISDIRECTED.fetch_add(1, Ordering::Relaxed);
+    // The broker's log levels and operators' filters know this line by its target.
     tracing::warn!(
+        target: "network::peer::verification",
         node = %node_id,
         host = %options.host,
         port = options.port,

@@ -1,6 +1,9 @@
 //! `ottla remote`: objects in tiered storage that the cluster does not know.
+//!
+//! Unlike the other cluster commands it opens the object store, so it is here and not in `commands`.
 
 use std::collections::{HashMap, HashSet};
+use std::ffi::OsString;
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -8,23 +11,22 @@ use ::remote::{
     ListedObject, RemoteError, RemoteMetadataRecord, RemotePartition, RemoteStore, StoreOptions,
     TopicIdPartition,
 };
-use clap::{Args, Subcommand};
+use clap::{Args, Command, Subcommand};
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::deleted_topics;
 use client::admin::offsets::{self, OffsetSpec, Wanted};
+use client::text::plural;
 use client::{Reader, ReaderOptions, Topics};
+use commands::{Answer, Column, Common, Failure, Session, col};
 use model::{ErrorCode, Uuid};
 use serde_json::{Value, json};
 
-use super::common::{Common, Session};
-use super::ui::{Answer, Column, Failure, col};
-use super::words::plural;
-
+pub(super) const NOUN: &str = "remote";
 const METADATA_TOPIC: &str = "__remote_log_metadata";
 const STORE_KEY: &str = "ottla.remote.storage";
 
 #[derive(Subcommand, Debug)]
-pub(crate) enum RemoteVerb {
+enum RemoteVerb {
     /// List objects in tiered storage that this cluster does not know
     #[command(
         after_help = "Run it with the brokers' access to the store: their AWS credentials, or their mounted folder."
@@ -38,7 +40,7 @@ pub(crate) enum RemoteVerb {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct UnknownArgs {
+struct UnknownArgs {
     /// Only objects of these topics
     #[arg(value_name = "TOPIC")]
     topics: Vec<String>,
@@ -64,7 +66,17 @@ const COLUMNS: &[Column] = &[
     col("TOPIC-ID", "topic_id"),
 ];
 
-pub(crate) fn run(verb: RemoteVerb) -> ExitCode {
+/// Runs `ottla remote …` with the `arguments` that follow the noun.
+pub(super) fn run(arguments: &[OsString]) -> ExitCode {
+    commands::verbs(NOUN, arguments, run_verb)
+}
+
+/// Returns the full command tree, for completion scripts.
+pub(super) fn command() -> Command {
+    RemoteVerb::augment_subcommands(Command::new(NOUN))
+}
+
+fn run_verb(verb: RemoteVerb) -> ExitCode {
     match verb {
         RemoteVerb::ListUnknown(args) => args.common.clone().run("remote list-unknown", async |session| {
             let unknown = find_unknown(session, &open_store(session).await?, &args.topics).await?;
@@ -100,7 +112,7 @@ async fn delete(session: &Session, topics: &[String]) -> Result<Answer, Failure>
     let verb = if is_confirmed { "deleted" } else { "would delete" };
     for found in &unknown {
         if is_confirmed && let Err(error) = store.remove_objects(&found.objects).await {
-            return Ok(answer.failed(error));
+            return Ok(answer.failed(store_failure(error)));
         }
         let TopicIdPartition { topic, partition, .. } = &found.partition;
         let objects = plural(found.objects.len(), "object");
@@ -132,9 +144,9 @@ async fn find_unknown(
     topics: &[String],
 ) -> Result<Vec<Unknown>, Failure> {
     let mut unknown = Vec::new();
-    for partition in store.partitions().await? {
+    for partition in store.partitions().await.map_err(store_failure)? {
         if topics.is_empty() || topics.iter().any(|topic| **topic == *partition.topic) {
-            let objects = store.objects(&partition).await?;
+            let objects = store.objects(&partition).await.map_err(store_failure)?;
             unknown.push(Unknown { partition, is_topic_known: true, objects });
         }
     }
@@ -211,8 +223,12 @@ impl Unknown {
     }
 }
 
-impl From<RemoteError> for Failure {
-    fn from(error: RemoteError) -> Self {
-        Self::new("REMOTE_STORAGE", error.to_string())
-    }
+#[allow(clippy::needless_pass_by_value, reason = "for `map_err`")]
+fn store_failure(error: RemoteError) -> Failure {
+    Failure::new("REMOTE_STORAGE", error.to_string())
+}
+
+#[test]
+fn no_two_flags_of_a_verb_have_one_name() {
+    command().debug_assert();
 }

@@ -7,8 +7,7 @@ use std::time::Duration;
 use metadata::MetadataImage;
 use model::BrokerId;
 use parking_lot::Mutex;
-
-use super::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
+use transport::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 
 /// Clients of brokers for one purpose; each is made when it is asked for first. One whose broker has moved to another
 /// address is replaced.
@@ -56,7 +55,7 @@ impl PeerPool {
             return Some(Arc::clone(known));
         }
         let options = PeerOptions {
-            expected: Some(ExpectedNode::new(image, id)),
+            expected: Some(ExpectedNode::new(image.cluster_id(), id)),
             request_timeout: self.request_timeout,
             security: self.security.clone(),
             ..PeerOptions::new(&endpoint.host, endpoint.port, &self.client_id)

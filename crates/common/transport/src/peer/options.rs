@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::MetadataImage;
 use model::BrokerId;
 
 use super::identity::PeerSecurity;
-use crate::counters::peers::PeerTraffic;
+use super::traffic::PeerTraffic;
 
 /// Which node, and what is expected of it.
 #[derive(Clone, Debug)]
@@ -56,9 +55,8 @@ pub struct ExpectedNode {
 }
 
 impl ExpectedNode {
-    /// Names a node of the cluster that `image` describes.
     #[must_use]
-    pub fn new(image: &MetadataImage, node_id: BrokerId) -> Self {
-        Self { cluster_id: Arc::clone(image.cluster_id()), node_id }
+    pub fn new(cluster_id: &Arc<str>, node_id: BrokerId) -> Self {
+        Self { cluster_id: Arc::clone(cluster_id), node_id }
     }
 }

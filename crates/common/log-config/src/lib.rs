@@ -1,8 +1,8 @@
 //! The topic configuration that applies to a log.
+//!
+//! `config` computes these values and `storage` uses them. With the types here, neither depends on the other.
 
-use model::Millis;
-
-use crate::validate::TopicCompression;
+use model::{Compression, Millis};
 
 /// Log settings, with the names and defaults of Kafka's topic configuration (see `kafka-configs.sh`).
 #[derive(Clone, Debug, PartialEq)]
@@ -68,6 +68,18 @@ impl LogConfig {
     }
 }
 
+/// `compression.type` of a topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+pub enum TopicCompression {
+    /// Keep the producer's codec.
+    #[default]
+    Producer,
+    Codec {
+        codec: Compression,
+        level: Option<i32>,
+    },
+}
+
 /// `cleanup.policy`. If neither flag is set, all records are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CleanupPolicy {
@@ -77,7 +89,8 @@ pub struct CleanupPolicy {
 
 impl LogConfig {
     /// Returns the initial length of a new segment's file.
-    pub(crate) fn file_bytes(&self) -> u64 {
+    #[must_use]
+    pub fn file_bytes(&self) -> u64 {
         if self.preallocate { u64::try_from(self.segment_bytes).unwrap_or(0) } else { 0 }
     }
 }

@@ -8,8 +8,6 @@ use std::task::{Context, Poll, ready};
 use parking_lot::{Mutex, MutexGuard};
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, Connection, IoState, ServerConfig, ServerConnection};
-use storage::LogSlice;
-use storage::fs::Viewed;
 use tokio::net::TcpStream;
 
 /// A connection whose handshake is done.
@@ -172,7 +170,7 @@ impl TlsStream {
 
     /// Encrypts and sends `bytes`. With `more`, some may stay buffered until the rest follows. Calls
     /// `progress` when a blocked socket becomes writable.
-    pub(crate) async fn send(&self, mut bytes: &[u8], more: bool, progress: &impl Fn()) -> io::Result<()> {
+    pub async fn send(&self, mut bytes: &[u8], more: bool, progress: &impl Fn()) -> io::Result<()> {
         while !bytes.is_empty() {
             let taken = self.session.lock().writer().write(bytes)?;
             bytes = bytes.get(taken..).unwrap_or_default();
@@ -183,23 +181,10 @@ impl TlsStream {
         Ok(())
     }
 
-    /// Encrypts the start of `slice` straight from its map, to be sent by [`Self::flush`]. Returns the number of bytes taken,
-    /// or `None` if the slice has to be read instead.
-    ///
-    /// # Errors
-    /// The segment became unreadable meanwhile. The socket is shut down then.
-    pub(crate) fn encrypt_mapped(&self, slice: &LogSlice) -> io::Result<Option<usize>> {
-        let mut session = self.session.lock();
-        let mut taken = Ok(0);
-        match slice.view(&mut |bytes| taken = session.writer().write(bytes)) {
-            Viewed::Valid => taken.map(Some),
-            Viewed::Unavailable => Ok(None),
-            Viewed::Invalid => {
-                // The session may now hold zeros in place of records. Shut down under its lock, so that they never leave.
-                rustix::net::shutdown(&self.socket, rustix::net::Shutdown::Both)?;
-                Err(io::Error::other("failed to read a mapped segment: it was truncated, or the disk failed"))
-            }
-        }
+    /// Calls `write` with a writer that encrypts its input, to be sent by [`Self::flush`]. No ciphertext is sent
+    /// until `write` returns.
+    pub fn with_writer<T>(&self, write: impl FnOnce(&mut dyn Write) -> T) -> T {
+        write(&mut self.session.lock().writer())
     }
 
     /// Sends `close_notify`. Without it, some libraries report a truncated connection.
@@ -234,7 +219,7 @@ impl TlsStream {
     }
 
     /// Sends all buffered ciphertext.
-    pub(crate) async fn flush(&self, progress: &impl Fn()) -> io::Result<()> {
+    pub async fn flush(&self, progress: &impl Fn()) -> io::Result<()> {
         loop {
             let written = {
                 let mut session = self.session.lock();

@@ -4,6 +4,8 @@
 //!
 //! A listener's reader reserves memory for frames over 16 KiB as they arrive, and stops reading while the budget has none.
 
+mod meter;
+
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
@@ -11,19 +13,19 @@ use std::sync::Arc;
 use bytes::{Buf as _, Bytes, BytesMut};
 
 use super::buffer::{BufferPool, PooledBuffer};
-use super::memory::{Account, Kind, Reservation};
 use super::stream::Stream;
+pub use meter::{Meter, Reservation, Unmetered};
 
 /// Bytes of the size field before each frame.
 const SIZE_LEN: usize = 4;
 /// Read size while the next frame's size is unknown: enough for several small requests, or the first pages of
 /// a batch.
-const SCRATCH_LEN: usize = 16 << 10;
+pub const SCRATCH_LEN: usize = 16 << 10;
 /// After a frame longer than this, the next is expected to be long too: only its head is read into scratch.
-const LONG_FRAME: usize = 16 << 10;
+pub const LONG_FRAME: usize = 16 << 10;
 /// Bytes requested beyond the end of a frame. A short read then shows that the socket is drained, which saves
 /// a system call.
-const HEAD_LEN: usize = 64;
+pub const HEAD_LEN: usize = 64;
 
 thread_local! {
     static SCRATCH: RefCell<Box<[u8]>> = RefCell::new(vec![0; SCRATCH_LEN].into());
@@ -40,36 +42,34 @@ pub enum FrameError {
 }
 
 /// The read state of a connection's frame stream. Holds no buffer between frames.
-#[derive(Debug, Default)]
-pub struct FrameReader {
+#[derive(Debug)]
+pub struct FrameReader<M: Meter = Unmetered> {
     /// Bytes read beyond the last frame. Never much more than one scratch read.
     ahead: BytesMut,
-    current: Option<Partial>,
+    current: Option<Partial<M>>,
     last_was_long: bool,
     /// `None`: frames do not count against the memory budget.
-    account: Option<Arc<Account>>,
+    meter: Option<Arc<M>>,
     /// Memory of the frame that was returned last.
-    reservation: Option<Reservation>,
+    reservation: Option<M::Reservation>,
 }
 
 #[derive(Debug)]
-struct Partial {
+struct Partial<M: Meter> {
     buffer: PooledBuffer,
     filled: usize,
     len: usize,
-    reservation: Option<Reservation>,
+    reservation: Option<M::Reservation>,
 }
 
-impl Partial {
-    fn new(len: usize, received: &[u8], account: Option<&Arc<Account>>) -> Self {
+impl<M: Meter> Partial<M> {
+    fn new(len: usize, received: &[u8], meter: Option<&Arc<M>>) -> Self {
         let pool = BufferPool::shared();
-        let account = account.filter(|_| len > LONG_FRAME);
-        let mut reservation = account.map(|account| account.reservation(Kind::Requests));
+        let meter = meter.filter(|_| len > LONG_FRAME);
+        let mut reservation = meter.map(M::reserve);
         // Taking the whole buffer at once saves copies, but costs a client only four bytes. So it is done only while memory is plentiful.
-        let is_plentiful = account.map(|account| account.budget()).is_some_and(|budget| {
-            len <= BufferPool::PREPARED_MAX
-                && budget.used_bytes(Kind::Requests) + len < budget.share_bytes(Kind::Requests) / 4
-        });
+        let is_plentiful =
+            len <= BufferPool::PREPARED_MAX && meter.is_some_and(|meter| meter.is_plentiful(len));
         let capacity = pool.capacity_for(len);
         let takes_all =
             reservation.as_mut().is_none_or(|memory| is_plentiful && memory.try_grow(capacity, capacity));
@@ -79,7 +79,7 @@ impl Partial {
     }
 
     /// If the buffer is full, returns its reservation with the buffer's next and final capacity.
-    fn growth(&mut self) -> Option<(&mut Reservation, usize, usize)> {
+    fn growth(&mut self) -> Option<(&mut M::Reservation, usize, usize)> {
         let reservation = self.reservation.as_mut().filter(|_| self.filled == self.buffer.capacity())?;
         let next = self.buffer.next_capacity(self.len);
         (reservation.bytes() < next).then(|| (reservation, next, BufferPool::shared().capacity_for(self.len)))
@@ -102,14 +102,24 @@ impl FrameLens {
     }
 }
 
-impl FrameReader {
-    /// Creates a reader whose large frames count against `account`.
-    pub(crate) fn metered(account: Arc<Account>) -> Self {
-        Self { account: Some(account), ..Self::default() }
+impl Default for FrameReader {
+    fn default() -> Self {
+        Self::new(None)
+    }
+}
+
+impl<M: Meter> FrameReader<M> {
+    /// Creates a reader whose large frames count against `meter`.
+    pub fn metered(meter: Arc<M>) -> Self {
+        Self::new(Some(meter))
+    }
+
+    fn new(meter: Option<Arc<M>>) -> Self {
+        Self { ahead: BytesMut::new(), current: None, last_was_long: false, meter, reservation: None }
     }
 
     /// Takes the reservation of the frame that was returned last. Small frames have none.
-    pub(crate) fn take_reservation(&mut self) -> Option<Reservation> {
+    pub fn take_reservation(&mut self) -> Option<M::Reservation> {
         self.reservation.take()
     }
 
@@ -155,11 +165,10 @@ impl FrameReader {
 
     /// Like [`Self::next`], but returns a frame only if it has fully arrived. Leaves it to `next` to report
     /// that the peer closed.
-    pub(crate) fn next_arrived(
-        &mut self,
-        stream: &Stream,
-        lens: FrameLens,
-    ) -> Result<Option<Bytes>, FrameError> {
+    ///
+    /// # Errors
+    /// As [`Self::next`].
+    pub fn next_arrived(&mut self, stream: &Stream, lens: FrameLens) -> Result<Option<Bytes>, FrameError> {
         loop {
             if let Some(frame) = self.take_buffered(lens)? {
                 return Ok(Some(frame));
@@ -195,7 +204,7 @@ impl FrameReader {
                 let frame = if is_all { std::mem::take(&mut self.ahead) } else { self.ahead.split_to(len) };
                 return Ok(Some(frame.freeze()));
             }
-            self.current = Some(Partial::new(len, &self.ahead[SIZE_LEN..], self.account.as_ref()));
+            self.current = Some(Partial::new(len, &self.ahead[SIZE_LEN..], self.meter.as_ref()));
             self.ahead = BytesMut::new();
         }
         match self.current.take_if(|partial| partial.filled == partial.len) {
@@ -227,52 +236,5 @@ impl FrameReader {
         partial.filled = end.min(partial.len);
         self.ahead.extend_from_slice(&bytes[partial.filled..end]);
         Ok(read)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::io::AsyncWriteExt as _;
-    use tokio::net::{TcpListener, TcpStream};
-
-    use super::*;
-    use crate::memory::MemoryBudget;
-
-    #[tokio::test]
-    async fn frames_of_all_sizes_come_whole_however_their_bytes_are_cut() {
-        let edges = [12, HEAD_LEN, SCRATCH_LEN, 96 << 10, BufferPool::PREPARED_MAX];
-        let lens =
-            edges.into_iter().flat_map(|edge| [edge - 4, 8, edge, edge + 1, 9, edge - 1]).chain([5 << 20, 8]);
-        let body = |(len, seed): (usize, usize)| (0..len).map(|at| ((at + seed) % 251) as u8).collect();
-        let bodies: Vec<Vec<u8>> = lens.zip(0..).map(body).collect();
-        let framed = |body: &Vec<u8>| [&(body.len() as u32).to_be_bytes()[..], body].concat();
-        let bytes = bodies.iter().map(framed).collect::<Vec<_>>().concat();
-        let metered = |limit_bytes| FrameReader::metered(Account::new(&MemoryBudget::new(limit_bytes, None)));
-        let cuts = [1_001, SCRATCH_LEN + 3, bytes.len()].into_iter();
-        let readers = || [FrameReader::default(), metered(1 << 30), metered(1 << 20)];
-        for (cut, mut reader) in cuts.flat_map(|cut| readers().map(|reader| (cut, reader))) {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-            let server = Stream::Plain(listener.accept().await.unwrap().0);
-            let write = async {
-                for chunk in bytes.chunks(cut) {
-                    client.write_all(chunk).await.unwrap();
-                    tokio::task::yield_now().await;
-                }
-                drop(client);
-            };
-            let read = async {
-                let (lens, mut frames) = (FrameLens::up_to(8 << 20), Vec::new());
-                while let Some(frame) = reader.next(&server, lens, || {}).await.unwrap() {
-                    let reserved = reader.take_reservation().map_or(LONG_FRAME, |memory| memory.bytes());
-                    assert!(reader.account.is_none() || reserved >= frame.len());
-                    frames.push(frame);
-                    frames.extend(reader.next_arrived(&server, lens).unwrap());
-                    reader.take_reservation();
-                }
-                frames
-            };
-            assert!(tokio::join!(write, read).1 == bodies, "cut each {cut} bytes");
-        }
     }
 }

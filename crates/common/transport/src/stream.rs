@@ -26,7 +26,7 @@ impl Stream {
     }
 
     /// Waits for data or end of stream.
-    pub(crate) async fn readable(&self) -> io::Result<()> {
+    pub async fn readable(&self) -> io::Result<()> {
         match self {
             Self::Plain(socket) => socket.readable().await,
             Self::Tls(stream) => stream.readable().await,
@@ -34,14 +34,14 @@ impl Stream {
     }
 
     /// Reads available bytes into `buffer` without waiting. Returns 0 at end of stream.
-    pub(crate) fn receive(&self, buffer: &mut [u8]) -> io::Result<usize> {
+    pub fn receive(&self, buffer: &mut [u8]) -> io::Result<usize> {
         match self {
             Self::Plain(socket) => receive(socket, buffer),
             Self::Tls(stream) => stream.receive(buffer),
         }
     }
 
-    pub(crate) async fn write_all(&self, mut bytes: &[u8]) -> io::Result<()> {
+    pub async fn write_all(&self, mut bytes: &[u8]) -> io::Result<()> {
         let socket = match self {
             Self::Plain(socket) => socket,
             Self::Tls(stream) => return stream.send(bytes, false, &|| {}).await,
@@ -59,14 +59,14 @@ impl Stream {
     }
 
     /// Sends TLS `close_notify`, if the socket accepts it without blocking.
-    pub(crate) fn end(&self) {
+    pub fn end(&self) {
         if let Self::Tls(stream) = self {
             stream.end();
         }
     }
 
     /// Resolves when the peer disconnects. Never resolves if unread data is waiting.
-    pub(crate) async fn closed(&self) -> io::Result<()> {
+    pub async fn closed(&self) -> io::Result<()> {
         match self {
             // `ready` would not work here: readiness may still be set from the read that delivered the
             // request.

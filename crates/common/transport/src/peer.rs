@@ -12,13 +12,13 @@ mod client;
 mod connection;
 mod identity;
 mod options;
-mod pool;
+mod traffic;
 mod verification;
 
 pub use client::{Encode, Exchanged, PeerClient};
 pub use identity::{BearerLogin, PeerLogin, PeerSecurity, TokenSource};
 pub use options::{ExpectedNode, PeerOptions};
-pub use pool::PeerPool;
+pub use traffic::PeerTraffic;
 pub use verification::{NODE_SOFTWARE_NAME, misdirected_connections};
 
 use std::io;

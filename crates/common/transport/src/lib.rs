@@ -1,0 +1,16 @@
+//! Connections as brokers and clients both use them: plaintext and TLS streams, frames, and outgoing requests.
+//!
+//! ```text
+//! peer (Kafka requests, SASL) ──▶ frame ──▶ stream ──▶ tls
+//!                                   └─▶ buffer
+//! ```
+//!
+//! Listeners, connection limits and the memory budget are in `network`. This crate must not depend on the log
+//! engine, because the client tools are built on it.
+
+pub mod buffer;
+pub mod frame;
+pub mod peer;
+pub mod stream;
+pub mod tls;
+pub mod web;
