@@ -163,7 +163,7 @@ impl MetadataFetcher {
             let client_id = format!("broker-{}-metadata", self.node_id);
             let Peers { controllers: security, quorum_traffic, .. } = self.peers.clone();
             let new = PeerOptions::new(&place.0, place.1, &client_id);
-            let expected = id.map(|id| ExpectedNode::new(&self.controller.image(), id));
+            let expected = id.map(|id| ExpectedNode::new(self.controller.image().cluster_id(), id));
             let options = PeerOptions { expected, security, traffic: Some(quorum_traffic), ..new };
             (place.clone(), PeerClient::new(options))
         }));

@@ -180,7 +180,7 @@ impl ControllerChannel {
             clients.clear();
         }
         let options = PeerOptions {
-            expected: Some(ExpectedNode::new(&self.controller.image(), leader)),
+            expected: Some(ExpectedNode::new(self.controller.image().cluster_id(), leader)),
             security: self.security.clone(),
             ..PeerOptions::new(&route.0.0, route.0.1, &format!("broker-{}", self.node_id))
         };

@@ -108,7 +108,7 @@ impl PeerEndpoint {
             let client_id = format!("broker-{}-fetcher-{number}", self.replica.0);
             self.client = Some(PeerClient::new(PeerOptions {
                 request_timeout: self.settings.timeout,
-                expected: Some(ExpectedNode::new(&image, leader)),
+                expected: Some(ExpectedNode::new(image.cluster_id(), leader)),
                 in_flight_max: 1,
                 security: self.live.peers.brokers.clone(),
                 response_bytes_max: max_bytes.saturating_add(RESPONSE_SLACK_BYTES),
