@@ -68,7 +68,7 @@ impl Retention {
         }
     }
 
-    fn duration(&self, key: &'static str) -> Duration {
+    fn duration(&self, key: &config::Key<i64>) -> Duration {
         Duration::from_millis(u64::try_from(self.node.config.get_long(key)).unwrap_or(0).max(1))
     }
 

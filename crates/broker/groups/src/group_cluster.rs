@@ -92,11 +92,11 @@ pub struct GroupSettings<'a> {
 }
 
 impl GroupSettings<'_> {
-    pub fn number(&self, name: &str) -> i32 {
+    pub fn number(&self, name: &config::GroupKey<i32>) -> i32 {
         i32::try_from(self.long(name)).unwrap_or(i32::MAX)
     }
 
-    fn long(&self, name: &str) -> i64 {
+    fn long(&self, name: &config::GroupKey<impl config::Integer>) -> i64 {
         let Some(key) = keys::group_key(name) else { return 0 };
         let of_broker = |name: &str| match self.of_broker(name) {
             Some(Value::Number(number)) => Some(number),
@@ -112,7 +112,7 @@ impl GroupSettings<'_> {
         }
     }
 
-    fn list(&self, name: &str) -> Vec<String> {
+    fn list(&self, name: &config::GroupKey<Vec<String>>) -> Vec<String> {
         let of_broker = || self.of_broker(keys::group_key(name)?.broker_key?);
         match self.own(name).or_else(of_broker) {
             Some(Value::List(list)) => list,

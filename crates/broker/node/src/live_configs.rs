@@ -97,7 +97,7 @@ impl LiveConfigs {
     }
 
     /// Returns the current value of an integer broker setting.
-    pub fn broker_number(&self, name: &str) -> Option<i64> {
+    pub fn broker_number(&self, name: &config::Key<impl config::Integer>) -> Option<i64> {
         let dynamic = DynamicBrokerConfigs::of(&self.image.load(), BrokerId(self.config.node_id()));
         match keys::broker_key(name).map(|key| broker_value(&self.config, &dynamic, key)) {
             Some(Value::Number(number)) => Some(number),
@@ -127,7 +127,7 @@ impl TopicConfigs for LiveConfigs {
         };
         let dynamic = DynamicBrokerConfigs::default();
         let config = TopicConfig::new(&self.config, &dynamic, overrides);
-        let replicas = |key: &'static str| ThrottledReplicas::parse(&config.list(key));
+        let replicas = |key| ThrottledReplicas::parse(&config.list(key));
         TopicThrottles {
             leader: replicas(topic::LEADER_REPLICATION_THROTTLED_REPLICAS),
             follower: replicas(topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS),

@@ -43,11 +43,15 @@ pub(super) fn keep_for_ever(config: &mut LogConfig) {
 pub fn check_settings(settings: &TopicConfig<'_>) -> Result<(), ApiError> {
     let has_no = |key: &str| settings.value(key) == Value::Boolean(false);
     for (key, wanted, is_so) in [
-        (topic::CLEANUP_POLICY, "delete", settings.list(topic::CLEANUP_POLICY) == ["delete"]),
-        (topic::RETENTION_MS, "-1", settings.long(topic::RETENTION_MS) < 0),
-        (topic::RETENTION_BYTES, "-1", settings.long(topic::RETENTION_BYTES) < 0),
-        (topic::REMOTE_STORAGE_ENABLE, "false", has_no(topic::REMOTE_STORAGE_ENABLE)),
-        (topic::UNCLEAN_LEADER_ELECTION_ENABLE, "false", has_no(topic::UNCLEAN_LEADER_ELECTION_ENABLE)),
+        (topic::CLEANUP_POLICY.name(), "delete", settings.list(topic::CLEANUP_POLICY) == ["delete"]),
+        (topic::RETENTION_MS.name(), "-1", settings.long(topic::RETENTION_MS) < 0),
+        (topic::RETENTION_BYTES.name(), "-1", settings.long(topic::RETENTION_BYTES) < 0),
+        (topic::REMOTE_STORAGE_ENABLE.name(), "false", has_no(topic::REMOTE_STORAGE_ENABLE)),
+        (
+            topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(),
+            "false",
+            has_no(topic::UNCLEAN_LEADER_ELECTION_ENABLE),
+        ),
     ] {
         if !is_so {
             let message = format!(
@@ -100,10 +104,10 @@ mod tests {
     #[test]
     fn settings_that_let_go_of_records_are_refused_also_where_they_come_from_the_broker() {
         let safe = [
-            (topic::RETENTION_MS, "-1"),
-            (topic::RETENTION_BYTES, "-1"),
-            (topic::CLEANUP_POLICY, "delete"),
-            (topic::REMOTE_STORAGE_ENABLE, "false"),
+            (topic::RETENTION_MS.name(), "-1"),
+            (topic::RETENTION_BYTES.name(), "-1"),
+            (topic::CLEANUP_POLICY.name(), "delete"),
+            (topic::REMOTE_STORAGE_ENABLE.name(), "false"),
         ];
         let (config, dynamic) = (Config::from_pairs(&[]).unwrap(), DynamicBrokerConfigs::default());
         let refused = |changed: &[(&str, &str)]| {
@@ -112,14 +116,14 @@ mod tests {
             checked.err().and_then(|error| error.message).unwrap_or_default()
         };
         assert_eq!(refused(&[]), "");
-        assert_eq!(refused(&[(topic::MIN_INSYNC_REPLICAS, "2")]), "");
+        assert_eq!(refused(&[(topic::MIN_INSYNC_REPLICAS.name(), "2")]), "");
         for wrong in [
-            (topic::RETENTION_MS, "60000"),
-            (topic::RETENTION_BYTES, "1"),
-            (topic::CLEANUP_POLICY, "compact"),
-            (topic::CLEANUP_POLICY, "compact,delete"),
-            (topic::REMOTE_STORAGE_ENABLE, "true"),
-            (topic::UNCLEAN_LEADER_ELECTION_ENABLE, "true"),
+            (topic::RETENTION_MS.name(), "60000"),
+            (topic::RETENTION_BYTES.name(), "1"),
+            (topic::CLEANUP_POLICY.name(), "compact"),
+            (topic::CLEANUP_POLICY.name(), "compact,delete"),
+            (topic::REMOTE_STORAGE_ENABLE.name(), "true"),
+            (topic::UNCLEAN_LEADER_ELECTION_ENABLE.name(), "true"),
         ] {
             assert!(refused(&[wrong]).contains(&format!("Set {}=", wrong.0)), "{wrong:?}");
         }

@@ -49,8 +49,8 @@ pub(crate) type FetcherId = (BrokerId, usize);
 impl ReplicaFetchers {
     #[must_use]
     pub(crate) fn new(config: &Config, replicas: Arc<ReplicaManager>, live: Arc<LiveConfigs>) -> Self {
-        let count = |key: &'static str| usize::try_from(config.get_int(key)).unwrap_or(1);
-        let millis = |key: &'static str| Duration::from_millis(config.get_int(key).unsigned_abs().into());
+        let count = |key| usize::try_from(config.get_int(key)).unwrap_or(1);
+        let millis = |key| Duration::from_millis(config.get_int(key).unsigned_abs().into());
         Self {
             settings: FetchSettings::of(config),
             backoff_max: millis(keys::REPLICA_FETCH_BACKOFF_MS),

@@ -74,7 +74,7 @@ impl ShareCoordinator {
         // Configuration validation guarantees a known codec.
         let codec = u8::try_from(config.get_int(keys::SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC)).ok();
         let codec = codec.and_then(Compression::from_id).unwrap_or_default();
-        let ms = |key: &'static str| u64::try_from(config.get_int(key)).unwrap_or(0);
+        let ms = |key| u64::try_from(config.get_int(key)).unwrap_or(0);
         Self {
             places,
             runtime: Arc::new(Runtime::new(SHARE_GROUP_STATE, codec)),

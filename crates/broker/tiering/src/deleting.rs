@@ -9,7 +9,7 @@
 
 use std::sync::Arc;
 
-use config::{Config, DynamicBrokerConfigs, TopicConfig, Value, keys};
+use config::{Config, DynamicBrokerConfigs, TopicConfig, keys};
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 use model::{BrokerId, Uuid};
 use node::topics::REMOTE_LOG_METADATA;
@@ -184,6 +184,6 @@ fn is_switched_off(config: &Config, image: &MetadataImage, id: &TopicIdPartition
     let overrides = image.configs(&ConfigResource::topic(&*topic.name)).unwrap_or(&none);
     let dynamic = DynamicBrokerConfigs::default();
     let config = TopicConfig::new(config, &dynamic, overrides);
-    let is = |key| config.value(key) == Value::Boolean(true);
-    !is(keys::topic::REMOTE_STORAGE_ENABLE) && is(keys::topic::REMOTE_LOG_DELETE_ON_DISABLE)
+    !config.boolean(keys::topic::REMOTE_STORAGE_ENABLE)
+        && config.boolean(keys::topic::REMOTE_LOG_DELETE_ON_DISABLE)
 }

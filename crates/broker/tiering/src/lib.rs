@@ -174,7 +174,7 @@ impl Tiering {
         if !config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
             return Ok(None);
         }
-        let count = |key: &'static str| usize::try_from(config.get_int(key)).unwrap_or(1).max(1);
+        let count = |key| usize::try_from(config.get_int(key)).unwrap_or(1).max(1);
         let copy_quota = Arc::new(Throttle::default());
         let pace = Arc::clone(&copy_quota);
         let url = config.get_optional_str(keys::OTTLA_REMOTE_STORAGE).unwrap_or_default();

@@ -218,7 +218,7 @@ impl TransactionCoordinator {
 }
 
 fn shard_config(config: &Config) -> TxnConfig {
-    let ms = |key: &'static str| i64::from(config.get_int(key));
+    let ms = |key| i64::from(config.get_int(key));
     TxnConfig {
         timeout_max_ms: config.get_int(keys::TRANSACTION_MAX_TIMEOUT_MS),
         id_expiration_ms: ms(keys::TRANSACTIONAL_ID_EXPIRATION_MS),

@@ -66,12 +66,16 @@ fn layers<'a>(dynamic: &'a DynamicBrokerConfigs, key: &'a ConfigKey) -> impl Ite
 #[must_use]
 pub fn broker_synonyms(name: &str) -> Vec<&str> {
     const FAMILIES: &[&[&str]] = &[
-        &[keys::LOG_ROLL_MS, keys::LOG_ROLL_HOURS],
-        &[keys::LOG_ROLL_JITTER_MS, keys::LOG_ROLL_JITTER_HOURS],
-        &[keys::LOG_RETENTION_MS, keys::LOG_RETENTION_MINUTES, keys::LOG_RETENTION_HOURS],
+        &[keys::LOG_ROLL_MS.name(), keys::LOG_ROLL_HOURS.name()],
+        &[keys::LOG_ROLL_JITTER_MS.name(), keys::LOG_ROLL_JITTER_HOURS.name()],
+        &[
+            keys::LOG_RETENTION_MS.name(),
+            keys::LOG_RETENTION_MINUTES.name(),
+            keys::LOG_RETENTION_HOURS.name(),
+        ],
     ];
     if name == keys::LOG_FLUSH_INTERVAL_MS {
-        return vec![keys::LOG_FLUSH_INTERVAL_MS, keys::LOG_FLUSH_SCHEDULER_INTERVAL_MS];
+        return vec![keys::LOG_FLUSH_INTERVAL_MS.name(), keys::LOG_FLUSH_SCHEDULER_INTERVAL_MS.name()];
     }
     match FAMILIES.iter().find(|family| family.contains(&name)) {
         Some(family) => family.to_vec(),
@@ -107,11 +111,17 @@ fn in_ms(name: &str, value: Value) -> Value {
 
 /// Returns whether `time` is usable for this log setting. A retention of 0 would delete every record at once.
 pub(super) fn is_possible_time(name: &str, time: i64) -> bool {
-    match name {
-        keys::LOG_RETENTION_MS | keys::LOG_RETENTION_MINUTES | keys::LOG_RETENTION_HOURS => time != 0,
-        keys::LOG_ROLL_MS => time >= 1,
-        keys::LOG_ROLL_JITTER_MS => time >= 0,
-        _ => true,
+    if name == keys::LOG_RETENTION_MS
+        || name == keys::LOG_RETENTION_MINUTES
+        || name == keys::LOG_RETENTION_HOURS
+    {
+        time != 0
+    } else if name == keys::LOG_ROLL_MS {
+        time >= 1
+    } else if name == keys::LOG_ROLL_JITTER_MS {
+        time >= 0
+    } else {
+        true
     }
 }
 

@@ -97,7 +97,7 @@ fn add_derived_listeners(settings: &mut Vec<Setting>) {
     };
     let listeners: Vec<String> = advertised.value.split(',').map(on_all_addresses).collect();
     let derived = Setting {
-        name: keys::LISTENERS.to_owned(),
+        name: keys::LISTENERS.to_string(),
         value: listeners.join(","),
         origin: advertised.origin.clone(),
     };

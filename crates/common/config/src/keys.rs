@@ -1,18 +1,41 @@
 //! The table of all keys. Parsing, validation, `ottla config explain`, DescribeConfigs and
 //! `config/ottla.toml` are all derived from it.
 //!
-//! A declaration's doc comment is the key's description. Each key is also a constant, so that code cannot
-//! misspell it.
+//! A declaration's doc comment is the key's description. Each key is also a typed constant
+//! ([`Key`](crate::Key)), so that code can neither misspell it nor read it as the wrong type.
 
 use super::key::ConfigKey;
 
-/// Declares keys, each as `/// doc` followed by `CONSTANT = "kafka.name", builder;`. Generates their
-/// constants and the table.
+/// Declares a table of keys as `TABLE for Scope`, then each key as `/// doc` followed by
+/// `CONSTANT = "kafka.name", builder;`. Generates their constants and the table.
 macro_rules! config_keys {
-    ($table:ident $($(#[doc = $doc:literal])+ $constant:ident = $name:literal, $key:expr;)*) => {
-        $($(#[doc = $doc])+ pub const $constant: &str = $name;)*
-        pub(super) static $table: &[ConfigKey] = &[$($key.declared($name, concat!($($doc),+)),)*];
+    ($table:ident for $scope:ident $(
+        $(#[doc = $doc:literal])+
+        $constant:ident = $name:literal, $kind:ident() $(.$method:ident $arguments:tt)*;
+    )*) => {
+        $(
+            $(#[doc = $doc])+
+            pub const $constant: &crate::Key<value_type!($kind $($method)*), crate::scope::$scope> =
+                &crate::Key::new($name);
+        )*
+        pub(super) static $table: &[ConfigKey] =
+            &[$($kind()$(.$method $arguments)*.declared($name, concat!($($doc),+)),)*];
     };
+}
+
+/// Maps a builder's kind and method names to the type of the key's value.
+macro_rules! value_type {
+    (list $($method:ident)*) => { Vec<String> };
+    (boolean default $($method:ident)*) => { bool };
+    (short default $($method:ident)*) => { i32 };
+    (int default $($method:ident)*) => { i32 };
+    (long default $($method:ident)*) => { i64 };
+    (double default $($method:ident)*) => { f64 };
+    (string default $($method:ident)*) => { String };
+    (class default $($method:ident)*) => { String };
+    (password default $($method:ident)*) => { String };
+    ($kind:ident $skipped:ident $($method:ident)*) => { value_type!($kind $($method)*) };
+    ($kind:ident) => { Option<value_type!($kind default)> };
 }
 
 mod cleaner;

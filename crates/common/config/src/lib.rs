@@ -27,6 +27,7 @@ mod secret;
 mod text;
 mod tls;
 mod topic_config;
+mod typed_key;
 mod validate;
 mod value;
 mod value_rules;
@@ -56,6 +57,7 @@ pub use secret::Secret;
 pub use text::{decode_text, read_text};
 pub use tls::{ClientAuth, Store, TlsConfig, TlsVersion};
 pub use topic_config::{TopicConfig, topic_log_config};
+pub use typed_key::{GroupKey, Integer, Key, TopicKey, scope};
 pub use validate::{
     LOG_LEVELS, default_value, is_list, validate, validate_broker_config, validate_broker_configs,
     validate_group_configs, validate_log_level, validate_tiered_before, validate_topic_config,
@@ -146,7 +148,7 @@ impl Config {
         }
         if let Some(dir) = &sources.data_dir {
             let value = dir.to_string_lossy().into_owned();
-            settings.push(Setting { name: keys::LOG_DIRS.to_owned(), value, origin: Origin::DataDir });
+            settings.push(Setting { name: keys::LOG_DIRS.to_string(), value, origin: Origin::DataDir });
         }
         providers::resolve(&mut settings, &sources.environment, &mut problems);
         let mut config = Self::from_settings(settings, &mut problems);
@@ -262,67 +264,73 @@ impl Config {
     }
 }
 
-/// Typed getters. Each panics if the key has another type, or has neither a value nor a default.
+/// Typed getters. Each returns the static value, or the default if the key is not set.
 impl Config {
+    /// Reads an int or a short.
     #[must_use]
-    pub fn get_int(&self, key: &'static str) -> i32 {
-        i32::try_from(self.get_long(key)).unwrap_or_else(|_| wrong_type(key, "int"))
+    pub fn get_int(&self, key: &Key<i32>) -> i32 {
+        i32::try_from(self.get_long(key)).unwrap_or_else(|_| invalid_default(key))
+    }
+
+    /// Reads any integer.
+    #[must_use]
+    pub fn get_long(&self, key: &Key<impl Integer>) -> i64 {
+        self.number(key).unwrap_or_else(|| invalid_default(key))
+    }
+
+    /// Reads an integer that has no default.
+    #[must_use]
+    pub fn get_optional_long(&self, key: &Key<Option<impl Integer>>) -> Option<i64> {
+        self.number(key)
     }
 
     #[must_use]
-    pub fn get_long(&self, key: &'static str) -> i64 {
-        self.get_optional_long(key).unwrap_or_else(|| wrong_type(key, "long"))
-    }
-
-    /// `None` if the key is not set and has no default.
-    #[must_use]
-    pub fn get_optional_long(&self, key: &'static str) -> Option<i64> {
-        match self.value(key) {
-            Value::Number(number) => Some(number),
-            Value::Null => None,
-            _ => wrong_type(key, "long"),
-        }
-    }
-
-    #[must_use]
-    pub fn get_bool(&self, key: &'static str) -> bool {
+    pub fn get_bool(&self, key: &Key<bool>) -> bool {
         match self.value(key) {
             Value::Boolean(value) => value,
-            _ => wrong_type(key, "boolean"),
+            _ => invalid_default(key),
         }
     }
 
     #[must_use]
-    pub fn get_double(&self, key: &'static str) -> f64 {
+    pub fn get_double(&self, key: &Key<f64>) -> f64 {
         match self.value(key) {
             Value::Double(value) => value,
-            _ => wrong_type(key, "double"),
+            _ => invalid_default(key),
         }
     }
 
     #[must_use]
-    pub fn get_str(&self, key: &'static str) -> String {
-        self.get_optional_str(key).unwrap_or_else(|| wrong_type(key, "string"))
+    pub fn get_str(&self, key: &Key<String>) -> String {
+        self.text(key).unwrap_or_else(|| invalid_default(key))
     }
 
+    /// Reads a string that has no default.
     #[must_use]
-    pub fn get_optional_str(&self, key: &'static str) -> Option<String> {
-        match self.value(key) {
-            Value::Text(text) => Some(text),
-            Value::Null => None,
-            _ => wrong_type(key, "string"),
-        }
+    pub fn get_optional_str(&self, key: &Key<Option<String>>) -> Option<String> {
+        self.text(key)
     }
 
     /// An unset list without default is empty.
     #[must_use]
-    pub fn get_list(&self, key: &'static str) -> Vec<String> {
+    pub fn get_list(&self, key: &Key<Vec<String>>) -> Vec<String> {
         match self.value(key) {
             Value::List(values) => values,
-            // Kafka declares some lists as strings, such as max.connections.per.ip.overrides.
-            Value::Text(text) => value::parse_list(&text),
-            Value::Null => Vec::new(),
-            _ => wrong_type(key, "list"),
+            _ => Vec::new(),
+        }
+    }
+
+    fn number(&self, name: &str) -> Option<i64> {
+        match self.value(name) {
+            Value::Number(number) => Some(number),
+            _ => None,
+        }
+    }
+
+    fn text(&self, name: &str) -> Option<String> {
+        match self.value(name) {
+            Value::Text(text) => Some(text),
+            _ => None,
         }
     }
 }
@@ -468,9 +476,10 @@ fn declared(name: &str) -> &'static ConfigKey {
     keys::broker_key(name).unwrap_or_else(|| panic!("config key {name} is not declared"))
 }
 
+/// Unreachable while all declared defaults are valid, which a test checks.
 #[allow(clippy::panic)]
-fn wrong_type<T>(key: &str, wanted: &str) -> T {
-    panic!("config key {key} is not of type {wanted} or has no value")
+fn invalid_default(name: &str) -> ! {
+    panic!("config key {name} has an invalid default")
 }
 
 #[cfg(test)]

@@ -32,7 +32,9 @@ pub(super) fn resolve(
         return;
     }
     let Ok(placeholder) = Regex::new(PLACEHOLDER) else { return };
-    for setting in settings.iter_mut().filter(|setting| !setting.name.starts_with(keys::CONFIG_PROVIDERS)) {
+    for setting in
+        settings.iter_mut().filter(|setting| !setting.name.starts_with(keys::CONFIG_PROVIDERS.name()))
+    {
         let mut resolved = String::with_capacity(setting.value.len());
         let mut end = 0;
         for found in placeholder.captures_iter(&setting.value) {
@@ -66,7 +68,8 @@ pub(super) fn resolve(
 /// Detects data in a directory literally named after a placeholder, as created by releases that did not
 /// resolve them. Starting in the resolved directory would show an empty cluster.
 fn left_behind(setting: &Setting, resolved: &str) -> Option<Problem> {
-    if ![keys::LOG_DIRS, keys::LOG_DIR, keys::METADATA_LOG_DIR].contains(&&*setting.name) {
+    if ![keys::LOG_DIRS.name(), keys::LOG_DIR.name(), keys::METADATA_LOG_DIR.name()].contains(&&*setting.name)
+    {
         return None;
     }
     let has_data = |dir: &str| Path::new(dir).join("meta.properties").exists();

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use super::error::Problem;
+use super::value::parse_list;
 use super::value_rules::{self, Broken};
 use super::{
     BROKER, CONTROLLER, Config, CordonedLogDirs, DynamicBrokerConfigs, Listener, SaslConfig, TlsConfig,
@@ -79,10 +80,10 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
 /// Keys that have no effect here, although an operator who sets one relies on it for a limit or for
 /// monitoring.
 const GUARDS_WITHOUT_EFFECT: [&str; 4] = [
-    keys::CLIENT_QUOTA_CALLBACK_CLASS,
-    keys::METRIC_REPORTERS,
-    keys::KAFKA_METRICS_REPORTERS,
-    keys::LOG_DIR_FAILURE_TIMEOUT_MS,
+    keys::CLIENT_QUOTA_CALLBACK_CLASS.name(),
+    keys::METRIC_REPORTERS.name(),
+    keys::KAFKA_METRICS_REPORTERS.name(),
+    keys::LOG_DIR_FAILURE_TIMEOUT_MS.name(),
 ];
 
 fn of_broken(config: &Config, broken: &Broken) -> Problem {
@@ -389,8 +390,9 @@ fn early_listeners_exist(config: &Config, all: &[Listener], problems: &mut Vec<P
 
 fn waits_fit_timeouts(config: &Config, problems: &mut Vec<Problem>) {
     let wait = keys::REPLICA_FETCH_WAIT_MAX_MS;
-    for limit in [keys::REPLICA_SOCKET_TIMEOUT_MS, keys::REPLICA_LAG_TIME_MAX_MS] {
-        if config.get_long(wait) > config.get_long(limit) {
+    let (socket, lag) = (keys::REPLICA_SOCKET_TIMEOUT_MS, keys::REPLICA_LAG_TIME_MAX_MS);
+    for (limit, limit_ms) in [(socket.name(), config.get_long(socket)), (lag.name(), config.get_long(lag))] {
+        if config.get_long(wait) > limit_ms {
             problems.push(Problem::with_remedy(
                 format!("{} exceeds {}", named(config, wait), named(config, limit)),
                 format!(
@@ -485,14 +487,14 @@ fn no_class_is_passed_over(config: &Config, problems: &mut Vec<Problem>) {
     };
     let is_built_in = |assignor: &String| ASSIGNORS.contains(&assignor.as_str());
     for (key, without) in [
-        (keys::CREATE_TOPIC_POLICY_CLASS_NAME, "topics are created whatever it would say"),
-        (keys::ALTER_CONFIG_POLICY_CLASS_NAME, "configurations change whatever it would say"),
-        (keys::PRINCIPAL_BUILDER_CLASS, "principals have Kafka's own names"),
-        (keys::GROUP_CONSUMER_ASSIGNORS, "there are uniform and range"),
-        (keys::GROUP_SHARE_ASSIGNORS, "there is simple"),
-        (keys::GROUP_STREAMS_ASSIGNORS, "there is sticky"),
+        (keys::CREATE_TOPIC_POLICY_CLASS_NAME.name(), "topics are created whatever it would say"),
+        (keys::ALTER_CONFIG_POLICY_CLASS_NAME.name(), "configurations change whatever it would say"),
+        (keys::PRINCIPAL_BUILDER_CLASS.name(), "principals have Kafka's own names"),
+        (keys::GROUP_CONSUMER_ASSIGNORS.name(), "there are uniform and range"),
+        (keys::GROUP_SHARE_ASSIGNORS.name(), "there is simple"),
+        (keys::GROUP_STREAMS_ASSIGNORS.name(), "there is sticky"),
     ] {
-        let names = config.get_list(key);
+        let names = parse_list(&config.value(key).to_string());
         if !is_default(key) && !names.is_empty() && !names.iter().all(is_built_in) {
             problems.push(Problem::with_remedy(
                 format!("{}: classes of your own are not loaded", named(config, key)),

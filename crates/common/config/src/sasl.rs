@@ -124,7 +124,7 @@ impl SaslConfig {
 
 impl TokenConfig {
     fn new(own: ListenerConfig<'_>) -> Result<Self, Problem> {
-        let find = |key| own.find_of(Mechanism::OAuthBearer.name(), key);
+        let find = |key: &'static str| own.find_of(Mechanism::OAuthBearer.name(), key);
         let missing = |key: &str, allow: &str| {
             Problem::with_remedy(
                 format!("OAUTHBEARER needs {key}: else tokens count that were issued for somebody else"),
@@ -281,7 +281,7 @@ impl OwnLogin {
 /// Checks that controllers can authenticate to each other. Only PLAIN has all the credentials it needs in the
 /// static configuration.
 pub(super) fn between_controllers(config: &Config) -> Result<(), Problem> {
-    const MECHANISM: &str = keys::SASL_MECHANISM_CONTROLLER_PROTOCOL;
+    const MECHANISM: &str = keys::SASL_MECHANISM_CONTROLLER_PROTOCOL.name();
     let names = config.get_list(keys::CONTROLLER_LISTENER_NAMES);
     let listener = names.first().map_or("", String::as_str);
     if !config.protocol_of(listener).has_sasl() {

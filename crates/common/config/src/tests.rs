@@ -14,6 +14,23 @@ fn every_default_is_a_valid_value() {
 }
 
 #[test]
+fn nan_is_refused_for_every_double() {
+    let doubles: Vec<_> =
+        keys::broker_keys().chain(keys::topic_keys()).filter(|key| key.kind == key::Kind::Double).collect();
+    assert!(doubles.iter().any(|key| key.name == keys::topic::MIN_CLEANABLE_DIRTY_RATIO));
+    for key in doubles {
+        for text in ["NaN", "-nan"] {
+            assert_eq!(
+                Value::parse(key, text).unwrap_err().reason,
+                "Not a number of type DOUBLE",
+                "{}",
+                key.name
+            );
+        }
+    }
+}
+
+#[test]
 fn no_key_is_declared_twice() {
     let mut names: Vec<_> = keys::broker_keys().map(|key| key.name).collect();
     names.sort_unstable();

@@ -7,7 +7,7 @@ use model::compression::Compression;
 
 use super::dynamic::{DynamicBrokerConfigs, broker_value_of_synonyms};
 use super::keys::{self, topic};
-use super::{Config, Value};
+use super::{Config, Integer, Key, TopicKey, Value};
 
 /// One topic's configuration, key by key.
 #[derive(Clone, Copy, Debug)]
@@ -49,7 +49,7 @@ pub fn topic_log_config(
         max_compaction_lag_ms: topic.long(topic::MAX_COMPACTION_LAG_MS),
         min_cleanable_dirty_ratio: topic.double(topic::MIN_CLEANABLE_DIRTY_RATIO),
         file_delete_delay_ms: topic.long(topic::FILE_DELETE_DELAY_MS),
-        preallocate: topic.value(topic::PREALLOCATE) == Value::Boolean(true),
+        preallocate: topic.boolean(topic::PREALLOCATE),
         producer_id_expiration_ms: topic.broker_long(keys::PRODUCER_ID_EXPIRATION_MS),
         min_insync_replicas: topic.int(topic::MIN_INSYNC_REPLICAS),
         verifies_transactions: topic.broker_value(keys::TRANSACTION_PARTITION_VERIFICATION_ENABLE)
@@ -84,8 +84,13 @@ impl<'a> TopicConfig<'a> {
     }
 
     #[must_use]
-    pub fn long(&self, name: &str) -> i64 {
-        match self.value(name) {
+    pub fn boolean(&self, key: &TopicKey<bool>) -> bool {
+        self.value(key) == Value::Boolean(true)
+    }
+
+    #[must_use]
+    pub fn long(&self, key: &TopicKey<impl Integer>) -> i64 {
+        match self.value(key) {
             Value::Number(number) => number,
             _ => 0,
         }
@@ -96,56 +101,58 @@ impl<'a> TopicConfig<'a> {
         broker_value_of_synonyms(self.config, self.dynamic, name)
     }
 
-    fn broker_long(&self, name: &str) -> i64 {
-        match self.broker_value(name) {
+    fn broker_long(&self, key: &Key<impl Integer>) -> i64 {
+        match self.broker_value(key) {
             Value::Number(number) => number,
             _ => 0,
         }
     }
 
     #[must_use]
-    pub fn int(&self, name: &str) -> i32 {
-        i32::try_from(self.long(name)).unwrap_or(i32::MAX)
+    pub fn int(&self, key: &TopicKey<i32>) -> i32 {
+        i32::try_from(self.long(key)).unwrap_or(i32::MAX)
     }
 
     fn segment_bytes(&self) -> i32 {
-        let is_set = self.value(topic::INTERNAL_SEGMENT_BYTES) != Value::Null;
-        self.int(if is_set { topic::INTERNAL_SEGMENT_BYTES } else { topic::SEGMENT_BYTES })
+        match self.value(topic::INTERNAL_SEGMENT_BYTES) {
+            Value::Number(bytes) => i32::try_from(bytes).unwrap_or(i32::MAX),
+            _ => self.int(topic::SEGMENT_BYTES),
+        }
     }
 
     #[must_use]
-    pub fn list(&self, name: &str) -> Vec<String> {
-        match self.value(name) {
+    pub fn list(&self, key: &TopicKey<Vec<String>>) -> Vec<String> {
+        match self.value(key) {
             Value::List(items) => items,
             _ => Vec::new(),
         }
     }
 
-    fn double(&self, name: &str) -> f64 {
-        match self.value(name) {
+    fn double(&self, key: &TopicKey<f64>) -> f64 {
+        match self.value(key) {
             Value::Double(number) => number,
             _ => 0.0,
         }
     }
 
-    fn text(&self, name: &str) -> String {
-        self.value(name).to_string()
+    fn text(&self, key: &TopicKey<String>) -> String {
+        self.value(key).to_string()
     }
 
     /// Does not check whether the broker has remote storage. Even without it, a topic with remote records
     /// must keep its knowledge of them.
     fn tiered(&self) -> Option<TieredConfig> {
-        if self.value(topic::REMOTE_STORAGE_ENABLE) != Value::Boolean(true) {
+        if !self.boolean(topic::REMOTE_STORAGE_ENABLE) {
             return None;
         }
-        let or = |key: &str, stands_for_other: i64, other: i64| match self.long(key) {
+        let or = |key: &TopicKey<i64>, stands_for_other: i64, other: i64| match self.long(key) {
             value if value == stands_for_other => other,
             value => value,
         };
         let local_retention_ms = or(topic::LOCAL_RETENTION_MS, -2, self.long(topic::RETENTION_MS));
         let local_retention_bytes = or(topic::LOCAL_RETENTION_BYTES, -2, self.long(topic::RETENTION_BYTES));
         Some(TieredConfig {
-            is_read_only: self.value(topic::REMOTE_LOG_COPY_DISABLE) == Value::Boolean(true),
+            is_read_only: self.boolean(topic::REMOTE_LOG_COPY_DISABLE),
             local_retention_ms,
             local_retention_bytes,
             copy_lag_ms: or(topic::REMOTE_COPY_LAG_MS, -1, local_retention_ms),

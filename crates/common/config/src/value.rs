@@ -72,7 +72,7 @@ impl Value {
             Kind::Short => parse_number(kind, trimmed, i64::from(i16::MIN), i64::from(i16::MAX))?,
             Kind::Int => parse_number(kind, trimmed, i64::from(i32::MIN), i64::from(i32::MAX))?,
             Kind::Long => parse_number(kind, trimmed, i64::MIN, i64::MAX)?,
-            Kind::Double => Self::Double(trimmed.parse().map_err(|_| not_a_number(kind))?),
+            Kind::Double => parse_double(trimmed)?,
             Kind::List => Self::List(parse_list(trimmed)),
             Kind::String | Kind::Class => Self::Text(trimmed.to_owned()),
             // Whitespace may be part of a secret.
@@ -116,6 +116,14 @@ fn parse_number(kind: Kind, text: &str, min: i64, max: i64) -> Result<Value, Str
     match text.parse::<i64>() {
         Ok(number) if (min..=max).contains(&number) => Ok(Value::Number(number)),
         _ => Err(not_a_number(kind)),
+    }
+}
+
+/// Refuses NaN, which would pass every bounds check.
+fn parse_double(text: &str) -> Result<Value, String> {
+    match text.parse::<f64>() {
+        Ok(number) if !number.is_nan() => Ok(Value::Double(number)),
+        _ => Err(not_a_number(Kind::Double)),
     }
 }
 

@@ -70,7 +70,7 @@ fn select(
     let names: Option<HashSet<&Str>> = requested_keys(entry).map(|names| names.iter().collect());
     let is_selected = |row: &&DescribeConfigsResourceResult| match &names {
         Some(names) => names.contains(&row.name),
-        None => *row.name != *OTTLA_IMPORT_SOURCE_TOPIC_ID,
+        None => *row.name != *OTTLA_IMPORT_SOURCE_TOPIC_ID.name(),
     };
     let selected: Vec<_> = rows.iter().filter(is_selected).collect();
     budget.take(selected.iter().map(|row| estimated_bytes(row)).sum())?;

@@ -66,7 +66,7 @@ fn snapshot_options(config: &Config) -> SnapshotOptions {
 }
 
 fn internal_topics(config: &Config) -> Vec<InternalTopic> {
-    let topic = |name, factor, min_isr: Option<&'static str>| InternalTopic {
+    let topic = |name, factor, min_isr: Option<&config::Key<i32>>| InternalTopic {
         name,
         replication_factor: i16::try_from(config.get_int(factor)).unwrap_or(1),
         min_insync_replicas: min_isr.and_then(|key| usize::try_from(config.get_int(key)).ok()),

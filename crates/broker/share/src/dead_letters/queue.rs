@@ -71,7 +71,7 @@ pub(super) fn topic_of<'a>(image: &'a MetadataImage, group_id: &str) -> Option<&
 impl<'a> QueueRules<'a> {
     pub(super) fn new(live: &LiveConfigs, image: &'a MetadataImage) -> Self {
         let dynamic = DynamicBrokerConfigs::of(image, BrokerId(live.config.node_id()));
-        let value = |name| keys::broker_key(name).map(|key| broker_value(&live.config, &dynamic, key));
+        let value = |name: &str| keys::broker_key(name).map(|key| broker_value(&live.config, &dynamic, key));
         let prefix = match value(keys::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX) {
             Some(Value::Text(prefix)) => prefix,
             _ => String::new(),

@@ -38,7 +38,7 @@ impl ShareSettings {
         let dynamic = DynamicBrokerConfigs::of(&image, BrokerId(live.config.node_id()));
         let settings = GroupSettings { config: &live.config, dynamic: &dynamic, own };
         let number = |name| i64::from(settings.number(name));
-        let text = |name| own.get(name).or_else(|| keys::group_key(name)?.default).unwrap_or_default();
+        let text = |name: &str| own.get(name).or_else(|| keys::group_key(name)?.default).unwrap_or_default();
         let first_ms = number(group_entity::OTTLA_SHARE_RETRY_DELAY_MS);
         let max_ms = Some(number(group_entity::OTTLA_SHARE_RETRY_DELAY_MAX_MS)).filter(|max_ms| *max_ms > 0);
         let delivery_count_limit = number(group_entity::SHARE_DELIVERY_COUNT_LIMIT);

@@ -9,11 +9,11 @@ use controller::{MetadataExport, Voter};
 const CONTROLLER_PORT: u16 = 9093;
 /// Settings whose Kafka defaults assume three brokers.
 const OF_ONE_BROKER: [&str; 5] = [
-    keys::OFFSETS_TOPIC_REPLICATION_FACTOR,
-    keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR,
-    keys::TRANSACTION_STATE_LOG_MIN_ISR,
-    keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR,
-    keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR,
+    keys::OFFSETS_TOPIC_REPLICATION_FACTOR.name(),
+    keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR.name(),
+    keys::TRANSACTION_STATE_LOG_MIN_ISR.name(),
+    keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR.name(),
+    keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR.name(),
 ];
 
 /// Returns the lines that Kafka needs and the node's configuration lacks. `metadata` is set on a controller.
@@ -62,7 +62,7 @@ pub(super) fn missing_for_kafka(config: &Config, metadata: Option<&MetadataExpor
 /// Returns a `log.dirs` line if the directories come from Ottla's default or `--data-dir`, which Kafka does
 /// not know.
 pub(super) fn log_dirs(config: &Config) -> Option<String> {
-    let is_known = [keys::LOG_DIRS, keys::LOG_DIR]
+    let is_known = [keys::LOG_DIRS.name(), keys::LOG_DIR.name()]
         .iter()
         .any(|key| config.static_value(key).is_some() && *config.origin(key) != Origin::DataDir);
     let absolute = |dir: &PathBuf| std::path::absolute(dir).unwrap_or_else(|_| dir.clone());

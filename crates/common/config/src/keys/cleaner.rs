@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, double, int, long};
 
 config_keys! {
-    CLEANER
+    CLEANER for Broker
 
     /// How many compactions run at a time.
     LOG_CLEANER_THREADS = "log.cleaner.threads",

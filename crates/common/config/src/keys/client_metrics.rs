@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{int, list};
 
 config_keys! {
-    CLIENT_METRICS
+    CLIENT_METRICS for ClientMetrics
 
     /// Prefixes of the metrics that clients push; * for all, empty for none.
     METRICS = "metrics", list().default("").per_entity().medium();

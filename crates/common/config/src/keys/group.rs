@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{class, int, list, long, short, string};
 
 config_keys! {
-    GROUP
+    GROUP for Broker
 
     /// Which group protocols are served.
     GROUP_COORDINATOR_REBALANCE_PROTOCOLS = "group.coordinator.rebalance.protocols",

@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, int, list, long, string};
 
 config_keys! {
-    GROUP_ENTITY
+    GROUP_ENTITY for Group
 
     /// A member that is silent for this long is removed from the group.
     CONSUMER_SESSION_TIMEOUT_MS = "consumer.session.timeout.ms",

@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, double, int, long, string};
 
 config_keys! {
-    INTERNAL
+    INTERNAL for Broker
 
     /// Controller events that take longer than this are logged.
     CONTROLLER_PERFORMANCE_ALWAYS_LOG_THRESHOLD_MS = "controller.performance.always.log.threshold.ms",

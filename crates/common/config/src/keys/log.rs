@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, class, int, list, long, string};
 
 config_keys! {
-    LOG
+    LOG for Broker
 
     /// Partitions of a topic that is created without a number of its own.
     NUM_PARTITIONS = "num.partitions", int().default("1").at_least(1).medium();

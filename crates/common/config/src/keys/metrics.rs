@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, int, list, long, string};
 
 config_keys! {
-    METRICS
+    METRICS for Broker
 
     /// Where metrics and health are served by HTTP, as host:port: /metrics, /livez, /readyz. Port 0 takes a free one;
     /// empty serves none. The default is given up with a warning where it is taken; an address that was set must be

@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, int, list, long, string};
 
 config_keys! {
-    QUORUM
+    QUORUM for Broker
 
     /// What this node is: broker, controller, or both.
     PROCESS_ROLES = "process.roles",

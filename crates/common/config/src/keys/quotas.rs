@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{class, int, long};
 
 config_keys! {
-    QUOTAS
+    QUOTAS for Broker
 
     /// Windows over which clients are measured for quotas.
     QUOTA_WINDOW_NUM = "quota.window.num", int().default("11").at_least(1).low();

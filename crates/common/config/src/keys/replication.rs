@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, int, long, string};
 
 config_keys! {
-    REPLICATION
+    REPLICATION for Broker
 
     /// Socket timeout of the channel to the controller.
     CONTROLLER_SOCKET_TIMEOUT_MS = "controller.socket.timeout.ms",

@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, class, double, int, list, long, password, short, string};
 
 config_keys! {
-    SECURITY
+    SECURITY for Broker
 
     /// How long a SASL session lasts before the client must authenticate again; 0 for ever.
     CONNECTIONS_MAX_REAUTH_MS = "connections.max.reauth.ms", long().default("0").medium();

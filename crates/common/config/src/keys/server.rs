@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, int, list, long, string};
 
 config_keys! {
-    SERVER
+    SERVER for Broker
 
     /// The node's id under its old name. Must equal node.id if both are given; -1 means that node.id
     /// counts.

@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, int, short, string};
 
 config_keys! {
-    SHARE
+    SHARE for Broker
 
     /// How often a share group delivers a record before it is given up.
     GROUP_SHARE_DELIVERY_COUNT_LIMIT = "group.share.delivery.count.limit",

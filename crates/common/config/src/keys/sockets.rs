@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{int, list, long, string};
 
 config_keys! {
-    SOCKETS
+    SOCKETS for Broker
 
     /// Where this broker listens: NAME://host:port, separated by commas. An empty host means all addresses;
     /// port 0 takes a free one.

@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, int, long, string};
 
 config_keys! {
-    TIERED
+    TIERED for Broker
 
     /// Whether tiered storage may be used at all.
     REMOTE_LOG_STORAGE_SYSTEM_ENABLE = "remote.log.storage.system.enable",

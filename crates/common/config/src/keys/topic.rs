@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, double, int, list, long, string};
 
 config_keys! {
-    TOPIC
+    TOPIC for Topic
 
     /// Size at which a segment file of this topic is closed and the next one begun.
     SEGMENT_BYTES = "segment.bytes",

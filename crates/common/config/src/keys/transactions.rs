@@ -4,7 +4,7 @@ use super::ConfigKey;
 use crate::key::{boolean, int, short};
 
 config_keys! {
-    TRANSACTIONS
+    TRANSACTIONS for Broker
 
     /// min.insync.replicas of the topic of transaction state; no more than it has replicas.
     TRANSACTION_STATE_LOG_MIN_ISR = "transaction.state.log.min.isr",

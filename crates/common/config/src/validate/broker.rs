@@ -36,37 +36,43 @@ pub fn validate_broker_config(name: &str, value: Option<&str>, broker: &str) -> 
 }
 
 /// Per-listener keys that may also be set cluster-wide.
-const OF_ANY_LISTENER: [&str; 3] =
-    [keys::MAX_CONNECTIONS, keys::MAX_CONNECTION_CREATION_RATE, keys::NUM_NETWORK_THREADS];
+const OF_ANY_LISTENER: [&str; 3] = [
+    keys::MAX_CONNECTIONS.name(),
+    keys::MAX_CONNECTION_CREATION_RATE.name(),
+    keys::NUM_NETWORK_THREADS.name(),
+];
 
 /// Keystore and truststore keys: the only ones that require a listener prefix when set dynamically.
 const OF_A_LISTENER_ALONE: [&str; 11] = [
-    keys::SSL_KEYSTORE_TYPE,
-    keys::SSL_KEYSTORE_LOCATION,
-    keys::SSL_KEYSTORE_PASSWORD,
-    keys::SSL_KEY_PASSWORD,
-    keys::SSL_KEYSTORE_KEY,
-    keys::SSL_KEYSTORE_CERTIFICATE_CHAIN,
-    keys::SSL_TRUSTSTORE_TYPE,
-    keys::SSL_TRUSTSTORE_LOCATION,
-    keys::SSL_TRUSTSTORE_PASSWORD,
-    keys::SSL_TRUSTSTORE_CERTIFICATES,
-    keys::OTTLA_SSL_CRL_LOCATION,
+    keys::SSL_KEYSTORE_TYPE.name(),
+    keys::SSL_KEYSTORE_LOCATION.name(),
+    keys::SSL_KEYSTORE_PASSWORD.name(),
+    keys::SSL_KEY_PASSWORD.name(),
+    keys::SSL_KEYSTORE_KEY.name(),
+    keys::SSL_KEYSTORE_CERTIFICATE_CHAIN.name(),
+    keys::SSL_TRUSTSTORE_TYPE.name(),
+    keys::SSL_TRUSTSTORE_LOCATION.name(),
+    keys::SSL_TRUSTSTORE_PASSWORD.name(),
+    keys::SSL_TRUSTSTORE_CERTIFICATES.name(),
+    keys::OTTLA_SSL_CRL_LOCATION.name(),
 ];
 
 /// Sizes of Kafka's thread pools, which one change may at most halve or double. They have no effect here, but
 /// the rule catches typos.
 const THREADS: [&str; 6] = [
-    keys::NUM_IO_THREADS,
-    keys::NUM_NETWORK_THREADS,
-    keys::NUM_REPLICA_FETCHERS,
-    keys::NUM_RECOVERY_THREADS_PER_DATA_DIR,
-    keys::BACKGROUND_THREADS,
-    keys::LOG_CLEANER_THREADS,
+    keys::NUM_IO_THREADS.name(),
+    keys::NUM_NETWORK_THREADS.name(),
+    keys::NUM_REPLICA_FETCHERS.name(),
+    keys::NUM_RECOVERY_THREADS_PER_DATA_DIR.name(),
+    keys::BACKGROUND_THREADS.name(),
+    keys::LOG_CLEANER_THREADS.name(),
 ];
 /// Keys that Kafka can change dynamically to some extent, and this broker cannot.
-const FIXED: [&str; 3] =
-    [keys::LISTENERS, keys::LISTENER_SECURITY_PROTOCOL_MAP, keys::PRINCIPAL_BUILDER_CLASS];
+const FIXED: [&str; 3] = [
+    keys::LISTENERS.name(),
+    keys::LISTENER_SECURITY_PROTOCOL_MAP.name(),
+    keys::PRINCIPAL_BUILDER_CLASS.name(),
+];
 /// The only metrics reporter bundled with Kafka.
 const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 

@@ -3,12 +3,12 @@
 use model::{ApiError, ErrorCode};
 
 use crate::keys::{self, topic};
-use crate::{Config, TopicConfig, Value};
+use crate::{Config, TopicConfig, TopicKey};
 
 /// # Errors
 /// INVALID_CONFIG, with Kafka's message.
 pub(super) fn validate_tiered(config: &Config, topic: &TopicConfig<'_>) -> Result<(), ApiError> {
-    if topic.value(topic::REMOTE_STORAGE_ENABLE) != Value::Boolean(true) {
+    if !topic.boolean(topic::REMOTE_STORAGE_ENABLE) {
         return Ok(());
     }
     if !config.get_bool(keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
@@ -57,7 +57,10 @@ pub fn validate_tiered_before<'a>(
 /// The value of `local.retention.*` that means the same as `retention.*`.
 const AS_ALL: i64 = -2;
 
-fn local_fits_into_all(topic: &TopicConfig<'_>, local: &str, all: &str) -> Result<(), ApiError> {
+/// A retention or lag key, in bytes or milliseconds.
+type Limit = &'static TopicKey<i64>;
+
+fn local_fits_into_all(topic: &TopicConfig<'_>, local: Limit, all: Limit) -> Result<(), ApiError> {
     let (of_local, of_all) = (topic.long(local), topic.long(all));
     if of_all < 0 || of_local == AS_ALL {
         return Ok(());
@@ -70,7 +73,12 @@ fn local_fits_into_all(topic: &TopicConfig<'_>, local: &str, all: &str) -> Resul
     refused(format!("Invalid value {of_local} for configuration {local}: {reason}"))
 }
 
-fn lag_fits_into_local(topic: &TopicConfig<'_>, lag: &str, local: &str, all: &str) -> Result<(), ApiError> {
+fn lag_fits_into_local(
+    topic: &TopicConfig<'_>,
+    lag: Limit,
+    local: Limit,
+    all: Limit,
+) -> Result<(), ApiError> {
     let of_local = match topic.long(local) {
         AS_ALL => topic.long(all),
         local => local,
@@ -86,10 +94,10 @@ fn lag_fits_into_local(topic: &TopicConfig<'_>, lag: &str, local: &str, all: &st
 
 fn nothing_local_is_lost_without_copies(
     topic: &TopicConfig<'_>,
-    local: &str,
-    all: &str,
+    local: Limit,
+    all: Limit,
 ) -> Result<(), ApiError> {
-    let is_read_only = topic.value(topic::REMOTE_LOG_COPY_DISABLE) == Value::Boolean(true);
+    let is_read_only = topic.boolean(topic::REMOTE_LOG_COPY_DISABLE);
     let (of_local, of_all) = (topic.long(local), topic.long(all));
     if !is_read_only || of_local == AS_ALL || of_local == of_all {
         return Ok(());

@@ -91,7 +91,7 @@ fn of(configs: &[DescribeConfigsResourceResult], source: i8) -> Vec<KeyChange> {
 /// and secrets.
 fn is_for_any_cluster((name, _, value): &KeyChange) -> bool {
     // Config providers read local files.
-    let is_of_files = name == keys::CONFIG_PROVIDERS;
+    let is_of_files = *name == keys::CONFIG_PROVIDERS;
     value.is_some()
         && !is_of_files
         && keys::broker_key(name).is_some_and(|key| key.update == Update::ClusterWide && !key.is_sensitive())

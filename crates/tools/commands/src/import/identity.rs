@@ -15,7 +15,7 @@ use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfi
 use super::Import;
 use crate::ui::Failure;
 
-pub(super) const SOURCE_ID: &str = OTTLA_IMPORT_SOURCE_TOPIC_ID;
+pub(super) const SOURCE_ID: &str = OTTLA_IMPORT_SOURCE_TOPIC_ID.name();
 /// Topics in one IncrementalAlterConfigs request.
 const TOPICS_PER_REQUEST: usize = 100;
 
