@@ -1,13 +1,15 @@
-//! Sends the same requests to Apache Kafka and to Ottla, and compares the responses.
+//! Sends requests to Ottla, and compares the responses with those that Apache Kafka gave to the same requests.
 //!
 //! A case sends a request in every version that can encode it; see [`pair::Pair::ask_all`]. [`differences`]
 //! normalizes values that must differ, such as IDs and times, and lists the intentional differences.
 //!
-//! `OTTLA_COMPARE=produce,fetch` runs only those case files. `OTTLA_COMPARE_WITH=kafka` compares Apache Kafka
-//! with itself, which shows what the comparison must ignore.
+//! Kafka's responses are in `compare/recorded`. After you add or change a case, record them again with
+//! `RECORD=1 cargo test compare::`, which needs Java. `OTTLA_COMPARE_WITH=kafka` replays the cases against
+//! Apache Kafka instead of Ottla, which shows what the comparison must ignore.
 
 mod alter_configs;
 mod api_versions;
+mod broker;
 mod client_quotas;
 mod consumer_groups;
 mod create_partitions;
@@ -23,6 +25,7 @@ mod fetch;
 mod group_members;
 mod groups;
 mod init_producer_id;
+mod ledger;
 mod list_offsets;
 mod metadata;
 mod offsets;
@@ -32,13 +35,18 @@ mod produce;
 mod quorum;
 mod replicas;
 mod security;
+mod side;
 mod streams_groups;
 mod transactional_writes;
 mod transactions;
+mod transcript;
 mod tree;
 mod update_features;
 
+use broker::Broker;
+use ledger::{Ledger, Mode};
 use pair::Pair;
+use tests::recorded::is_recording;
 
 type Cases = (&'static str, fn(&mut Pair));
 
@@ -75,26 +83,32 @@ const CASES: [Cases; 26] = [
 #[test]
 #[ignore = "tier 2: needs java"]
 fn ottla_answers_as_apache_kafka_does() {
-    let chosen = std::env::var("OTTLA_COMPARE").unwrap_or_default();
-    let mut pair = Pair::start(&[]);
-    for (name, cases) in CASES {
-        if chosen.is_empty() || chosen.split(',').any(|one| one == name) {
-            cases(&mut pair);
-        }
-    }
-    judge(pair);
+    compare(&[], &CASES);
 }
 
 #[test]
 #[ignore = "tier 2: needs java"]
 fn acls_deny_as_with_apache_kafka() {
-    let mut pair = Pair::start(&denied::CONFIG);
-    denied::cases(&mut pair);
-    judge(pair);
+    compare(&denied::CONFIG, &[("denied", denied::cases)]);
 }
 
-fn judge(pair: Pair) {
-    let (asked, differences) = pair.finish();
-    println!("{asked} requests compared, {} differences", differences.len());
-    assert!(differences.is_empty(), "\n{}", differences.join("\n"));
+/// Runs the case files in order on one broker, with `config` added to its settings.
+fn compare(config: &[&str], files: &[Cases]) {
+    let config = [&broker::CONFIG[..], config].concat();
+    if is_recording() {
+        run(Broker::kafka(&config), Ledger::new(Mode::Record, &config), files);
+    }
+    let is_self_test = std::env::var("OTTLA_COMPARE_WITH").is_ok_and(|with| with == "kafka");
+    let broker = if is_self_test { Broker::kafka(&config) } else { Broker::ottla(&config) };
+    run(broker, Ledger::new(Mode::Replay, &config), files).finish();
+}
+
+fn run(broker: Broker, ledger: Ledger, files: &[Cases]) -> Ledger {
+    let mut pair = Pair::new(broker, ledger);
+    for (name, cases) in files {
+        pair.ledger.open(name);
+        cases(&mut pair);
+        pair.ledger.close();
+    }
+    pair.ledger
 }

@@ -1,7 +1,5 @@
 //! ConsumerGroupHeartbeat (KIP-848): invalid requests, and members with a wrong identity or epoch.
 
-use std::time::Duration;
-
 use model::ErrorCode;
 use protocol::messages::consumer_group_describe::ConsumerGroupDescribeRequest;
 use protocol::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, RequestTopicPartitions};
@@ -14,7 +12,8 @@ use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGro
 
 use super::create_topics::create;
 use super::group_members;
-use super::pair::{Pair, Side};
+use super::pair::Pair;
+use super::side::{Number, Side};
 
 const TOPIC: &str = "consumed";
 const GROUP: &str = "consumers";
@@ -134,8 +133,8 @@ fn member(pair: &mut Pair, what: &str, request: &ConsumerGroupHeartbeatRequest) 
 fn epochs(pair: &mut Pair) {
     member(pair, "the member", &join(GROUP, "m"));
     // Each coordinator counts its own assignments.
-    let Some((kafka, ottla)) = pair.ask("joins again", VERSION, |_| join(GROUP, "m")) else { return };
-    let first = (kafka.member_epoch, ottla.member_epoch);
+    let Some(response) = pair.ask("joins again", VERSION, |_| join(GROUP, "m")) else { return };
+    let first = Number::varying(response.member_epoch);
     pair.ask_all("the member", |side, _| beat(GROUP, "m", side.pick(first)));
     pair.ask_all("the member, with what it owns", |side, _| ConsumerGroupHeartbeatRequest {
         topic_partitions: owned(side, &[0, 1]),
@@ -146,7 +145,7 @@ fn epochs(pair: &mut Pair) {
     for (who, epoch) in [("nobody", 1), ("M", 1), ("nobody", -1)] {
         pair.ask_all(&format!("{who} with epoch {epoch}"), |_, _| beat(GROUP, who, epoch));
     }
-    next_epoch(pair, first);
+    next_epoch(pair, response.member_epoch);
     // The previous epoch is accepted from a member that may have missed the response.
     for (what, partitions) in [("its own", &[0, 1][..]), ("a foreign", &[0, 1, 7]), ("no", &[])] {
         pair.ask_all(&format!("the epoch before, with {what} partition"), |side, _| {
@@ -166,24 +165,19 @@ fn epochs(pair: &mut Pair) {
 }
 
 /// A changed subscription bumps the epoch once its assignment has been computed.
-fn next_epoch(pair: &mut Pair, first: (i32, i32)) {
+fn next_epoch(pair: &mut Pair, first_epoch: i32) {
+    let first = Number::varying(first_epoch);
     pair.ask("another subscription", VERSION, |side| ConsumerGroupHeartbeatRequest {
         subscribed_topic_names: Some(vec![TOPIC.into(), "not-there".into()]),
         ..beat(GROUP, "m", side.pick(first))
     });
-    let mut now = first;
-    for _ in 0..250 {
-        if now.0 > first.0 && now.1 > first.1 {
-            break;
-        }
-        std::thread::sleep(Duration::from_millis(20));
-        let owns = |side: &Side| ConsumerGroupHeartbeatRequest {
-            topic_partitions: owned(side, &[0, 1]),
-            ..beat(GROUP, "m", side.pick(now))
-        };
-        let Some((kafka, ottla)) = pair.ask("until the next epoch", VERSION, owns) else { return };
-        now = (kafka.member_epoch, ottla.member_epoch);
-    }
+    let owns = |side: &Side| ConsumerGroupHeartbeatRequest {
+        topic_partitions: owned(side, &[0, 1]),
+        ..beat(GROUP, "m", side.pick(first))
+    };
+    pair.ask_until("the next epoch", VERSION, owns, |response| {
+        response.error_code != 0 || response.member_epoch > first_epoch
+    });
 }
 
 fn instances(pair: &mut Pair) {
@@ -193,20 +187,20 @@ fn instances(pair: &mut Pair) {
     };
     let group = "instances";
     let joined = pair.ask("an instance joins", VERSION, |_| named(join(group, "old"), "i"));
-    let Some((kafka, ottla)) = joined else { return };
-    let epoch = (kafka.member_epoch, ottla.member_epoch);
+    let Some(response) = joined else { return };
+    let epoch = Number::varying(response.member_epoch);
     for (what, member_id, instance, epoch) in [
-        ("joins again though it is there", "old", "i", (0, 0)),
-        ("joins under another id", "new", "i", (0, 0)),
+        ("joins again though it is there", "old", "i", Number::fixed(0)),
+        ("joins under another id", "new", "i", Number::fixed(0)),
         ("a foreign member", "new", "i", epoch),
         ("a foreign instance", "old", "j", epoch),
-        ("a foreign member leaves", "new", "i", (-1, -1)),
-        ("a foreign instance leaves", "old", "j", (-1, -1)),
-        ("a foreign member leaves for a while", "new", "i", (-2, -2)),
-        ("a foreign instance leaves for a while", "old", "j", (-2, -2)),
-        ("leaves for a while", "old", "i", (-2, -2)),
+        ("a foreign member leaves", "new", "i", Number::fixed(-1)),
+        ("a foreign instance leaves", "old", "j", Number::fixed(-1)),
+        ("a foreign member leaves for a while", "new", "i", Number::fixed(-2)),
+        ("a foreign instance leaves for a while", "old", "j", Number::fixed(-2)),
+        ("leaves for a while", "old", "i", Number::fixed(-2)),
         ("speaks after it has left", "old", "i", epoch),
-        ("comes back under another id", "new", "i", (0, 0)),
+        ("comes back under another id", "new", "i", Number::fixed(0)),
         ("its former self", "old", "i", epoch),
     ] {
         pair.ask(what, VERSION, |side| match side.pick(epoch) {
@@ -224,8 +218,8 @@ type Epoch = (&'static str, fn(i32) -> i32);
 /// Committing or fetching offsets requires a member, with an epoch in which it owned the partitions.
 fn offsets(pair: &mut Pair) {
     member(pair, "a member that commits", &join(COMMITTERS, "m"));
-    let Some((kafka, ottla)) = pair.ask("its epoch", VERSION, |_| join(COMMITTERS, "m")) else { return };
-    let own = (kafka.member_epoch, ottla.member_epoch);
+    let Some(response) = pair.ask("its epoch", VERSION, |_| join(COMMITTERS, "m")) else { return };
+    let own = Number::varying(response.member_epoch);
     let epochs: [Epoch; 8] = [
         ("its epoch", |own| own),
         ("the epoch before", |own| own - 1),

@@ -7,7 +7,7 @@ use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use super::pair::Pair;
 
-/// Creates a topic on both sides and waits until both brokers know it.
+/// Creates a topic and waits until the broker knows it.
 pub(super) fn create(pair: &mut Pair, name: &str, partitions: i32) {
     create_with(pair, name, partitions, &[]);
 }
@@ -15,11 +15,8 @@ pub(super) fn create(pair: &mut Pair, name: &str, partitions: i32) {
 pub(super) fn create_with(pair: &mut Pair, name: &str, partitions: i32, configs: &[(&str, &str)]) {
     let created =
         pair.ask(&format!("creation of {name}"), 7, |_| request(vec![topic(name, partitions, configs)]));
-    if let Some((kafka, ottla)) = created {
-        let id = |topics: &[protocol::messages::create_topics::CreatableTopicResult]| {
-            topics.first().map_or(model::Uuid::ZERO, |topic| topic.topic_id)
-        };
-        pair.learn(name, (id(&kafka.topics), id(&ottla.topics)));
+    if let Some(response) = created {
+        pair.learn_topic(name, response.topics.first().map_or(model::Uuid::ZERO, |topic| topic.topic_id));
     }
     let topic = MetadataRequestTopic { name: Some(name.into()), ..MetadataRequestTopic::default() };
     let known = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };

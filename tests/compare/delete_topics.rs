@@ -5,7 +5,8 @@ use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use protocol::messages::metadata::MetadataRequest;
 
 use super::create_topics::create;
-use super::pair::{Pair, Side};
+use super::pair::Pair;
+use super::side::Side;
 
 pub(super) fn cases(pair: &mut Pair) {
     for version in 1..=6 {

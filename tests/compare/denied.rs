@@ -52,8 +52,9 @@ use testkit::RawBatch;
 use tests::broken_batches::NOW;
 
 use super::create_topics::{create, request, topic};
-use super::pair::{Pair, Side};
+use super::pair::Pair;
 use super::produce::to;
+use super::side::Side;
 
 pub(super) const CONFIG: [&str; 2] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -9,6 +9,7 @@ use testkit::RawBatch;
 use super::create_topics::create;
 use super::pair::Pair;
 use super::produce::to;
+use super::side::Number;
 
 const TOPIC: &str = "describe";
 
@@ -16,11 +17,11 @@ pub(super) fn cases(pair: &mut Pair) {
     create(pair, TOPIC, 2);
     #[allow(clippy::disallowed_methods)]
     let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("a time after 1970").as_millis();
-    let now = i64::try_from(now).expect("a time before the year 292,000,000");
+    let now = Number::varying(i64::try_from(now).expect("a time before the year 292,000,000"));
     for (id, epoch, sequence) in [(7, 0, 0), (7, 0, 2), (8, 4, 9), (-1, -1, -1)] {
         // Ottla expires an old producer sooner than Kafka, which checks every ten minutes.
-        let batch = RawBatch::of(&["a", "b"], now).by(id, epoch, sequence).encode();
-        pair.ask("batches", 9, |side| to(side, TOPIC, batch.clone()));
+        let batch = |now| RawBatch::of(&["a", "b"], now).by(id, epoch, sequence).encode();
+        pair.ask("batches", 9, |side| to(side, TOPIC, batch(side.pick(now))));
     }
     for (name, partitions) in [
         (TOPIC, &[0][..]),

@@ -169,6 +169,10 @@ pub(super) fn replace(name: &str, value: &str) -> String {
     if OWN.contains(&name) && !NOTHING.contains(&value) {
         return format!("some {name}");
     }
+    // The texts differ on purpose, so Kafka's need not be recorded.
+    if name == "documentation" && !NOTHING.contains(&value) {
+        return "some documentation".to_owned();
+    }
     if let Some(given) = member_id(value) {
         return given;
     }

@@ -6,8 +6,9 @@ use testkit::RawBatch;
 use tests::broken_batches::NOW;
 
 use super::create_topics::create;
-use super::pair::{Pair, Side};
+use super::pair::Pair;
 use super::produce::to;
+use super::side::{Number, Side};
 
 const TOPIC: &str = "fetch";
 
@@ -98,11 +99,11 @@ fn sessions(pair: &mut Pair) {
     for version in [7, 12, 17] {
         let opened =
             pair.ask("session: open", version, |side| FetchRequest { session_epoch: 0, ..at(side, 0) });
-        let Some((kafka, ottla)) = opened else { continue };
-        let ids = (kafka.session_id, ottla.session_id);
+        let Some(response) = opened else { continue };
+        let id = Number::varying(response.session_id);
         let incremental = |epoch| {
             move |side: &Side| FetchRequest {
-                session_id: side.pick(ids),
+                session_id: side.pick(id),
                 session_epoch: epoch,
                 topics: Vec::new(),
                 ..at(side, 0)
@@ -113,17 +114,17 @@ fn sessions(pair: &mut Pair) {
         pair.ask("session: an epoch again", version, incremental(2));
         pair.ask("session: an epoch too far", version, incremental(9));
         pair.ask("session: another partition", version, |side| FetchRequest {
-            session_id: side.pick(ids),
+            session_id: side.pick(id),
             session_epoch: 3,
             ..request(side, TOPIC, vec![partition(1, 0)])
         });
         pair.ask("session: a changed offset", version, |side| FetchRequest {
-            session_id: side.pick(ids),
+            session_id: side.pick(id),
             session_epoch: 4,
             ..at(side, 3)
         });
         pair.ask("session: a forgotten partition", version, |side| FetchRequest {
-            session_id: side.pick(ids),
+            session_id: side.pick(id),
             session_epoch: 5,
             forgotten_topics_data: vec![ForgottenTopic {
                 topic: TOPIC.into(),
@@ -135,7 +136,7 @@ fn sessions(pair: &mut Pair) {
             ..at(side, 0)
         });
         pair.ask("session: a missing topic", version, |side| FetchRequest {
-            session_id: side.pick(ids),
+            session_id: side.pick(id),
             session_epoch: 6,
             ..named(Uuid::from_u128(1 << 99), "missing", vec![partition(0, 0)])
         });

@@ -10,7 +10,8 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol}
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
-use super::pair::{Pair, Side};
+use super::pair::Pair;
+use super::side::Side;
 
 pub(super) fn cases(pair: &mut Pair) {
     pair.settle(
@@ -47,8 +48,8 @@ const LEAVE: i16 = 5;
 /// Joins a new member with JoinGroup `version` and records its IDs under `name`.
 pub(super) fn member(pair: &mut Pair, version: i16, group: &str, name: &str) {
     let joined = pair.ask("a first join", version, |_| join(group, ""));
-    let Some((kafka, ottla)) = joined else { return };
-    pair.learn_member(name, (&kafka.member_id, &ottla.member_id));
+    let Some(response) = joined else { return };
+    pair.learn_member(name, &response.member_id);
     if version >= MEMBER_ID_REQUIRED_SINCE {
         pair.ask("a join with the given id", version, |side| join(group, &side.member_id(name)));
     }
@@ -243,8 +244,8 @@ fn two_members(pair: &mut Pair) {
     let group = "two";
     stable(pair, group, "two-a");
     let first = pair.ask("the second's first join", JOIN, |_| join(group, ""));
-    let Some((kafka, ottla)) = first else { return };
-    pair.learn_member("two-b", (&kafka.member_id, &ottla.member_id));
+    let Some(response) = first else { return };
+    pair.learn_member("two-b", &response.member_id);
     let second = pair.begin(JOIN, |side| JoinGroupRequest {
         protocols: vec![protocol("range", "cd"), protocol("other", "")],
         ..join(group, &side.member_id("two-b"))
@@ -290,8 +291,8 @@ fn big_assignments(pair: &mut Pair) {
 fn nobody_syncs(pair: &mut Pair) {
     let group = "never";
     let hasty = |id: &str| JoinGroupRequest { rebalance_timeout_ms: 300, ..join(group, id) };
-    let Some((kafka, ottla)) = pair.ask("a hasty join", JOIN, |_| hasty("")) else { return };
-    pair.learn_member(group, (&kafka.member_id, &ottla.member_id));
+    let Some(response) = pair.ask("a hasty join", JOIN, |_| hasty("")) else { return };
+    pair.learn_member(group, &response.member_id);
     pair.ask("a hasty join with its id", JOIN, |side| hasty(&side.member_id(group)));
     settle(pair, group, "Empty", 0);
     pair.ask("after no sync", 4, |side| heartbeat(group, 1, &side.member_id(group)));
@@ -305,14 +306,14 @@ fn static_member(pair: &mut Pair) {
         group_instance_id: Some(instance.into()),
         ..join(group, id)
     };
-    let Some((kafka, ottla)) = pair.ask("an instance", JOIN, |_| named("", "i")) else { return };
-    pair.learn_member("old", (&kafka.member_id, &ottla.member_id));
+    let Some(response) = pair.ask("an instance", JOIN, |_| named("", "i")) else { return };
+    pair.learn_member("old", &response.member_id);
     pair.ask("the instance's sync", SYNC, |side| {
         let id = side.member_id("old");
         sync(group, 1, &id, &[(&id, b"mine")])
     });
-    let Some((kafka, ottla)) = pair.ask("the instance again", JOIN, |_| named("", "i")) else { return };
-    pair.learn_member("new", (&kafka.member_id, &ottla.member_id));
+    let Some(response) = pair.ask("the instance again", JOIN, |_| named("", "i")) else { return };
+    pair.learn_member("new", &response.member_id);
     for (what, name) in [("its old id", "old"), ("its new id", "new"), ("a foreign id", "nobody")] {
         for instance in ["i", "j"] {
             pair.ask(&format!("instance {instance} with {what}"), JOIN, |side| {

@@ -13,7 +13,8 @@ use protocol::messages::offset_fetch::{
 
 use super::create_topics::create;
 use super::group_members::stable;
-use super::pair::{Pair, Side};
+use super::pair::Pair;
+use super::side::Side;
 
 const TOPIC: &str = "offsets";
 const GROUP: &str = "offsets";

@@ -1,191 +1,100 @@
-//! Two brokers that receive the same requests.
+//! A running broker paired with Apache Kafka's recording: sends the cases' requests, and either records the
+//! responses or compares them.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
-use std::net::SocketAddr;
+use std::collections::BTreeMap;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use model::Uuid;
-use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{Message, Str};
-use testkit::{Outcome, RawClient, Request};
-use tests::broker_process::BrokerProcess;
-use tests::oracle::Oracle;
-use tests::subject::KEEPS_OLD_RECORDS;
+use testkit::{Outcome, Request};
+use tests::recorded::digest;
 
-use super::{differences, tree};
+use super::broker::Broker;
+use super::ledger::{Ledger, fields};
+use super::side::Side;
+use super::transcript::Step;
 
-/// Longer than any request here may take.
-const TIMEOUT: Duration = Duration::from_secs(20);
-
-/// Settings shared by both sides, so that dependent results are equal.
-const CONFIG: [&str; 8] = [
-    KEEPS_OLD_RECORDS,
-    "auto.create.topics.enable=false",
-    "num.partitions=4",
-    "group.initial.rebalance.delay.ms=0",
-    // Use a single coordinator, so that there is only one to wait for.
-    "offsets.topic.num.partitions=1",
-    "transaction.state.log.num.partitions=1",
-    // Small enough for a test to fill a group.
-    "group.consumer.max.size=3",
-    "node.id=1",
-];
+/// Limit on the polls for a state that the broker reaches asynchronously, and the pause between them.
+const POLLS: (usize, Duration) = (3_000, Duration::from_millis(20));
 
 pub(super) struct Pair {
-    kafka: Side,
-    ottla: Side,
-    /// The APIs that Ottla supports. Requests for other APIs are not sent.
-    served: BTreeSet<i16>,
-    asked: usize,
-    /// Each difference, with the API versions in which it occurs.
-    differences: BTreeMap<String, Vec<i16>>,
-}
-
-/// One broker and the IDs that it has assigned.
-pub(super) struct Side {
-    /// Whether this side is the reference, even when Apache Kafka is compared with itself.
-    is_kafka: bool,
     broker: Broker,
-    client: Option<RawClient>,
-    topic_ids: BTreeMap<String, Uuid>,
-    member_ids: BTreeMap<String, Str>,
+    actual: Side,
+    placeholders: Side,
+    pub(super) ledger: Ledger,
 }
 
-/// A request in flight to both brokers, on dedicated connections.
-pub(super) struct Asked<R> {
-    kafka: JoinHandle<Outcome<R>>,
-    ottla: JoinHandle<Outcome<R>>,
+/// A request in flight on a dedicated connection.
+pub(super) struct InFlight<R> {
+    outcome: JoinHandle<Outcome<R>>,
     version: i16,
-}
-
-enum Broker {
-    Kafka(Oracle),
-    Ottla(BrokerProcess),
+    identity: Vec<u8>,
 }
 
 impl Pair {
-    /// `config` is added on both sides.
-    pub(super) fn start(config: &[&str]) -> Self {
-        let is_self_test = std::env::var("OTTLA_COMPARE_WITH").is_ok_and(|with| with == "kafka");
-        let with = |own: &[&'static str]| [own, config].concat();
-        let kafka = || Broker::Kafka(Oracle::start(&with(&CONFIG[..7])));
-        let ottla =
-            || if is_self_test { kafka() } else { Broker::Ottla(BrokerProcess::start(&with(&CONFIG))) };
-        let (kafka, mut ottla) = (Side::new(kafka(), true), Side::new(ottla(), false));
-        let served = ottla.served();
-        Self { kafka, ottla, served, asked: 0, differences: BTreeMap::new() }
+    pub(super) fn new(broker: Broker, ledger: Ledger) -> Self {
+        let actual = Side::of_broker(broker.log_dir());
+        Self { broker, actual, placeholders: Side::of_placeholders(), ledger }
     }
 
     /// Sends the request in every version that can encode it.
-    pub(super) fn ask_all<Q: Request + Sync>(&mut self, what: &str, request: impl Fn(&Side, i16) -> Q)
-    where
-        Q::Response: Send,
-    {
+    pub(super) fn ask_all<Q: Request>(&mut self, what: &str, request: impl Fn(&Side, i16) -> Q) {
+        let (mut identities, mut responses) = (Vec::new(), BTreeMap::new());
         for version in Q::VERSION_MIN..=Q::VERSION_MAX {
-            self.ask(what, version, |side| request(side, version));
+            identities.extend(identity(&request(&self.placeholders, version), version));
+            let outcome = self.broker.ask(&request(&self.actual, version), version);
+            responses.extend(fields(&outcome).map(|fields| (version, fields)));
         }
+        self.ledger.enter(Step { request: title::<Q>(what, &identities), responses });
     }
 
-    /// Sends the request in one version. Returns both responses if both brokers responded.
-    pub(super) fn ask<Q: Request + Sync>(
+    /// Sends the request in one version. Returns the response, if there is one.
+    pub(super) fn ask<Q: Request>(
         &mut self,
         what: &str,
         version: i16,
         request: impl Fn(&Side) -> Q,
-    ) -> Option<(Q::Response, Q::Response)>
-    where
-        Q::Response: Send,
-    {
-        if !self.served.contains(&Q::API_KEY) {
-            return None;
-        }
-        let (to_kafka, to_ottla) = (request(&self.kafka), request(&self.ottla));
-        // Send in parallel, since each broker waits for its disk.
-        let (ottla, kafka) = std::thread::scope(|scope| {
-            let kafka = scope.spawn(|| self.kafka.ask(&to_kafka, version));
-            (self.ottla.ask(&to_ottla, version), kafka.join().expect("no panic"))
-        });
-        self.judge::<Q>(what, version, kafka, ottla)
+    ) -> Option<Q::Response> {
+        let outcome = self.broker.ask(&request(&self.actual), version);
+        let identity = identity(&request(&self.placeholders), version);
+        self.ledger.enter(step::<Q>(what, version, &identity, &outcome));
+        response(outcome)
     }
 
-    /// Retries for a few seconds until both responses match, because brokers apply controller changes with a
-    /// delay.
+    /// Repeats the request until the response matches the recording, because brokers apply controller changes
+    /// with a delay.
     pub(super) fn ask_until_alike<Q: Request>(
         &mut self,
         what: &str,
         version: i16,
         request: impl Fn(&Side) -> Q,
     ) {
-        let api = Q::NAME.trim_end_matches("Request");
-        for _ in 0..250 {
-            let (kafka, ottla) = (request(&self.kafka), request(&self.ottla));
-            let (kafka, ottla) = (self.kafka.ask(&kafka, version), self.ottla.ask(&ottla, version));
-            let mut differ = compare(&kafka, &ottla).into_iter();
-            if differ
-                .all(|(path, theirs, ours)| differences::is_on_purpose(api, what, &path, (&theirs, &ours)))
-            {
-                self.asked += 1;
-                return;
+        let identity = identity(&request(&self.placeholders), version);
+        let request = request(&self.actual);
+        for polls in 1.. {
+            let step = step::<Q>(what, version, &identity, &self.broker.ask(&request, version));
+            if polls == POLLS.0 || !self.ledger.is_worth_retrying(&step) {
+                return self.ledger.enter(step);
             }
-            std::thread::sleep(Duration::from_millis(20));
+            std::thread::sleep(POLLS.1);
         }
-        let (kafka, ottla) = (request(&self.kafka), request(&self.ottla));
-        let (kafka, ottla) = (self.kafka.ask(&kafka, version), self.ottla.ask(&ottla, version));
-        self.judge::<Q>(what, version, kafka, ottla);
     }
 
-    /// Records the differences. Returns both responses if both brokers responded.
-    fn judge<Q: Request>(
+    /// Repeats the request until the response is `good`, and compares that response.
+    pub(super) fn ask_until<Q: Request>(
         &mut self,
         what: &str,
         version: i16,
-        kafka: Outcome<Q::Response>,
-        ottla: Outcome<Q::Response>,
-    ) -> Option<(Q::Response, Q::Response)> {
-        let api = Q::NAME.trim_end_matches("Request");
-        self.asked += usize::from(!matches!(kafka, Outcome::NotSent));
-        for (path, theirs, ours) in compare(&kafka, &ottla) {
-            if !differences::is_on_purpose(api, what, &path, (&theirs, &ours)) {
-                let line = format!("{api}, {what}: {path}: Kafka {theirs}, Ottla {ours}");
-                self.differences.entry(line).or_default().push(version);
-            }
-        }
-        match (kafka, ottla) {
-            (Outcome::Answer(kafka), Outcome::Answer(ottla)) => Some((kafka, ottla)),
-            _ => None,
-        }
+        request: impl Fn(&Side) -> Q,
+        good: impl Fn(&Q::Response) -> bool,
+    ) {
+        let outcome = self.poll(what, version, &request(&self.actual), good);
+        let identity = identity(&request(&self.placeholders), version);
+        self.ledger.enter(step::<Q>(what, version, &identity, &outcome));
     }
 
-    /// Sends a request whose response depends on a later event.
-    pub(super) fn begin<Q>(&self, version: i16, request: impl Fn(&Side) -> Q) -> Asked<Q::Response>
-    where
-        Q: Request + Send + 'static,
-        Q::Response: Send + 'static,
-    {
-        let begin = |side: &Side| {
-            let (address, request) = (side.address(), request(side));
-            std::thread::spawn(move || {
-                RawClient::connect(address, "compare", TIMEOUT).expect("a connection").ask(&request, version)
-            })
-        };
-        Asked { kafka: begin(&self.kafka), ottla: begin(&self.ottla), version }
-    }
-
-    /// Waits for and compares the responses to a request started with `begin`.
-    pub(super) fn end<Q: Request>(
-        &mut self,
-        what: &str,
-        asked: Asked<Q::Response>,
-    ) -> Option<(Q::Response, Q::Response)> {
-        let kafka = asked.kafka.join().expect("no panic");
-        let ottla = asked.ottla.join().expect("no panic");
-        self.judge::<Q>(what, asked.version, kafka, ottla)
-    }
-
-    /// Polls both sides, without comparing, until their responses are `good`. Brokers apply controller
-    /// changes with a delay.
+    /// Repeats the request until the response is `good`, without comparing it.
     pub(super) fn settle<Q: Request>(
         &mut self,
         what: &str,
@@ -193,138 +102,76 @@ impl Pair {
         request: &Q,
         good: impl Fn(&Q::Response) -> bool,
     ) {
-        for (name, side) in [("Kafka", &mut self.kafka), ("Ottla", &mut self.ottla)] {
-            let is_good = |side: &mut Side| matches!(side.ask(request, version), Outcome::Answer(answer) if good(&answer));
-            // Give up after five seconds. The cases themselves will then report the problem.
-            let settled = (0..250).any(|_| {
-                let settled = is_good(side);
-                if !settled {
-                    std::thread::sleep(Duration::from_millis(20));
-                }
-                settled
-            });
-            if !settled {
-                self.differences.insert(format!("{what}: {name} does not settle"), vec![version]);
+        self.poll(what, version, request, good);
+        let request = title::<Q>(&format!("wait for {what}"), &identity(request, version));
+        self.ledger.enter(Step { request, responses: BTreeMap::new() });
+    }
+
+    fn poll<Q: Request>(
+        &mut self,
+        what: &str,
+        version: i16,
+        request: &Q,
+        good: impl Fn(&Q::Response) -> bool,
+    ) -> Outcome<Q::Response> {
+        let mut outcome = Outcome::NotSent;
+        for _ in 0..POLLS.0 {
+            outcome = self.broker.ask(request, version);
+            if matches!(&outcome, Outcome::Answer(response) if good(response)) {
+                return outcome;
             }
+            std::thread::sleep(POLLS.1);
         }
+        self.ledger.abort(&format!("timed out waiting for {what}; the last outcome was {outcome:?}"))
     }
 
-    /// Records the IDs that each side gave a topic.
-    pub(super) fn learn(&mut self, name: &str, ids: (Uuid, Uuid)) {
-        self.kafka.topic_ids.insert(name.to_owned(), ids.0);
-        self.ottla.topic_ids.insert(name.to_owned(), ids.1);
+    /// Sends a request whose response depends on a later event.
+    pub(super) fn begin<Q>(&self, version: i16, request: impl Fn(&Side) -> Q) -> InFlight<Q::Response>
+    where
+        Q: Request + Send + 'static,
+        Q::Response: Send + 'static,
+    {
+        let identity = identity(&request(&self.placeholders), version);
+        let (mut client, request) = (self.broker.connect(), request(&self.actual));
+        InFlight { outcome: std::thread::spawn(move || client.ask(&request, version)), version, identity }
     }
 
-    /// Records the IDs that each side gave a member.
-    pub(super) fn learn_member(&mut self, name: &str, ids: (&Str, &Str)) {
-        self.kafka.member_ids.insert(name.to_owned(), ids.0.clone());
-        self.ottla.member_ids.insert(name.to_owned(), ids.1.clone());
+    /// Waits for and compares the response to a request started with `begin`.
+    pub(super) fn end<Q: Request>(&mut self, what: &str, request: InFlight<Q::Response>) {
+        let outcome = request.outcome.join().expect("no panic");
+        self.ledger.enter(step::<Q>(what, request.version, &request.identity, &outcome));
     }
 
-    /// Returns the number of requests compared and the differences found.
-    pub(super) fn finish(self) -> (usize, Vec<String>) {
-        let line = |(mut line, versions): (String, Vec<i16>)| {
-            write!(line, " (v{})", ranges(&versions)).expect("writing to a string");
-            line
-        };
-        (self.asked, self.differences.into_iter().map(line).collect())
+    /// Stores the ID that the broker gave a topic.
+    pub(super) fn learn_topic(&mut self, name: &str, id: Uuid) {
+        self.actual.learn_topic(name, id);
+        self.placeholders.learn_topic(name, id);
+    }
+
+    /// Stores the ID that the broker gave a member.
+    pub(super) fn learn_member(&mut self, name: &str, id: &Str) {
+        self.actual.learn_member(name, id);
+        self.placeholders.learn_member(name, id);
     }
 }
 
-impl Side {
-    fn new(broker: Broker, is_kafka: bool) -> Self {
-        Self { is_kafka, broker, client: None, topic_ids: BTreeMap::new(), member_ids: BTreeMap::new() }
-    }
-
-    /// Returns the ID of a topic created on this side, or zero if there is none.
-    pub(super) fn topic_id(&self, name: &str) -> Uuid {
-        self.topic_ids.get(name).copied().unwrap_or(Uuid::ZERO)
-    }
-
-    /// Returns the ID of a member that joined on this side, or `name` itself if none did.
-    pub(super) fn member_id(&self, name: &str) -> Str {
-        self.member_ids.get(name).cloned().unwrap_or_else(|| name.into())
-    }
-
-    /// Selects this side's value from a pair in which Kafka's comes first.
-    pub(super) fn pick<T>(&self, values: (T, T)) -> T {
-        if self.is_kafka { values.0 } else { values.1 }
-    }
-
-    /// Returns the broker's log directory.
-    pub(super) fn log_dir(&self) -> String {
-        let dir = match &self.broker {
-            Broker::Kafka(oracle) => oracle.log_dir(),
-            Broker::Ottla(process) => process.data_dir().to_owned(),
-        };
-        dir.to_string_lossy().into_owned()
-    }
-
-    /// Returns the API keys that the broker advertises.
-    fn served(&mut self) -> BTreeSet<i16> {
-        match self.ask(&ApiVersionsRequest::default(), 0) {
-            Outcome::Answer(answer) => answer.api_keys.iter().map(|api| api.api_key).collect(),
-            other => panic!("ApiVersions: {other:?}"),
-        }
-    }
-
-    fn address(&self) -> SocketAddr {
-        match &self.broker {
-            Broker::Kafka(oracle) => oracle.address(),
-            Broker::Ottla(process) => process.address(),
-        }
-    }
-
-    fn ask<Q: Request>(&mut self, request: &Q, version: i16) -> Outcome<Q::Response> {
-        let address = self.address();
-        let client = self
-            .client
-            .get_or_insert_with(|| RawClient::connect(address, "compare", TIMEOUT).expect("a connection"));
-        let outcome = client.ask(request, version);
-        if !matches!(outcome, Outcome::Answer(_) | Outcome::NotSent) {
-            self.client = None;
-        }
-        outcome
-    }
+/// Returns the bytes that identify a request: its version and, if that version can encode it, its body.
+fn identity(request: &impl Message, version: i16) -> Vec<u8> {
+    [&version.to_be_bytes()[..], &request.to_bytes(version).unwrap_or_default()[..]].concat()
 }
 
-/// Returns the path, Kafka's value and our value for every difference.
-fn compare<R: Message>(kafka: &Outcome<R>, ottla: &Outcome<R>) -> Vec<(String, String, String)> {
-    let (Outcome::Answer(kafka), Outcome::Answer(ottla)) = (kafka, ottla) else {
-        let (kafka, ottla) = (kind(kafka), kind(ottla));
-        return if kafka == ottla { Vec::new() } else { vec![("outcome".to_owned(), kafka, ottla)] };
-    };
-    let (kafka, ottla) = (tree::flatten(kafka), tree::flatten(ottla));
-    let mut by_path: BTreeMap<String, [Option<String>; 2]> = BTreeMap::new();
-    for (place, side) in [kafka, ottla].into_iter().enumerate() {
-        for (path, value) in side {
-            by_path.entry(path).or_default()[place] = Some(value);
-        }
-    }
-    let text = |value: Option<String>| value.unwrap_or_else(|| "nothing".to_owned());
-    let differ = by_path.into_iter().filter(|(_, [kafka, ottla])| kafka != ottla);
-    differ.map(|(path, [kafka, ottla])| (path, text(kafka), text(ottla))).collect()
+fn title<Q: Request>(what: &str, identity: &[u8]) -> String {
+    format!("{}: {what} #{}", Q::NAME.trim_end_matches("Request"), digest(identity))
 }
 
-fn kind<R: Message>(outcome: &Outcome<R>) -> String {
+fn step<Q: Request>(what: &str, version: i16, identity: &[u8], outcome: &Outcome<Q::Response>) -> Step {
+    let responses = fields(outcome).map(|fields| (version, fields)).into_iter().collect();
+    Step { request: title::<Q>(what, identity), responses }
+}
+
+fn response<R>(outcome: Outcome<R>) -> Option<R> {
     match outcome {
-        Outcome::Answer(response) => format!("answers {response:?}"),
-        Outcome::Closed => "closes the connection".to_owned(),
-        Outcome::Silence => "does not answer".to_owned(),
-        Outcome::Unreadable(error) => format!("answers what cannot be read: {error}"),
-        Outcome::NotSent => "was not asked".to_owned(),
+        Outcome::Answer(response) => Some(response),
+        _ => None,
     }
-}
-
-/// Formats versions as ranges, such as `3,5-7`.
-fn ranges(versions: &[i16]) -> String {
-    let mut out: Vec<(i16, i16)> = Vec::new();
-    for version in versions {
-        match out.last_mut() {
-            Some((_, last)) if *last + 1 == *version || last == version => *last = *version,
-            _ => out.push((*version, *version)),
-        }
-    }
-    let text = |(first, last)| if first == last { format!("{first}") } else { format!("{first}-{last}") };
-    out.into_iter().map(text).collect::<Vec<_>>().join(",")
 }

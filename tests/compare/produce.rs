@@ -8,7 +8,8 @@ use testkit::RawBatch;
 use tests::broken_batches::{NOW, broken_batches, codecs};
 
 use super::create_topics::{create, create_with};
-use super::pair::{Pair, Side};
+use super::pair::Pair;
+use super::side::Side;
 
 pub(super) fn cases(pair: &mut Pair) {
     create(pair, "produce", 2);

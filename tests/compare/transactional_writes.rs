@@ -18,8 +18,9 @@ use testkit::RawBatch;
 use tests::broken_batches::NOW;
 
 use super::create_topics::create;
-use super::pair::{Pair, Side};
+use super::pair::Pair;
 use super::produce::to;
+use super::side::{Number, Side};
 use super::transactions::{
     Producer, add, add_offsets, completed, describe, end, end_and_learn, initialise, load,
 };
@@ -74,8 +75,8 @@ fn records(pair: &mut Pair, version: i16) {
         pair.ask(what, version, |side| records_of(side, topic, producer, sequence));
     };
     write(pair, "of nobody", &Producer { transactional_id: "nobody".into(), ..producer.clone() }, 0);
-    write(pair, "of another producer", &Producer { ids: (99, 99), ..producer.clone() }, 0);
-    write(pair, "of a later epoch", &Producer { epochs: (7, 7), ..producer.clone() }, 0);
+    write(pair, "of another producer", &Producer { id: Number::fixed(99), ..producer.clone() }, 0);
+    write(pair, "of a later epoch", &Producer { epoch: Number::fixed(7), ..producer.clone() }, 0);
     pair.ask("without a transactional id", version, |side| ProduceRequest {
         transactional_id: None,
         ..records_of(side, topic, &producer, 0)
@@ -89,7 +90,7 @@ fn records(pair: &mut Pair, version: i16) {
     write(pair, "the next", &producer, 1);
     write(pair, "a gap", &producer, 7);
     pair.ask("outside of the transaction", version, |side| {
-        let batch = RawBatch::of(&["x"], NOW).by(side.pick(producer.ids), side.pick(producer.epochs), 2);
+        let batch = RawBatch::of(&["x"], NOW).by(side.pick(producer.id), side.pick(producer.epoch), 2);
         to(side, topic, batch.encode())
     });
     describe(pair, "with records", &producer.transactional_id);
@@ -121,7 +122,7 @@ fn records(pair: &mut Pair, version: i16) {
 }
 
 fn records_of(side: &Side, topic: &str, producer: &Producer, sequence: i32) -> ProduceRequest {
-    let batch = RawBatch::of(&["x"], NOW).by(side.pick(producer.ids), side.pick(producer.epochs), sequence);
+    let batch = RawBatch::of(&["x"], NOW).by(side.pick(producer.id), side.pick(producer.epoch), sequence);
     let batch = RawBatch { attributes: TRANSACTIONAL, ..batch };
     let transactional_id = Some(producer.transactional_id.as_str().into());
     ProduceRequest { transactional_id, ..to(side, topic, batch.encode()) }
@@ -234,7 +235,7 @@ fn offsets(pair: &mut Pair, version: i16) {
         };
     let as_it_is = |_: &mut TxnOffsetCommitRequest| {};
     commit(pair, "of nobody", &|it| it.transactional_id = "nobody".into(), &producer);
-    commit(pair, "of another producer", &as_it_is, &Producer { ids: (99, 99), ..producer.clone() });
+    commit(pair, "of another producer", &as_it_is, &Producer { id: Number::fixed(99), ..producer.clone() });
     if version < IMPLICIT_ADD_OF_GROUP {
         commit(pair, "of a group that was not added", &as_it_is, &producer);
         pair.ask("the group", ADD, |side| add_offsets(side, &producer, name));
@@ -286,8 +287,8 @@ fn offsets_of(side: &Side, name: &str, producer: &Producer) -> TxnOffsetCommitRe
     TxnOffsetCommitRequest {
         transactional_id: producer.transactional_id.as_str().into(),
         group_id: name.into(),
-        producer_id: side.pick(producer.ids),
-        producer_epoch: side.pick(producer.epochs),
+        producer_id: side.pick(producer.id),
+        producer_epoch: side.pick(producer.epoch),
         topics: vec![TxnOffsetCommitRequestTopic {
             name: name.into(),
             topic_id: side.topic_id(name),

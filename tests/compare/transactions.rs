@@ -15,7 +15,8 @@ use protocol::messages::init_producer_id::InitProducerIdRequest;
 use protocol::messages::list_transactions::ListTransactionsRequest;
 
 use super::create_topics::create;
-use super::pair::{Pair, Side};
+use super::pair::Pair;
+use super::side::{Number, Side};
 
 const TOPIC: &str = "transactions";
 /// The newest versions that producers without `transaction.version` 2 use.
@@ -26,12 +27,12 @@ const END_WITH_EPOCH: i16 = 5;
 const ADD_BATCH: i16 = 4;
 const INIT: i16 = 5;
 
-/// A producer's IDs and epochs on both sides, Kafka's first.
+/// A transactional producer's identity.
 #[derive(Clone)]
 pub(super) struct Producer {
     pub(super) transactional_id: String,
-    pub(super) ids: (i64, i64),
-    pub(super) epochs: (i16, i16),
+    pub(super) id: Number<i64>,
+    pub(super) epoch: Number<i16>,
 }
 
 pub(super) fn cases(pair: &mut Pair) {
@@ -76,7 +77,7 @@ fn find(pair: &mut Pair) {
     }
 }
 
-/// Waits until both coordinators have loaded.
+/// Waits until the transaction coordinator has loaded.
 pub(super) fn load(pair: &mut Pair) {
     let request =
         FindCoordinatorRequest { key: "t".into(), key_type: 1, ..FindCoordinatorRequest::default() };
@@ -104,10 +105,10 @@ fn initialisations(pair: &mut Pair) {
         for (what, epoch) in
             [("its epoch", 0), ("again", 0), ("the next", 1), ("a fenced one", 0), ("a later one", 9)]
         {
-            producer.epochs = (epoch, epoch);
+            producer.epoch = Number::fixed(epoch);
             pair.ask(&format!("that goes on with {what}"), version, |side| going_on(side, &producer));
         }
-        producer.ids = (77, 77);
+        producer.id = Number::fixed(77);
         pair.ask("that goes on with another id", version, |side| going_on(side, &producer));
         producer.transactional_id.push_str("-new");
         pair.ask("that goes on with a new transactional id", version, |side| going_on(side, &producer));
@@ -117,15 +118,18 @@ fn initialisations(pair: &mut Pair) {
 /// Requests from unknown producers and from producers with a wrong identity.
 fn strangers(pair: &mut Pair) {
     let known = initialise(pair, "known");
-    let with =
-        |id: &str, ids, epoch| Producer { transactional_id: id.to_owned(), ids, epochs: (epoch, epoch) };
+    let with = |name: &str, id, epoch| Producer {
+        transactional_id: name.to_owned(),
+        id,
+        epoch: Number::fixed(epoch),
+    };
     for (what, producer) in [
-        ("nobody", with("nobody", (5, 5), 0)),
-        ("an empty id", with("", (5, 5), 0)),
-        ("another producer", with("known", (77, 77), 0)),
-        ("no producer", with("known", (-1, -1), -1)),
-        ("a later epoch", with("known", known.ids, 1)),
-        ("a negative epoch", with("known", known.ids, -1)),
+        ("nobody", with("nobody", Number::fixed(5), 0)),
+        ("an empty id", with("", Number::fixed(5), 0)),
+        ("another producer", with("known", Number::fixed(77), 0)),
+        ("no producer", with("known", Number::fixed(-1), -1)),
+        ("a later epoch", with("known", known.id, 1)),
+        ("a negative epoch", with("known", known.id, -1)),
     ] {
         ask_everything(pair, what, &producer);
     }
@@ -294,7 +298,7 @@ fn lists(pair: &mut Pair) {
         });
     }
     pair.ask_all("of a producer", |side, _| ListTransactionsRequest {
-        producer_id_filters: vec![side.pick(open.ids), -1, 999_999],
+        producer_id_filters: vec![side.pick(open.id), -1, 999_999],
         ..all.clone()
     });
     for version in 1..=2 {
@@ -330,18 +334,20 @@ fn init(transactional_id: &str) -> InitProducerIdRequest {
 
 fn going_on(side: &Side, producer: &Producer) -> InitProducerIdRequest {
     InitProducerIdRequest {
-        producer_id: side.pick(producer.ids),
-        producer_epoch: side.pick(producer.epochs),
+        producer_id: side.pick(producer.id),
+        producer_epoch: side.pick(producer.epoch),
         ..init(&producer.transactional_id)
     }
 }
 
 pub(super) fn initialise(pair: &mut Pair, transactional_id: &str) -> Producer {
-    let answers = pair.ask("a producer", INIT, |_| init(transactional_id));
-    let (ids, epochs) = answers.map_or(((-1, -1), (-1, -1)), |(kafka, ottla)| {
-        ((kafka.producer_id, ottla.producer_id), (kafka.producer_epoch, ottla.producer_epoch))
-    });
-    Producer { transactional_id: transactional_id.to_owned(), ids, epochs }
+    let response = pair.ask("a producer", INIT, |_| init(transactional_id));
+    let (id, epoch) = response.map_or((-1, -1), |it| (it.producer_id, it.producer_epoch));
+    Producer {
+        transactional_id: transactional_id.to_owned(),
+        id: Number::varying(id),
+        epoch: Number::varying(epoch),
+    }
 }
 
 fn topics(topics: &[(&str, &[i32])]) -> Vec<AddPartitionsToTxnTopic> {
@@ -360,8 +366,8 @@ pub(super) fn add(
 ) -> AddPartitionsToTxnRequest {
     AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: producer.transactional_id.as_str().into(),
-        v3_and_below_producer_id: side.pick(producer.ids),
-        v3_and_below_producer_epoch: side.pick(producer.epochs),
+        v3_and_below_producer_id: side.pick(producer.id),
+        v3_and_below_producer_epoch: side.pick(producer.epoch),
         v3_and_below_topics: topics(partitions),
         ..AddPartitionsToTxnRequest::default()
     }
@@ -375,8 +381,8 @@ fn batched(
 ) -> AddPartitionsToTxnTransaction {
     AddPartitionsToTxnTransaction {
         transactional_id: producer.transactional_id.as_str().into(),
-        producer_id: side.pick(producer.ids),
-        producer_epoch: side.pick(producer.epochs),
+        producer_id: side.pick(producer.id),
+        producer_epoch: side.pick(producer.epoch),
         verify_only,
         topics: topics(partitions),
         unknown_tags: UnknownTags::default(),
@@ -386,8 +392,8 @@ fn batched(
 pub(super) fn add_offsets(side: &Side, producer: &Producer, group: &str) -> AddOffsetsToTxnRequest {
     AddOffsetsToTxnRequest {
         transactional_id: producer.transactional_id.as_str().into(),
-        producer_id: side.pick(producer.ids),
-        producer_epoch: side.pick(producer.epochs),
+        producer_id: side.pick(producer.id),
+        producer_epoch: side.pick(producer.epoch),
         group_id: group.into(),
         ..AddOffsetsToTxnRequest::default()
     }
@@ -396,8 +402,8 @@ pub(super) fn add_offsets(side: &Side, producer: &Producer, group: &str) -> AddO
 pub(super) fn end(side: &Side, producer: &Producer, committed: bool) -> EndTxnRequest {
     EndTxnRequest {
         transactional_id: producer.transactional_id.as_str().into(),
-        producer_id: side.pick(producer.ids),
-        producer_epoch: side.pick(producer.epochs),
+        producer_id: side.pick(producer.id),
+        producer_epoch: side.pick(producer.epoch),
         committed,
         ..EndTxnRequest::default()
     }
@@ -405,9 +411,9 @@ pub(super) fn end(side: &Side, producer: &Producer, committed: bool) -> EndTxnRe
 
 pub(super) fn end_and_learn(pair: &mut Pair, what: &str, producer: &mut Producer, committed: bool) {
     let answers = pair.ask(what, END_WITH_EPOCH, |side| end(side, producer, committed));
-    if let Some((kafka, ottla)) = answers {
-        producer.ids = (kafka.producer_id, ottla.producer_id);
-        producer.epochs = (kafka.producer_epoch, ottla.producer_epoch);
+    if let Some(response) = answers {
+        producer.id = Number::varying(response.producer_id);
+        producer.epoch = Number::varying(response.producer_epoch);
     }
     completed(pair, producer, committed);
 }

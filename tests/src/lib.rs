@@ -16,6 +16,7 @@ pub mod oracle;
 pub mod ports;
 pub mod proxy;
 pub mod reader;
+pub mod recorded;
 pub mod subject;
 pub mod tiered;
 pub mod tool;
