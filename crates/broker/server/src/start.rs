@@ -29,12 +29,14 @@ use std::time::Duration;
 use config::listeners::host_and_port;
 use config::{BROKER, Config, keys};
 use controller::{Controller, ControllerError};
+use futures_util::future::Either;
 use network::{memory, task};
 use node::descriptors::raise_limit;
 use node::service::Tasks;
 use storage::log_manager::LogManagerError;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::banner::{ReadyInfo, announce_ready};
@@ -74,18 +76,42 @@ pub enum StartError {
 pub fn run(config: Config) -> Result<(), StartError> {
     raise_limit();
     memory::tune_allocator();
+    run_node(config, None)
+}
+
+/// Controls a node that shares its process, in place of signals and standard output.
+#[derive(Debug)]
+pub struct Embedding {
+    /// Receives the addresses of the listeners once the node is ready.
+    pub ready: std::sync::mpsc::Sender<Vec<String>>,
+    /// Stops the node gracefully when cancelled.
+    pub stop: CancellationToken,
+}
+
+/// Runs the broker inside another program, such as a test, until `embedding` stops it.
+///
+/// # Errors
+/// See [`run`].
+pub fn run_embedded(config: Config, embedding: &Embedding) -> Result<(), StartError> {
+    run_node(config, Some(embedding))
+}
+
+fn run_node(config: Config, embedding: Option<&Embedding>) -> Result<(), StartError> {
     let runtimes = Runtimes::new()?;
-    let served = runtimes.serving.block_on(serve(config, runtimes.control.handle()));
+    let served = runtimes.serving.block_on(serve(config, runtimes.control.handle(), embedding));
     runtimes.shut_down(CLOSE_MAX);
     served
 }
 
-async fn serve(config: Config, control: &Handle) -> Result<(), StartError> {
+async fn serve(config: Config, control: &Handle, embedding: Option<&Embedding>) -> Result<(), StartError> {
     let started = Instant::now();
     let config = Arc::new(config);
     let listeners = bind_all(&config).await?;
     let (http, console) = tokio::try_join!(HttpServer::start(&config), ConsoleListener::open(&config))?;
-    let stop = stop_signal()?;
+    let stop = match embedding {
+        Some(embedding) => Either::Left(embedding.stop.cancelled()),
+        None => Either::Right(stop_signal()?),
+    };
     tokio::pin!(stop);
     let opened = tokio::select! {
         opened = open(&config, &listeners, control) => opened?,
@@ -132,13 +158,21 @@ async fn serve(config: Config, control: &Handle) -> Result<(), StartError> {
                 broker.services.membership.lifecycle.unfenced().await;
             }
             ready.started_in_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-            announce_ready(&ready);
-            systemd::tell(systemd::READY);
+            report_ready(ready, embedding);
             std::future::pending::<()>().await;
         } => None,
     };
     shut_down(&broker, &connections).await;
     failure.map_or(Ok(()), |reason| Err(StartError::Failed(reason)))
+}
+
+fn report_ready(ready: ReadyInfo, embedding: Option<&Embedding>) {
+    if let Some(embedding) = embedding {
+        drop(embedding.ready.send(ready.addresses));
+    } else {
+        announce_ready(&ready);
+        systemd::tell(systemd::READY);
+    }
 }
 
 /// Waits until the controller cannot continue. For the time before registration, when no other task checks.
