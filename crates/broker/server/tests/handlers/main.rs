@@ -1,0 +1,14 @@
+//! Handler tests. Each starts a node in this process and talks to it over the Kafka protocol.
+//!
+//! They cover what takes several requests or particular settings. The responses to single valid and invalid
+//! requests, in every version, are compared with Apache Kafka's in the repository's `tests/compare`.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+
+mod admin;
+mod client;
+mod cluster;
+mod groups;
+mod node;
+mod records;
+mod share;
+mod transactions;
