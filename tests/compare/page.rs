@@ -1,4 +1,4 @@
-//! Generates `docs/differences.md` from the list of intentional differences.
+//! Generates `differences.md` from the list of intentional differences.
 
 use std::fmt::Write as _;
 
@@ -13,11 +13,11 @@ and to Ottla, and fails on any other difference. This page is written from its l
 
 #[test]
 fn the_page_of_differences_is_the_list() {
-    let path = tests::dir().join("../docs/differences.md");
+    let path = tests::dir().join("compare/differences.md");
     if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(&path, page()).expect("docs/differences.md");
+        std::fs::write(&path, page()).expect("differences.md");
     }
-    assert_eq!(std::fs::read_to_string(&path).expect("docs/differences.md"), page());
+    assert_eq!(std::fs::read_to_string(&path).expect("differences.md"), page());
 }
 
 fn page() -> String {

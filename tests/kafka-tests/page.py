@@ -1,4 +1,4 @@
-"""Writes docs/conformance.md from the results of run.sh, the baseline and the reasons.
+"""Writes conformance.md from the results of run.sh, the baseline and the reasons.
 
 Prints the tests that neither pass nor have a reason; ends with 1 if there are any.
 """
@@ -9,7 +9,7 @@ import re
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-PAGE = HERE.parent.parent / "docs" / "conformance.md"
+PAGE = HERE / "conformance.md"
 LOGS = pathlib.Path(os.environ.get("OTTLA_CACHE", pathlib.Path.home() / ".cache/ottla")) / "kafka-tests" / "logs"
 SUITES = ["tools", "clients", "storage"]
 TITLES = {

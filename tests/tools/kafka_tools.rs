@@ -1,7 +1,7 @@
 //! Apache Kafka's command-line tools must give the same exit code and output against Ottla as against Kafka.
 //!
 //! `kafka_tools/cases` holds the command lines, `kafka_tools/expected` the output with Kafka, and
-//! `docs/tools.md` the results.
+//! `kafka_tools/tools.md` the results.
 //!
 //! - `OTTLA_TOOLS=topics,configs`: runs only those case files.
 //! - `OTTLA_TOOLS_ORACLE=1`: verifies the recordings against Apache Kafka, and runs Ottla's own tools against

@@ -1,4 +1,4 @@
-//! Generates `docs/tools.md`, which lists the command lines that behave as they do against Apache Kafka.
+//! Generates `tools.md`, which lists the command lines that behave as they do against Apache Kafka.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -41,7 +41,7 @@ serve` takes their place. `kafka-dump-log.sh --cluster-metadata-decoder` shows O
 
 #[test]
 fn the_page_of_tools_is_what_the_cases_say() {
-    let path = tests::dir().join("../docs/tools.md");
+    let path = tests::dir().join("tools/kafka_tools/tools.md");
     let page = page(&all_files());
     if super::is_set("UPDATE") {
         std::fs::write(&path, &page).expect("writing the page");
