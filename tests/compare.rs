@@ -4,7 +4,7 @@
 //! normalizes values that must differ, such as IDs and times, and lists the intentional differences.
 //!
 //! Kafka's responses are in `compare/recorded`. After you add or change a case, record them again with
-//! `RECORD=1 cargo test compare::`, which needs Java. `OTTLA_COMPARE_WITH=kafka` replays the cases against
+//! `RECORD=1 cargo test --test all compare::`, which needs Java. `OTTLA_COMPARE_WITH=kafka` replays the cases against
 //! Apache Kafka instead of Ottla, which shows what the comparison must ignore.
 
 mod alter_configs;
@@ -81,13 +81,11 @@ const CASES: [Cases; 26] = [
 ];
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn ottla_answers_as_apache_kafka_does() {
     compare(&[], &CASES);
 }
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn acls_deny_as_with_apache_kafka() {
     compare(&denied::CONFIG, &[("denied", denied::cases)]);
 }

@@ -1,7 +1,7 @@
 //! Replays the requests of Redpanda Console: a program visits its pages and changes something on most. The
 //! output must match that for Apache Kafka, which is recorded in `consoles/`.
 //!
-//! `UPDATE=1 SUBJECT=kafka` refreshes the recording.
+//! `RECORD=1 SUBJECT=kafka` refreshes the recording.
 
 use tests::cluster::Cluster;
 use tests::tool::Tool;
@@ -38,7 +38,7 @@ fn redpanda_console_shows_what_it_shows_of_apache_kafka() {
     let cluster = Cluster::start_subject(3, &CONFIG, &[], |_, _| {});
     let shown = Tool::go_member("redpanda_console").arg(cluster.bootstrap()).stdout();
     let path = tests::dir().join("clients/consoles/redpanda-console.txt");
-    if std::env::var_os("UPDATE").is_some() {
+    if tests::recorded::is_recording() {
         assert!(is_kafka, "Apache Kafka says what is right");
         std::fs::write(&path, &shown).expect("a file");
     }

@@ -1,13 +1,11 @@
 //! Checks that the reference results for the consumer and share group assignors match Apache Kafka's own.
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn kafka_itself_says_who_is_assigned_what() {
     tests::kafka_says::compare("Assignors.java", "../crates/engine/coordinator/testdata/assignor/kafka.tsv");
 }
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn kafka_itself_says_who_runs_which_task_of_a_streams_group() {
     tests::kafka_says::compare(
         "StreamsAssignors.java",

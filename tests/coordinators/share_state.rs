@@ -18,7 +18,6 @@ const ACKNOWLEDGED: i8 = 2;
 const AVAILABLE: i8 = 0;
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn kafka_itself_says_how_batches_are_merged() {
     tests::kafka_says::compare(
         "ShareStateBatches.java",

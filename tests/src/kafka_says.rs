@@ -5,22 +5,35 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use crate::recorded::{Recording, digest};
 use crate::tool::kafka_home;
 
-/// Feeds each line of a table to a program in `tests/kafka` and compares its output with the result after
-/// `=>`. `UPDATE=1` rewrites the results.
+/// Checks that a table is exactly what a program in `tests/kafka` last wrote, by its digest in
+/// `tests/kafka/recorded`. `RECORD=1` feeds each line to the program again, and rewrites the result after `=>`.
+///
+/// # Panics
+/// When the table has changed since it was recorded.
 pub fn compare(program: &str, table: &str) {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let path = here.join(table);
-    let table = std::fs::read_to_string(&path).unwrap();
-    let asked: Vec<&str> = table.lines().map(|line| line.split("\t=>\t").next().unwrap()).collect();
-    let answers = answers(&here.join("kafka").join(program), asked.join("\n"));
-    let answered: String =
-        asked.iter().zip(answers.lines()).map(|(asked, answer)| format!("{asked}\t=>\t{answer}\n")).collect();
-    if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(path, &answered).unwrap();
-    }
-    assert_eq!(table, answered, "UPDATE=1 rewrites it");
+    let path = crate::dir().join(table);
+    let read = || std::fs::read_to_string(&path).unwrap();
+    let stamp = || format!("{} {}\n", digest(read().as_bytes()), table.trim_start_matches("../"));
+    let stamp_path = format!("kafka/recorded/{}.txt", program.trim_end_matches(".java"));
+    let recording = Recording { path: &stamp_path, test: "kafka_itself_says" };
+    let recorded = recording.load_or_record(|| {
+        let table = read();
+        let inputs: Vec<&str> = table.lines().map(|line| line.split("\t=>\t").next().unwrap()).collect();
+        let results = answers(&crate::dir().join("kafka").join(program), inputs.join("\n"));
+        assert_eq!(results.lines().count(), inputs.len(), "{program} must print one line per input");
+        let lines =
+            inputs.iter().zip(results.lines()).map(|(input, result)| format!("{input}\t=>\t{result}\n"));
+        std::fs::write(&path, lines.collect::<String>()).unwrap();
+        stamp()
+    });
+    assert!(
+        recorded == stamp(),
+        "{table} has changed since Apache Kafka's results were recorded\n{}",
+        recording.remedy()
+    );
 }
 
 fn answers(program: &Path, questions: String) -> String {

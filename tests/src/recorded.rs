@@ -3,8 +3,6 @@
 //! `RECORD=1` makes a test start Apache Kafka and rewrite its recording before it compares. `UPDATE=1` is for
 //! files that are generated from Ottla itself, and never starts Kafka.
 
-use std::path::Path;
-
 /// Returns whether this run records Apache Kafka's responses again.
 #[must_use]
 pub fn is_recording() -> bool {
@@ -36,7 +34,7 @@ impl Recording<'_> {
     /// When the file cannot be read.
     #[must_use]
     pub fn load(self) -> String {
-        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(self.path))
+        std::fs::read_to_string(crate::dir().join(self.path))
             .unwrap_or_else(|error| panic!("failed to read a recording: {error}\n{}", self.remedy()))
     }
 
@@ -45,7 +43,7 @@ impl Recording<'_> {
     /// # Panics
     /// When the file cannot be written.
     pub fn store(self, text: &str) {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(self.path);
+        let path = crate::dir().join(self.path);
         std::fs::create_dir_all(path.parent().expect("a directory")).expect("the recording's directory");
         std::fs::write(path, text).expect("failed to write a recording");
     }
@@ -54,7 +52,9 @@ impl Recording<'_> {
     #[must_use]
     pub fn remedy(self) -> String {
         let Self { path, test } = self;
-        format!("To record tests/{path} from Apache Kafka (needs Java): RECORD=1 cargo test {test}")
+        format!(
+            "To record tests/{path} from Apache Kafka (needs Java): RECORD=1 cargo test --test all {test}"
+        )
     }
 }
 

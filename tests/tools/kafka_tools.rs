@@ -7,8 +7,8 @@
 //! - `OTTLA_TOOLS_ORACLE=1`: verifies the recordings against Apache Kafka, and runs Ottla's own tools against
 //!   it.
 //! - `OTTLA_TOOLS_LATER=1`: also runs the cases marked `later`, and fails those that now match.
-//! - `UPDATE=1`: records both outputs again and regenerates the page. `OTTLA_TOOLS_KEEP=1` limits this to
-//!   Ottla's output.
+//! - `RECORD=1`: records the output with Apache Kafka again.
+//! - `UPDATE=1`: rewrites Ottla's output where it differs on purpose, and the page.
 
 mod cases;
 mod normal;
@@ -45,7 +45,7 @@ fn is_set(name: &str) -> bool {
 #[test]
 #[ignore = "tier 2: needs java"]
 fn the_tools_answer_as_with_apache_kafka() {
-    if is_set("UPDATE") && !is_set("OTTLA_TOOLS_KEEP") {
+    if tests::recorded::is_recording() {
         report(&in_parallel(Shell::start, record_kafka));
     } else if is_set("OTTLA_TOOLS_ORACLE") {
         report(&in_parallel(Shell::start, check_kafka));
@@ -235,7 +235,9 @@ fn difference(
     seen: Named<'_, &Seen>,
 ) -> Option<String> {
     let Some(known) = expected.1 else {
-        return Some(failure(file, case, "nothing is recorded: UPDATE=1"));
+        let remedy =
+            "nothing is recorded: RECORD=1 UPDATE=1 cargo test --test all kafka_tools:: -- --include-ignored";
+        return Some(failure(file, case, remedy));
     };
     let (theirs, ours) = (shown(known), shown(seen.1));
     let mut text = format!("-: {}, +: {}\n", expected.0, seen.0);

@@ -1,4 +1,4 @@
-//! Group limits and offset expiry behave the same in Apache Kafka and in Ottla.
+//! Group limits and offset expiry behave the same in Ottla as in Apache Kafka, whose results are in `limits.txt`.
 //!
 //! The tests wait for events and never compare how long they take.
 
@@ -10,6 +10,7 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol}
 use testkit::RawClient;
 use tests::broker_process::BrokerProcess;
 use tests::oracle::Oracle;
+use tests::recorded::Recording;
 use tests::wait::until;
 
 use super::member::{Member, connect};
@@ -25,13 +26,16 @@ const CONFIG: [&str; 6] = [
 ];
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn groups_are_bounded_and_offsets_expire_as_with_apache_kafka() {
-    let (kafka, ottla) = (Oracle::start(&CONFIG), BrokerProcess::start(&CONFIG));
-    let (kafka, ottla) = (kafka.address(), ottla.address());
-    let expected = std::thread::spawn(move || story(kafka));
-    let told = story(ottla);
-    assert_eq!(told, expected.join().expect("the story as Apache Kafka tells it"));
+    let recording = Recording { path: "coordinators/groups/limits.txt", test: "groups_are_bounded" };
+    let transcript = |address| format!("# {}\n{}\n", CONFIG.join(" "), story(address).join("\n"));
+    let kafka = recording.load_or_record(|| {
+        let kafka = Oracle::start(&CONFIG);
+        transcript(kafka.address())
+    });
+    let broker = BrokerProcess::start(&CONFIG);
+    let ottla = transcript(broker.address());
+    assert!(ottla == kafka, "-- Kafka\n{kafka}-- Ottla\n{ottla}{}", recording.remedy());
 }
 
 /// Runs the scenario and returns one line per observation.

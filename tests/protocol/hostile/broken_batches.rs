@@ -1,7 +1,6 @@
-//! Each invalid batch gets the same error as from Apache Kafka. `UPDATE=1` records Kafka's responses again.
+//! Each invalid batch gets the same error as from Apache Kafka. `RECORD=1` records Kafka's responses again.
 
 use std::fmt::Write as _;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use model::ErrorCode;
@@ -9,6 +8,7 @@ use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, Cr
 use testkit::{Outcome, RawClient};
 use tests::broken_batches::broken_batches;
 use tests::oracle::Oracle;
+use tests::recorded::Recording;
 use tests::subject::Subject;
 
 use super::bombs::produce;
@@ -23,13 +23,16 @@ const KINDS: [(&str, &str, &str); 3] = [
 
 #[test]
 fn broken_batches_get_the_errors_of_apache_kafka() {
-    if std::env::var_os("UPDATE").is_some() {
+    let recording = Recording { path: "protocol/hostile/broken_batches.txt", test: "broken_batches_get" };
+    let theirs = recording.load_or_record(|| {
         let oracle = Oracle::start(&[]);
-        std::fs::write(table(), ask(oracle.address())).expect("the table");
-    }
+        ask(oracle.address())
+    });
     let subject = Subject::start();
     let ours = ask(subject.bootstrap().parse().expect("an address"));
-    let theirs = std::fs::read_to_string(table()).expect("the table");
+    let case = |line: &str| line.split_once(": ").map(|(_, case)| case.to_owned());
+    let is_recorded = ours.lines().map(case).eq(theirs.lines().map(case));
+    assert!(is_recorded, "the batches are not the recorded ones\n{}", recording.remedy());
     let differ: Vec<_> = ours
         .lines()
         .zip(theirs.lines())
@@ -37,7 +40,6 @@ fn broken_batches_get_the_errors_of_apache_kafka() {
         .map(|(ours, theirs)| format!("Kafka {theirs}\nOttla {ours}"))
         .collect();
     assert!(differ.is_empty(), "\n{}", differ.join("\n"));
-    assert_eq!(ours.lines().count(), theirs.lines().count());
 }
 
 /// Returns whether we intentionally return INVALID_RECORD for a batch that Kafka fails on or would rewrite.
@@ -88,8 +90,4 @@ fn create(client: &mut RawClient, topic: &str, name: &str, value: &str) {
     assert!(matches!(&outcome, Outcome::Answer(answer) if answer.topics[0].error_code == 0), "{outcome:?}");
     // The broker may learn of the topic a moment after the controller has it.
     std::thread::sleep(Duration::from_millis(500));
-}
-
-fn table() -> PathBuf {
-    tests::dir().join("protocol/hostile/broken_batches.txt")
 }
