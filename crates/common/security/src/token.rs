@@ -87,8 +87,8 @@ impl TokenRules {
     fn check(&self, claims: &Value, now_s: i64) -> Result<TokenOwner, TokenFault> {
         let time = |name: &str| {
             let value = claims.get(name)?;
-            // Some issuers use fractional seconds.
-            value.as_i64().or_else(|| value.to_string().split('.').next()?.parse().ok())
+            // Some issuers use fractional seconds. The cast saturates.
+            value.as_i64().or_else(|| value.as_f64().map(|seconds| seconds as i64))
         };
         let ends_s = time("exp").ok_or(TokenFault::Malformed)?;
         if ends_s.saturating_add(self.clock_skew_s) <= now_s {
@@ -155,6 +155,8 @@ mod tests {
             ("1000,", "970,", TokenFault::Expired),
             ("\"exp\":1000,", "", TokenFault::Malformed),
             ("1010.5", "1031", TokenFault::Early),
+            ("1010.5", "1.5e30", TokenFault::Early),
+            ("1010.5", "10000000000000000000", TokenFault::Early),
             ("https://me", "https://you", TokenFault::Issuer),
             ("\"kafka\"", "\"kafka2\"", TokenFault::Audience),
             ("\"aud\"", "\"and\"", TokenFault::Audience),
