@@ -147,6 +147,10 @@ impl Check<'_> {
         if header.last_offset_delta < 0 {
             return Some(format!("last offset delta {}", header.last_offset_delta));
         }
+        // `next_offset` saturates, and no offset could follow this one.
+        if header.next_offset() == Offset(i64::MAX) {
+            return Some(format!("base offset {} is out of range", header.base_offset));
+        }
         (header.partition_leader_epoch < self.epoch)
             .then(|| format!("leader epoch {} behind {}", header.partition_leader_epoch, self.epoch))
     }

@@ -106,6 +106,19 @@ fn a_batch_that_was_flushed_and_is_none_any_more_is_reported_and_left_alone() {
 }
 
 #[test]
+fn a_base_offset_at_the_end_of_the_range_is_reported_as_corruption() {
+    let (fs, config, _) = written();
+    for base_offset in [i64::MAX - 1, i64::MAX] {
+        let image = fs.crash(1);
+        overwrite(&image, "00000000000000000006.log", 2 * BATCH_BYTES, &base_offset.to_be_bytes());
+        match open(&image, &config, hint(Offset(9), Offset(0), true)) {
+            Err(StorageError::Corrupt { position, .. }) => assert_eq!(position, 2 * BATCH_BYTES),
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+#[test]
 fn damaged_or_missing_indexes_are_made_anew() {
     let (fs, config, bytes) = written();
     for suffix in ["index", "timeindex"] {
