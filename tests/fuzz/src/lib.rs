@@ -1,0 +1,48 @@
+//! The bodies of the fuzz targets. Each module's `run` takes one input and panics if an invariant is broken.
+
+pub mod batches;
+pub mod filter;
+pub mod jks;
+pub mod jwt;
+pub mod properties;
+pub mod recovery;
+pub mod requests;
+pub mod scram;
+
+mod checksums;
+mod credentials;
+
+// The filter language and the JKS reader are private to crates with many dependencies, so their source files
+// are included by path. This crate stands in for `client` and `rustls`, of which they use only a few names.
+extern crate self as client;
+extern crate self as rustls;
+use filter::{Record, now_ms};
+use rustls_pki_types as pki_types;
+
+#[path = "../../../crates/tools/commands/src"]
+mod commands {
+    pub(crate) mod expression;
+}
+
+#[path = "../../../crates/tools/commands/src/words"]
+mod words {
+    mod time;
+    pub(crate) use time::{iso, parse_time};
+}
+
+#[path = "../../../crates/engine/network/src/tls"]
+mod tls {
+    mod contents;
+    mod jks;
+
+    /// Returns a keystore's keys and certificates, and the certificates in chain order.
+    pub(crate) fn read_jks(bytes: &[u8], password: &str) -> Result<crate::jks::Keystore, &'static str> {
+        let read =
+            jks::read(&[&jks::MAGIC, bytes.get(jks::MAGIC.len()..).unwrap_or_default()].concat(), password)?;
+        Ok(crate::jks::Keystore {
+            keys: read.keys.iter().map(|key| key.secret_der().to_vec()).collect(),
+            certificates: read.certificates.iter().map(|der| der.to_vec()).collect(),
+            chain: contents::Contents::chain(read.certificates).iter().map(|der| der.to_vec()).collect(),
+        })
+    }
+}
