@@ -30,7 +30,7 @@ mod words {
     pub(crate) use time::{iso, parse_time};
 }
 
-#[path = "../../../crates/engine/network/src/tls"]
+#[path = "../../../crates/common/transport/src/tls"]
 mod tls {
     mod contents;
     mod jks;
