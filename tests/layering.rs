@@ -10,18 +10,22 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("base2histogram", &[]),
     ("display-more", &[]),
     ("model", &[]),
+    ("platform", &[]),
     ("timebase", &["model"]),
     ("protocol-derive", &[]),
     ("protocol", &["model", "protocol-derive"]),
     ("log-config", &["model"]),
     ("topic-pattern", &[]),
-    ("storage", &["model", "timebase", "log-config"]),
+    ("storage", &["model", "platform", "timebase", "log-config"]),
     ("remote", &["model", "protocol", "storage"]),
     ("metadata", &["model", "protocol", "security"]),
     ("security", &["model", "timebase"]),
     ("config", &["model", "metadata", "log-config", "security"]),
-    ("transport", &["model", "protocol", "security", "config"]),
-    ("network", &["model", "timebase", "protocol", "storage", "metadata", "security", "transport"]),
+    ("transport", &["model", "platform", "protocol", "security", "config"]),
+    (
+        "network",
+        &["model", "platform", "timebase", "protocol", "storage", "metadata", "security", "transport"],
+    ),
     ("client", &["model", "protocol", "security", "config", "transport"]),
     ("health", &["model", "protocol", "client"]),
     ("commands", &["model", "protocol", "security", "config", "client", "health"]),
@@ -62,6 +66,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "cli",
         &[
             "model",
+            "platform",
             "protocol",
             "storage",
             "metadata",
@@ -197,6 +202,37 @@ fn openraft_is_named_only_in_the_controllers_raft_module() {
         }
     });
     assert!(offenders.is_empty(), "{offenders:?}");
+}
+
+#[test]
+fn only_platform_has_unsafe_code_and_system_specific_calls() {
+    const SYSTEM_CRATES: [&str; 4] = ["libc", "memmap2", "nix", "rustix"];
+    // Test code may inspect the process through `/proc`, so these count only outside of it.
+    const SYSTEM_NAMES: [&str; 5] = ["\"/proc", "\"/sys/", "os::linux", "target_os", "target_env"];
+    let mut offenders = Vec::new();
+    for (name, dir) in crates() {
+        if name == "platform" || dir.parent().unwrap().ends_with("testing") {
+            continue;
+        }
+        let manifest: toml::Table = std::fs::read_to_string(dir.join("Cargo.toml")).unwrap().parse().unwrap();
+        let get = |table: &str, key: &str| manifest.get(table).and_then(|table| table.get(key));
+        for used in SYSTEM_CRATES.iter().filter(|used| get("dependencies", used).is_some()) {
+            offenders.push(format!("{name} depends on {used}"));
+        }
+        if get("lints", "workspace").is_none() {
+            offenders.push(format!("{name} lacks the workspace lints, which deny unsafe code"));
+        }
+        visit(&dir.join("src"), &mut |path, text| {
+            let is_test =
+                path.strip_prefix(&dir).unwrap().with_extension("").iter().any(|part| part == "tests");
+            let product = if is_test { "" } else { text.split("#[cfg(test)]\nmod tests {").next().unwrap() };
+            let names = SYSTEM_NAMES.into_iter().filter(|name| product.contains(name));
+            for found in names.chain(text.contains("unsafe_code").then_some("unsafe_code")) {
+                offenders.push(format!("{} contains {found}", path.display()));
+            }
+        });
+    }
+    assert!(offenders.is_empty(), "move these to the platform crate:\n{}", offenders.join("\n"));
 }
 
 fn visit(dir: &Path, f: &mut impl FnMut(&Path, &str)) {

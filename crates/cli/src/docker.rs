@@ -88,10 +88,9 @@ fn value_of<'a>(environment: &'a [(String, String)], name: &str) -> Option<&'a s
 
 /// Returns whether a file system other than the container's root is mounted at or above `path`.
 fn is_in_volume(path: &Path) -> bool {
-    let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    // The fields are: ID PARENT MAJOR:MINOR ROOT MOUNT_POINT …
-    let mut places = mounts.lines().filter_map(|mount| mount.split(' ').nth(4));
-    places.any(|place| place != "/" && path.starts_with(place))
+    platform::file_system::mount_points()
+        .iter()
+        .any(|mount| mount != Path::new("/") && path.starts_with(mount))
 }
 
 /// Returns the configuration sources of a container.

@@ -1,10 +1,9 @@
-#[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
-mod static_names;
-
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    #[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
-    static_names::need_no_libraries();
+    // Tested here because a static build sets the feature for this crate only.
+    if cfg!(target_feature = "crt-static") {
+        platform::resolver::avoid_shared_libraries();
+    }
     ottla::main()
 }

@@ -5,7 +5,6 @@ use std::process::ExitCode;
 use clap::Args;
 use config::Config;
 use logging::output::complain;
-use rustix::process::{Signal, getpid, kill_process};
 
 use super::{ConfigArgs, EXIT_FAILED, explain_start_error, report};
 
@@ -24,7 +23,7 @@ pub(super) fn run_as_child(args: ServeArgs) -> ExitCode {
         std::thread::spawn(|| {
             drop(std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink()));
             // Trigger the normal graceful shutdown.
-            if let Err(error) = kill_process(getpid(), Signal::TERM) {
+            if let Err(error) = platform::process::terminate_self() {
                 tracing::error!(%error, "cannot stop with the parent");
             }
         });

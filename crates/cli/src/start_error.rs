@@ -5,7 +5,7 @@ use std::path::Path;
 
 use storage::log_manager::LogManagerError;
 
-use network::port_holder;
+use platform::port_holder;
 use server::http::HttpBindError;
 use server::start::StartError;
 

@@ -6,7 +6,6 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::Sender;
 
 use logging::LOG_FORMAT;
-use rustix::process::{Pid, Signal, kill_process};
 
 use super::Event;
 
@@ -73,7 +72,7 @@ impl NodeProcess {
     pub(super) fn end(&mut self, way: Way) {
         let Some(child) = &mut self.child else { return };
         let sent = match way {
-            Way::Stop => kill_process(Pid::from_child(child), Signal::TERM).map_err(io::Error::from),
+            Way::Stop => platform::process::terminate(child),
             Way::Kill => child.kill(),
         };
         // A failure means that the child has already exited, which the next check detects.

@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use config::{Config, Sources};
-use network::port_holder;
+use platform::port_holder;
 use serde::{Deserialize, Serialize};
 
 use crate::storage::format::format;

@@ -2,7 +2,6 @@
 
 use std::io;
 
-use rustix::net::RecvFlags;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
@@ -84,7 +83,7 @@ impl Stream {
 fn receive(stream: &TcpStream, buffer: &mut [u8]) -> io::Result<usize> {
     let mut received = 0;
     let is_drained = stream.try_io(Interest::READABLE, || {
-        received = rustix::net::recv(stream, &mut *buffer, RecvFlags::empty())?.1;
+        received = platform::socket::receive(stream, buffer)?;
         // `WouldBlock` makes the runtime clear readiness. At end of stream, the socket stays readable.
         if received == 0 || received == buffer.len() { Ok(()) } else { Err(io::ErrorKind::WouldBlock.into()) }
     });

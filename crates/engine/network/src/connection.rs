@@ -34,7 +34,6 @@ use transport::stream::Stream;
 use super::limits::{Activity, ConnectionEntry, ConnectionSlot};
 use super::memory::{Account, Reservation};
 use super::response::Response;
-use super::unsent::unsent_bytes;
 use super::watchdog;
 use crate::counters::requests::RequestStamp;
 
@@ -156,7 +155,7 @@ pub async fn serve(
     };
     let end = tokio::select! {
         end = connection.run(&mut service) => end,
-        () = entry.closed(|| unsent_bytes(stream.socket())) => Err(End::Closed),
+        () = entry.closed(|| platform::socket::unsent_bytes(stream.socket())) => Err(End::Closed),
     };
     let is_tls = match (&end, &stream) {
         (Err(End::Frame(FrameError::Size { size, .. })), Stream::Plain(socket))

@@ -16,10 +16,8 @@ pub mod listener;
 pub mod memory;
 pub mod newcomers;
 mod peer_pool;
-pub mod port_holder;
 pub mod response;
 pub mod task;
-mod unsent;
 pub mod watchdog;
 
 pub use transport::{buffer, frame, stream, tls, web};

@@ -18,14 +18,12 @@
 mod account;
 mod frames;
 mod share;
-mod system;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 pub use account::{Account, Reservation};
 use share::Share;
-pub use system::{available_to_process, release_free_memory, tune_allocator};
 
 /// Bounds of the default budget, which is a quarter of the memory available to the process. The rest is left to the page cache.
 const DEFAULT_BYTES_MIN: usize = 32 << 20;

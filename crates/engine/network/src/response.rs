@@ -4,7 +4,6 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
-use rustix::net::SendFlags;
 use storage::LogSlice;
 use storage::fs::Viewed;
 use storage::fs::serving::without_waiting;
@@ -162,7 +161,7 @@ fn encrypt_mapped(stream: &TlsStream, slice: &LogSlice) -> io::Result<Option<usi
             Viewed::Unavailable => Ok(None),
             Viewed::Invalid => {
                 // The session may now hold zeros in place of records. Shut down under its lock, so that they never leave.
-                rustix::net::shutdown(stream.socket(), rustix::net::Shutdown::Both)?;
+                platform::socket::shutdown(stream.socket())?;
                 Err(io::Error::other("failed to read a mapped segment: it was truncated, or the disk failed"))
             }
         }
@@ -175,10 +174,9 @@ async fn send_bytes(
     more: bool,
     progress: &impl Fn(),
 ) -> io::Result<()> {
-    // MSG_MORE lets a header share a packet with the records that follow it.
-    let flags = SendFlags::NOSIGNAL | if more { SendFlags::MORE } else { SendFlags::empty() };
     while !bytes.is_empty() {
-        let send = || rustix::net::send(stream, bytes, flags).map_err(io::Error::from);
+        // `more` lets a header share a packet with the records that follow it.
+        let send = || platform::socket::send(stream, bytes, more);
         let sent = match stream.try_io(Interest::WRITABLE, send) {
             Err(e) if e.kind() == io::ErrorKind::WouldBlock => {
                 let sent = stream.async_io(Interest::WRITABLE, send).await?;
@@ -246,10 +244,7 @@ async fn send_part(
     let end = slice.position() + to as u64;
     while position < end {
         let left = usize::try_from(end - position).unwrap_or(usize::MAX);
-        let send = || {
-            let mut from = position;
-            rustix::fs::sendfile(stream, file, Some(&mut from), left).map_err(io::Error::from)
-        };
+        let send = || platform::socket::send_file(stream, file, position, left);
         let sent = match stream.try_io(Interest::WRITABLE, send) {
             Err(e) if e.kind() == io::ErrorKind::WouldBlock => {
                 let sent = stream.async_io(Interest::WRITABLE, send).await?;

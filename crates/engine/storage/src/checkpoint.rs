@@ -220,7 +220,7 @@ mod tests {
             fs.create_dir_all(dir).unwrap();
             store_offsets(&fs, &path, &two()).unwrap();
             fs.sync_all();
-            fs.fail_operation(failing, rustix::io::Errno::NOSPC);
+            fs.fail_operation(failing, platform::Errno::NOSPC);
             let stored = store_offsets(&fs, &path, &Offsets::new());
             for seed in 0..50 {
                 let read = load_offsets(&fs.crash(seed), &path).unwrap();

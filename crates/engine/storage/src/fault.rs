@@ -3,7 +3,7 @@
 
 use std::io::{self, ErrorKind};
 
-use rustix::io::Errno;
+use platform::Errno;
 
 /// The class of a file system error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,19 +28,16 @@ impl Fault {
             Some(Errno::NOSPC | Errno::DQUOT) => Self::NoRoom,
             Some(Errno::ROFS) => Self::ReadOnly,
             Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM | Errno::AGAIN) => Self::Process,
-            Some(
-                Errno::IO | Errno::NODEV | Errno::NXIO | Errno::UCLEAN | Errno::REMOTEIO
-                // Errors of network storage.
-                | Errno::STALE | Errno::NOTCONN | Errno::TIMEDOUT | Errno::CONNABORTED | Errno::CONNRESET
-                | Errno::CONNREFUSED | Errno::HOSTDOWN | Errno::HOSTUNREACH | Errno::SHUTDOWN | Errno::NOLINK,
-            ) => Self::Broken,
+            Some(errno) if platform::errno::is_storage_failure(errno) => Self::Broken,
             Some(_) => Self::Other,
             // A copied error keeps only its kind, not its errno.
             None => match error.kind() {
                 ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Self::NoRoom,
                 ErrorKind::ReadOnlyFilesystem => Self::ReadOnly,
                 ErrorKind::OutOfMemory => Self::Process,
-                ErrorKind::StaleNetworkFileHandle | ErrorKind::NotConnected | ErrorKind::TimedOut => Self::Broken,
+                ErrorKind::StaleNetworkFileHandle | ErrorKind::NotConnected | ErrorKind::TimedOut => {
+                    Self::Broken
+                }
                 _ => Self::Other,
             },
         }

@@ -10,16 +10,11 @@
 
 mod file_cache;
 pub(crate) mod in_memory;
-mod in_mind;
-mod large_pages;
 mod map_cache;
 mod map_window;
 pub mod mapped_reads;
-mod mapping;
 mod real_fs;
 pub mod serving;
-mod sigbus;
-mod write_back;
 
 use std::fmt::Debug;
 use std::io::{self, IoSlice};
@@ -32,6 +27,7 @@ use model::Millis;
 
 pub use file_cache::{FileCache, FileSlot};
 pub use map_cache::MapCache;
+pub use platform::mapping::Viewed;
 pub use real_fs::{FlushObserver, RealFs};
 
 /// Chunk size for copying between files.
@@ -54,19 +50,6 @@ pub enum Open {
     Write,
     /// A new file, for reading and writing; an existing one is an error of kind `AlreadyExists`.
     CreateNew,
-}
-
-/// The outcome of [`File::view`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[must_use]
-pub enum Viewed {
-    /// The visitor saw the file's bytes.
-    Valid,
-    /// The visitor was not called: the bytes are not in the page cache, or cannot be mapped now. Read them instead.
-    Unavailable,
-    /// The visitor may have seen zeros in place of the bytes, because the file is shorter or the disk failed. Discard what
-    /// it produced. A read reports the cause.
-    Invalid,
 }
 
 /// Files and directories by path.
@@ -207,9 +190,9 @@ pub trait File: Send + Sync + Debug {
     /// Sets a marker on the file's in-memory inode. The marker lasts until the kernel evicts the inode, and
     /// never survives an unmount. While it is present, everything written to the file is intact, even if the
     /// writing process died. A failed sync clears it. Without OS support, it is never set.
-    fn keep_in_mind(&self);
-    /// Returns whether the marker of `keep_in_mind`, set by any process, is still present.
-    fn is_in_mind(&self) -> bool;
+    fn set_inode_marker(&self);
+    /// Returns whether the marker of `set_inode_marker`, set by any process, is still present.
+    fn has_inode_marker(&self) -> bool;
     /// Returns the file descriptor for `sendfile`, or `None` in the test double.
     fn as_fd(&self) -> Option<BorrowedFd<'_>>;
     /// Returns the whole contents if this is an in-memory buffer rather than an OS file.

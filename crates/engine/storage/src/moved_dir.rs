@@ -97,7 +97,7 @@ mod tests {
     fn a_directory_that_cannot_be_renamed_is_copied_whole_whatever_fails_meanwhile() {
         for failing in 0..20 {
             let fs = disk();
-            fs.fail_operation(failing, rustix::io::Errno::NOSPC);
+            fs.fail_operation(failing, platform::Errno::NOSPC);
             let renamed = rename_dir(&fs, Path::new("/a/t-0"), Path::new("/a/t-0-stray"));
             for image in (0..20).map(|seed| fs.crash(seed)).chain([fs.clone()]) {
                 assert!(is_whole(&image, "/a/t-0") || is_whole(&image, "/a/t-0-stray"), "{failing}");
@@ -115,7 +115,7 @@ mod tests {
     fn what_is_to_go_and_cannot_be_renamed_goes_at_once_and_its_id_last() {
         for failing in 0..5 {
             let fs = disk();
-            fs.fail_operation(failing, rustix::io::Errno::IO);
+            fs.fail_operation(failing, platform::Errno::IO);
             let taken = take_away(&fs, Path::new("/a/t-0"), Path::new("/a/t-0-delete"));
             let is_there = fs.exists(Path::new("/a/t-0/1.log"));
             assert!(!is_there || fs.exists(Path::new("/a/t-0/partition.metadata")));

@@ -12,7 +12,7 @@
 //!
 //! If only the process died, all its writes are present. Then only the last batch, which may be partial, is
 //! verified, and the indexes are completed from their last entries. Whether the kernel still has all writes
-//! is determined per file; see [`File::keep_in_mind`](crate::fs::File::keep_in_mind).
+//! is determined per file; see [`File::set_inode_marker`](crate::fs::File::set_inode_marker).
 //!
 //! A copy of a running node mixes files of different ages, so neither its recovery point nor its indexes are trusted: see [`Origin`].
 //! A log that ends before its recovery point is recovered in the same way, and the report says what is missing (`short.rs`).
@@ -37,7 +37,7 @@ use crate::log::place::Place;
 use crate::log::{Gaps, LogConfig, OpenHint, StorageError, Stored};
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
-use beginning::{is_in_mind, lost_its_beginning, remove_all, remove_deleted};
+use beginning::{has_inode_marker, lost_its_beginning, remove_all, remove_deleted};
 use check::{Check, Window};
 use files::Files;
 use set_aside::{has_batch, set_aside, set_tail_aside};
@@ -137,7 +137,8 @@ fn recover(
     let files = Files::list(place)?;
     let mut segments = files.segments(place, now)?;
     remove_deleted(&mut segments, hint.log_start_offset.unwrap_or(Offset(0)))?;
-    let trust = if trust == Trust::Written && !is_in_mind(&segments, hint)? { Trust::Flushed } else { trust };
+    let trust =
+        if trust == Trust::Written && !has_inode_marker(&segments, hint)? { Trust::Flushed } else { trust };
     // A power loss may drop the directory entries of all segments and leave the producer snapshots.
     let lost_all = segments.is_empty() && !files.snapshots.is_empty();
     if lost_all || trust == Trust::Flushed && origin == Origin::Own && lost_its_beginning(&segments, hint) {
@@ -480,7 +481,7 @@ impl Recovery {
             if is_walked || is_unflushed {
                 let file = segment.file()?;
                 // The file has now been verified, or is exactly as it was written.
-                file.keep_in_mind();
+                file.set_inode_marker();
                 self.scanned.push(file);
                 self.scanned.extend(segment.txn_index_file()?);
             }

@@ -26,7 +26,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use rustix::io::Errno;
+use platform::Errno;
 
 use crate::fault::Fault;
 use crate::fs::serving::elsewhere;

@@ -139,7 +139,7 @@ impl Segment {
                 file.set_len(0)?;
             }
             self.txn_index.remove()?;
-            file.keep_in_mind();
+            file.set_inode_marker();
             Ok(file)
         });
         created.map_err(|error| StorageError::io(&self.path(), error))

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use model::Millis;
 use parking_lot::Mutex;
-use rustix::io::Errno;
+use platform::Errno;
 
 use crate::fs::serving::{read_elsewhere, refuse};
 use crate::fs::{File, FileCache, Fs, Open, Viewed};
@@ -350,14 +350,14 @@ impl File for SimFile {
         self.fs.disk.lock().has_large_pages.then_some(64)
     }
 
-    fn keep_in_mind(&self) {
+    fn set_inode_marker(&self) {
         if let Ok(file) = self.fs.disk.lock().file_mut(self.node) {
-            file.is_in_mind = true;
+            file.has_inode_marker = true;
         }
     }
 
-    fn is_in_mind(&self) -> bool {
-        self.fs.disk.lock().file(self.node).is_ok_and(|file| file.is_in_mind)
+    fn has_inode_marker(&self) -> bool {
+        self.fs.disk.lock().file(self.node).is_ok_and(|file| file.has_inode_marker)
     }
 
     fn as_fd(&self) -> Option<BorrowedFd<'_>> {

@@ -2,9 +2,9 @@ use std::sync::Mutex;
 
 use metadata::METADATA_VERSION;
 use model::{LeaderEpoch, Millis, Offset};
+use platform::Errno;
 use protocol::records::metadata::config_record::ConfigRecord;
 use protocol::records::metadata::zk_migration_state_record::ZkMigrationStateRecord;
-use rustix::io::Errno;
 use storage::fs::Open;
 use storage::sim_fs::SimFs;
 

@@ -178,7 +178,7 @@ async fn what_the_disk_did_not_sync_is_not_answered_with_success() {
     let (dir, disk) = (Path::new("/data"), SimFs::new());
     disk.create_dir_all(dir).unwrap();
     let (controller, _, _) = start_on(Arc::new(disk.clone()), dir).await;
-    disk.fail_sync(0, rustix::io::Errno::IO);
+    disk.fail_sync(0, platform::Errno::IO);
     let created = controller.create_topics(vec![NewTopic::with_defaults("lost".into())], false).await;
     assert!(created[0].is_err(), "{created:?}");
     assert!(controller.image().topic("lost").is_none());

@@ -244,7 +244,7 @@ mod tests {
             let fs = SimFs::new();
             let dir = Path::new("/d/__cluster_metadata-0");
             let mut file = QuorumState::open(&fs, dir).unwrap();
-            fs.fail_sync(failing, rustix::io::Errno::IO);
+            fs.fail_sync(failing, platform::Errno::IO);
             file.store(&fs, state(1, 7)).unwrap_err();
             let syncs = fs.counts().syncs;
             file.store(&fs, state(1, 7)).unwrap_err();

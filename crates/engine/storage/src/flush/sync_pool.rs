@@ -126,7 +126,7 @@ mod tests {
     use std::path::PathBuf;
     use std::sync::Arc;
 
-    use rustix::io::Errno;
+    use platform::Errno;
 
     use super::SyncPool;
     use crate::fs::{File, Fs, Open};

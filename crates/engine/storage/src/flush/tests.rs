@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 use model::Offset;
 use parking_lot::Mutex;
-use rustix::io::Errno;
+use platform::Errno;
 
 use super::{FlushHandle, FlushTarget, Flusher};
 use crate::fs::{File, Fs, Open};

@@ -73,7 +73,7 @@ impl FileCache {
     /// Creates a cache sized from the process's descriptor limit.
     #[must_use]
     pub fn for_this_process() -> Self {
-        let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
+        let limit = platform::limits::descriptors();
         let share = |of: u64| usize::try_from(limit.unwrap_or(u64::MAX) / of).unwrap_or(usize::MAX);
         Self {
             crowded_from: share(SHARE_OF_A_CROWD),

@@ -40,9 +40,9 @@ impl File for InMemory {
         Ok(())
     }
 
-    fn keep_in_mind(&self) {}
+    fn set_inode_marker(&self) {}
 
-    fn is_in_mind(&self) -> bool {
+    fn has_inode_marker(&self) -> bool {
         true
     }
 

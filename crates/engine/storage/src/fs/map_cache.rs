@@ -13,18 +13,16 @@ use std::thread;
 use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
-use rustix::process::{Resource, getrlimit};
+use platform::limits;
+use platform::mapping::Mapping;
 
 use super::Viewed;
 use super::map_window::{WINDOW_BYTES, WINDOW_STEP, Window};
-use super::mapping::Mapping;
 
 /// Upper limit on the number of maps, whatever the system allows.
 const MAPS_MAX: usize = 2048;
 /// Maps take at most this fraction of `vm.max_map_count` and of `RLIMIT_AS`. The allocator and thread stacks need the rest.
 const SYSTEM_LIMIT_DIVISOR: usize = 16;
-/// The kernel's default for `vm.max_map_count`.
-const DEFAULT_MAX_MAP_COUNT: usize = 65_530;
 /// Mapped pages belong to the page cache, but count as resident memory of the process and need page tables.
 const POPULATED_BYTES_MAX: usize = 64 << 20;
 /// A view up to this size is a lookup, which gains too little from a map to evict another one for it.
@@ -70,10 +68,8 @@ impl MapCache {
     #[must_use]
     pub fn of_process() -> Arc<Self> {
         static CACHE: LazyLock<Arc<MapCache>> = LazyLock::new(|| {
-            let map_count = fs::read_to_string("/proc/sys/vm/max_map_count").ok();
-            let map_count = map_count.and_then(|text| text.trim().parse().ok());
-            let address_space = getrlimit(Resource::As).current.and_then(|bytes| bytes.try_into().ok());
-            MapCache::new(maps_allowed(map_count, address_space))
+            let address_space = limits::address_space_bytes().and_then(|bytes| bytes.try_into().ok());
+            MapCache::new(maps_allowed(limits::memory_maps(), address_space))
         });
         Arc::clone(&CACHE)
     }
@@ -189,9 +185,9 @@ impl MapCache {
 }
 
 /// Returns how many maps fit the system's limits: `vm.max_map_count`, and `RLIMIT_AS` in bytes.
-fn maps_allowed(map_count: Option<usize>, address_space: Option<usize>) -> usize {
+fn maps_allowed(map_count: usize, address_space: Option<usize>) -> usize {
     let by_address_space = address_space.unwrap_or(usize::MAX) / WINDOW_BYTES;
-    (map_count.unwrap_or(DEFAULT_MAX_MAP_COUNT).min(by_address_space) / SYSTEM_LIMIT_DIVISOR).min(MAPS_MAX)
+    (map_count.min(by_address_space) / SYSTEM_LIMIT_DIVISOR).min(MAPS_MAX)
 }
 
 /// The windows of one file. They are unmapped when its last handle is closed, so a map never keeps a deleted file's space.

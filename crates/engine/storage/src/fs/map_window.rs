@@ -8,9 +8,9 @@ use std::io;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU32, AtomicU64, AtomicUsize, Ordering};
 
-use rustix::param::page_size;
+use platform::mapping::Mapping;
+use platform::memory::page_size;
 
-use super::mapping::Mapping;
 use super::{Viewed, serving};
 
 /// Distance between the starts of a file's windows.
@@ -46,6 +46,11 @@ impl Window {
 
     pub(super) fn has_faulted(&self) -> bool {
         self.mapping.has_faulted()
+    }
+
+    #[cfg(test)]
+    pub(super) fn mapping(&self) -> &Mapping {
+        &self.mapping
     }
 
     /// Returns roughly how much the window adds to the resident set.

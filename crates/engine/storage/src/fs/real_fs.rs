@@ -1,7 +1,7 @@
 //! The `Fs` implementation for real disks.
 
 use std::fs;
-use std::io::{self, IoSlice, IoSliceMut};
+use std::io::{self, IoSlice};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
@@ -12,20 +12,18 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use model::Millis;
 use parking_lot::RwLock;
-use rustix::fs::{CWD, FallocateFlags, OFlags, RenameFlags, fcntl_setfl, renameat_with};
-use rustix::io::{Errno, ReadWriteFlags, preadv2};
+use platform::file::{IOV_MAX, read_cached_at};
+use platform::{Errno, inode_marker, large_folios};
 
 use super::file_cache::Descriptor;
 use super::map_cache::{FileMaps, MapCache};
 use super::serving::{self, refuse};
-use super::{File, FileCache, Fs, Open, Viewed, ZEROS, in_mind, large_pages, write_back};
+use super::{File, FileCache, Fs, Open, Viewed, ZEROS};
 
 /// Enough space for roughly ten thousand metadata changes.
 const RESERVE_BYTES: u64 = 8 << 20;
-/// Maximum number of buffers in one vectored write (`IOV_MAX`).
-const PARTS_MAX: usize = 1024;
 /// Distance between page cache probes. The kernel reads ahead and evicts in larger units than this.
-const LOOK_BYTES: usize = 64 << 10;
+const PROBE_STEP_BYTES: usize = 64 << 10;
 /// Number of times an open is retried when descriptors are exhausted, `BETWEEN_ATTEMPTS` apart.
 const DESCRIPTOR_ATTEMPTS: usize = 1_000;
 const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(10);
@@ -115,7 +113,7 @@ impl Fs for RealFs {
         };
         let file = self.with_descriptor(|| options.open(path))?;
         let descriptor = self.cache.descriptor();
-        let has_large_pages = how != Open::Read && large_pages::are_used_for(&file);
+        let has_large_pages = how != Open::Read && large_folios::are_used_for(&file);
         let (was_cut, is_direct, maps) = Default::default();
         Ok(Arc::new(RealFile {
             maps,
@@ -156,7 +154,7 @@ impl Fs for RealFs {
 
     fn exchange(&self, one: &Path, other: &Path) -> io::Result<()> {
         refuse("exchange");
-        Ok(renameat_with(CWD, one, CWD, other, RenameFlags::EXCHANGE)?)
+        platform::file_system::exchange(one, other)
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
@@ -260,12 +258,12 @@ impl RealFile {
 
     fn write_some(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<usize> {
         loop {
-            match rustix::io::pwritev(&self.file, parts, at) {
+            match platform::file::write_vectored_at(&self.file, parts, at) {
                 Err(Errno::INTR) => {}
                 // The disk has larger blocks, or the file system rejects direct I/O after all. Fall back to
                 // buffered writes.
                 Err(Errno::INVAL) if self.is_direct.swap(false, Ordering::Relaxed) => {
-                    fcntl_setfl(&self.file, OFlags::empty())?;
+                    platform::file::disable_direct_io(&self.file)?;
                 }
                 written => return Ok(written?),
             }
@@ -290,8 +288,7 @@ impl RealFile {
     fn read_cached(&self, buffer: &mut [u8], at: u64) -> io::Result<Cached> {
         let mut filled = 0;
         while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
-            let mut parts = [IoSliceMut::new(rest)];
-            match preadv2(&self.file, &mut parts, at + filled as u64, ReadWriteFlags::NOWAIT) {
+            match read_cached_at(&self.file, rest, at + filled as u64) {
                 Ok(0) => break,
                 Ok(read) => filled += read,
                 Err(Errno::INTR) => {}
@@ -308,7 +305,7 @@ impl File for RealFile {
         let bytes: usize = parts.iter().map(|part| part.len()).sum();
         // Fast path: one call nearly always writes everything.
         let done = match parts.len() {
-            0..=PARTS_MAX => self.write_some(parts, at)?,
+            0..=IOV_MAX => self.write_some(parts, at)?,
             _ => 0,
         };
         if done == bytes {
@@ -319,7 +316,7 @@ impl File for RealFile {
         let mut rest = &mut parts[..];
         IoSlice::advance_slices(&mut rest, done);
         while !rest.is_empty() {
-            let group = rest.get(..PARTS_MAX).unwrap_or(rest);
+            let group = rest.get(..IOV_MAX).unwrap_or(rest);
             let written = self.write_some(group, at)?;
             if written == 0 {
                 return Err(io::ErrorKind::WriteZero.into());
@@ -363,8 +360,7 @@ impl File for RealFile {
 
     fn allocate(&self, from: u64, to: u64) -> io::Result<()> {
         refuse("allocate");
-        let allocate = || rustix::fs::fallocate(&self.file, FallocateFlags::empty(), from, to - from);
-        match rustix::io::retry_on_intr(allocate) {
+        match platform::file::allocate(&self.file, from, to - from) {
             Err(Errno::OPNOTSUPP | Errno::NOSYS | Errno::INVAL) => self.allocate_zeroed(from, to),
             allocated => Ok(allocated?),
         }
@@ -375,16 +371,16 @@ impl File for RealFile {
         let was_cut = self.was_cut.swap(false, Ordering::AcqRel);
         let synced = if was_cut { self.file.sync_all() } else { self.file.sync_data() };
         // Pages that failed to write stay readable but may be dropped at any time, so clear the marker.
-        synced.inspect_err(|_| in_mind::set(&self.file, false))
+        synced.inspect_err(|_| inode_marker::clear(&self.file))
     }
 
     fn begin_write_back(&self, from: u64, to: u64) {
         refuse("begin_write_back");
-        write_back::begin(&self.file, from, to);
+        platform::file::begin_write_back(&self.file, from, to);
     }
 
     fn bypass_page_cache(&self) {
-        self.is_direct.store(fcntl_setfl(&self.file, OFlags::DIRECT).is_ok(), Ordering::Relaxed);
+        self.is_direct.store(platform::file::enable_direct_io(&self.file).is_ok(), Ordering::Relaxed);
     }
 
     fn large_page_bytes(&self) -> Option<u64> {
@@ -392,12 +388,12 @@ impl File for RealFile {
         self.has_large_pages.then_some(ZEROS.0.len() as u64)
     }
 
-    fn keep_in_mind(&self) {
-        in_mind::set(&self.file, true);
+    fn set_inode_marker(&self) {
+        inode_marker::set(&self.file);
     }
 
-    fn is_in_mind(&self) -> bool {
-        in_mind::get(&self.file)
+    fn has_inode_marker(&self) -> bool {
+        inode_marker::is_set(&self.file)
     }
 
     fn as_fd(&self) -> Option<BorrowedFd<'_>> {
@@ -406,11 +402,10 @@ impl File for RealFile {
 
     fn is_cached(&self, from: u64, to: u64) -> bool {
         let last = to.saturating_sub(1);
-        (from..last).step_by(LOOK_BYTES).chain([last]).all(|at| {
-            let mut byte = [0];
-            preadv2(&self.file, &mut [IoSliceMut::new(&mut byte)], at, ReadWriteFlags::NOWAIT)
-                != Err(Errno::AGAIN)
-        })
+        (from..last)
+            .step_by(PROBE_STEP_BYTES)
+            .chain([last])
+            .all(|at| read_cached_at(&self.file, &mut [0], at) != Err(Errno::AGAIN))
     }
 
     fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed {
@@ -433,7 +428,7 @@ mod tests {
         let bytes: Vec<u8> = (0..500_000u32).map(|i| (i % 251) as u8).collect();
         file.write_at(&[IoSlice::new(&bytes)], 0).unwrap();
         file.sync_data().unwrap();
-        rustix::fs::fadvise(file.as_fd().unwrap(), 0, None, rustix::fs::Advice::DontNeed).unwrap();
+        platform::file::evict_from_page_cache(file.as_fd().unwrap()).unwrap();
         serving::begin(|work| work());
         let mut read = vec![0; bytes.len() + 10];
         assert_eq!(file.read_at(&mut read, 0).unwrap(), bytes.len());
@@ -442,18 +437,18 @@ mod tests {
     }
 
     #[test]
-    fn a_file_stays_in_mind_for_whoever_opens_it_next_and_a_copy_is_another_file() {
+    fn the_inode_marker_survives_reopening_and_is_not_copied() {
         let dir = tempfile::tempdir().unwrap();
         let (fs, path) = (RealFs::default(), dir.path().join("a"));
         let file = fs.open(&path, Open::CreateNew).unwrap();
-        assert!(!file.is_in_mind());
-        file.keep_in_mind();
+        assert!(!file.has_inode_marker());
+        file.set_inode_marker();
         // The marker is never visible on a system that does not support it.
-        let can_remember = file.is_in_mind();
+        let can_remember = file.has_inode_marker();
         drop(file);
-        assert_eq!(fs.open(&path, Open::Read).unwrap().is_in_mind(), can_remember);
+        assert_eq!(fs.open(&path, Open::Read).unwrap().has_inode_marker(), can_remember);
         std::fs::copy(&path, dir.path().join("b")).unwrap();
-        assert!(!fs.open(&dir.path().join("b"), Open::Read).unwrap().is_in_mind());
+        assert!(!fs.open(&dir.path().join("b"), Open::Read).unwrap().has_inode_marker());
     }
 
     #[test]

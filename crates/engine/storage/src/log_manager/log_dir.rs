@@ -30,7 +30,6 @@ use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 use crate::recovery::Origin;
 use checkpoints::Checkpoints;
 pub use lock::is_of_kafka;
-pub(super) use lock::take as take_lock;
 use lock::{Locked, lock, lock_existing};
 pub(crate) use provenance::IDENTITY;
 use provenance::Provenance;
@@ -43,8 +42,6 @@ pub const LOCK_FILE: &str = ".lock";
 pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// Holds the ID of the boot during which all logs in the directory were recovered.
 pub(crate) const BOOT_ID: &str = ".boot_id";
-/// A random ID that the kernel generates at boot.
-const SYSTEM_BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
 /// A log directory of the broker.
 #[derive(Debug)]
@@ -430,7 +427,7 @@ impl LogDir {
 }
 
 fn boot_id(fs: &dyn Fs) -> Option<String> {
-    load_text(fs, Path::new(SYSTEM_BOOT_ID)).ok()?.filter(|boot| !boot.trim().is_empty())
+    load_text(fs, Path::new(platform::host::BOOT_ID_PATH)).ok()?.filter(|boot| !boot.trim().is_empty())
 }
 
 fn load_boot_id(fs: &dyn Fs, dir: &Path) -> Option<String> {

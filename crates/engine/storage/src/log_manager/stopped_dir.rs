@@ -3,13 +3,13 @@
 
 mod copy;
 
+use std::fs::TryLockError;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustix::io::Errno;
+use platform::file_lock::try_lock;
 
-use super::log_dir::take_lock;
 use super::{BOOT_ID, CLEAN_SHUTDOWN, IDENTITY, LOCK_FILE};
 use crate::checkpoint::TextFileError;
 use crate::fs::{File, Fs, Open};
@@ -51,10 +51,10 @@ impl StoppedDir {
             opened => opened,
         };
         let lock = opened.map_err(|source| StoppedDirError::Io { path: lock_path.clone(), source })?;
-        match lock.as_fd().map_or(Ok(()), take_lock) {
+        match lock.as_fd().map_or(Ok(()), try_lock) {
             Ok(()) => Ok(Self { path: path.to_owned(), properties, _lock: lock }),
-            Err(Errno::WOULDBLOCK | Errno::ACCESS) => Err(StoppedDirError::InUse(path.to_owned())),
-            Err(errno) => Err(StoppedDirError::Io { path: lock_path, source: errno.into() }),
+            Err(TryLockError::WouldBlock) => Err(StoppedDirError::InUse(path.to_owned())),
+            Err(TryLockError::Error(source)) => Err(StoppedDirError::Io { path: lock_path, source }),
         }
     }
 

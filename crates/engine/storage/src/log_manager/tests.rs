@@ -14,12 +14,10 @@ mod tiered;
 mod truncating;
 mod undeleted;
 
-use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use model::{BrokerId, Millis, Offset, TopicPartition, Uuid};
-use rustix::fs::{FlockOperation, flock};
 
 use super::{
     CLEAN_SHUTDOWN, LOCK_FILE, LogGone, LogManager, LogManagerError, LogManagerOptions, Random, dir_name,
@@ -177,8 +175,7 @@ fn a_directory_in_use_is_refused_by_name() {
     drop(first);
     let again = open_real().unwrap();
     let lock = std::fs::File::open(dir.join(LOCK_FILE)).unwrap();
-    let fd: BorrowedFd<'_> = std::os::fd::AsFd::as_fd(&lock);
-    assert!(flock(fd, FlockOperation::NonBlockingLockExclusive).is_err());
+    assert!(lock.try_lock().is_err());
     drop(again);
     std::fs::remove_dir_all(dir).unwrap();
 }
@@ -421,7 +418,7 @@ fn a_checkpoint_that_cannot_be_written_takes_the_directory_offline() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a", "/b"]);
     create(&logs, &partition("orders", 0), 7);
-    fs.fail_operation(0, rustix::io::Errno::IO);
+    fs.fail_operation(0, platform::Errno::IO);
     logs.write_checkpoints();
     assert!(logs.dirs()[0].is_offline() && !logs.dirs()[1].is_offline());
     logs.close(1);

@@ -150,7 +150,7 @@ impl LogManager {
     fn remedy(&self, partition: &TopicPartition, error: &LogManagerError) -> String {
         let dir = self.dir_of(partition).unwrap_or_else(|| dir_name(partition).into());
         if io_error(error).is_some_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
-            let user = rustix::process::geteuid().as_raw();
+            let user = platform::process::user_id();
             return format!(
                 "give its files to the user of this process, `chown -R {user} {}`",
                 dir.display()

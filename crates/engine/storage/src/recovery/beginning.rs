@@ -50,11 +50,11 @@ pub(super) fn remove_all(
 }
 
 /// Returns whether every segment that was not fully flushed still has its in-memory inode marker.
-pub(super) fn is_in_mind(segments: &[Segment], hint: OpenHint) -> Result<bool, StorageError> {
+pub(super) fn has_inode_marker(segments: &[Segment], hint: OpenHint) -> Result<bool, StorageError> {
     let recovery_point = hint.recovery_point.unwrap_or(Offset(0));
     let first = segments.partition_point(|segment| segment.base_offset <= recovery_point).saturating_sub(1);
     for segment in segments.get(first..).unwrap_or_default() {
-        if !segment.file()?.is_in_mind() {
+        if !segment.file()?.has_inode_marker() {
             return Ok(false);
         }
     }

@@ -173,12 +173,12 @@ impl File for ReservedFile {
         self.file.large_page_bytes()
     }
 
-    fn keep_in_mind(&self) {
-        self.file.keep_in_mind();
+    fn set_inode_marker(&self) {
+        self.file.set_inode_marker();
     }
 
-    fn is_in_mind(&self) -> bool {
-        self.file.is_in_mind()
+    fn has_inode_marker(&self) -> bool {
+        self.file.has_inode_marker()
     }
 
     fn is_cached(&self, from: u64, to: u64) -> bool {

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Component, Path};
 
 use model::Millis;
-use rustix::io::Errno;
+use platform::Errno;
 
 use super::sim_inode::{Dice, SimInode};
 

@@ -16,8 +16,8 @@ pub(super) struct SimInode {
     /// modified again.
     has_lost: bool,
     pub(super) modified: Millis,
-    /// See `File::keep_in_mind`.
-    pub(super) is_in_mind: bool,
+    /// See `File::set_inode_marker`.
+    pub(super) has_inode_marker: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -65,7 +65,7 @@ impl SimInode {
 
     pub(super) fn fail_sync(&mut self) {
         self.has_lost = true;
-        self.is_in_mind = false;
+        self.has_inode_marker = false;
         self.unsynced.retain(|change| matches!(change, Change::Resize { .. }));
     }
 
@@ -121,7 +121,7 @@ impl SimInode {
             unsynced: Vec::new(),
             has_lost: false,
             modified: self.modified,
-            is_in_mind: false,
+            has_inode_marker: false,
         }
     }
 }

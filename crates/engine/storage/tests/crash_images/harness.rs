@@ -62,7 +62,7 @@ pub(crate) fn run<S: Subject>(plan: Plan) -> Result<u64, String> {
     });
     let mut dice = Dice(plan.seed);
     if plan.with_fault {
-        let errno = if dice.below(2) == 0 { rustix::io::Errno::IO } else { rustix::io::Errno::NOSPC };
+        let errno = if dice.below(2) == 0 { platform::Errno::IO } else { platform::Errno::NOSPC };
         fs.fail_operation(dice.below(plan.operations * 2), errno);
     }
     for _ in 0..plan.operations {

@@ -3,7 +3,7 @@
 use std::io::IoSlice;
 use std::path::Path;
 
-use rustix::io::Errno;
+use platform::Errno;
 use storage::fs::{Fs as _, Open};
 use storage::sim_fs::SimFs;
 
@@ -11,7 +11,7 @@ use super::nodes::Timer;
 use super::process::LOG_DIR;
 use super::{Event, World};
 
-const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+const BOOT_ID: &str = platform::host::BOOT_ID_PATH;
 
 /// A fault that must be repaired later.
 #[derive(Clone, Copy, Debug)]

@@ -4,7 +4,7 @@ use std::io::IoSlice;
 use std::path::Path;
 
 use model::Compression;
-use rustix::io::Errno;
+use platform::Errno;
 
 use super::world::{DIR, World, compacted};
 use crate::cleaner::CleanerOptions;

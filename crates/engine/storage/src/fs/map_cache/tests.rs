@@ -4,14 +4,11 @@ use std::cell::Cell;
 use std::fs;
 use std::io::{ErrorKind, IoSlice};
 use std::os::unix::fs::MetadataExt;
-use std::os::unix::process::ExitStatusExt;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 use std::sync::{Arc, Barrier};
 use std::thread;
 use std::time::Duration;
 
-use rustix::fs::Advice;
 use tempfile::TempDir;
 
 use super::{IDLE_SWEEPS, MapCache, POPULATED_BYTES_MAX, WINDOW_BYTES, WINDOW_STEP, maps_allowed};
@@ -75,17 +72,13 @@ fn major_faults_of_this_thread() -> u64 {
     stat.rsplit_once(") ").unwrap().1.split(' ').nth(9).unwrap().parse().unwrap()
 }
 
-/// Evicts a file from the page cache although it is mapped, as memory pressure would.
-#[allow(unsafe_code)]
-fn evict(file: &dyn File, path: &Path) {
+/// Evicts the only file of `disk` from the page cache although it is mapped, as memory pressure would.
+fn evict(disk: &Disk, file: &dyn File) {
     file.sync_data().unwrap();
-    let maps = fs::read_to_string("/proc/self/maps").unwrap();
-    for line in maps.lines().filter(|line| line.ends_with(path.to_str().unwrap())) {
-        let start = usize::from_str_radix(line.split_once('-').unwrap().0, 16).unwrap();
-        // SAFETY: the range is a shared, read-only map of a file. Dropping its page table entries does not change its contents.
-        assert_eq!(unsafe { libc::madvise(start as *mut _, WINDOW_BYTES, libc::MADV_DONTNEED) }, 0);
+    for window in &disk.cache.windows.lock().queue {
+        window.mapping().depopulate().unwrap();
     }
-    rustix::fs::fadvise(file.as_fd().unwrap(), 0, None, Advice::DontNeed).unwrap();
+    platform::file::evict_from_page_cache(file.as_fd().unwrap()).unwrap();
 }
 
 #[test]
@@ -194,7 +187,7 @@ fn a_serving_thread_takes_no_major_fault_on_evicted_pages() {
     assert!(mapped(&*file, 0, 1000).is_some());
     // The first range was populated before the eviction, the second never was.
     for at in [0, 1 << 20] {
-        evict(&*file, &disk.path("a"));
+        evict(&disk, &*file);
         let before = major_faults_of_this_thread();
         assert_eq!(while_serving(|| file.view(at, 1000, &mut |_| ())), Viewed::Unavailable);
         let read = while_serving(|| without_waiting(|| inspect(&*file, at, 1000, <[u8]>::to_vec)));
@@ -241,10 +234,10 @@ fn without_maps_everything_is_read() {
 
 #[test]
 fn the_limit_stays_well_below_those_of_the_system() {
-    assert_eq!(maps_allowed(None, None), 2048);
-    assert_eq!(maps_allowed(Some(1 << 20), None), 2048);
-    assert_eq!(maps_allowed(Some(1600), None), 100);
-    assert!(maps_allowed(None, Some(512 << 20)) * WINDOW_BYTES <= 32 << 20);
+    assert_eq!(maps_allowed(65_530, None), 2048);
+    assert_eq!(maps_allowed(1 << 20, None), 2048);
+    assert_eq!(maps_allowed(1600, None), 100);
+    assert!(maps_allowed(65_530, Some(512 << 20)) * WINDOW_BYTES <= 32 << 20);
 }
 
 #[test]
@@ -302,23 +295,4 @@ fn closing_a_deleted_file_unmaps_it_at_once() {
     assert_eq!((mapped(&*file, 0, 100), disk.kernel_maps()), (Some(pattern(0, 100)), 1));
     drop(file);
     assert_eq!((disk.kernel_maps(), disk.cache.files.lock().len()), (0, 0));
-}
-
-#[test]
-#[allow(unsafe_code)]
-fn any_other_sigbus_still_ends_the_process() {
-    const CHILD: &str = "OTTLA_TEST_SIGBUS_CHILD";
-    if std::env::var_os(CHILD).is_some() {
-        let no_core = rustix::process::Rlimit { current: Some(0), maximum: Some(0) };
-        rustix::process::setrlimit(rustix::process::Resource::Core, no_core).unwrap();
-        drop(MapCache::new(1));
-        let empty = tempfile::tempfile().unwrap();
-        let map = memmap2::MmapOptions::new().len(1).map_raw_read_only(&empty).unwrap();
-        // SAFETY: the address is mapped. It lies past the end of the file, so the read ends this child process.
-        unsafe { map.as_ptr().read_volatile() };
-        return;
-    }
-    let mut child = Command::new(std::env::current_exe().unwrap());
-    let output = child.arg("any_other_sigbus_still_ends_the_process").env(CHILD, "1").output().unwrap();
-    assert_eq!(output.status.signal(), Some(libc::SIGBUS));
 }

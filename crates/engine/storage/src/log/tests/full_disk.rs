@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use model::{EndTxnMarker, LeaderEpoch, Offset, ProducerEpoch, ProducerId, TransactionMarker};
-use rustix::io::Errno;
+use platform::Errno;
 
 use super::batches::{BatchOf, NOW, flush, hint, new_log, open, open_after_kill};
 use crate::fault::Fault;

@@ -1,7 +1,7 @@
 use std::path::Path;
 
 use model::{LeaderEpoch, Millis, Offset, ProducerId};
-use rustix::io::Errno;
+use platform::Errno;
 
 use super::batches::{BatchOf, DIR, NOW, contents, flush, hint, new_log, open, open_after_kill, valid};
 use crate::fs::Fs;

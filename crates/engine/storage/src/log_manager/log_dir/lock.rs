@@ -1,17 +1,13 @@
 //! Log directory ownership: locked by this process, locked by another, or left behind by Apache Kafka.
 //!
-//! Apache Kafka locks `.lock` with an fcntl lock, which does not conflict with an flock, so both are taken.
-//! An fcntl lock is released when the process closes any descriptor of the file, so no other code may open
-//! it. On NFS an flock is an fcntl lock with a different owner (see flock(2)). There the two conflict, and
-//! one is enough.
+//! The lock on `.lock` also excludes Apache Kafka. No other code may open that file; see [`platform::file_lock`].
 
+use std::fs::TryLockError;
 use std::io;
-use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustix::fs::{FlockOperation, fcntl_lock, flock};
-use rustix::io::Errno;
+use platform::file_lock::try_lock;
 
 use super::LOCK_FILE;
 use crate::checkpoint::TextFileError;
@@ -35,8 +31,8 @@ pub(super) struct Locked {
 /// `Held` by another process.
 pub(super) fn lock_existing(fs: &dyn Fs, path: &Path) -> Result<Option<Arc<dyn File>>, LogManagerError> {
     let lock = fs.open(&path.join(LOCK_FILE), Open::Write).ok();
-    let taken = lock.as_ref().and_then(|lock| lock.as_fd()).map_or(Ok(()), take);
-    if let Err(Errno::WOULDBLOCK | Errno::ACCESS) = taken {
+    let taken = lock.as_ref().and_then(|lock| lock.as_fd()).map_or(Ok(()), try_lock);
+    if let Err(TryLockError::WouldBlock) = taken {
         return Err(LogManagerError::Held { dir: path.to_owned() });
     }
     Ok(lock.filter(|_| taken.is_ok()))
@@ -57,11 +53,12 @@ pub(super) fn lock(fs: &dyn Fs, path: &Path, held: Option<Arc<dyn File>>) -> Res
                 created => created,
             };
             let lock = opened.map_err(failed)?;
-            match lock.as_fd().map_or(Ok(()), take) {
-                Err(Errno::WOULDBLOCK | Errno::ACCESS) => {
+            match lock.as_fd().map_or(Ok(()), try_lock) {
+                Err(TryLockError::WouldBlock) => {
                     return Err(LogManagerError::Held { dir: path.to_owned() });
                 }
-                locked => locked.map_err(|errno| failed(errno.into()))?,
+                Err(TryLockError::Error(source)) => return Err(failed(source)),
+                Ok(()) => {}
             }
             lock
         }
@@ -70,19 +67,6 @@ pub(super) fn lock(fs: &dyn Fs, path: &Path, held: Option<Arc<dyn File>>) -> Res
         Ok(properties) => Ok(Locked { path: path.to_owned(), lock, properties }),
         Err(TextFileError::Io { path, source }) => Err(LogManagerError::Io { path, source }),
         Err(malformed) => Err(malformed.into()),
-    }
-}
-
-/// Takes both locks, or only the fcntl lock where our own flock conflicts with it. Must not be called twice,
-/// since the second flock would fail on such a file system.
-pub(in crate::log_manager) fn take(lock: BorrowedFd<'_>) -> Result<(), Errno> {
-    flock(lock, FlockOperation::NonBlockingLockExclusive)?;
-    match fcntl_lock(lock, FlockOperation::NonBlockingLockExclusive) {
-        Err(Errno::WOULDBLOCK | Errno::ACCESS) => {
-            flock(lock, FlockOperation::Unlock)?;
-            fcntl_lock(lock, FlockOperation::NonBlockingLockExclusive)
-        }
-        locked => locked,
     }
 }
 

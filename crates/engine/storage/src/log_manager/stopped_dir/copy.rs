@@ -10,7 +10,6 @@ use std::io;
 use std::path::Path;
 
 use model::Offset;
-use rustix::fs::syncfs;
 
 use super::{StoppedDir, StoppedDirError};
 use crate::checkpoint::{
@@ -106,8 +105,7 @@ fn copy_file(from: &Path, to: &Path) -> Result<(), StoppedDirError> {
 }
 
 fn sync_file_system(path: &Path) -> Result<(), StoppedDirError> {
-    let synced = fs::File::open(path).and_then(|dir| Ok(syncfs(dir)?));
-    synced.map_err(|source| failed(path, source))
+    platform::file_system::sync(path).map_err(|source| failed(path, source))
 }
 
 fn failed(path: &Path, source: io::Error) -> StoppedDirError {

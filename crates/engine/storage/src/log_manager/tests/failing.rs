@@ -1,7 +1,7 @@
 //! Directories whose disk fails.
 
 use model::LeaderEpoch;
-use rustix::io::Errno;
+use platform::Errno;
 
 use super::*;
 use crate::log::AppendError;

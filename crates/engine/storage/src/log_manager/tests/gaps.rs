@@ -2,7 +2,7 @@
 //! loss.
 
 use parking_lot::Mutex;
-use rustix::io::Errno;
+use platform::Errno;
 
 use super::*;
 use crate::flush::FlushRound;

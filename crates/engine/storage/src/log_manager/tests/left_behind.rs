@@ -56,7 +56,7 @@ fn a_new_topic_does_not_find_the_records_of_one_that_could_not_be_taken_away() {
     let (fs, orders) = (SimFs::new(), partition("orders", 0));
     let logs = open(&fs, &["/a"]);
     append(&create(&logs, &orders, 7));
-    fs.fail_operation(0, rustix::io::Errno::PERM);
+    fs.fail_operation(0, platform::Errno::PERM);
     delete(&logs, &orders);
     assert_eq!(names_like(&fs, "/a", "orders"), ["orders-0"]);
     assert_eq!(end(&create(&logs, &orders, 8)), 0);

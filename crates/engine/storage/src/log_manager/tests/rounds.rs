@@ -1,7 +1,7 @@
 //! Tests which files a flush round syncs and writes, and that skipping the others never loses a record.
 
 use model::LeaderEpoch;
-use rustix::io::Errno;
+use platform::Errno;
 
 use super::*;
 use crate::log::tests::batches::BatchOf;

@@ -37,7 +37,7 @@ fn after_a_power_cut_the_disk_has_no_gap_that_remote_storage_would_have_to_fill(
         log.set_high_watermark(Offset(8));
         log.lock().unwrap().set_copied_up_to(Offset(6));
         // Fail at an arbitrary step in the removal of six segments.
-        fs.fail_operation(seed * 2, rustix::io::Errno::IO);
+        fs.fail_operation(seed * 2, platform::Errno::IO);
         logs.enforce_retention(&|_| Some((id(7), config())), Millis(1 << 40));
         let fs = fs.crash(seed);
         fs.heal();

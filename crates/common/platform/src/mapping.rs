@@ -1,24 +1,38 @@
 //! One read-only memory map of a part of a file, and the only code that touches mapped bytes.
 #![allow(unsafe_code)]
 
+mod sigbus;
+
 use std::fs;
 use std::io;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering, fence};
 
-use memmap2::{Advice, MmapMut, MmapOptions, MmapRaw};
-use rustix::param::page_size;
+use memmap2::{Advice, MmapMut, MmapOptions, MmapRaw, UncheckedAdvice};
 
-use super::{Viewed, sigbus};
+use crate::memory::page_size;
 
 /// Pages that one `mincore` call reports on.
 const MINCORE_PAGES: usize = 512;
 /// Bytes examined after a range for proof that the file does not end inside the range.
 const END_PROBE_BYTES: usize = 64;
 
+/// The outcome of viewing mapped bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use]
+pub enum Viewed {
+    /// The visitor saw the file's bytes.
+    Valid,
+    /// The visitor was not called: the bytes are not in the page cache, or cannot be mapped now. Read them instead.
+    Unavailable,
+    /// The visitor may have seen zeros in place of the bytes, because the file is shorter or the disk failed. Discard what
+    /// it produced. A read reports the cause.
+    Invalid,
+}
+
 /// A shared, read-only map. It may extend past the end of the file, so it also covers data that is appended later.
 #[derive(Debug)]
-pub(super) struct Mapping {
+pub struct Mapping {
     map: MmapRaw,
     /// Position of the first mapped byte in the file.
     position: u64,
@@ -29,26 +43,28 @@ pub(super) struct Mapping {
 impl Mapping {
     /// Returns whether maps are safe to use here. That takes `MADV_POPULATE_READ` (Linux 5.14), `mincore` (which a seccomp
     /// filter may refuse) and the SIGBUS handler.
-    pub(super) fn is_supported() -> bool {
+    pub fn is_supported() -> bool {
         let Ok(map) = MmapMut::map_anon(page_size()) else { return false };
         let probe = Self { map: map.into(), position: 0, has_faulted: AtomicBool::new(false) };
         probe.populate(0..1).is_ok() && probe.cached_until(0..1) == 1 && sigbus::install()
     }
 
     /// Maps `len` bytes from `position`, a multiple of the page size. Does no I/O.
-    pub(super) fn new(file: &fs::File, position: u64, len: usize) -> io::Result<Self> {
+    pub fn new(file: &fs::File, position: u64, len: usize) -> io::Result<Self> {
         let map = MmapOptions::new().offset(position).len(len).map_raw_read_only(file)?;
         // Otherwise mapping a cached page can start read-ahead, and submitting that I/O can block.
         map.advise(Advice::Random)?;
         Ok(Self { map, position, has_faulted: AtomicBool::new(false) })
     }
 
-    pub(super) fn has_faulted(&self) -> bool {
+    /// Returns whether a SIGBUS has made the map useless.
+    #[inline]
+    pub fn has_faulted(&self) -> bool {
         self.has_faulted.load(Ordering::SeqCst)
     }
 
     /// Returns the first of `pages` that is not in the page cache, or the end of `pages` if all are.
-    pub(super) fn cached_until(&self, pages: Range<usize>) -> usize {
+    pub fn cached_until(&self, pages: Range<usize>) -> usize {
         let page_bytes = page_size();
         let end = pages.end.min(self.map.len() / page_bytes);
         let mut states = [0_u8; MINCORE_PAGES];
@@ -70,12 +86,21 @@ impl Mapping {
     ///
     /// # Errors
     /// `EFAULT` where touching a page would raise SIGBUS.
-    pub(super) fn populate(&self, pages: Range<usize>) -> io::Result<()> {
+    pub fn populate(&self, pages: Range<usize>) -> io::Result<()> {
         self.map.advise_range(Advice::PopulateRead, pages.start * page_size(), pages.len() * page_size())
     }
 
-    /// Passes the bytes in `range` to `visit`. `file` is the mapped file.
-    pub(super) fn view(&self, file: &fs::File, range: Range<usize>, visit: &mut dyn FnMut(&[u8])) -> Viewed {
+    /// Removes all pages from the page table, as memory pressure would. They stay in the page cache.
+    pub fn depopulate(&self) -> io::Result<()> {
+        // SAFETY: the map is shared and read-only, so dropping its page table entries does not change its contents.
+        unsafe { self.map.unchecked_advise(UncheckedAdvice::DontNeed) }
+    }
+
+    /// Passes the bytes in `range` to `visit`, which must read them on this thread. `file` is the mapped file.
+    ///
+    /// Call this only if [`Self::is_supported`] returned true, and do not overwrite or truncate the range meanwhile.
+    #[inline]
+    pub fn view(&self, file: &fs::File, range: Range<usize>, visit: &mut dyn FnMut(&[u8])) -> Viewed {
         if range.is_empty() || range.end > self.map.len() {
             return Viewed::Unavailable;
         }
@@ -83,8 +108,8 @@ impl Mapping {
         let was_run = sigbus::guarded(&self.map, &self.has_faulted, || {
             // SAFETY: the range lies within the map, which outlives the slice, and the SIGBUS handler keeps every page of it
             // readable. The log only appends, so bytes that were written do not change, and this process does not truncate a
-            // file during a view (see `FileMaps::without_maps`). If another process does, or the disk fails, the bytes turn
-            // into zeros, and the result of `visit` is reported as invalid below.
+            // file during a view (see `FileMaps::without_maps` in `storage`). If another process does, or the disk fails, the
+            // bytes turn into zeros, and the result of `visit` is reported as invalid below.
             visit(unsafe { std::slice::from_raw_parts(self.map.as_ptr().add(range.start), range.len()) });
             may_pass_end = self.has_only_zeros_from(range.end - 1);
         });

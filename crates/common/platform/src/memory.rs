@@ -1,10 +1,16 @@
-//! How much memory the system lets this process use, and returning freed memory to the system.
-#![allow(unsafe_code)]
+//! How much memory the system lets this process use.
 
 use std::fs;
 use std::path::Path;
 
-use rustix::process::{Resource, getrlimit};
+use crate::limits;
+
+/// Returns the size of a memory page in bytes.
+#[inline]
+#[must_use]
+pub fn page_size() -> usize {
+    rustix::param::page_size()
+}
 
 /// Returns the lowest of the machine's RAM, the limits of the process's cgroups and its resource limits, in bytes.
 #[must_use]
@@ -13,8 +19,8 @@ pub fn available_to_process() -> usize {
     let limits = [
         total_ram(&read("/proc/meminfo")),
         cgroup_limit(Path::new("/sys/fs/cgroup"), &read("/proc/self/cgroup")),
-        getrlimit(Resource::As).current,
-        getrlimit(Resource::Data).current,
+        limits::address_space_bytes(),
+        limits::data_bytes(),
     ];
     limits.into_iter().flatten().min().and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(usize::MAX)
 }
@@ -43,32 +49,6 @@ fn cgroup_limit(root: &Path, membership: &str) -> Option<u64> {
         paths.filter_map(|path| fs::read_to_string(path).ok()?.trim().parse::<u64>().ok()).min()
     };
     membership.lines().filter_map(limit_of).min()
-}
-
-/// Makes glibc return large blocks to the system when they are freed. By default it raises its `mmap` threshold to 32 MiB after the first large
-/// block, and each thread's arena then keeps what one large request once used. Call this before any thread is started.
-pub fn tune_allocator() {
-    #[cfg(target_env = "gnu")]
-    {
-        // Each arena reserves 64 MiB of address space, which a process under `ulimit -v` needs for its requests.
-        let arenas = getrlimit(Resource::As).current.map(|_| (libc::M_ARENA_MAX, 1));
-        // `malloc_trim` leaves the free top of a thread's arena alone, so every thread can keep up to the trim threshold. 2 MiB is what
-        // glibc chooses by itself for a program whose largest blocks are 1 MiB batches.
-        let thresholds = [(libc::M_MMAP_THRESHOLD, 4 << 20), (libc::M_TRIM_THRESHOLD, 2 << 20)];
-        for (parameter, value) in thresholds.into_iter().chain(arenas) {
-            // SAFETY: mallopt takes two integers and only changes the allocator's settings.
-            unsafe { libc::mallopt(parameter, value) };
-        }
-    }
-}
-
-/// Returns the allocator's free pages to the system. This can take milliseconds.
-pub fn release_free_memory() {
-    #[cfg(target_env = "gnu")]
-    // SAFETY: malloc_trim is thread-safe and touches no memory that is in use.
-    unsafe {
-        libc::malloc_trim(0);
-    }
 }
 
 #[cfg(test)]

@@ -89,3 +89,23 @@ extern "C" fn on_sigbus(_signal: c_int, info: *mut libc::siginfo_t, _context: *m
         libc::raise(libc::SIGBUS);
     }
 }
+
+#[test]
+fn any_other_sigbus_still_ends_the_process() {
+    use std::os::unix::process::ExitStatusExt as _;
+
+    const CHILD: &str = "OTTLA_TEST_SIGBUS_CHILD";
+    if std::env::var_os(CHILD).is_some() {
+        let no_core = rustix::process::Rlimit { current: Some(0), maximum: Some(0) };
+        rustix::process::setrlimit(rustix::process::Resource::Core, no_core).unwrap();
+        assert!(install());
+        let empty = tempfile::tempfile().unwrap();
+        let map = memmap2::MmapOptions::new().len(1).map_raw_read_only(&empty).unwrap();
+        // SAFETY: the address is mapped. It lies past the end of the file, so the read ends this child process.
+        unsafe { map.as_ptr().read_volatile() };
+        return;
+    }
+    let mut child = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = child.arg("any_other_sigbus_still_ends_the_process").env(CHILD, "1").output().unwrap();
+    assert_eq!(output.status.signal(), Some(libc::SIGBUS));
+}

@@ -10,7 +10,8 @@ use std::sync::LazyLock;
 /// The first Linux version in which ext4 uses large folios. Other file systems were not measured.
 const EXT4_SINCE: (u32, u32) = (6, 16);
 
-pub(super) fn are_used_for(file: &File) -> bool {
+#[must_use]
+pub fn are_used_for(file: &File) -> bool {
     static HAS_THEM: LazyLock<bool> = LazyLock::new(|| {
         let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         version(&release) >= Some(EXT4_SINCE) && Path::new("/sys/kernel/mm/transparent_hugepage").exists()

@@ -8,38 +8,31 @@
 #![allow(unsafe_code)]
 
 use std::fs::File;
+use std::os::fd::AsRawFd as _;
 
-#[cfg(target_os = "linux")]
-pub(super) fn set(file: &File, in_mind: bool) {
-    // 0 is `RWH_WRITE_LIFE_NOT_SET` and 1 is `RWH_WRITE_LIFE_NONE`.
-    let hint = u64::from(in_mind);
-    // A failure can be ignored: `get` then reports the marker as absent.
-    let _unsupported = call(file, F_SET_RW_HINT, hint);
-}
-
-#[cfg(target_os = "linux")]
-pub(super) fn get(file: &File) -> bool {
-    call(file, F_GET_RW_HINT, 0).is_some_and(|hint| hint != 0)
-}
-
-#[cfg(target_os = "linux")]
 const F_GET_RW_HINT: libc::c_int = 1024 + 11;
-#[cfg(target_os = "linux")]
 const F_SET_RW_HINT: libc::c_int = 1024 + 12;
+const RWH_WRITE_LIFE_NOT_SET: u64 = 0;
+const RWH_WRITE_LIFE_NONE: u64 = 1;
 
-#[cfg(target_os = "linux")]
+/// Sets the marker. Where that is not supported, [`is_set`] keeps returning false.
+pub fn set(file: &File) {
+    let _unsupported = call(file, F_SET_RW_HINT, RWH_WRITE_LIFE_NONE);
+}
+
+pub fn clear(file: &File) {
+    let _unsupported = call(file, F_SET_RW_HINT, RWH_WRITE_LIFE_NOT_SET);
+}
+
+/// Returns whether the marker, set by any process, is still present.
+#[must_use]
+pub fn is_set(file: &File) -> bool {
+    call(file, F_GET_RW_HINT, 0).is_some_and(|hint| hint != RWH_WRITE_LIFE_NOT_SET)
+}
+
 fn call(file: &File, command: libc::c_int, mut hint: u64) -> Option<u64> {
-    use std::os::fd::AsRawFd as _;
     // SAFETY: the descriptor is open as long as `file` is borrowed. Both commands take a pointer to a 64-bit
     // value, and `hint` is valid for the duration of the call.
     let result = unsafe { libc::fcntl(file.as_raw_fd(), command, &raw mut hint) };
     (result == 0).then_some(hint)
-}
-
-#[cfg(not(target_os = "linux"))]
-pub(super) fn set(_: &File, _: bool) {}
-
-#[cfg(not(target_os = "linux"))]
-pub(super) fn get(_: &File) -> bool {
-    false
 }

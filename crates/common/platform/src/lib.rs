@@ -1,0 +1,27 @@
+//! Safe wrappers for the operating system calls that the standard library lacks, one module per subject.
+//!
+//! This is the only crate of the product that contains `unsafe` code, uses `libc` or `rustix`, or reads `/proc` and `/sys`.
+//! It implements Linux. Other crates may use the portable Unix extensions of the standard library.
+//!
+//! The functions hold no policy and do not log: retries, fallbacks and messages belong to the caller.
+
+pub mod allocator;
+pub mod clock;
+pub mod errno;
+pub mod file;
+pub mod file_lock;
+pub mod file_system;
+pub mod host;
+pub mod inode_marker;
+pub mod large_folios;
+pub mod limits;
+pub mod mapping;
+pub mod memory;
+pub mod port_holder;
+pub mod process;
+pub mod process_stat;
+pub mod resolver;
+pub mod socket;
+pub mod systemd;
+
+pub use errno::Errno;

@@ -1,0 +1,27 @@
+//! The user and descriptors of this process, and termination signals.
+
+use std::process::Child;
+use std::{fs, io};
+
+use rustix::process::{Pid, Signal, geteuid, getpid, kill_process};
+
+/// Returns the effective user ID.
+#[must_use]
+pub fn user_id() -> u32 {
+    geteuid().as_raw()
+}
+
+/// Counts the open file descriptors. This takes time in proportion to their number.
+pub fn open_descriptors() -> io::Result<u64> {
+    Ok(fs::read_dir("/proc/self/fd")?.count() as u64)
+}
+
+/// Sends SIGTERM to `child`.
+pub fn terminate(child: &Child) -> io::Result<()> {
+    Ok(kill_process(Pid::from_child(child), Signal::TERM)?)
+}
+
+/// Sends SIGTERM to this process.
+pub fn terminate_self() -> io::Result<()> {
+    Ok(kill_process(getpid(), Signal::TERM)?)
+}
