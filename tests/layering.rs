@@ -33,7 +33,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("controller", &["model", "timebase", "protocol", "metadata", "security", "storage"]),
     ("replication", &["model", "timebase", "metadata", "storage"]),
     ("coordinator", &["model", "timebase", "metadata", "protocol", "topic-pattern"]),
-    ("logging", &[]),
+    ("logging", &["platform"]),
     ("metrics", &[]),
     ("node", &["metrics"]),
     ("cluster", &["metrics", "node"]),

@@ -2,7 +2,6 @@
 
 use health::{Finding, NodeReport, checks};
 use node::clock;
-use rustix::process::{Resource, getrlimit};
 
 use crate::LogMaintenance;
 
@@ -61,8 +60,8 @@ impl LogMaintenance {
     }
 
     fn descriptor_finding(&self) -> Option<Finding> {
-        let limit = getrlimit(Resource::Nofile).current?;
-        let open = std::fs::read_dir("/proc/self/fd").ok()?.count() as u64;
+        let limit = platform::limits::descriptors()?;
+        let open = platform::process::open_descriptors().ok()?;
         let message = format!("Broker {} uses {open} of its {limit} file descriptors", self.node.node_id);
         (open * 100 > limit.saturating_mul(DESCRIPTOR_PERCENT_MAX))
             .then(|| checks::FILE_DESCRIPTORS_LOW.finding(self.subject(), message))

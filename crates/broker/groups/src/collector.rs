@@ -295,7 +295,7 @@ fn header_at(partition: &Partition, offset: Offset, now: Millis) -> Option<Batch
     };
     let slice = partition.read(request, now).ok()?.slice?;
     let mut header = [0; BATCH_HEADER_LEN];
-    let read = rustix::io::pread(slice.descriptor()?, &mut header, slice.position()).ok()?;
+    let read = platform::file::read_at(slice.descriptor()?, &mut header, slice.position()).ok()?;
     BatchHeader::parse(header.get(..read)?).ok()
 }
 

@@ -8,7 +8,6 @@ mod audit_log;
 mod clients;
 mod cruise_control;
 mod handlers;
-mod process;
 mod scrape;
 
 use std::sync::Arc;

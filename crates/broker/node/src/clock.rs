@@ -22,15 +22,13 @@ pub fn now() -> Millis {
 /// is set.
 #[must_use]
 pub fn since_boot() -> Millis {
-    let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
-    Millis(now.tv_sec.saturating_mul(1000).saturating_add(now.tv_nsec / 1_000_000))
+    Millis(platform::clock::since_boot_ms())
 }
 
 /// Returns the monotonic time. Like Tokio's timers it pauses while the machine is suspended, when no client can reach the broker.
 #[must_use]
 pub fn monotonic() -> Monotonic {
-    let now = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
-    Monotonic(now.tv_sec.saturating_mul(1000).saturating_add(now.tv_nsec / 1_000_000))
+    Monotonic(platform::clock::monotonic_ms())
 }
 
 /// Reads both clocks.
@@ -85,15 +83,4 @@ impl StepMonitor {
             );
         }
     }
-}
-
-#[test]
-fn the_time_since_boot_is_the_uptime_which_goes_on_while_the_machine_is_suspended() {
-    let uptime = || {
-        let text = std::fs::read_to_string("/proc/uptime").unwrap();
-        let (seconds, hundredths) = text.split_once(' ').unwrap().0.split_once('.').unwrap();
-        seconds.parse::<i64>().unwrap() * 1000 + hundredths.parse::<i64>().unwrap() * 10
-    };
-    let (before, now, after) = (uptime(), since_boot().0, uptime());
-    assert!((before..after + 10).contains(&now), "{before} {now} {after}");
 }

@@ -1,7 +1,7 @@
 //! File descriptor budget: raises the limit to the system's maximum and reserves half for files, however many
 //! clients connect.
 
-use rustix::process::{Resource, getrlimit, setrlimit};
+use platform::limits;
 
 /// Most descriptors reserved for other uses than files and client connections: listeners, peer connections
 /// and HTTP.
@@ -13,14 +13,10 @@ const CONNECTIONS_WISHED: usize = 1_000;
 
 /// Raises the soft limit on open files to the hard limit. Call this before anything reads the limit.
 pub fn raise_limit() {
-    let mut limit = getrlimit(Resource::Nofile);
-    if limit.current != limit.maximum {
-        limit.current = limit.maximum;
-        if let Err(error) = setrlimit(Resource::Nofile, limit) {
-            tracing::warn!(%error, "the limit of open files stays as it is");
-        }
+    if let Err(error) = limits::raise_descriptors() {
+        tracing::warn!(%error, "the limit of open files stays as it is");
     }
-    let (files, connections) = (getrlimit(Resource::Nofile).current, connections_max());
+    let (files, connections) = (limits::descriptors(), connections_max());
     if connections < CONNECTIONS_WISHED {
         tracing::warn!(
             "at most {connections} connections at a time, as this process may open {} files only: raise the hard limit \
@@ -33,7 +29,7 @@ pub fn raise_limit() {
 /// Returns the number of connections that leaves enough descriptors for files. Further connections wait until
 /// one closes, as with `max.connections`.
 pub(super) fn connections_max() -> usize {
-    getrlimit(Resource::Nofile).current.map_or(usize::MAX, connections_of)
+    limits::descriptors().map_or(usize::MAX, connections_of)
 }
 
 fn connections_of(descriptors: u64) -> usize {
@@ -48,12 +44,5 @@ mod tests {
     #[test]
     fn connections_leave_one_half_of_the_descriptors_to_files() {
         assert_eq!([0, 64, 1_024, 1 << 20].map(connections_of), [1, 24, 448, (1 << 19) - 64]);
-    }
-
-    #[test]
-    fn the_limit_is_the_hard_one() {
-        raise_limit();
-        let limit = getrlimit(Resource::Nofile);
-        assert_eq!(limit.current, limit.maximum);
     }
 }

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use config::{Config, keys};
-use network::memory::{MemoryBudget, available_to_process};
+use network::memory::MemoryBudget;
+use platform::memory::available_to_process;
 
 #[must_use]
 pub fn memory_budget(config: &Config) -> Arc<MemoryBudget> {

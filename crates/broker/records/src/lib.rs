@@ -14,12 +14,12 @@ use metadata::{MetadataDelta, MetadataImage};
 use metrics::Collector;
 use network::buffer::BufferPool;
 use network::file_work;
-use network::memory::release_free_memory;
 use node::Node;
 use node::api::Api;
 use node::clock;
 use node::context::ServiceContext;
 use node::service::{Service, Tick};
+use platform::allocator::release_free_memory;
 use transactions::Transactions;
 
 use collector::FetchCollector;

@@ -14,9 +14,9 @@ use config::listeners::host_and_port;
 use config::{Config, Origin, keys};
 use monitoring::{Monitoring, Scraper};
 use network::listener;
-use network::port_holder;
 use network::task;
 use node::Node;
+use platform::port_holder;
 use tokio::net::TcpListener;
 
 /// Length of the kernel's accept queue.

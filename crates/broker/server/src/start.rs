@@ -30,7 +30,7 @@ use config::listeners::host_and_port;
 use config::{BROKER, Config, keys};
 use controller::{Controller, ControllerError};
 use futures_util::future::Either;
-use network::{memory, task};
+use network::task;
 use node::descriptors::raise_limit;
 use node::service::Tasks;
 use storage::log_manager::LogManagerError;
@@ -75,7 +75,7 @@ pub enum StartError {
 /// A listener, a log directory or the metadata log cannot be used.
 pub fn run(config: Config) -> Result<(), StartError> {
     raise_limit();
-    memory::tune_allocator();
+    platform::allocator::tune();
     run_node(config, None)
 }
 

@@ -29,12 +29,12 @@ static STDERR: OnceLock<Output> = OnceLock::new();
 
 /// Returns the writer for stdout. Writes to it never fail or block.
 pub fn stdout() -> Output {
-    STDOUT.get_or_init(|| Output::start(|bytes| Ok(rustix::io::write(io::stdout(), bytes)?))).clone()
+    STDOUT.get_or_init(|| Output::start(|bytes| Ok(platform::file::write(io::stdout(), bytes)?))).clone()
 }
 
 /// Like [`stdout`], for stderr.
 pub fn stderr() -> Output {
-    STDERR.get_or_init(|| Output::start(|bytes| Ok(rustix::io::write(io::stderr(), bytes)?))).clone()
+    STDERR.get_or_init(|| Output::start(|bytes| Ok(platform::file::write(io::stderr(), bytes)?))).clone()
 }
 
 /// Waits until all buffered lines are written, or a timeout expires.

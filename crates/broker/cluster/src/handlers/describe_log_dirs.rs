@@ -127,7 +127,7 @@ fn absolute(path: &Path) -> PathBuf {
 
 /// Returns the total and usable bytes of the volume that holds `path`.
 fn volume(path: &Path) -> Option<(i64, i64)> {
-    let stat = rustix::fs::statvfs(path).ok()?;
-    let bytes = |blocks: u64| i64::try_from(blocks.saturating_mul(stat.f_frsize)).unwrap_or(i64::MAX);
-    Some((bytes(stat.f_blocks), bytes(stat.f_bavail)))
+    let space = platform::file_system::space(path).ok()?;
+    let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
+    Some((signed(space.total_bytes), signed(space.available_bytes)))
 }

@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use super::{Memory, jmx};
-use crate::process::ProcessStat;
+use platform::process_stat::ProcessStat;
 
 pub(super) fn collect(runtime: &Handle, memory: &mut Memory, now: Millis, families: &mut Families) {
     let stat = ProcessStat::read();

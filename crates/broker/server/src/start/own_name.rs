@@ -10,7 +10,7 @@ const LOCALHOST: &str = "localhost";
 /// Returns this machine's canonical name, as Apache Kafka advertises it for a listener without a host. Falls
 /// back to `localhost` if the host name does not resolve, since other machines could not use it either.
 pub(super) async fn own_name() -> String {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned();
+    let name = platform::host::name().unwrap_or_default();
     let wanted = name.clone();
     let found = tokio::task::spawn_blocking(move || canonical(&wanted, &addresses_of, &name_of));
     match tokio::time::timeout(LOOK_UP_MAX, found).await {

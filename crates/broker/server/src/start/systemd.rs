@@ -1,72 +1,10 @@
-//! Notifies systemd for a `Type=notify` unit, with datagrams to its socket as described in sd_notify(3).
+//! Reports the node's state to systemd.
 
-use std::ffi::OsStr;
-use std::io;
-use std::os::linux::net::SocketAddrExt;
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::net::{SocketAddr, UnixDatagram};
-use std::time::Duration;
+pub(super) use platform::systemd::{READY, STOPPING};
 
-/// Sent once the broker accepts connections.
-pub(super) const READY: &str = "READY=1";
-pub(super) const STOPPING: &str = "STOPPING=1";
-
-/// Send timeout. Many services notify systemd at once while a machine boots.
-const SEND_MAX: Duration = Duration::from_secs(5);
-
-/// Sends `state` to systemd. Does nothing if systemd did not start this process.
+/// Sends `state` to systemd and logs a failure. Does nothing if systemd did not start this process.
 pub(super) fn tell(state: &str) {
-    let Some(socket) = std::env::var_os("NOTIFY_SOCKET").filter(|socket| !socket.is_empty()) else {
-        return;
-    };
-    if let Err(error) = send(&socket, state) {
-        tracing::warn!(?socket, state, %error, "systemd could not be told: it may take the service for one that hangs");
-    }
-}
-
-fn send(socket: &OsStr, state: &str) -> io::Result<()> {
-    // A leading @ denotes an abstract socket rather than a file.
-    let address = match socket.as_bytes().strip_prefix(b"@") {
-        Some(name) => SocketAddr::from_abstract_name(name)?,
-        None => SocketAddr::from_pathname(socket)?,
-    };
-    let sender = UnixDatagram::unbound()?;
-    sender.set_write_timeout(Some(SEND_MAX))?;
-    sender.send_to_addr(state.as_bytes(), &address)?;
-    Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn received(by: &UnixDatagram) -> String {
-        let mut bytes = [0; 64];
-        let len = by.recv(&mut bytes).unwrap();
-        String::from_utf8_lossy(&bytes[..len]).into_owned()
-    }
-
-    #[test]
-    fn the_socket_that_systemd_names_gets_one_datagram_for_each_state() {
-        let path = std::env::temp_dir().join(format!("ottla-notify-{}", std::process::id()));
-        let systemd = UnixDatagram::bind(&path).unwrap();
-        send(path.as_os_str(), READY).unwrap();
-        send(path.as_os_str(), STOPPING).unwrap();
-        std::fs::remove_file(&path).unwrap();
-        assert_eq!([received(&systemd), received(&systemd)], [READY, STOPPING]);
-    }
-
-    #[test]
-    fn a_socket_may_have_a_name_without_a_file() {
-        let name = format!("ottla-test-{}", std::process::id());
-        let address = SocketAddr::from_abstract_name(&name).unwrap();
-        let systemd = UnixDatagram::bind_addr(&address).unwrap();
-        send(format!("@{name}").as_ref(), READY).unwrap();
-        assert_eq!(received(&systemd), READY);
-    }
-
-    #[test]
-    fn a_socket_that_is_gone_is_an_error_and_no_end() {
-        assert!(send("/nowhere/notify".as_ref(), READY).is_err());
+    if let Err(error) = platform::systemd::notify(state) {
+        tracing::warn!(state, %error, "failed to notify systemd; it may treat the service as hung");
     }
 }
