@@ -95,10 +95,6 @@ const MAY_USE: &[(&str, &[&str])] = &[
 /// Crates in `crates/broker` may also use these, and every crate in `crates/common` and `crates/engine`.
 const BELOW_THE_BROKER: &[&str] = &["model", "protocol", "health"];
 
-/// The crates and directories whose modules still form cycles. No others may have one, and an entry must be
-/// removed once its cycle is gone.
-const CIRCLES: &[&str] = &["storage", "storage::cleaner", "storage::log", "storage::log_manager"];
-
 /// Returns the directory of every crate by its name. Crates are in `crates/` or in a group directly below it.
 fn crates() -> BTreeMap<String, PathBuf> {
     let children = |dir: &Path| std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
@@ -168,24 +164,15 @@ fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
 #[test]
 fn no_modules_use_each_other_in_a_circle() {
     let crates = crates();
-    let (mut new, mut old) = (Vec::new(), BTreeSet::new());
+    let mut cycles = Vec::new();
     for (name, _) in MAY_USE {
         for (folder, arrows) in modules::arrows(&crates[*name].join("src")) {
             let Some(circle) = modules::circle(&arrows) else { continue };
-            let place = [vec![(*name).to_owned()], folder].concat().join("::");
-            if CIRCLES.contains(&&*place) {
-                old.insert(place);
-            } else {
-                new.push(format!("{place}:\n    {}", circle.join("\n    ")));
-            }
+            let module = [vec![(*name).to_owned()], folder].concat().join("::");
+            cycles.push(format!("{module}:\n    {}", circle.join("\n    ")));
         }
     }
-    assert!(new.is_empty(), "modules that use each other:\n{}", new.join("\n"));
-    assert_eq!(
-        old,
-        CIRCLES.iter().map(ToString::to_string).collect(),
-        "circles that are gone leave the list"
-    );
+    assert!(cycles.is_empty(), "modules that use each other:\n{}", cycles.join("\n"));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! choose the log with the largest dirty ratio
-//!   ─▶ find the newest record of each key                    newest.rs, in memory of a fixed size
+//!   ─▶ find the newest record of each key                    run/key_scan.rs, in memory of a fixed size
 //!   ─▶ for each group of segments                            groups.rs
 //!        read them, write the retained records               batch_reader.rs, filter.rs, output.rs
 //!        put the new segment in the place of the group       swap.rs
@@ -16,7 +16,6 @@
 //! reads and writes no data under it.
 
 mod batch_reader;
-mod candidate;
 mod filter;
 mod groups;
 mod key_file;
@@ -31,13 +30,11 @@ mod transactions;
 use model::Millis;
 use timebase::Monotonic;
 
-use crate::log::{CleaningChanged, StorageError};
+use crate::error::StorageError;
+use crate::log::CleaningChanged;
 use crate::log_manager::LogGone;
 
-pub use candidate::Candidate;
-pub(crate) use candidate::{Bounds, SegmentFacts};
-pub(crate) use filter::{FilterRules, LastOfProducer};
-pub(crate) use groups::SegmentShape;
+pub use crate::log::Candidate;
 pub use log_cleaner::{CleanedLog, CleanerOptions, CleanerReport, LogCleaner, Uncleanable};
 pub use run::RunStats;
 

@@ -25,55 +25,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::{self, JoinHandle};
 
-use model::Offset;
 use parking_lot::{Condvar, Mutex};
 
+use crate::boot_marker;
+pub use crate::flush_target::{FlushHandle, FlushTarget};
+use crate::flush_target::{Tail, address_of};
 use crate::fs::{File, Fs};
-use crate::journal::{Journal, Tail, Written};
-use crate::log_manager::BOOT_ID;
+use crate::journal::{Journal, Written};
 use crate::wakeups;
 use settler::Settling;
 use sync_pool::SyncPool;
-
-/// The files and directories to sync to make a log durable up to `up_to`. Holds no lock on the log.
-#[derive(Clone, Debug)]
-pub struct FlushHandle {
-    /// Files with unsynced bytes below `up_to`.
-    pub files: Vec<Arc<dyn File>>,
-    /// Directories with unsynced entries for such files.
-    pub dirs: Vec<PathBuf>,
-    /// All non-durable data of the log, if copying it into the journal can replace syncing the files.
-    pub tail: Option<Tail>,
-    /// Exclusive end offset of the flush.
-    pub up_to: Offset,
-}
-
-impl FlushHandle {
-    pub(crate) fn nothing(up_to: Offset) -> Self {
-        Self { files: Vec::new(), dirs: Vec::new(), tail: None, up_to }
-    }
-}
-
-/// A log, as the flusher sees it. Called on the flusher's thread, with none of its locks held.
-pub trait FlushTarget: Send + Sync {
-    /// Returns the files and directories that need a sync now.
-    fn flush_handle(&self) -> FlushHandle;
-    /// Reports that all records below `up_to` are durable in the log's own files.
-    fn flushed(&self, up_to: Offset);
-    /// Called after `flushed` if the journal had no room for the log's tail. May prepare file space to speed
-    /// up later flushes, and may block on disk I/O.
-    fn prepare_space(&self) {}
-    /// Reports that all records below `up_to` are durable because the tail is in the journal.
-    fn journaled(&self, up_to: Offset);
-    /// Called after `journaled` with the length of the tail, once every log of the round was notified. May wait for the disk.
-    fn begin_write_back(&self, _tail_len: usize) {}
-    /// Like `flush_handle`, but for a background sync. One sync of each kind may be in progress at a time.
-    fn settling_handle(&self) -> FlushHandle;
-    /// Reports that all records below the `up_to` of a `settling_handle` are durable in the log's own files.
-    fn settled(&self, up_to: Offset);
-    /// Reports that the log directory is offline, so no more of this log will become durable.
-    fn failed(&self, error: &io::Error);
-}
 
 /// One group commit, for callers that drive flushes manually (see [`Fs::flushes_by_hand`]).
 pub struct FlushRound {
@@ -369,7 +330,7 @@ impl Shared {
             tracing::error!(log_dir = %self.dir.display(), %error, "log directory is offline");
             // What the system failed to write it may have thrown away: the next start must look at every batch. If
             // there is no such file it does so anyway.
-            drop(self.fs.remove_file(&self.dir.join(BOOT_ID)));
+            drop(boot_marker::remove(&*self.fs, &self.dir));
         }
     }
 
@@ -389,8 +350,4 @@ fn with_handles(targets: &[Arc<dyn FlushTarget>]) -> Handles {
 
 fn offline() -> io::Error {
     io::Error::other("the log directory is offline")
-}
-
-pub(crate) fn address_of(target: &Arc<dyn FlushTarget>) -> usize {
-    Arc::as_ptr(target).cast::<()>() as usize
 }

@@ -236,3 +236,11 @@ pub fn read_exact_at(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<
         _ => Err(io::ErrorKind::UnexpectedEof.into()),
     }
 }
+
+/// Removes a file. A missing file is not an error.
+pub(crate) fn remove_if_exists(fs: &dyn Fs, path: &Path) -> io::Result<()> {
+    match fs.remove_file(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}

@@ -14,7 +14,7 @@ use model::Offset;
 use crate::fs::mapped_reads::inspect;
 use crate::fs::serving::read_elsewhere;
 use crate::fs::{File, FileSlot};
-use crate::log::place::Place;
+use crate::location::LogLocation;
 
 /// Maximum number of buffered entries.
 const TAIL_ENTRIES_MAX: usize = 512;
@@ -35,7 +35,7 @@ pub(crate) trait Entry: Copy {
 /// The entries of one segment.
 #[derive(Debug)]
 pub(crate) struct IndexFile<E> {
-    place: Arc<Place>,
+    location: Arc<LogLocation>,
     base_offset: Offset,
     slot: FileSlot,
     /// Number of entries in the file. The rest are in `tail`.
@@ -49,18 +49,18 @@ pub(crate) struct IndexFile<E> {
 
 impl<E: Entry> IndexFile<E> {
     /// Creates the index of a new segment, ignoring the contents of any existing file.
-    pub(crate) fn new(place: Arc<Place>, base_offset: Offset) -> Self {
-        Self::with(place, base_offset, 0)
+    pub(crate) fn new(location: Arc<LogLocation>, base_offset: Offset) -> Self {
+        Self::with(location, base_offset, 0)
     }
 
     /// Opens the index of an existing segment. The file is not accessed until first use.
-    pub(crate) fn existing(place: Arc<Place>, base_offset: Offset) -> Self {
-        Self::with(place, base_offset, UNKNOWN)
+    pub(crate) fn existing(location: Arc<LogLocation>, base_offset: Offset) -> Self {
+        Self::with(location, base_offset, UNKNOWN)
     }
 
-    fn with(place: Arc<Place>, base_offset: Offset, stored: u32) -> Self {
+    fn with(location: Arc<LogLocation>, base_offset: Offset, stored: u32) -> Self {
         Self {
-            place,
+            location,
             base_offset,
             slot: FileSlot::default(),
             stored: AtomicU32::new(stored),
@@ -75,8 +75,8 @@ impl<E: Entry> IndexFile<E> {
         if stored != UNKNOWN {
             return Ok(stored);
         }
-        let path = self.place.path(self.base_offset, E::SUFFIX);
-        let bytes = match read_elsewhere(|| self.place.fs.file_len(&path)) {
+        let path = self.location.path(self.base_offset, E::SUFFIX);
+        let bytes = match read_elsewhere(|| self.location.fs.file_len(&path)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
             len => len?,
         };
@@ -108,7 +108,7 @@ impl<E: Entry> IndexFile<E> {
 
     /// Applies `look` to the encoded entries `from..to` of the file.
     fn inspect_stored<T>(&self, from: u32, to: u32, look: impl Fn(&[u8]) -> T) -> io::Result<T> {
-        let file = self.place.open(&self.slot, self.base_offset, E::SUFFIX)?;
+        let file = self.location.open(&self.slot, self.base_offset, E::SUFFIX)?;
         inspect(&*file, u64::from(from) * E::BYTES as u64, (to - from) as usize * E::BYTES, look)
     }
 
@@ -173,7 +173,7 @@ impl<E: Entry> IndexFile<E> {
     /// Writes the buffered entries, without syncing.
     pub(crate) fn write_out(&mut self) -> io::Result<Arc<dyn File>> {
         let stored = self.stored()?;
-        let file = self.place.create(&self.slot, self.base_offset, E::SUFFIX)?;
+        let file = self.location.create(&self.slot, self.base_offset, E::SUFFIX)?;
         if !self.tail.is_empty() {
             file.write_at(&[IoSlice::new(&self.tail)], u64::from(stored) * E::BYTES as u64)?;
             self.stored.store(stored + (self.tail.len() / E::BYTES) as u32, Ordering::Relaxed);
@@ -201,7 +201,7 @@ impl<E: Entry> IndexFile<E> {
             return Ok(());
         }
         self.tail.clear();
-        let file = self.place.create(&self.slot, self.base_offset, E::SUFFIX)?;
+        let file = self.location.create(&self.slot, self.base_offset, E::SUFFIX)?;
         file.set_len(u64::from(len) * E::BYTES as u64)?;
         self.stored.store(len, Ordering::Relaxed);
         Ok(())
@@ -209,7 +209,7 @@ impl<E: Entry> IndexFile<E> {
 
     /// Reads all entries in the file. Fails unless it consists of whole entries only.
     pub(crate) fn load(&self) -> io::Result<Vec<E>> {
-        let file = self.place.open(&self.slot, self.base_offset, E::SUFFIX)?;
+        let file = self.location.open(&self.slot, self.base_offset, E::SUFFIX)?;
         let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
         let entries = inspect(&*file, 0, len, |bytes| {
             bytes.chunks_exact(E::BYTES).map(E::decode).collect::<Option<Vec<E>>>()
@@ -218,11 +218,11 @@ impl<E: Entry> IndexFile<E> {
     }
 
     pub(crate) fn remove(&self) -> io::Result<()> {
-        self.place.remove(&self.slot, self.base_offset, E::SUFFIX)
+        self.location.remove(&self.slot, self.base_offset, E::SUFFIX)
     }
 
     pub(crate) fn close(&self) {
-        self.place.fs.file_cache().close(&self.slot);
+        self.location.fs.file_cache().close(&self.slot);
     }
 }
 
@@ -250,7 +250,7 @@ mod tests {
     use model::Offset;
 
     use super::{BLOCK_ENTRIES, Entry, IndexFile};
-    use crate::log::place::Place;
+    use crate::location::LogLocation;
     use crate::sim_fs::SimFs;
 
     #[derive(Clone, Copy, Debug, PartialEq)]
@@ -273,8 +273,8 @@ mod tests {
     fn the_last_entry_below_is_found_wherever_the_search_before_ended() {
         for (stored, in_tail) in [(0, 0), (0, 3), (1, 0), (BLOCK_ENTRIES, 1), (3 * BLOCK_ENTRIES + 7, 40)] {
             let fs = SimFs::new();
-            let place = Arc::new(Place::new(Arc::new(fs), PathBuf::from("/")));
-            let mut index = IndexFile::new(place, Offset(0));
+            let location = Arc::new(LogLocation::new(Arc::new(fs), PathBuf::from("/")));
+            let mut index = IndexFile::new(location, Offset(0));
             (0..stored).for_each(|i| index.push(Number(u64::from(i) * 10)));
             index.write_out().unwrap();
             (stored..stored + in_tail).for_each(|i| index.push(Number(u64::from(i) * 10)));

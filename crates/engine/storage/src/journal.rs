@@ -28,10 +28,8 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
-use model::{Offset, TopicPartition, Uuid};
-
 use crate::fault::Fault;
-use crate::flush::{FlushHandle, FlushTarget, address_of};
+use crate::flush_target::{FlushHandle, FlushTarget, Tail, address_of};
 use crate::fs::{File, Fs, Open};
 use blocks::{BLOCK_BYTES, BlockWriter};
 use frame::FrameWriter;
@@ -64,21 +62,6 @@ const SMALL_BATCH_BYTES_MAX: usize = 4 << 10;
 /// Tails that do not fit are synced in their logs. Recovery reads no further than `FILE_BYTES_MAX`, so a frame must fit into an empty file.
 const FRAME_BYTES_MAX: usize = if cfg!(test) { 8 << 10 } else { 8 << 20 };
 const _: () = assert!(FRAME_BYTES_MAX as u64 <= FILE_BYTES_MAX / 2);
-
-/// The non-durable end of a log, as whole batches.
-#[derive(Clone, Debug)]
-pub struct Tail {
-    pub partition: TopicPartition,
-    pub topic_id: Uuid,
-    /// First offset of the tail. All earlier records are durable.
-    pub from: Offset,
-    pub file: Arc<dyn File>,
-    /// Position of the tail in `file`.
-    pub position: u64,
-    pub len: usize,
-    /// Size of the last batch in bytes.
-    pub last_batch_len: usize,
-}
 
 impl Tail {
     /// Returns whether copying the tail into the journal is cheaper than syncing its log.
@@ -299,6 +282,8 @@ impl fmt::Debug for Journal {
 #[cfg(test)]
 mod tests {
     use std::path::Path;
+
+    use model::{Offset, TopicPartition, Uuid};
 
     use super::*;
     use crate::sim_fs::SimFs;

@@ -1,21 +1,37 @@
 //! The log on disk: segments, indexes, checkpoints, flushing and recovery, in Kafka's own file formats. Synchronous.
 //!
-//! This crate knows nothing of roles, clusters or sockets.
+//! This crate knows nothing of roles, clusters or sockets. Each layer uses only those below it:
+//!
+//! ```text
+//! cleaner                      compaction
+//! log_manager                  log directories, their checkpoints, and the lock of each open log
+//! log, flush                   one partition's log; group commit. Neither knows the other: they share `flush_target`
+//! recovery, journal            opening a log after a stop; one sync for the tails of many logs
+//! segment, producer_state, …   files and their formats
+//! fs                           the file system: a real one on `platform`, or `sim_fs`
+//! ```
 
+mod boot_marker;
 pub mod checkpoint;
 pub mod cleaner;
 pub mod epoch_cache;
+mod error;
 mod fault;
 pub mod flush;
+mod flush_target;
 pub mod fs;
+mod gaps;
 mod index_file;
 mod journal;
+mod location;
 pub mod log;
 pub mod log_manager;
 pub mod meta_properties;
 mod moved_dir;
 mod offset_index;
 pub mod partition_metadata;
+mod producer_replay;
+mod producer_snapshots;
 pub mod producer_state;
 mod reader;
 mod recovery;

@@ -16,15 +16,14 @@
 
 mod ahead;
 mod append;
+mod append_error;
 mod cleaning;
 mod copies;
-mod error;
 mod flushing;
 mod gaps;
 mod journaled;
 mod padding;
-pub(crate) mod place;
-pub(crate) mod producers;
+mod producers;
 mod read;
 pub(crate) mod retention;
 mod stored;
@@ -33,30 +32,34 @@ mod timestamps;
 mod transactions;
 mod truncate;
 mod undone;
+mod zeros;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 
+pub use log_config::{CleanupPolicy, LogConfig, TieredConfig};
 use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 
 use crate::epoch_cache::LeaderEpochCache;
+pub use crate::error::StorageError;
 use crate::fs::Fs;
+use crate::gaps::Gaps;
+use crate::location::LogLocation;
 use crate::producer_state::ProducerState;
 pub use crate::reader::{LogRead, LogSlice};
 use crate::recovery::{Loaded, Origin, Trust, load};
-pub use crate::recovery::{MissingRecords, RecoveryReport};
+pub use crate::recovery::{MissingRecords, OpenHint, RecoveryReport};
 pub use ahead::Preparation;
 pub use append::AppendInfo;
-pub(crate) use cleaning::{Changed as CleaningChanged, CleaningPlan, SealedFile};
+pub use append_error::AppendError;
+pub use cleaning::Candidate;
+pub(crate) use cleaning::{
+    Changed as CleaningChanged, CleaningPlan, LastOfProducer, SealedFile, SegmentShape,
+};
 pub use copies::{CopiedBatches, InvalidCopy};
-pub use error::{AppendError, StorageError};
-pub(crate) use gaps::Gaps;
-pub use log_config::{CleanupPolicy, LogConfig, TieredConfig};
-pub(crate) use padding::is_padding;
-use place::Place;
 pub use retention::{Expired, PutAside};
-pub(crate) use stored::Stored;
+use stored::Stored;
 use tiered::Tiered;
 pub use tiered::{SegmentToCopy, TieredStart};
 pub use timestamps::{TimestampOffset, first_record_at};
@@ -64,7 +67,7 @@ pub use timestamps::{TimestampOffset, first_record_at};
 /// A partition's log.
 #[derive(Debug)]
 pub struct Log {
-    place: Arc<Place>,
+    location: Arc<LogLocation>,
     partition: TopicPartition,
     topic_id: Uuid,
     config: LogConfig,
@@ -98,17 +101,6 @@ pub struct Log {
     tiered: Option<Tiered>,
 }
 
-/// Checkpointed facts about a log that speed up opening it. A missing hint costs time, never records.
-#[derive(Clone, Copy, Debug)]
-pub struct OpenHint {
-    /// All records below this offset were durable, and there was no offset gap after it.
-    pub recovery_point: Option<Offset>,
-    /// Exactly the records below this offset are deleted.
-    pub log_start_offset: Option<Offset>,
-    /// The log was closed by `close_clean` and has not been modified since.
-    pub clean_shutdown: bool,
-}
-
 impl Log {
     /// Opens what is in `dir`, or an empty log if there is no such directory. After an unclean stop, batches behind
     /// the recovery point are checked, and the log ends before the first one that is not whole. A log that ends before its
@@ -127,7 +119,13 @@ impl Log {
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
         let trust = if hint.clean_shutdown { Trust::Closed } else { Trust::Flushed };
-        Self::open_with(Place::new(fs, dir), (partition, topic_id), config, (hint, trust, Origin::Own), now)
+        Self::open_with(
+            LogLocation::new(fs, dir),
+            (partition, topic_id),
+            config,
+            (hint, trust, Origin::Own),
+            now,
+        )
     }
 
     /// Like `open`, for when the process died but the machine stayed up. All its writes are then present,
@@ -147,7 +145,13 @@ impl Log {
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
         let trust = if hint.clean_shutdown { Trust::Closed } else { Trust::Written };
-        Self::open_with(Place::new(fs, dir), (partition, topic_id), config, (hint, trust, Origin::Own), now)
+        Self::open_with(
+            LogLocation::new(fs, dir),
+            (partition, topic_id),
+            config,
+            (hint, trust, Origin::Own),
+            now,
+        )
     }
 
     /// Like `open`, for the future log of a move between directories. Data that recovery removes is not
@@ -162,18 +166,18 @@ impl Log {
         hint: OpenHint,
         now: Millis,
     ) -> Result<Self, StorageError> {
-        Self::open_with(Place::of_copy(fs, dir), id, config, (hint, Trust::Flushed, Origin::Own), now)
+        Self::open_with(LogLocation::of_copy(fs, dir), id, config, (hint, Trust::Flushed, Origin::Own), now)
             .map(|(log, _)| log)
     }
 
     pub(crate) fn open_with(
-        place: Place,
+        location: LogLocation,
         (partition, topic_id): (TopicPartition, Uuid),
         config: LogConfig,
         (hint, trust, origin): (OpenHint, Trust, Origin),
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
-        let place = Arc::new(place);
+        let location = Arc::new(location);
         let Loaded {
             log_start_offset,
             log_end_offset,
@@ -181,12 +185,12 @@ impl Log {
             gaps,
             epochs,
             producers,
-            stored,
+            files,
             report,
-        } = load(&place, &config, (hint, trust, origin), now)?;
+        } = load(&location, &config, (hint, trust, origin), now)?;
         let tiered = config.tiered.map(|_| Tiered::beginning_at(hint.log_start_offset.unwrap_or(Offset(0))));
         let log = Self {
-            place,
+            location,
             partition,
             topic_id,
             config,
@@ -199,7 +203,7 @@ impl Log {
             gaps,
             epochs,
             producers,
-            stored,
+            stored: files.map(|files| Box::new(Stored::recovered(files, log_end_offset))),
             failed: false,
             side_files_are_hints: false,
             may_pad: true,
@@ -221,7 +225,7 @@ impl Log {
     }
 
     pub(crate) fn fs(&self) -> Arc<dyn Fs> {
-        Arc::clone(&self.place.fs)
+        Arc::clone(&self.location.fs)
     }
 
     #[must_use]

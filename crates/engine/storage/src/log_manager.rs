@@ -15,6 +15,7 @@
 
 mod closed;
 mod deletions;
+mod future_dir;
 mod future_log;
 mod log_dir;
 mod logs;
@@ -38,15 +39,17 @@ use model::{BrokerId, Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
 use timebase::Monotonic;
 
+use crate::boot_marker::BOOT_ID;
 use crate::checkpoint::TextFileError;
+use crate::error::StorageError;
 use crate::fs::Fs;
 use crate::journal;
-use crate::log::{MissingRecords, StorageError};
+use crate::log::MissingRecords;
 use crate::reserve::{ReservedFs, User};
 pub use closed::ClosedLog;
 use deletions::Deletions;
 pub use future_log::FutureLog;
-pub(crate) use log_dir::{BOOT_ID, IDENTITY};
+pub(crate) use log_dir::IDENTITY;
 pub use log_dir::{CLEAN_SHUTDOWN, LOCK_FILE, LogDir, RESTORED, is_of_kafka};
 pub use managed_log::{LogGone, LogListener, ManagedLog};
 use old_files::OldFiles;

@@ -10,7 +10,7 @@ use model::Offset;
 
 use crate::fs::File;
 use crate::index_file::{Entry, IndexFile};
-use crate::log::place::{INDEX_SUFFIX, Place};
+use crate::location::{INDEX_SUFFIX, LogLocation};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct OffsetEntry {
@@ -44,12 +44,12 @@ pub(crate) struct OffsetIndex {
 }
 
 impl OffsetIndex {
-    pub(crate) fn new(place: Arc<Place>, base_offset: Offset) -> Self {
-        Self { base_offset, entries: IndexFile::new(place, base_offset) }
+    pub(crate) fn new(location: Arc<LogLocation>, base_offset: Offset) -> Self {
+        Self { base_offset, entries: IndexFile::new(location, base_offset) }
     }
 
-    pub(crate) fn existing(place: Arc<Place>, base_offset: Offset) -> Self {
-        Self { base_offset, entries: IndexFile::existing(place, base_offset) }
+    pub(crate) fn existing(location: Arc<LogLocation>, base_offset: Offset) -> Self {
+        Self { base_offset, entries: IndexFile::existing(location, base_offset) }
     }
 
     /// Returns a position at or before the batch that holds `offset`.

@@ -10,10 +10,10 @@ use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
 use model::{Millis, Offset};
 
+use crate::error::StorageError;
 use crate::fs::in_memory::InMemory;
 use crate::fs::mapped_reads::{append_to, copy_at};
 use crate::fs::{File, Viewed, read_exact_at};
-use crate::log::StorageError;
 
 /// A range of record batches in a segment file that has not been read yet. It stays readable after the
 /// segment is deleted.

@@ -6,18 +6,28 @@ use std::sync::Arc;
 use model::batch::BatchHeader;
 use model::{Millis, Offset};
 
+use crate::error::StorageError;
 use crate::fs::{File, FileSlot};
-use crate::log::StorageError;
-use crate::log::place::{DELETED_SUFFIX, LOG_SUFFIX, Place, SEGMENT_SUFFIXES};
+use crate::location::{DELETED_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES};
 use crate::offset_index::OffsetIndex;
 use crate::reader::HeaderScan;
 use crate::time_index::{MaxTimestamp, TimeIndex};
 use crate::txn_index::TxnIndex;
 
+/// Precedes zero padding: the header of a batch that is longer than any file. Apache Kafka's tools treat it as a
+/// batch that is still being written and stop there, whereas they report bare zeros as corruption.
+pub(crate) const END_MARK: [u8; 12] = [0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff];
+
+/// Returns whether `bytes`, found where a batch would begin, are padding: zeros, with or without the end
+/// mark.
+pub(crate) fn is_padding(bytes: &[u8]) -> bool {
+    bytes.iter().enumerate().all(|(index, byte)| *byte == 0 || END_MARK.get(index) == Some(byte))
+}
+
 /// A segment of a log. Only the last one, the active one, is appended to.
 #[derive(Debug)]
 pub(crate) struct Segment {
-    place: Arc<Place>,
+    location: Arc<LogLocation>,
     pub(crate) base_offset: Offset,
     slot: FileSlot,
     /// Total size of the batches. The active segment's file is longer if space was preallocated.
@@ -47,27 +57,27 @@ const NO_TIMESTAMP: i64 = -1;
 
 impl Segment {
     /// Creates a segment that has no files yet.
-    pub(crate) fn new(place: &Arc<Place>, base_offset: Offset, now: Millis) -> Self {
+    pub(crate) fn new(location: &Arc<LogLocation>, base_offset: Offset, now: Millis) -> Self {
         Self {
-            index: OffsetIndex::new(Arc::clone(place), base_offset),
-            time_index: TimeIndex::new(Arc::clone(place), base_offset),
-            txn_index: TxnIndex::new(Arc::clone(place), base_offset),
+            index: OffsetIndex::new(Arc::clone(location), base_offset),
+            time_index: TimeIndex::new(Arc::clone(location), base_offset),
+            txn_index: TxnIndex::new(Arc::clone(location), base_offset),
             max_timestamp: Some(MaxTimestamp { timestamp: NO_TIMESTAMP, offset: base_offset }),
             has_seen_all: true,
-            ..Self::existing(place, base_offset, 0, now)
+            ..Self::existing(location, base_offset, 0, now)
         }
     }
 
     /// Describes a segment whose files exist.
-    pub(crate) fn existing(place: &Arc<Place>, base_offset: Offset, size: u64, now: Millis) -> Self {
+    pub(crate) fn existing(location: &Arc<LogLocation>, base_offset: Offset, size: u64, now: Millis) -> Self {
         Self {
-            place: Arc::clone(place),
+            location: Arc::clone(location),
             base_offset,
             slot: FileSlot::default(),
             size,
-            index: OffsetIndex::existing(Arc::clone(place), base_offset),
-            time_index: TimeIndex::existing(Arc::clone(place), base_offset),
-            txn_index: TxnIndex::new(Arc::clone(place), base_offset),
+            index: OffsetIndex::existing(Arc::clone(location), base_offset),
+            time_index: TimeIndex::existing(Arc::clone(location), base_offset),
+            txn_index: TxnIndex::new(Arc::clone(location), base_offset),
             bytes_since_index_entry: 0,
             created: now,
             max_timestamp: None,
@@ -76,26 +86,26 @@ impl Segment {
         }
     }
 
-    /// Returns the same segment with the file names of `place`.
-    pub(crate) fn at(&self, place: &Arc<Place>) -> Self {
+    /// Returns the same segment with the file names of `location`.
+    pub(crate) fn at(&self, location: &Arc<LogLocation>) -> Self {
         Self {
             max_timestamp: self.max_timestamp,
             has_seen_all: self.has_seen_all,
             first_timestamp: self.first_timestamp,
-            ..Self::existing(place, self.base_offset, self.size, self.created)
+            ..Self::existing(location, self.base_offset, self.size, self.created)
         }
     }
 
-    pub(crate) fn is_at(&self, place: &Arc<Place>) -> bool {
-        Arc::ptr_eq(&self.place, place)
+    pub(crate) fn is_at(&self, location: &Arc<LogLocation>) -> bool {
+        Arc::ptr_eq(&self.location, location)
     }
 
-    /// Renames the files to the names of `place`, the log file first. Missing files are skipped.
-    pub(crate) fn rename_files(&self, place: &Place) -> Result<(), StorageError> {
+    /// Renames the files to the names of `location`, the log file first. Missing files are skipped.
+    pub(crate) fn rename_files(&self, location: &LogLocation) -> Result<(), StorageError> {
         for suffix in SEGMENT_SUFFIXES {
             let (from, to) =
-                (self.place.path(self.base_offset, suffix), place.path(self.base_offset, suffix));
-            match self.place.fs.rename(&from, &to) {
+                (self.location.path(self.base_offset, suffix), location.path(self.base_offset, suffix));
+            match self.location.fs.rename(&from, &to) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                     return Err(StorageError::io(&from, error));
                 }
@@ -107,18 +117,18 @@ impl Segment {
 
     /// Closes the files that are not in use elsewhere.
     pub(crate) fn close_files(&self) {
-        self.place.fs.file_cache().close(&self.slot);
+        self.location.fs.file_cache().close(&self.slot);
         self.index.close();
         self.time_index.close();
         self.txn_index.close();
     }
 
     pub(crate) fn path(&self) -> PathBuf {
-        self.place.path(self.base_offset, LOG_SUFFIX)
+        self.location.path(self.base_offset, LOG_SUFFIX)
     }
 
     pub(crate) fn file(&self) -> Result<Arc<dyn File>, StorageError> {
-        let opened = self.place.open(&self.slot, self.base_offset, LOG_SUFFIX);
+        let opened = self.location.open(&self.slot, self.base_offset, LOG_SUFFIX);
         opened.map_err(|error| StorageError::io(&self.path(), error))
     }
 
@@ -133,7 +143,7 @@ impl Segment {
     /// Creates the segment's file, empty. Removes any transaction index that a power loss left from an
     /// earlier segment with this name.
     pub(crate) fn create_file(&self) -> Result<Arc<dyn File>, StorageError> {
-        let created = self.place.create(&self.slot, self.base_offset, LOG_SUFFIX).and_then(|file| {
+        let created = self.location.create(&self.slot, self.base_offset, LOG_SUFFIX).and_then(|file| {
             // Left behind by an attempt that failed.
             if !file.is_empty()? {
                 file.set_len(0)?;
@@ -365,7 +375,7 @@ impl Segment {
             self.max_timestamp = Some(max);
             return Ok(Millis(max.timestamp));
         }
-        self.place.fs.modified(&self.path()).map_err(|error| self.failed(error))
+        self.location.fs.modified(&self.path()).map_err(|error| self.failed(error))
     }
 
     /// Renames the files for deletion, the log file first, so that startup does not load them. Returns their
@@ -374,10 +384,10 @@ impl Segment {
         let mut renamed = Vec::with_capacity(4);
         for suffix in SEGMENT_SUFFIXES {
             let (from, to) = (
-                self.place.path(self.base_offset, suffix),
-                self.place.path(self.base_offset, &format!("{suffix}{DELETED_SUFFIX}")),
+                self.location.path(self.base_offset, suffix),
+                self.location.path(self.base_offset, &format!("{suffix}{DELETED_SUFFIX}")),
             );
-            match self.place.fs.rename(&from, &to) {
+            match self.location.fs.rename(&from, &to) {
                 Ok(()) => renamed.push(to),
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
                 Err(error) => return Err(self.failed(error)),
@@ -391,7 +401,7 @@ impl Segment {
     /// Removes the files. Existing slices stay readable.
     pub(crate) fn remove(&self) -> Result<(), StorageError> {
         let removed = self
-            .place
+            .location
             .remove(&self.slot, self.base_offset, LOG_SUFFIX)
             .and_then(|()| self.index.remove())
             .and_then(|()| self.time_index.remove())
@@ -421,7 +431,7 @@ impl Segment {
         removed.and_then(|()| self.txn_index.remove()).map_err(|error| self.failed(error))?;
         *self = Self {
             slot: std::mem::take(&mut self.slot),
-            ..Self::new(&self.place, self.base_offset, self.created)
+            ..Self::new(&self.location, self.base_offset, self.created)
         };
         Ok(())
     }

@@ -10,7 +10,7 @@ use model::Offset;
 
 use crate::fs::File;
 use crate::index_file::{Entry, IndexFile};
-use crate::log::place::{Place, TIME_INDEX_SUFFIX};
+use crate::location::{LogLocation, TIME_INDEX_SUFFIX};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct TimeEntry {
@@ -53,12 +53,12 @@ pub(crate) struct TimeIndex {
 }
 
 impl TimeIndex {
-    pub(crate) fn new(place: Arc<Place>, base_offset: Offset) -> Self {
-        Self { base_offset, entries: IndexFile::new(place, base_offset), last_timestamp: Some(-1) }
+    pub(crate) fn new(location: Arc<LogLocation>, base_offset: Offset) -> Self {
+        Self { base_offset, entries: IndexFile::new(location, base_offset), last_timestamp: Some(-1) }
     }
 
-    pub(crate) fn existing(place: Arc<Place>, base_offset: Offset) -> Self {
-        Self { base_offset, entries: IndexFile::existing(place, base_offset), last_timestamp: None }
+    pub(crate) fn existing(location: Arc<LogLocation>, base_offset: Offset) -> Self {
+        Self { base_offset, entries: IndexFile::existing(location, base_offset), last_timestamp: None }
     }
 
     pub(crate) fn last(&self) -> io::Result<Option<MaxTimestamp>> {

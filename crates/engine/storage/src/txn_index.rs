@@ -8,7 +8,7 @@ use model::{Offset, ProducerId};
 
 use crate::fs::mapped_reads::{append_to, inspect};
 use crate::fs::{File, FileSlot};
-use crate::log::place::{Place, TXN_INDEX_SUFFIX};
+use crate::location::{LogLocation, TXN_INDEX_SUFFIX};
 
 /// A transaction that was aborted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,8 +31,8 @@ impl AbortedTxn {
         let numbers =
             [self.producer_id.0, self.first_offset.0, self.last_offset.0, self.last_stable_offset.0];
         // Skip the version, which is 0.
-        for (place, number) in bytes[2..].chunks_exact_mut(8).zip(numbers) {
-            place.copy_from_slice(&number.to_be_bytes());
+        for (field, number) in bytes[2..].chunks_exact_mut(8).zip(numbers) {
+            field.copy_from_slice(&number.to_be_bytes());
         }
         bytes
     }
@@ -54,7 +54,7 @@ impl AbortedTxn {
 /// The transaction index of one segment. There is no file before the first entry.
 #[derive(Debug)]
 pub(crate) struct TxnIndex {
-    place: Arc<Place>,
+    location: Arc<LogLocation>,
     base_offset: Offset,
     slot: FileSlot,
     /// Caches that the file does not exist. Most segments never get one, and every read-committed fetch
@@ -63,8 +63,8 @@ pub(crate) struct TxnIndex {
 }
 
 impl TxnIndex {
-    pub(crate) fn new(place: Arc<Place>, base_offset: Offset) -> Self {
-        Self { place, base_offset, slot: FileSlot::default(), is_absent: AtomicBool::new(false) }
+    pub(crate) fn new(location: Arc<LogLocation>, base_offset: Offset) -> Self {
+        Self { location, base_offset, slot: FileSlot::default(), is_absent: AtomicBool::new(false) }
     }
 
     /// Returns the file, if it exists.
@@ -72,7 +72,7 @@ impl TxnIndex {
         if self.is_absent.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        match self.place.open(&self.slot, self.base_offset, TXN_INDEX_SUFFIX) {
+        match self.location.open(&self.slot, self.base_offset, TXN_INDEX_SUFFIX) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 self.is_absent.store(true, Ordering::Relaxed);
                 Ok(None)
@@ -83,7 +83,7 @@ impl TxnIndex {
 
     /// Appends an entry and returns the file, which the caller must sync.
     pub(crate) fn push(&self, aborted: AbortedTxn) -> io::Result<Arc<dyn File>> {
-        let file = self.place.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)?;
+        let file = self.location.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)?;
         self.is_absent.store(false, Ordering::Relaxed);
         // Overwrite any partial entry left by a failed write.
         let len = file.len()?;
@@ -143,7 +143,7 @@ impl TxnIndex {
     /// Creates the file even without entries, so that it can replace one that has entries.
     pub(crate) fn create_file(&self) -> io::Result<Arc<dyn File>> {
         self.is_absent.store(false, Ordering::Relaxed);
-        self.place.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
+        self.location.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
     }
 
     /// Removes the file if it has no entries.
@@ -155,11 +155,11 @@ impl TxnIndex {
     }
 
     pub(crate) fn close(&self) {
-        self.place.fs.file_cache().close(&self.slot);
+        self.location.fs.file_cache().close(&self.slot);
     }
 
     pub(crate) fn remove(&self) -> io::Result<()> {
-        self.place.remove(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
+        self.location.remove(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
     }
 }
 

@@ -17,6 +17,8 @@ mod records;
 mod rewrite;
 
 use bytes::Bytes;
+use log_config::LogConfig;
+pub use log_config::TopicCompression;
 use model::batch::check_crc;
 use model::compression::{CompressionError, DECOMPRESSED_BYTES_MAX, decompress};
 use model::{BATCH_HEADER_LEN, BatchError, BatchHeader, Compression, LOG_OVERHEAD, Millis, TimestampType};
@@ -25,10 +27,6 @@ pub use error::InvalidBatch;
 pub use records::NO_KEY;
 use records::{check_records, check_sizes};
 use rewrite::Stored;
-
-pub use log_config::TopicCompression;
-
-use crate::log::LogConfig;
 
 /// A topic's validation settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,9 +9,9 @@ use model::BatchHeader;
 use model::batch::{BATCH_HEADER_LEN, check_crc};
 
 use super::Pace;
+use crate::error::StorageError;
 use crate::fs::File;
 use crate::fs::mapped_reads::copy_at;
-use crate::log::StorageError;
 
 /// A sequential reader of one segment file.
 pub(super) struct BatchReader<'a> {

@@ -17,23 +17,14 @@ use std::collections::HashMap;
 use model::batch::{CRC_FROM, MAGIC, crc};
 use model::compression::{Compression, DECOMPRESSED_BYTES_MAX, compress, decompress};
 use model::{
-    Attributes, BATCH_HEADER_LEN, BatchHeader, EndTxnMarker, LOG_OVERHEAD, Millis, Offset, ProducerEpoch,
-    ProducerId, Record, Records, TimestampType,
+    Attributes, BATCH_HEADER_LEN, BatchHeader, EndTxnMarker, LOG_OVERHEAD, Millis, Offset, ProducerId,
+    Record, Records, TimestampType,
 };
 
 use super::newest::Newest;
 use super::offset_map::Fingerprint;
 use super::transactions::Transactions;
-use crate::producer_state::ProducerState;
-
-/// Identifies the batch that must be retained to preserve a producer's sequence number or epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LastOfProducer {
-    /// The data batch with this last offset.
-    Data(Offset),
-    /// A marker with this epoch, if no data batch of the producer's epoch is known.
-    Marker(ProducerEpoch),
-}
+use crate::log::LastOfProducer;
 
 /// The filter's parameters for one run on a log.
 #[derive(Debug)]
@@ -43,16 +34,6 @@ pub(crate) struct FilterRules {
     pub(crate) last_of_producers: HashMap<ProducerId, LastOfProducer>,
     /// The topic's codec and compression level. Other codecs use their default level.
     pub(crate) level_of: Option<(Compression, Option<i32>)>,
-}
-
-impl FilterRules {
-    pub(crate) fn last_of_producers(producers: &ProducerState) -> HashMap<ProducerId, LastOfProducer> {
-        let of = |entry: &crate::producer_state::ProducerEntry| match entry.batches.back() {
-            Some(batch) => LastOfProducer::Data(batch.last_offset),
-            None => LastOfProducer::Marker(entry.producer_epoch),
-        };
-        producers.entries().map(|entry| (entry.producer_id, of(entry))).collect()
-    }
 }
 
 /// The result of filtering a batch.

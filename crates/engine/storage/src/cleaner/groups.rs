@@ -1,17 +1,6 @@
 //! Groups the segments that compaction merges into one. Pure.
 
-use model::Offset;
-
-/// The offsets and sizes of a segment to be compacted.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct SegmentShape {
-    pub(crate) base_offset: Offset,
-    /// Base offset of the next segment.
-    pub(crate) end_offset: Offset,
-    pub(crate) bytes: u64,
-    pub(crate) index_bytes: u64,
-    pub(crate) time_index_bytes: u64,
-}
+use crate::log::SegmentShape;
 
 /// Splits `segments` into consecutive groups that each fit into one segment even before compaction. The
 /// limits are the segment size, the index sizes and the offset range that an index can represent.
@@ -43,6 +32,8 @@ pub(crate) fn groups(
 
 #[cfg(test)]
 mod tests {
+    use model::Offset;
+
     use super::*;
 
     fn shape(base_offset: i64, end_offset: i64, bytes: u64) -> SegmentShape {

@@ -16,12 +16,11 @@ use std::sync::Arc;
 
 use model::{BatchHeader, Offset};
 
-use super::newest::KeyAt;
 use super::offset_map::{Fingerprint, Full, OffsetMap};
 use super::{CleanError, Pace};
-use crate::fs::{File, Open, read_exact_at};
-use crate::log::StorageError;
-use crate::log::place::{Place, remove_if_exists};
+use crate::error::StorageError;
+use crate::fs::{File, Open, read_exact_at, remove_if_exists};
+use crate::location::LogLocation;
 
 const CLASSES: usize = Fingerprint::CLASSES;
 /// Size of an entry: 96 bits of hash and a 32-bit record number.
@@ -34,6 +33,15 @@ const RECORDS_MAX_PER_BYTE: u64 = 4;
 const RECORDS_MAX_MIN: u64 = 1024;
 /// Load factor of a class's map, which must not fill up before the whole class is inserted.
 const LOAD_FACTOR: f64 = 0.75;
+
+/// A key in a batch.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct KeyAt {
+    pub(super) key: Fingerprint,
+    pub(super) offset: Offset,
+    /// Index of the record within its batch.
+    pub(super) index: u32,
+}
 
 /// A temporary file of key hashes and record numbers, partitioned into classes by hash.
 pub(super) struct KeyFile<'a> {
@@ -60,17 +68,17 @@ struct Class {
 impl<'a> KeyFile<'a> {
     /// Creates the file for a run that starts at `base_offset` and may use `memory_bytes` of memory.
     pub(super) fn create(
-        place: &Place,
+        location: &LogLocation,
         base_offset: Offset,
         memory_bytes: u64,
         pace: &'a dyn Pace,
     ) -> Result<Self, StorageError> {
         // Leftover files with this suffix are deleted at startup.
-        let path = place.path(base_offset, ".keys.tmp");
+        let path = location.path(base_offset, ".keys.tmp");
         let create = || {
-            remove_if_exists(&*place.fs, &path)?;
-            let file = place.fs.open(&path, Open::CreateNew)?;
-            place.fs.remove_file(&path)?;
+            remove_if_exists(&*location.fs, &path)?;
+            let file = location.fs.open(&path, Open::CreateNew)?;
+            location.fs.remove_file(&path)?;
             Ok(file)
         };
         let file = create().map_err(|error| StorageError::io(&path, error))?;

@@ -9,9 +9,9 @@ use model::{Millis, Offset, TopicPartition, Uuid};
 use parking_lot::{Mutex, RwLock};
 use timebase::Monotonic;
 
-use super::candidate::Candidate;
 use super::run::{Run, RunOptions, RunOutcome, RunStats};
 use super::{CleanError, Pace};
+use crate::log::Candidate;
 use crate::log_manager::{LogManager, ManagedLog};
 
 /// Compaction settings, shared by all cleaner threads.

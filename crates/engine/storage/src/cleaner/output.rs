@@ -6,9 +6,9 @@ use std::sync::Arc;
 use model::{BatchHeader, Millis, Offset};
 
 use super::Pace;
+use crate::error::StorageError;
 use crate::fs::File;
-use crate::log::StorageError;
-use crate::log::place::Place;
+use crate::location::LogLocation;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
@@ -30,13 +30,13 @@ pub(super) struct Output<'a> {
 
 impl<'a> Output<'a> {
     pub(super) fn create(
-        place: &Arc<Place>,
+        location: &Arc<LogLocation>,
         base_offset: Offset,
         interval_bytes: i32,
         now: Millis,
         pace: &'a dyn Pace,
     ) -> Result<Self, StorageError> {
-        let segment = Segment::new(place, base_offset, now);
+        let segment = Segment::new(location, base_offset, now);
         // A failed run may have left these files behind.
         segment.remove()?;
         let file = segment.create_file()?;

@@ -1,21 +1,22 @@
 //! One compaction run on one log.
 
+mod key_scan;
+
 use std::path::PathBuf;
 
+use log_config::{LogConfig, TopicCompression};
 use model::{Millis, Offset};
 
 use super::batch_reader::{BatchReader, Window};
-use super::candidate::Candidate;
 use super::filter::{Filter, FilterRules, Verdict};
-use super::groups::{SegmentShape, groups};
+use super::groups::groups;
 use super::output::Output;
 use super::swap::swap;
 use super::transactions::Transactions;
 use super::{CleanError, Pace};
-use crate::log::place::CLEANED_SUFFIX;
-use crate::log::{CleaningPlan, LogConfig, SealedFile};
+use crate::location::CLEANED_SUFFIX;
+use crate::log::{Candidate, CleaningPlan, SealedFile, SegmentShape};
 use crate::log_manager::ManagedLog;
-use crate::validate::TopicCompression;
 
 /// I/O and record statistics of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -111,9 +112,9 @@ impl<'a> Run<'a> {
         config: &LogConfig,
     ) -> Result<(), CleanError> {
         let Some(first) = group.first() else { return Ok(()) };
-        let place = self.log.lock()?.place().staged(CLEANED_SUFFIX);
+        let location = self.log.lock()?.location().staged(CLEANED_SUFFIX);
         let interval = config.index_interval_bytes;
-        let mut output = Output::create(&place, first.base_offset, interval, self.now, self.pace)?;
+        let mut output = Output::create(&location, first.base_offset, interval, self.now, self.pace)?;
         if let Err(error) = self.write_group(group, filter, &mut output) {
             output.discard();
             return Err(error);

@@ -21,10 +21,10 @@ use std::sync::Arc;
 use model::Offset;
 
 use super::CleanError;
-use super::groups::SegmentShape;
 use super::output::discard;
-use crate::log::StorageError;
-use crate::log::place::Place;
+use crate::error::StorageError;
+use crate::location::{LogLocation, SWAP_SUFFIX};
+use crate::log::SegmentShape;
 use crate::log_manager::ManagedLog;
 use crate::segment::Segment;
 
@@ -39,8 +39,8 @@ pub(super) fn swap(
         discard(new);
         return Err(error.into());
     }
-    let place = Arc::clone(log.lock()?.place());
-    sync_names(&place)?;
+    let location = Arc::clone(log.lock()?.location());
+    sync_names(&location)?;
     let replaced = match log.lock()?.replace_segments(old, new) {
         Ok(Ok(replaced)) => replaced,
         Ok(Err(changed)) => {
@@ -49,15 +49,15 @@ pub(super) fn swap(
         }
         Err(error) => {
             // Some may have been renamed already.
-            discard(&new.at(&place.staged(crate::log::place::SWAP_SUFFIX)));
+            discard(&new.at(&location.staged(SWAP_SUFFIX)));
             discard(new);
             return Err(error.into());
         }
     };
     new.close_files();
-    sync_names(&place)?;
+    sync_names(&location)?;
     let doomed = put_aside(&replaced)?;
-    sync_names(&place)?;
+    sync_names(&location)?;
     {
         let mut log = log.lock()?;
         log.finish_replacement(new.base_offset)?;
@@ -65,12 +65,12 @@ pub(super) fn swap(
             replaced.iter().map(|old| old.base_offset).filter(|at| *at != new.base_offset),
         );
     }
-    sync_names(&place)?;
+    sync_names(&location)?;
     Ok(doomed)
 }
 
-fn sync_names(place: &Place) -> Result<(), StorageError> {
-    place.fs.sync_dir(&place.dir).map_err(|error| StorageError::io(&place.dir, error))
+fn sync_names(location: &LogLocation) -> Result<(), StorageError> {
+    location.fs.sync_dir(&location.dir).map_err(|error| StorageError::io(&location.dir, error))
 }
 
 /// Renames the files of replaced segments, which readers can no longer find, for deletion.

@@ -8,8 +8,7 @@ use model::TopicPartition;
 
 use super::frame::{JournaledTail, decode};
 use super::{FILE_BYTES_MAX, FILE_NAMES};
-use crate::fs::{Fs, Open, read_exact_at};
-use crate::log::place::remove_if_exists;
+use crate::fs::{Fs, Open, read_exact_at, remove_if_exists};
 
 /// Journaled tails by partition, in write order.
 pub(crate) type LeftBehind = HashMap<TopicPartition, Vec<JournaledTail>>;

@@ -13,10 +13,9 @@
 use std::io;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
-
 use super::Log;
 use super::stored::Stored;
+use super::zeros::Floor;
 use crate::fault::Fault;
 use crate::fs::File;
 use crate::journal::TAIL_BYTES_MAX;
@@ -30,17 +29,6 @@ const FLUSHES_MIN: u32 = 8;
 const FLUSH_BYTES_MAX: u64 = TAIL_BYTES_MAX as u64;
 /// Bytes zeroed at a time, which bounds how long an append may have to wait.
 const CHUNK_BYTES: u64 = 64 << 10;
-
-/// The file position below which nothing may be zeroed, because appends own that range.
-#[derive(Debug, Default)]
-pub(super) struct Floor(Mutex<u64>);
-
-impl Floor {
-    pub(super) fn raise(&self, to: u64) {
-        let mut floor = self.0.lock();
-        *floor = to.max(*floor);
-    }
-}
 
 /// A range of a segment file to fill with zeros. Holds no lock on the log.
 #[derive(Debug)]
@@ -60,7 +48,7 @@ impl Preparation {
         let mut at = self.from;
         while at < self.to {
             let end = (at + CHUNK_BYTES).min(self.to);
-            let floor = self.floor.0.lock();
+            let floor = self.floor.lock();
             if at.max(*floor) < end {
                 match self.file.allocate_zeroed(at.max(*floor), end) {
                     Err(error) if Fault::of(&error).passes() => break,

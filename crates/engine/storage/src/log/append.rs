@@ -13,13 +13,13 @@ use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches, check_crc};
 use model::{LeaderEpoch, Millis, Offset};
 
-use super::place::{LOG_SUFFIX, remove_if_exists};
 use super::stored::Stored;
 use super::{AppendError, Gaps, Log, StorageError};
 use crate::checkpoint::with_suffix;
 use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache};
-use crate::fs::Open;
 use crate::fs::serving::elsewhere;
+use crate::fs::{Open, remove_if_exists};
+use crate::location::LOG_SUFFIX;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 use crate::segment::Segment;
 use crate::validate::ValidBatch;
@@ -159,7 +159,7 @@ impl Log {
         let (mut position, mut next, mut epoch) = (0, self.log_end_offset, self.epochs.latest());
         for batch in Batches::new(batches) {
             let refuse = |reason: String| StorageError::Corrupt {
-                path: self.place.dir.join("(from the leader)"),
+                path: self.location.dir.join("(from the leader)"),
                 position,
                 reason,
             };
@@ -208,8 +208,8 @@ impl Log {
         if self.failed {
             return Err(StorageError::Failed { partition: self.partition.clone() });
         }
-        let refused = |error| StorageError::io(&self.place.dir, error);
-        self.place.fs.check_takes_records().map_err(refused)?;
+        let refused = |error| StorageError::io(&self.location.dir, error);
+        self.location.fs.check_takes_records().map_err(refused)?;
         let (Some(first), Some(last)) = (headers.first(), headers.last()) else { return Ok(()) };
         self.catch_up()?;
         let bytes = parts.iter().map(|part| part.len() as u64).sum();
@@ -297,7 +297,7 @@ impl Log {
     /// is rebuilt from the batches.
     pub(super) fn store_epochs(&mut self) -> Result<(), StorageError> {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.epochs_changed) else { return Ok(()) };
-        let (fs, path) = (&*self.place.fs, self.place.dir.join(LEADER_EPOCH_CHECKPOINT));
+        let (fs, path) = (&*self.location.fs, self.location.dir.join(LEADER_EPOCH_CHECKPOINT));
         let temporary = with_suffix(&path, ".tmp");
         let replaced = elsewhere(|| {
             remove_if_exists(fs, &temporary)?;
@@ -318,7 +318,7 @@ impl Log {
 
     /// Creates the directory and the first segment, without syncing.
     pub(super) fn create(&mut self, base_offset: Offset, now: Millis) -> Result<(), StorageError> {
-        let (fs, dir) = (&*self.place.fs, &self.place.dir);
+        let (fs, dir) = (&*self.location.fs, &self.location.dir);
         let path = dir.join(PARTITION_METADATA);
         let created = fs.create_dir_all(dir).and_then(|()| {
             if self.topic_id.is_zero() || load_topic_id(fs, &path).is_ok_and(|found| found.is_some()) {
@@ -331,7 +331,7 @@ impl Log {
             Ok(Some(file))
         });
         let metadata = created.map_err(|error| StorageError::io(dir, error))?;
-        let segment = Segment::new(&self.place, base_offset, now);
+        let segment = Segment::new(&self.location, base_offset, now);
         let file_len = segment.create_file_of(self.config.file_bytes())?;
         let mut stored = Stored::new(vec![segment], file_len);
         if let Some(file) = metadata.filter(|_| !self.side_files_are_hints) {
@@ -369,7 +369,7 @@ impl Log {
             return Ok(true);
         }
         let index_bytes = u32::try_from(config.segment_index_bytes).unwrap_or(0);
-        let failed = |error| StorageError::io(&self.place.path(active.base_offset, LOG_SUFFIX), error);
+        let failed = |error| StorageError::io(&self.location.path(active.base_offset, LOG_SUFFIX), error);
         let offsets_full = active.index.len().map_err(failed)? >= index_bytes / 8;
         let times_full = active.time_index.len().map_err(failed)? >= (index_bytes / 12).saturating_sub(1);
         Ok(offsets_full || times_full)
@@ -423,7 +423,7 @@ impl Log {
         self.catch_up()?;
         self.store_snapshot(base_offset)?;
         let Some(stored) = &mut self.stored else { return Ok(()) };
-        let segment = Segment::new(&self.place, base_offset, now);
+        let segment = Segment::new(&self.location, base_offset, now);
         let new_len = segment.create_file_of(self.config.file_bytes())?;
         stored.forget_zeros();
         let file_len = stored.file_len;

@@ -1,18 +1,22 @@
 //! The log operations that compaction needs: inspecting segments and replacing them. Each is short and runs
 //! under the log's lock.
 
+mod candidate;
+
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use model::{Millis, Offset, ProducerId};
+use model::{Millis, Offset, ProducerEpoch, ProducerId};
 
-use super::place::{Place, SNAPSHOT_SUFFIX, remove_if_exists};
 use super::{Log, StorageError};
-use crate::cleaner::{Bounds, Candidate, FilterRules, LastOfProducer, SegmentFacts, SegmentShape};
-use crate::fs::File;
+use crate::fs::{File, remove_if_exists};
+use crate::location::{LogLocation, SNAPSHOT_SUFFIX, SWAP_SUFFIX};
+use crate::producer_state::{ProducerEntry, ProducerState};
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
+pub use candidate::Candidate;
+use candidate::{Bounds, SegmentFacts};
 
 /// A sealed segment's file, to be read without the log's lock.
 #[derive(Debug)]
@@ -29,6 +33,26 @@ pub(crate) struct CleaningPlan {
     pub(crate) segments: Vec<SegmentShape>,
     pub(crate) last_of_producers: HashMap<ProducerId, LastOfProducer>,
     pub(crate) aborted: Vec<AbortedTxn>,
+}
+
+/// The offsets and sizes of a segment to be compacted.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SegmentShape {
+    pub(crate) base_offset: Offset,
+    /// Base offset of the next segment.
+    pub(crate) end_offset: Offset,
+    pub(crate) bytes: u64,
+    pub(crate) index_bytes: u64,
+    pub(crate) time_index_bytes: u64,
+}
+
+/// Identifies the batch that must be retained to preserve a producer's sequence number or epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LastOfProducer {
+    /// The data batch with this last offset.
+    Data(Offset),
+    /// A marker with this epoch, if no data batch of the producer's epoch is known.
+    Marker(ProducerEpoch),
 }
 
 /// Segments were removed or truncated while compaction worked on them.
@@ -100,7 +124,7 @@ impl Log {
             (Some(first), Some(last)) => self.aborted_transactions(first.base_offset, last.end_offset)?,
             _ => Vec::new(),
         };
-        let last_of_producers = FilterRules::last_of_producers(&self.producers);
+        let last_of_producers = last_of_producers(&self.producers);
         Ok(CleaningPlan { segments, last_of_producers, aborted })
     }
 
@@ -160,7 +184,7 @@ impl Log {
         if !there.is_some_and(|there| there.iter().zip(old).all(is_same) && ends_there(there)) {
             return Ok(Err(Changed));
         }
-        let swap = self.place.staged(super::place::SWAP_SUFFIX);
+        let swap = self.location.staged(SWAP_SUFFIX);
         new.rename_files(&swap)?;
         let replaced = stored.segments.splice(start..start + old.len(), [new.at(&swap)]).collect();
         self.check();
@@ -173,17 +197,17 @@ impl Log {
     /// # Errors
     /// `Io`. The renames are rolled back as far as possible, and the next startup completes the swap.
     pub(crate) fn finish_replacement(&mut self, base_offset: Offset) -> Result<(), StorageError> {
-        let place = Arc::clone(&self.place);
+        let location = Arc::clone(&self.location);
         let Some(stored) = &mut self.stored else { return Ok(()) };
         let found = stored.segments.iter_mut().find(|segment| segment.base_offset == base_offset);
-        let Some(segment) = found.filter(|segment| !segment.is_at(&place)) else { return Ok(()) };
-        if let Err(error) = segment.rename_files(&place) {
-            let back = segment.at(&place).rename_files(&place.staged(super::place::SWAP_SUFFIX));
+        let Some(segment) = found.filter(|segment| !segment.is_at(&location)) else { return Ok(()) };
+        if let Err(error) = segment.rename_files(&location) {
+            let back = segment.at(&location).rename_files(&location.staged(SWAP_SUFFIX));
             self.failed |= back.is_err();
             return Err(error);
         }
         segment.close_files();
-        *segment = segment.at(&place);
+        *segment = segment.at(&location);
         // An empty transaction index was only needed to replace the old one. Failing to remove it is
         // harmless.
         drop(segment.txn_index.remove_if_empty());
@@ -194,14 +218,22 @@ impl Log {
     pub(crate) fn remove_snapshots_at(&self, offsets: impl Iterator<Item = Offset>) {
         let newest = self.stored.as_ref().map(|stored| stored.snapshot_offset);
         for offset in offsets.filter(|offset| Some(*offset) != newest) {
-            let path = self.place.path(offset, SNAPSHOT_SUFFIX);
-            if let Err(error) = remove_if_exists(&*self.place.fs, &path) {
+            let path = self.location.path(offset, SNAPSHOT_SUFFIX);
+            if let Err(error) = remove_if_exists(&*self.location.fs, &path) {
                 tracing::warn!(path = %path.display(), %error, "snapshot stays behind");
             }
         }
     }
 
-    pub(crate) fn place(&self) -> &Arc<Place> {
-        &self.place
+    pub(crate) fn location(&self) -> &Arc<LogLocation> {
+        &self.location
     }
+}
+
+fn last_of_producers(producers: &ProducerState) -> HashMap<ProducerId, LastOfProducer> {
+    let of = |entry: &ProducerEntry| match entry.batches.back() {
+        Some(batch) => LastOfProducer::Data(batch.last_offset),
+        None => LastOfProducer::Marker(entry.producer_epoch),
+    };
+    producers.entries().map(|entry| (entry.producer_id, of(entry))).collect()
 }

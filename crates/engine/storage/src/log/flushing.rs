@@ -6,9 +6,8 @@ use std::sync::atomic::Ordering;
 use model::Offset;
 
 use super::{Log, StorageError, Stored};
-use crate::flush::FlushHandle;
+use crate::flush_target::{FlushHandle, Tail};
 use crate::fs::File;
-use crate::journal::Tail;
 
 /// Journaled records are written back to the log's own file in steps. One large write would delay the flush
 /// rounds that producers wait for, while small steps under heavy load would add a disk request to every
@@ -64,7 +63,7 @@ impl Log {
                 }
             }
         }
-        let dirs = stored.unsynced.dirs(&self.place.dir);
+        let dirs = stored.unsynced.dirs(&self.location.dir);
         FlushHandle { files, dirs, tail: None, up_to: self.log_end_offset }
     }
 
@@ -176,7 +175,7 @@ impl Log {
     /// append.
     #[must_use]
     pub fn holds_scarce_files(&self) -> bool {
-        self.place.fs.file_cache().is_crowded() && self.recovery_point < self.log_end_offset
+        self.location.fs.file_cache().is_crowded() && self.recovery_point < self.log_end_offset
     }
 
     /// Makes everything durable and leaves the files as Kafka expects after a clean shutdown: complete
@@ -200,10 +199,10 @@ impl Log {
         }
         files.push(file);
         files.into_iter().for_each(|file| stored.unsynced.file(self.log_end_offset, file));
-        let failed = |error| StorageError::io(&self.place.dir, error);
+        let failed = |error| StorageError::io(&self.location.dir, error);
         stored.unsynced.files().try_for_each(|file| file.sync_data()).map_err(failed)?;
-        for dir in stored.unsynced.dirs(&self.place.dir) {
-            self.place.fs.sync_dir(&dir).map_err(failed)?;
+        for dir in stored.unsynced.dirs(&self.location.dir) {
+            self.location.fs.sync_dir(&dir).map_err(failed)?;
         }
         (self.recovery_point, self.durable_end) = (self.log_end_offset, self.log_end_offset);
         stored.unsynced.flushed(Offset(i64::MAX));

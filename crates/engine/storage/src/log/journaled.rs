@@ -69,7 +69,7 @@ impl Log {
         let found = self.read(offset, self.log_end_offset, BATCH_HEADER_LEN, true)?;
         let Some(slice) = found.slice else { return Ok(LeaderEpoch::NONE) };
         let mut bytes = Vec::new();
-        slice.read_to(&mut bytes).map_err(|error| StorageError::io(&self.place.dir, error))?;
+        slice.read_to(&mut bytes).map_err(|error| StorageError::io(&self.location.dir, error))?;
         let first = Batches::new(&bytes).next().and_then(Result::ok).map(|(header, _)| header);
         Ok(first.map_or(LeaderEpoch::NONE, |header| header.partition_leader_epoch))
     }
@@ -84,8 +84,9 @@ impl Log {
         }
         let handle = self.flush_handle();
         let synced = handle.files.iter().try_for_each(|file| file.sync_data());
-        let synced = synced.and_then(|()| handle.dirs.iter().try_for_each(|dir| self.place.fs.sync_dir(dir)));
-        synced.map_err(|error| StorageError::io(&self.place.dir, error))?;
+        let synced =
+            synced.and_then(|()| handle.dirs.iter().try_for_each(|dir| self.location.fs.sync_dir(dir)));
+        synced.map_err(|error| StorageError::io(&self.location.dir, error))?;
         self.mark_flushed(handle.up_to);
         Ok(())
     }

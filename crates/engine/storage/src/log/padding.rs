@@ -17,54 +17,13 @@ use super::stored::Stored;
 use super::{Log, LogConfig, StorageError};
 use crate::fs::serving::elsewhere;
 use crate::fs::{File, ZEROS};
+use crate::segment::END_MARK;
 
-/// Precedes the zeros: the header of a batch that is longer than any file. Apache Kafka's tools treat it as a
-/// batch that is still being written and stop there, whereas they report bare zeros as corruption.
-const END_MARK: [u8; 12] = [0, 0, 0, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff];
 /// A log is busy if it fills this many pages both between two syncs, each of which also writes the zeros, and
-/// within `PERIOD_MS`. Below that rate, the savings are negligible.
+/// within a second. Below that rate, the savings are negligible.
 const BUSY_PAGES_MIN: u64 = 16;
-const PERIOD_MS: i64 = 1_000;
 /// Number of large pages (4 MiB) allocated at a time, once a segment is at least that large.
 const ALLOCATED_PAGES: u64 = 64;
-
-/// The padding after the active segment's batches, and the append rate that decides whether to add more.
-#[derive(Debug, Default)]
-pub(super) struct Padding {
-    /// End position of the padding that must eventually be trimmed, or 0 if there is none.
-    pub(super) end: u64,
-    /// Padding was added since the last call to `cut_unused_padding`.
-    is_in_use: bool,
-    period: i64,
-    /// Bytes appended in `period` and in the previous period.
-    bytes: [u64; 2],
-}
-
-impl Padding {
-    /// Records that padding was added up to `end`.
-    pub(super) fn grow(&mut self, end: u64) {
-        (self.end, self.is_in_use) = (self.end.max(end), true);
-    }
-
-    /// Counts an append and returns the append rate in bytes per period.
-    fn pace(&mut self, bytes: u64, now: Millis) -> u64 {
-        let period = now.0 / PERIOD_MS;
-        // Appenders read the clock at different times, so `now` may step backwards.
-        match period - self.period {
-            -1 | 0 => {}
-            1 => (self.period, self.bytes) = (period, [0, self.bytes[0]]),
-            _ => (self.period, self.bytes) = (period, [0, 0]),
-        }
-        self.bytes[0] += bytes;
-        self.bytes[0].max(self.bytes[1])
-    }
-}
-
-/// Returns whether `bytes`, found where a batch would begin, are padding: zeros, with or without the end
-/// mark.
-pub(crate) fn is_padding(bytes: &[u8]) -> bool {
-    bytes.iter().enumerate().all(|(index, byte)| *byte == 0 || END_MARK.get(index) == Some(byte))
-}
 
 impl Stored {
     /// Returns the padding to write after `bytes` of batches that are about to be appended to `file`, the

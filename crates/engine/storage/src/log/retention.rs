@@ -12,8 +12,9 @@ use std::path::PathBuf;
 
 use model::{Millis, Offset};
 
-use super::place::{DELETED_SUFFIX, SNAPSHOT_SUFFIX, parse_file_name, remove_if_exists};
 use super::{Log, StorageError};
+use crate::fs::remove_if_exists;
+use crate::location::{DELETED_SUFFIX, SNAPSHOT_SUFFIX, parse_file_name};
 use crate::segment::Segment;
 
 /// The number of segments that a retention check expired, by reason.
@@ -172,7 +173,7 @@ impl Log {
     pub fn remove_old_segments(&mut self, checkpointed: Offset) -> Result<u64, StorageError> {
         let gone = self.put_old_segments_aside(checkpointed)?;
         for path in &gone.files {
-            remove_if_exists(&*self.place.fs, path).map_err(|error| StorageError::io(path, error))?;
+            remove_if_exists(&*self.location.fs, path).map_err(|error| StorageError::io(path, error))?;
         }
         Ok(gone.segments)
     }
@@ -206,7 +207,7 @@ impl Log {
         let Some(first) = self.stored.as_ref().and_then(|stored| stored.segments.first()) else {
             return Ok(());
         };
-        let (fs, dir) = (&*self.place.fs, &self.place.dir);
+        let (fs, dir) = (&*self.location.fs, &self.location.dir);
         for name in fs.read_dir(dir).map_err(|error| StorageError::io(dir, error))? {
             let is_old = parse_file_name(&name)
                 .is_some_and(|(offset, suffix)| suffix == SNAPSHOT_SUFFIX && offset < first.base_offset);

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use model::{Millis, Offset};
 use parking_lot::Mutex;
 
-use super::ahead::Floor;
-use super::padding::Padding;
+use super::zeros::{Floor, Padding};
 use crate::fs::File;
+use crate::recovery::LoadedFiles;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
@@ -78,6 +78,21 @@ impl Stored {
             bytes_since_snapshot: 0,
             snapshot_offset: Offset::NONE,
         }
+    }
+
+    /// Takes over the files of a recovered log that ends at `log_end_offset`.
+    pub(super) fn recovered(files: LoadedFiles, log_end_offset: Offset) -> Self {
+        let LoadedFiles { segments, snapshot_offset, epochs_changed, unsynced } = files;
+        let file_len = segments.last().map_or(0, |active| active.size);
+        let mut stored = Self { snapshot_offset, epochs_changed, ..Self::new(segments, file_len) };
+        if let Some(files) = unsynced {
+            // Use the offset of the last record: it exists, so the next flush covers all these files.
+            let needed_from = Offset(log_end_offset.0 - 1);
+            files.into_iter().for_each(|file| stored.unsynced.file(needed_from, file));
+            stored.unsynced.dir(needed_from);
+            stored.unsynced.parent(needed_from);
+        }
+        stored
     }
 
     /// Returns the last segment.

@@ -18,11 +18,12 @@ use std::sync::Arc;
 
 use model::{Millis, Offset};
 
-use super::producers::{load_snapshot, replay, snapshots};
 use super::retention::Limits;
 use super::{Expired, Log, StorageError, TieredConfig};
 use crate::epoch_cache::{EpochStart, LeaderEpochCache};
 use crate::fs::File;
+use crate::producer_replay::replay;
+use crate::producer_snapshots::{load_snapshot, snapshots};
 use crate::producer_state::ProducerState;
 use crate::txn_index::AbortedTxn;
 
@@ -260,10 +261,10 @@ impl Log {
     /// Returns the producer state as of log end offset `offset`. A snapshot was written there when the
     /// segment was sealed. If it is missing, the state is replayed from an earlier one.
     fn producers_at(&self, offset: Offset) -> Result<ProducerState, StorageError> {
-        let failed = |error| StorageError::io(&self.place.dir, error);
-        let names = self.place.fs.read_dir(&self.place.dir).map_err(failed)?;
+        let failed = |error| StorageError::io(&self.location.dir, error);
+        let names = self.location.fs.read_dir(&self.location.dir).map_err(failed)?;
         let usable: Vec<Offset> = snapshots(&names).into_iter().filter(|at| *at <= offset).collect();
-        let (from, mut producers) = load_snapshot(&self.place, &usable).map_err(failed)?;
+        let (from, mut producers) = load_snapshot(&self.location, &usable).map_err(failed)?;
         if let Some(stored) = &self.stored {
             replay(&stored.segments, from, offset, &mut producers)?;
         }

@@ -29,7 +29,7 @@ impl Log {
     ) -> Result<AppendInfo, AppendError> {
         let batch = marker.batch(now.0, producer_id, producer_epoch);
         let batch = ValidBatch::built_here(batch).map_err(|error| StorageError::Corrupt {
-            path: self.place.dir.join("(a marker)"),
+            path: self.location.dir.join("(a marker)"),
             position: 0,
             reason: error.to_string(),
         })?;

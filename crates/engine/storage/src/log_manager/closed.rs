@@ -7,7 +7,7 @@ use std::sync::Arc;
 use model::{Offset, TopicPartition};
 
 use super::{LogManager, State, dir_name};
-use crate::log::place::{LOG_SUFFIX, parse_file_name};
+use crate::location::{LOG_SUFFIX, parse_file_name};
 
 /// A log on disk that has not been opened. Its offsets come from the last checkpoint, which is exact after a
 /// clean shutdown.

@@ -15,18 +15,19 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use log_config::LogConfig;
 use model::{Millis, Offset, TopicPartition, Uuid};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
-use super::log_dir::LogDir;
+use super::future_dir::{parse_future_name, twin};
+use super::log_dir::{LogDir, LogOffsets};
 use super::logs::FILE_NAME_BYTES_MAX;
-use super::managed_log::LogOffsets;
 use super::{
-    DELETE_SUFFIX, Entry, FUTURE_SUFFIX, LogGone, LogManager, LogManagerError, ManagedLog, Placed,
-    STRAY_SUFFIX, State, dir_name, parse_dir_name,
+    Entry, FUTURE_SUFFIX, LogGone, LogManager, LogManagerError, ManagedLog, Placed, STRAY_SUFFIX, State,
+    dir_name,
 };
-use crate::fs::Fs;
-use crate::log::{Log, LogConfig, OpenHint, StorageError};
+use crate::error::StorageError;
+use crate::log::{Log, OpenHint};
 use crate::moved_dir::{remove_log_dir, rename_dir, take_away};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 
@@ -223,8 +224,8 @@ impl LogManager {
         let hint = OpenHint { recovery_point: Some(Offset(0)), log_start_offset, clean_shutdown: false };
         let open = || {
             let (path, id) = (future.path.clone(), future.partition.clone());
-            let place = (future.dir.fs_of_log(&id), path);
-            Log::open_copy(place, (id, topic_id), config.clone(), hint, now)
+            let location = (future.dir.fs_of_log(&id), path);
+            Log::open_copy(location, (id, topic_id), config.clone(), hint, now)
         };
         let failed = |source| LogManagerError::Log { partition: future.partition.clone(), source };
         let found = load_topic_id(&*self.fs, &future.path.join(PARTITION_METADATA))?;
@@ -448,44 +449,4 @@ fn offline(dir: &LogDir, path: PathBuf, error: &io::Error) -> LogManagerError {
 fn future(partition: &TopicPartition, dir: &Arc<LogDir>, path: PathBuf) -> Arc<FutureLog> {
     let state = Mutex::new(FutureState::Closed);
     Arc::new(FutureLog { partition: partition.clone(), dir: Arc::clone(dir), path, state })
-}
-
-/// Returns the name that the original's directory gets when the copy replaces it.
-fn twin(future: &Path) -> Option<String> {
-    let name = future.file_name()?.to_str()?;
-    Some(format!("{}{DELETE_SUFFIX}", name.strip_suffix(FUTURE_SUFFIX)?))
-}
-
-/// Parses the partition from a name like `orders-0.<32 hex digits>-future`.
-pub(super) fn parse_future_name(name: &str) -> Option<TopicPartition> {
-    let (log, unique) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;
-    let is_unique = unique.len() == 32 && unique.bytes().all(|byte| byte.is_ascii_hexdigit());
-    parse_dir_name(log).filter(|_| is_unique)
-}
-
-/// Completes moves that crashed between the two renames. Call this before the directories are read.
-///
-/// # Errors
-/// The OS error, with the directory.
-pub(super) fn finish_moves(fs: &dyn Fs, dirs: &[&Path]) -> Result<(), LogManagerError> {
-    for dir in dirs {
-        let failed = |source| LogManagerError::Io { path: dir.to_path_buf(), source };
-        for name in fs.read_dir(dir).unwrap_or_default() {
-            let Some(partition) = parse_future_name(&name) else { continue };
-            let (path, new) = (dir.join(&name), dir.join(dir_name(&partition)));
-            let Some(twin) = twin(&path) else { continue };
-            let is_old = |other: &&&Path| *other != dir && fs.exists(&other.join(&twin));
-            let Some(old) = dirs.iter().find(is_old).map(|other| other.join(dir_name(&partition))) else {
-                continue;
-            };
-            // A directory that could not be renamed was being removed file by file, or copied.
-            let finished = if fs.exists(&old) { remove_log_dir(fs, &old) } else { Ok(()) };
-            let finished = finished.and_then(|()| {
-                if fs.exists(&new) { remove_log_dir(fs, &path) } else { rename_dir(fs, &path, &new) }
-            });
-            finished.and_then(|()| fs.sync_dir(dir)).map_err(failed)?;
-            tracing::info!(%partition, log_dir = %dir.display(), "a move to this log directory is finished");
-        }
-    }
-    Ok(())
 }

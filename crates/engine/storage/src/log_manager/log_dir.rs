@@ -6,7 +6,7 @@ mod provenance;
 mod room;
 
 use std::collections::BTreeSet;
-use std::io::{self, IoSlice};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -14,21 +14,21 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use model::{BrokerId, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
-use super::future_log::finish_moves;
-use super::managed_log::ManagedLog;
+use super::future_dir::finish_moves;
 use super::{LogManagerError, LogManagerOptions, Random, TakeOver, dir_name, parse_dir_name};
+use crate::boot_marker::{self, BOOT_ID};
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, Offsets, RECOVERY_POINT_CHECKPOINT,
     REPLICATION_OFFSET_CHECKPOINT, TextFileError, load_offsets, load_text, store_text,
 };
+use crate::error::StorageError;
 use crate::flush::Flusher;
-use crate::fs::{File, Fs, Open};
+use crate::fs::{File, Fs};
 use crate::journal::{self, JournaledTail, LeftBehind};
-use crate::log::StorageError;
-use crate::log::place::remove_if_exists;
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 use crate::recovery::Origin;
 use checkpoints::Checkpoints;
+pub(super) use checkpoints::{CheckpointedLog, LogOffsets};
 pub use lock::is_of_kafka;
 use lock::{Locked, lock, lock_existing};
 pub(crate) use provenance::IDENTITY;
@@ -40,8 +40,6 @@ use room::Room;
 pub const LOCK_FILE: &str = ".lock";
 /// Marker file that exists between a clean shutdown and the next startup.
 pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
-/// Holds the ID of the boot during which all logs in the directory were recovered.
-pub(crate) const BOOT_ID: &str = ".boot_id";
 
 /// A log directory of the broker.
 #[derive(Debug)]
@@ -255,7 +253,7 @@ impl LogDir {
             put_back: BTreeSet::new(),
         };
         checkpoints.forget_all_but(&names.iter().filter_map(|name| parse_dir_name(name)).collect());
-        let is_same_boot = boot_id(&**fs).is_some_and(|boot| load_boot_id(&**fs, &path) == Some(boot));
+        let is_same_boot = boot_marker::is_current(&**fs, &path);
         let mut opened = Self::new(fs, path, id);
         (opened.clean, opened.names, opened._lock) = (clean, names, Some(lock));
         (opened.is_same_boot, opened.room, opened.provenance) = (is_same_boot, room, provenance);
@@ -350,7 +348,11 @@ impl LogDir {
     }
 
     /// Records that the checkpoints, which were just written, describe these logs correctly.
-    pub(super) fn mark_verified(&self, fs: &dyn Fs, logs: &[Arc<ManagedLog>]) -> Result<(), TextFileError> {
+    pub(super) fn mark_verified(
+        &self,
+        fs: &dyn Fs,
+        logs: &[Arc<impl CheckpointedLog>],
+    ) -> Result<(), TextFileError> {
         logs.iter().for_each(|log| self.provenance.forget(log.partition()));
         self.provenance.store(fs, &self.path)
     }
@@ -361,16 +363,13 @@ impl LogDir {
     }
 
     /// Records that every log here has been recovered, so the next startup need not verify them unless the
-    /// machine reboots. The file need not be durable, since a reboot invalidates it anyway.
+    /// machine reboots.
     pub(super) fn mark_recovered(&self, fs: &dyn Fs) {
         if self.is_same_boot || self.is_offline() {
             return;
         }
-        let Some(boot) = boot_id(fs) else { return };
-        let path = self.path.join(BOOT_ID);
-        let stored = remove_if_exists(fs, &path)
-            .and_then(|()| fs.open(&path, Open::CreateNew)?.write_at(&[IoSlice::new(boot.as_bytes())], 0));
-        if let Err(error) = stored {
+        if let Err(error) = boot_marker::store(fs, &self.path) {
+            let path = self.path.join(BOOT_ID);
             tracing::warn!(path = %path.display(), %error, "a crash will cost a longer recovery");
         }
     }
@@ -424,14 +423,6 @@ impl LogDir {
         let marker = format!("{{\"version\":0,\"brokerEpoch\":{broker_epoch}}}");
         store_text(fs, &self.path.join(CLEAN_SHUTDOWN), &marker)
     }
-}
-
-fn boot_id(fs: &dyn Fs) -> Option<String> {
-    load_text(fs, Path::new(platform::host::BOOT_ID_PATH)).ok()?.filter(|boot| !boot.trim().is_empty())
-}
-
-fn load_boot_id(fs: &dyn Fs, dir: &Path) -> Option<String> {
-    load_text(fs, &dir.join(BOOT_ID)).ok()?
 }
 
 /// Returns the broker epoch in the clean shutdown marker, if there is one. Durably removes the marker, so

@@ -4,14 +4,15 @@ use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
 
 use super::log_dir::LogDir;
 use super::managed_log::ManagedLog;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, Placed, STRAY_SUFFIX, State, dir_name};
-use crate::fs::{Open, serving};
-use crate::log::place::{LOG_SUFFIX, parse_file_name, remove_if_exists};
-use crate::log::{LogConfig, RecoveryReport};
+use crate::fs::{Open, remove_if_exists, serving};
+use crate::location::{LOG_SUFFIX, parse_file_name};
+use crate::log::RecoveryReport;
 use crate::moved_dir::{UNFINISHED_SUFFIX, rename_dir, take_away};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 use crate::reserve::{User, with_share_of};

@@ -10,10 +10,11 @@ use model::{Offset, TopicPartition, Uuid};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard, RwLock};
 use timebase::Monotonic;
 
-use super::log_dir::LogDir;
+use super::log_dir::{CheckpointedLog, LogDir, LogOffsets};
+use crate::error::StorageError;
 use crate::flush::{FlushHandle, FlushTarget};
 use crate::fs::serving;
-use crate::log::{Log, PutAside, StorageError};
+use crate::log::{Log, PutAside};
 use crate::wakeups;
 
 /// A log and its associated state. Nothing slow happens under its lock; flushes sync without holding it.
@@ -30,7 +31,7 @@ pub struct ManagedLog {
     high_watermark: AtomicI64,
     listener: RwLock<Option<Weak<dyn LogListener>>>,
     /// The log's checkpointed offsets, with the version of the checkpoints. See `LogDir::write_checkpoints`.
-    noted: Mutex<Option<(u64, LogOffsets)>>,
+    checkpointed: Mutex<Option<(u64, LogOffsets)>>,
     /// The log end offset at the last call to `maintain`.
     end_at_last_look: AtomicI64,
     /// Where the unflushed records began that `flush_if_overdue` saw, and when it saw them first.
@@ -50,14 +51,6 @@ pub trait LogListener: Send + Sync {
 #[error("the log was deleted")]
 pub struct LogGone;
 
-/// The offsets of a log that are checkpointed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct LogOffsets {
-    pub(super) recovery_point: Offset,
-    pub(super) log_start_offset: Offset,
-    pub(super) high_watermark: Offset,
-}
-
 impl ManagedLog {
     pub(super) fn new(log: Log, partition: TopicPartition, dir: Arc<LogDir>, high_watermark: Offset) -> Self {
         let high_watermark = high_watermark.clamp(log.log_start_offset(), log.log_end_offset());
@@ -69,7 +62,7 @@ impl ManagedLog {
             structure: Mutex::new(()),
             high_watermark: AtomicI64::new(high_watermark.0),
             listener: RwLock::new(None),
-            noted: Mutex::new(None),
+            checkpointed: Mutex::new(None),
             end_at_last_look: AtomicI64::new(-1),
             unflushed: Mutex::new(None),
         }
@@ -283,16 +276,6 @@ impl ManagedLog {
         })
     }
 
-    /// Returns the log's offsets, unless this version of the checkpoints already has them.
-    pub(super) fn news_for(&self, version: u64) -> Option<LogOffsets> {
-        let offsets = self.offsets()?;
-        (*self.noted.lock() != Some((version, offsets))).then_some(offsets)
-    }
-
-    pub(super) fn note(&self, version: u64, offsets: LogOffsets) {
-        *self.noted.lock() = Some((version, offsets));
-    }
-
     /// Closes the log, after which `lock` fails.
     pub(super) fn close(&self) {
         drop(self.take());
@@ -307,6 +290,21 @@ impl ManagedLog {
     pub(super) fn close_clean(&self) -> Result<(), StorageError> {
         let _structure = self.structure();
         self.lock().map_or(Ok(()), |mut log| log.close_clean())
+    }
+}
+
+impl CheckpointedLog for ManagedLog {
+    fn partition(&self) -> &TopicPartition {
+        &self.partition
+    }
+
+    fn changed_offsets(&self, version: u64) -> Option<LogOffsets> {
+        let offsets = self.offsets()?;
+        (*self.checkpointed.lock() != Some((version, offsets))).then_some(offsets)
+    }
+
+    fn offsets_written(&self, version: u64, offsets: LogOffsets) {
+        *self.checkpointed.lock() = Some((version, offsets));
     }
 }
 

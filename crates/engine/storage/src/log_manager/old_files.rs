@@ -11,8 +11,8 @@ use parking_lot::Mutex;
 use timebase::Monotonic;
 
 use super::LogManager;
+use crate::fs::remove_if_exists;
 use crate::log::PutAside;
-use crate::log::place::remove_if_exists;
 
 /// Files that are waiting to be removed.
 #[derive(Debug, Default)]

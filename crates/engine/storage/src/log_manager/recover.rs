@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread;
 
+use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
 use super::log_dir::LogDir;
 use super::{Entry, LogManager, LogManagerError, State};
-use crate::log::{LogConfig, RecoveryReport};
+use crate::log::RecoveryReport;
 
 type Unrecovered = Vec<(TopicPartition, Arc<Entry>)>;
 /// Looks up a partition's topic ID and configuration in the cluster metadata.

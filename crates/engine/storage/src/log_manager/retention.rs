@@ -8,15 +8,16 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use log_config::LogConfig;
 use model::{Millis, Offset, TopicPartition};
 use timebase::Monotonic;
 
 use super::managed_log::ManagedLog;
 use super::recover::Known;
 use super::{Entry, LogManager, State, dir_name};
-use crate::fs::{Fs, Open, read_exact_at};
-use crate::log::place::{DELETED_SUFFIX, LOG_SUFFIX, TIME_INDEX_SUFFIX, parse_file_name, remove_if_exists};
-use crate::log::{Expired, LogConfig};
+use crate::fs::{Fs, Open, read_exact_at, remove_if_exists};
+use crate::location::{DELETED_SUFFIX, LOG_SUFFIX, TIME_INDEX_SUFFIX, parse_file_name};
+use crate::log::Expired;
 use crate::reserve::{User, with_share_of};
 
 /// Maximum number of closed logs scanned per pass, at 10 to 20 microseconds each.

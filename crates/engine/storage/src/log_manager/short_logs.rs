@@ -10,13 +10,15 @@
 
 use std::sync::Arc;
 
+use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
 
 use super::log_dir::LogDir;
 use super::managed_log::ManagedLog;
 use super::{Entry, LogManager, LogManagerError, dir_name};
-use crate::log::place::Place;
-use crate::log::{Log, LogConfig, MissingRecords, OpenHint, RecoveryReport, StorageError};
+use crate::error::StorageError;
+use crate::location::LogLocation;
+use crate::log::{Log, MissingRecords, OpenHint, RecoveryReport};
 use crate::recovery::{Origin, Trust};
 
 /// A replica's standing among the other replicas of its partition.
@@ -73,8 +75,14 @@ impl LogManager {
         let can_refetch = redundancy == Redundancy::OutOfSync;
         let (hint, trust) = hint_and_trust(dir, partition);
         let open = |origin| {
-            let place = Place::new(dir.fs_of_log(partition), dir.path().join(dir_name(partition)));
-            Log::open_with(place, (partition.clone(), topic_id), config.clone(), (hint, trust, origin), now)
+            let location = LogLocation::new(dir.fs_of_log(partition), dir.path().join(dir_name(partition)));
+            Log::open_with(
+                location,
+                (partition.clone(), topic_id),
+                config.clone(),
+                (hint, trust, origin),
+                now,
+            )
         };
         let origin = dir.origin(partition);
         let is_copy = origin == Origin::Copy;

@@ -12,8 +12,7 @@ use platform::file_lock::try_lock;
 
 use super::{BOOT_ID, CLEAN_SHUTDOWN, IDENTITY, LOCK_FILE};
 use crate::checkpoint::TextFileError;
-use crate::fs::{File, Fs, Open};
-use crate::log::place::remove_if_exists;
+use crate::fs::{File, Fs, Open, remove_if_exists};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 use crate::reserve::RESERVE_FILE;
 

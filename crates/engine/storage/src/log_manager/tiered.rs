@@ -9,7 +9,8 @@ use std::sync::Arc;
 use model::Offset;
 
 use super::managed_log::ManagedLog;
-use crate::log::{PutAside, StorageError};
+use crate::error::StorageError;
+use crate::log::PutAside;
 
 impl ManagedLog {
     /// Renames the locally expired segments for deletion and adds their files to `gone`. The caller must hold
@@ -32,8 +33,8 @@ impl ManagedLog {
         gone.segments += segments;
         gone.files.extend(files);
         gone.delay_ms = delay_ms;
-        let place = Arc::clone(log.place());
+        let location = Arc::clone(log.location());
         drop(log);
-        place.fs.sync_dir(&place.dir).map_err(|error| StorageError::io(&place.dir, error))
+        location.fs.sync_dir(&location.dir).map_err(|error| StorageError::io(&location.dir, error))
     }
 }

@@ -15,12 +15,10 @@ use std::sync::Arc;
 
 use model::{Offset, TopicPartition, Uuid};
 
-use super::log_dir::LogDir;
-use super::managed_log::LogOffsets;
+use super::log_dir::{LogDir, LogOffsets};
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, Placed, State, dir_name};
 use crate::checkpoint::load_text;
-use crate::fs::Open;
-use crate::log::place::remove_if_exists;
+use crate::fs::{Open, remove_if_exists};
 use crate::moved_dir::rename_dir;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 

@@ -18,8 +18,8 @@ use parking_lot::Mutex;
 use super::recover::Known;
 use super::{LogManager, LogManagerError, Placed, RESTORED, dir_name};
 use crate::checkpoint::TextFileError;
+use crate::error::StorageError;
 use crate::fault::Fault;
-use crate::log::StorageError;
 
 /// Minimum delay between attempts, since opening a corrupt log may read much of it.
 const WAIT_MIN_MS: i64 = 5_000;

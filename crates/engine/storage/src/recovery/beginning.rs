@@ -5,9 +5,10 @@ use model::Offset;
 
 use super::files::Files;
 use super::set_aside::set_aside;
-use crate::log::place::Place;
-use crate::log::producers::remove_snapshots;
-use crate::log::{OpenHint, StorageError};
+use crate::error::StorageError;
+use crate::location::LogLocation;
+use crate::producer_snapshots::remove_snapshots;
+use crate::recovery::OpenHint;
 use crate::segment::Segment;
 
 /// Returns whether nothing of the log was flushed and its first segment is missing although later ones exist.
@@ -35,18 +36,20 @@ pub(super) fn remove_deleted(
 }
 
 pub(super) fn remove_all(
-    place: &Place,
+    location: &LogLocation,
     segments: &mut Vec<Segment>,
     files: &Files,
     reason: &str,
 ) -> Result<(), StorageError> {
     // Remove the last segment first, so that a crash midway leaves no gap.
     while let Some(last) = segments.pop() {
-        set_aside(place, &last, reason)?;
+        set_aside(location, &last, reason)?;
     }
-    let removed = remove_snapshots(place, &files.snapshots);
+    let removed = remove_snapshots(location, &files.snapshots);
     // The log restarts empty. Sync, so that its old files cannot reappear under the new log's recovery point.
-    removed.and_then(|()| place.fs.sync_dir(&place.dir)).map_err(|error| StorageError::io(&place.dir, error))
+    removed
+        .and_then(|()| location.fs.sync_dir(&location.dir))
+        .map_err(|error| StorageError::io(&location.dir, error))
 }
 
 /// Returns whether every segment that was not fully flushed still has its in-memory inode marker.

@@ -7,9 +7,10 @@ use model::batch::{BATCH_HEADER_LEN, BatchError, BatchHeader, check_crc};
 use model::{LeaderEpoch, Offset};
 
 use super::Trust;
+use crate::error::StorageError;
 use crate::fs::File;
 use crate::fs::mapped_reads::{try_copy, try_inspect};
-use crate::log::{StorageError, is_padding};
+use crate::segment::is_padding;
 
 /// Size of one read when only headers are needed.
 const HOP_BYTES: usize = 2 << 10;

@@ -16,12 +16,13 @@ use std::sync::Arc;
 
 use model::{Millis, Offset};
 
-use crate::log::StorageError;
-use crate::log::place::{
-    CLEANED_SUFFIX, DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, Place, SEGMENT_SUFFIXES, SWAP_SUFFIX,
-    TIME_INDEX_SUFFIX, parse_file_name, remove_if_exists,
+use crate::error::StorageError;
+use crate::fs::remove_if_exists;
+use crate::location::{
+    CLEANED_SUFFIX, DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES, SWAP_SUFFIX,
+    TIME_INDEX_SUFFIX, parse_file_name,
 };
-use crate::log::producers::snapshots;
+use crate::producer_snapshots::snapshots;
 use crate::reader::HeaderScan;
 use crate::segment::Segment;
 
@@ -37,14 +38,14 @@ pub(super) struct Files {
 }
 
 impl Files {
-    pub(super) fn list(place: &Place) -> Result<Self, StorageError> {
-        let failed = |error| StorageError::io(&place.dir, error);
-        let names = || match place.fs.read_dir(&place.dir) {
+    pub(super) fn list(location: &LogLocation) -> Result<Self, StorageError> {
+        let failed = |error| StorageError::io(&location.dir, error);
+        let names = || match location.fs.read_dir(&location.dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
             names => names,
         };
         let mut found = names().map_err(failed)?;
-        if tidy(place, &found)? {
+        if tidy(location, &found)? {
             found = names().map_err(failed)?;
         }
         let with = |wanted: &str| -> BTreeSet<Offset> {
@@ -56,19 +57,23 @@ impl Files {
         // indexes.
         for (offset, suffix) in found.iter().filter_map(|name| parse_file_name(name)) {
             if SEGMENT_SUFFIXES.contains(&suffix) && !logs.contains(&offset) {
-                let path = place.path(offset, suffix);
-                remove_if_exists(&*place.fs, &path).map_err(|error| StorageError::io(&path, error))?;
+                let path = location.path(offset, suffix);
+                remove_if_exists(&*location.fs, &path).map_err(|error| StorageError::io(&path, error))?;
             }
         }
         let indexed = with(INDEX_SUFFIX).intersection(&with(TIME_INDEX_SUFFIX)).copied().collect();
         Ok(Self { logs, indexed, snapshots: snapshots(&found) })
     }
 
-    pub(super) fn segments(&self, place: &Arc<Place>, now: Millis) -> Result<Vec<Segment>, StorageError> {
+    pub(super) fn segments(
+        &self,
+        location: &Arc<LogLocation>,
+        now: Millis,
+    ) -> Result<Vec<Segment>, StorageError> {
         let of = |base_offset: &Offset| {
-            let path = place.path(*base_offset, LOG_SUFFIX);
-            let len = place.fs.file_len(&path).map_err(|error| StorageError::io(&path, error))?;
-            Ok(Segment::existing(place, *base_offset, len, now))
+            let path = location.path(*base_offset, LOG_SUFFIX);
+            let len = location.fs.file_len(&path).map_err(|error| StorageError::io(&path, error))?;
+            Ok(Segment::existing(location, *base_offset, len, now))
         };
         self.logs.iter().map(of).collect()
     }
@@ -79,7 +84,7 @@ impl Files {
 }
 
 /// Completes or discards interrupted compactions and deletions. Returns whether anything changed.
-fn tidy(place: &Place, names: &[String]) -> Result<bool, StorageError> {
+fn tidy(location: &LogLocation, names: &[String]) -> Result<bool, StorageError> {
     let mut changed = false;
     let cleaned = names.iter().filter_map(|name| parse_file_name(name));
     let cleaned = cleaned.filter(|(_, suffix)| suffix.ends_with(CLEANED_SUFFIX)).map(|(offset, _)| offset);
@@ -92,37 +97,37 @@ fn tidy(place: &Place, names: &[String]) -> Result<bool, StorageError> {
     // Remove the swap files first: as long as a `.cleaned` file exists, the next startup knows that they are
     // incomplete.
     for name in names.iter().filter(is_unfinished_swap) {
-        let path = place.dir.join(name);
-        remove_if_exists(&*place.fs, &path).map_err(|error| StorageError::io(&path, error))?;
+        let path = location.dir.join(name);
+        remove_if_exists(&*location.fs, &path).map_err(|error| StorageError::io(&path, error))?;
         changed = true;
     }
     if changed {
-        place.fs.sync_dir(&place.dir).map_err(|error| StorageError::io(&place.dir, error))?;
+        location.fs.sync_dir(&location.dir).map_err(|error| StorageError::io(&location.dir, error))?;
     }
     let names: Vec<String> = names.iter().filter(|name| !is_unfinished_swap(name)).cloned().collect();
     let names = &names[..];
     for name in names.iter().filter(|name| UNFINISHED.iter().any(|suffix| name.ends_with(suffix))) {
         if parse_file_name(name).is_some() {
-            let path = place.dir.join(name);
-            remove_if_exists(&*place.fs, &path).map_err(|error| StorageError::io(&path, error))?;
+            let path = location.dir.join(name);
+            remove_if_exists(&*location.fs, &path).map_err(|error| StorageError::io(&path, error))?;
             changed = true;
         }
     }
     let logs: Vec<Offset> = parsed(names, LOG_SUFFIX);
     let swapped = parsed(names, &format!("{LOG_SUFFIX}{SWAP_SUFFIX}"));
     for offset in &swapped {
-        remove_replaced(place, *offset, &logs)?;
+        remove_replaced(location, *offset, &logs)?;
     }
     if !swapped.is_empty() {
         // Otherwise a power loss now could leave a replaced segment next to its replacement.
-        place.fs.sync_dir(&place.dir).map_err(|error| StorageError::io(&place.dir, error))?;
+        location.fs.sync_dir(&location.dir).map_err(|error| StorageError::io(&location.dir, error))?;
     }
     // An index may still be a swap file although its log file has already been renamed.
     for suffix in SEGMENT_SUFFIXES {
         for offset in parsed(names, &format!("{suffix}{SWAP_SUFFIX}")) {
             let (from, to) =
-                (place.path(offset, &format!("{suffix}{SWAP_SUFFIX}")), place.path(offset, suffix));
-            place.fs.rename(&from, &to).map_err(|error| StorageError::io(&from, error))?;
+                (location.path(offset, &format!("{suffix}{SWAP_SUFFIX}")), location.path(offset, suffix));
+            location.fs.rename(&from, &to).map_err(|error| StorageError::io(&from, error))?;
             changed = true;
         }
     }
@@ -136,10 +141,10 @@ fn parsed(names: &[String], wanted: &str) -> Vec<Offset> {
 
 /// Removes the segments that the compacted segment at `offset` replaces, which are those that begin before it
 /// ends. The one at the same offset is replaced by the rename.
-fn remove_replaced(place: &Place, offset: Offset, logs: &[Offset]) -> Result<(), StorageError> {
-    let path = place.path(offset, &format!("{LOG_SUFFIX}{SWAP_SUFFIX}"));
+fn remove_replaced(location: &LogLocation, offset: Offset, logs: &[Offset]) -> Result<(), StorageError> {
+    let path = location.path(offset, &format!("{LOG_SUFFIX}{SWAP_SUFFIX}"));
     let failed = |error| StorageError::io(&path, error);
-    let file = place.fs.open(&path, crate::fs::Open::Read).map_err(failed)?;
+    let file = location.fs.open(&path, crate::fs::Open::Read).map_err(failed)?;
     let mut end = Offset(offset.0 + 1);
     let mut scan = HeaderScan::new(&*file, &path, 0, file.len().map_err(failed)?);
     while let Some((_, header)) = scan.next()? {
@@ -147,7 +152,7 @@ fn remove_replaced(place: &Place, offset: Offset, logs: &[Offset]) -> Result<(),
     }
     for replaced in logs.iter().filter(|base| **base > offset && **base < end) {
         for suffix in SEGMENT_SUFFIXES {
-            remove_if_exists(&*place.fs, &place.path(*replaced, suffix)).map_err(failed)?;
+            remove_if_exists(&*location.fs, &location.path(*replaced, suffix)).map_err(failed)?;
         }
     }
     Ok(())

@@ -4,9 +4,10 @@ use model::{Millis, Offset};
 
 use super::files::Files;
 use super::{Recovery, Trust};
-use crate::log::StorageError;
-use crate::log::place::Place;
-use crate::log::producers::{load_snapshot, remember_batches, remove_snapshots, replay, write_snapshot};
+use crate::error::StorageError;
+use crate::location::LogLocation;
+use crate::producer_replay::{remember_batches, replay};
+use crate::producer_snapshots::{load_snapshot, remove_snapshots, write_snapshot};
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
@@ -20,17 +21,17 @@ impl Recovery {
     /// from an older snapshot would find their transactions open.
     pub(super) fn load_producers(
         &mut self,
-        place: &Place,
+        location: &LogLocation,
         segments: &[Segment],
         files: &Files,
     ) -> Result<(Offset, ProducerState), StorageError> {
-        let failed = |error| StorageError::io(&place.dir, error);
+        let failed = |error| StorageError::io(&location.dir, error);
         let end = self.report.log_end_offset;
         let trusted = self.trusted_below.min(self.rewritten_from).min(end);
         let (usable, stale): (Vec<Offset>, Vec<Offset>) =
             files.snapshots.iter().partition(|offset| **offset <= trusted);
-        remove_snapshots(place, &stale).map_err(failed)?;
-        let (mut from, mut producers) = load_snapshot(place, &usable).map_err(failed)?;
+        remove_snapshots(location, &stale).map_err(failed)?;
+        let (mut from, mut producers) = load_snapshot(location, &usable).map_err(failed)?;
         // As in Kafka, producers found in later batches stay until the next expiration check.
         producers.remove_expired(self.now, self.producer_id_expiration_ms);
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
@@ -40,9 +41,9 @@ impl Recovery {
             if base_offset <= from {
                 continue;
             }
-            self.index_aborted(place, segments, &replay(segments, from, base_offset, &mut producers)?)?;
+            self.index_aborted(location, segments, &replay(segments, from, base_offset, &mut producers)?)?;
             from = base_offset;
-            match write_snapshot(place, base_offset, &producers) {
+            match write_snapshot(location, base_offset, &producers) {
                 Ok(file) => {
                     snapshot_offset = base_offset;
                     self.scanned.push(file);
@@ -52,7 +53,7 @@ impl Recovery {
                 Err(error) => return Err(error),
             }
         }
-        self.index_aborted(place, segments, &replay(segments, from, end, &mut producers)?)?;
+        self.index_aborted(location, segments, &replay(segments, from, end, &mut producers)?)?;
         Ok((snapshot_offset, producers))
     }
 
@@ -60,11 +61,11 @@ impl Recovery {
     /// snapshot, since recovery scans for aborted transactions only after the snapshot.
     fn index_aborted(
         &mut self,
-        place: &Place,
+        location: &LogLocation,
         segments: &[Segment],
         aborted: &[AbortedTxn],
     ) -> Result<(), StorageError> {
-        let failed = |error| StorageError::io(&place.dir, error);
+        let failed = |error| StorageError::io(&location.dir, error);
         // The process may have died between writing a marker and its index entry.
         let from_here = if self.trust == Trust::Written { Offset(0) } else { self.rewritten_from };
         let mut pushed = Vec::new();
@@ -82,7 +83,7 @@ impl Recovery {
             // Sync now, before the offset and time indexes are written. Once those exist, the next recovery
             // trusts the transaction index below the recovery point.
             pushed.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;
-            place.fs.sync_dir(&place.dir).map_err(failed)?;
+            location.fs.sync_dir(&location.dir).map_err(failed)?;
         }
         self.scanned.append(&mut pushed);
         Ok(())

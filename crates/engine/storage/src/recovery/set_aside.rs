@@ -14,9 +14,9 @@ use model::Offset;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, check_crc};
 
 use crate::checkpoint::with_suffix;
+use crate::error::StorageError;
 use crate::fs::{File, Open, copy_range, read_exact_at};
-use crate::log::StorageError;
-use crate::log::place::{LOG_SUFFIX, Place};
+use crate::location::{LOG_SUFFIX, LogLocation};
 use crate::segment::Segment;
 
 const STRAY_SUFFIX: &str = ".stray";
@@ -27,14 +27,14 @@ const MAGIC: (usize, u8) = (16, 2);
 
 /// Removes a segment from the log and keeps its records under another name. Indexes, files without an intact
 /// batch, and segments of a future log are not kept.
-pub(super) fn set_aside(place: &Place, segment: &Segment, reason: &str) -> Result<(), StorageError> {
+pub(super) fn set_aside(location: &LogLocation, segment: &Segment, reason: &str) -> Result<(), StorageError> {
     let path = segment.path();
     let file = segment.file()?;
-    if place.is_of_copy {
+    if location.is_of_copy {
         tracing::info!(path = %path.display(), bytes = segment.size, reason, "segment of a copy removed");
     } else if has_batch(&*file, &path, (0, segment.size), segment.base_offset)? {
-        let kept_as = free_name(place, segment.base_offset);
-        place.fs.rename(&path, &kept_as).map_err(|error| StorageError::io(&path, error))?;
+        let kept_as = free_name(location, segment.base_offset);
+        location.fs.rename(&path, &kept_as).map_err(|error| StorageError::io(&path, error))?;
         let (path, kept_as) = (path.display(), kept_as.display());
         tracing::warn!(%path, %kept_as, bytes = segment.size, reason, "segment set aside");
     } else {
@@ -45,22 +45,22 @@ pub(super) fn set_aside(place: &Place, segment: &Segment, reason: &str) -> Resul
 
 /// Durably copies the part of a file that is about to be truncated.
 pub(super) fn set_tail_aside(
-    place: &Place,
+    location: &LogLocation,
     (file, path): (&dyn File, &Path),
     (from, to): (u64, u64),
     end: Offset,
     reason: &str,
 ) -> Result<(), StorageError> {
-    let kept_as = free_name(place, end);
+    let kept_as = free_name(location, end);
     let copied = (|| {
-        let copy = place.fs.open(&kept_as, Open::CreateNew)?;
+        let copy = location.fs.open(&kept_as, Open::CreateNew)?;
         copy_range(file, (from, to), &*copy, 0)?;
         copy.sync_data()?;
-        place.fs.sync_dir(&place.dir)
+        location.fs.sync_dir(&location.dir)
     })();
     if let Err(error) = copied {
         // Otherwise each attempt would leave another file, and the disk may be full.
-        drop(place.fs.remove_file(&kept_as));
+        drop(location.fs.remove_file(&kept_as));
         return Err(StorageError::io(&kept_as, error));
     }
     let (path, kept_as) = (path.display(), kept_as.display());
@@ -68,10 +68,10 @@ pub(super) fn set_tail_aside(
     Ok(())
 }
 
-fn free_name(place: &Place, offset: Offset) -> PathBuf {
-    let first = with_suffix(&place.path(offset, LOG_SUFFIX), STRAY_SUFFIX);
+fn free_name(location: &LogLocation, offset: Offset) -> PathBuf {
+    let first = with_suffix(&location.path(offset, LOG_SUFFIX), STRAY_SUFFIX);
     let (mut name, mut number) = (first.clone(), 0u64);
-    while place.fs.exists(&name) {
+    while location.fs.exists(&name) {
         number += 1;
         name = with_suffix(&first, &format!(".{number}"));
     }

@@ -6,9 +6,10 @@ use model::Offset;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
 
 use super::set_aside::has_batch;
+use crate::error::StorageError;
 use crate::fs::{File, Open, read_exact_at};
-use crate::log::place::{LOG_SUFFIX, Place, parse_file_name};
-use crate::log::{StorageError, is_padding};
+use crate::location::{LOG_SUFFIX, LogLocation, parse_file_name};
+use crate::segment::is_padding;
 
 const CHUNK_BYTES: usize = 1 << 20;
 
@@ -28,16 +29,16 @@ impl MissingRecords {
 }
 
 /// Returns whether `error` only says that the last segment ends early: in nothing, in padding, or in an incomplete batch.
-pub(super) fn is_cut_short(place: &Place, error: &StorageError) -> Result<bool, StorageError> {
+pub(super) fn is_cut_short(location: &LogLocation, error: &StorageError) -> Result<bool, StorageError> {
     let StorageError::Corrupt { path, position, .. } = error else { return Ok(false) };
     let failed = |error| StorageError::io(path, error);
-    let names = place.fs.read_dir(&place.dir).map_err(failed)?;
+    let names = location.fs.read_dir(&location.dir).map_err(failed)?;
     let files = names.iter().filter_map(|name| parse_file_name(name));
     let last = files.filter(|(_, suffix)| *suffix == LOG_SUFFIX).map(|(offset, _)| offset).max();
-    let Some(base_offset) = last.filter(|last| place.path(*last, LOG_SUFFIX) == *path) else {
+    let Some(base_offset) = last.filter(|last| location.path(*last, LOG_SUFFIX) == *path) else {
         return Ok(false);
     };
-    let file = place.fs.open(path, Open::Read).map_err(failed)?;
+    let file = location.fs.open(path, Open::Read).map_err(failed)?;
     let len = file.len().map_err(failed)?;
     let mut header = [0; BATCH_HEADER_LEN];
     if file.read_at(&mut header, *position).map_err(failed)? < BATCH_HEADER_LEN {

@@ -8,8 +8,8 @@ use model::{LeaderEpoch, Offset};
 use super::batches::{BatchOf, DIR, NOW, new_log};
 use crate::fs::Fs;
 use crate::fs::serving::{self, without_waiting};
-use crate::log::producers::snapshots;
 use crate::log::{Log, LogConfig};
+use crate::producer_snapshots::snapshots;
 use crate::sim_fs::SimFs;
 
 thread_local! {

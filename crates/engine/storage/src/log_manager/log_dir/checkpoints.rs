@@ -11,9 +11,25 @@ use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, Offsets, RECOVERY_POINT_CHECKPOINT,
     REPLICATION_OFFSET_CHECKPOINT, TextFileError, store_offsets,
 };
+use crate::error::StorageError;
 use crate::fs::Fs;
-use crate::log::StorageError;
-use crate::log_manager::managed_log::{LogOffsets, ManagedLog};
+
+/// The offsets of a log that are checkpointed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::log_manager) struct LogOffsets {
+    pub(in crate::log_manager) recovery_point: Offset,
+    pub(in crate::log_manager) log_start_offset: Offset,
+    pub(in crate::log_manager) high_watermark: Offset,
+}
+
+/// An open log, as the checkpoints see it.
+pub(in crate::log_manager) trait CheckpointedLog {
+    fn partition(&self) -> &TopicPartition;
+    /// Returns the log's offsets, unless it is closed or this version of the checkpoints already has them.
+    fn changed_offsets(&self, version: u64) -> Option<LogOffsets>;
+    /// Reports that the result of `changed_offsets` is durable.
+    fn offsets_written(&self, version: u64, offsets: LogOffsets);
+}
 
 /// The checkpoints as they are on disk. For logs that are not open, they are the only source of these
 /// offsets.
@@ -64,7 +80,7 @@ impl LogDir {
         partition: &TopicPartition,
     ) -> Result<(), TextFileError> {
         if self.checkpoints.lock().stale.contains(partition) {
-            self.write_checkpoints(fs, &[])
+            self.write_checkpoints::<dyn CheckpointedLog>(fs, &[])
         } else {
             Ok(())
         }
@@ -231,17 +247,17 @@ impl LogDir {
 
     /// Writes each of the three checkpoints that differs from its file on disk. Logs that are not open keep
     /// their entries.
-    pub(in crate::log_manager) fn write_checkpoints(
+    pub(in crate::log_manager) fn write_checkpoints<L: CheckpointedLog + ?Sized>(
         &self,
         fs: &dyn Fs,
-        open: &[Arc<ManagedLog>],
+        open: &[Arc<L>],
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
         let checkpoints = self.checkpoints.lock();
         let (version, is_stale) = (checkpoints.version, !checkpoints.stale.is_empty());
         drop(checkpoints);
         // Most logs are idle and cost only this check.
-        let logs: Vec<_> = open.iter().filter_map(|log| Some((log, log.news_for(version)?))).collect();
+        let logs: Vec<_> = open.iter().filter_map(|log| Some((log, log.changed_offsets(version)?))).collect();
         if logs.is_empty() && !is_stale {
             return Ok(());
         }
@@ -274,7 +290,7 @@ impl LogDir {
         // Rewritten only to drop stale entries; open logs contribute no changes here.
         replace(CLEANER_OFFSET_CHECKPOINT, |it| &mut it.cleaned_up_to, cleaned_up_to)?;
         self.checkpoints.lock().stale.clear();
-        logs.iter().for_each(|(log, offsets)| log.note(version, *offsets));
+        logs.iter().for_each(|(log, offsets)| log.offsets_written(version, *offsets));
         Ok(())
     }
 }

@@ -19,8 +19,7 @@ use super::{BOOT_ID, CLEAN_SHUTDOWN, parse_broker_epoch};
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, Offsets, TextFileError, load_offsets, load_text, store_offsets, store_text,
 };
-use crate::fs::{Fs, Open};
-use crate::log::place::remove_if_exists;
+use crate::fs::{Fs, Open, remove_if_exists};
 use crate::log_manager::parse_dir_name;
 use crate::meta_properties::META_PROPERTIES;
 use crate::recovery::Origin;

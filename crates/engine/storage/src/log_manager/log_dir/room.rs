@@ -7,8 +7,8 @@ use std::sync::Arc;
 use model::TopicPartition;
 
 use super::LogDir;
+use crate::error::StorageError;
 use crate::fs::Fs;
-use crate::log::StorageError;
 use crate::reserve::{Reserve, ReservedFs, User};
 
 /// The coordinators' internal topics. Consumers cannot make progress unless these are writable.

@@ -18,7 +18,7 @@ use crate::checkpoint::{
 };
 use crate::epoch_cache::LEADER_EPOCH_CHECKPOINT;
 use crate::fs::Fs;
-use crate::log::place::{LOG_SUFFIX, parse_file_name};
+use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log_manager::{CLEAN_SHUTDOWN, parse_dir_name};
 use crate::meta_properties::META_PROPERTIES;
 use crate::partition_metadata::PARTITION_METADATA;

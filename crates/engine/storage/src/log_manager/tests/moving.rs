@@ -6,7 +6,7 @@ use model::LeaderEpoch;
 
 use super::*;
 use crate::log::tests::batches::BatchOf;
-use crate::log_manager::future_log::parse_future_name;
+use crate::log_manager::future_dir::parse_future_name;
 use crate::log_manager::{FutureLog, ManagedLog};
 
 const RECORDS: i64 = 5;

@@ -7,7 +7,6 @@ use model::{ErrorCode, Offset, TopicPartition};
 
 use crate::checkpoint::TextFileError;
 use crate::fault::Fault;
-use crate::producer_state::ProducerError;
 
 /// A disk error, corrupt data, or an offset out of range.
 #[derive(Debug, thiserror::Error)]
@@ -68,32 +67,5 @@ impl StorageError {
     #[must_use]
     pub fn is_full_disk(&self) -> bool {
         self.fault() == Fault::NoRoom
-    }
-}
-
-/// The reason a leader rejected a batch. Nothing was appended.
-#[derive(Debug, thiserror::Error)]
-pub enum AppendError {
-    #[error(transparent)]
-    Producer(#[from] ProducerError),
-    #[error(transparent)]
-    Storage(#[from] StorageError),
-    #[error("a batch of {bytes} bytes does not fit into a segment of {segment_bytes} bytes")]
-    TooLargeForSegment { bytes: usize, segment_bytes: i32 },
-    /// A copied batch must keep its offsets, but the log already has records there.
-    #[error("offset {base_offset} is taken: the log ends at {log_end_offset}")]
-    OffsetTaken { base_offset: Offset, log_end_offset: Offset },
-}
-
-impl AppendError {
-    /// Returns the error code for clients.
-    #[must_use]
-    pub fn error_code(&self) -> ErrorCode {
-        match self {
-            Self::Producer(error) => error.error_code(),
-            Self::Storage(error) => error.error_code(),
-            Self::TooLargeForSegment { .. } => ErrorCode::RecordListTooLarge,
-            Self::OffsetTaken { .. } => ErrorCode::OffsetOutOfRange,
-        }
     }
 }

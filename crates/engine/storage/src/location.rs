@@ -1,13 +1,13 @@
 //! The location and names of a log's files.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use model::Offset;
 
 use crate::fs::serving::{elsewhere, read_elsewhere};
-use crate::fs::{File, FileSlot, Fs, Open};
+use crate::fs::{File, FileSlot, Fs, Open, remove_if_exists};
 
 pub(crate) const LOG_SUFFIX: &str = ".log";
 pub(crate) const INDEX_SUFFIX: &str = ".index";
@@ -27,7 +27,7 @@ pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 
 /// A partition's directory, with an optional extra suffix for segment file names.
 #[derive(Debug)]
-pub(crate) struct Place {
+pub(crate) struct LogLocation {
     pub(crate) fs: Arc<dyn Fs>,
     pub(crate) dir: PathBuf,
     /// Appended after the file type's suffix. Empty except for compaction output.
@@ -36,7 +36,7 @@ pub(crate) struct Place {
     pub(crate) is_of_copy: bool,
 }
 
-impl Place {
+impl LogLocation {
     pub(crate) fn new(fs: Arc<dyn Fs>, dir: PathBuf) -> Self {
         Self { fs, dir, stage: "", is_of_copy: false }
     }
@@ -76,13 +76,6 @@ impl Place {
     pub(crate) fn remove(&self, slot: &FileSlot, offset: Offset, suffix: &str) -> io::Result<()> {
         self.fs.file_cache().close(slot);
         remove_if_exists(&*self.fs, &self.path(offset, suffix))
-    }
-}
-
-pub(crate) fn remove_if_exists(fs: &dyn Fs, path: &Path) -> io::Result<()> {
-    match fs.remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
     }
 }
 

@@ -1,0 +1,118 @@
+//! Derives producer state from a log's batches, on append and after a truncation or restart.
+
+use model::batch::BatchHeader;
+use model::{EndTxnMarker, Millis, Offset, TransactionMarker};
+
+use crate::error::StorageError;
+use crate::fs::mapped_reads::inspect;
+use crate::producer_state::ProducerState;
+use crate::segment::Segment;
+use crate::txn_index::AbortedTxn;
+
+/// How many bytes before a snapshot are scanned for batches that a producer may retry. The second distance is
+/// used only if the first was not enough.
+const REMEMBERED_BYTES: [u64; 2] = [128 << 10, 1 << 20];
+
+/// Returns the transaction marker in a control batch, or `None` if it holds another kind of record.
+pub(crate) fn marker(header: &BatchHeader, batch: &[u8]) -> Option<EndTxnMarker> {
+    EndTxnMarker::of_batch(header, batch).ok().flatten()
+}
+
+/// Applies a batch from the log to the producer state. `read_marker` reads the batch's only record. Returns
+/// the transaction that the batch aborts, if any.
+pub(crate) fn apply_batch(
+    producers: &mut ProducerState,
+    header: &BatchHeader,
+    read_marker: impl FnOnce() -> Result<Option<EndTxnMarker>, StorageError>,
+) -> Result<Option<AbortedTxn>, StorageError> {
+    if !header.attributes.is_control() {
+        producers.update(header);
+        return Ok(None);
+    }
+    // Other control records belong to the metadata log and have no producer.
+    let Some(marker) = read_marker()? else { return Ok(None) };
+    let first_offset = producers.end_transaction(header, marker.coordinator_epoch);
+    let last_stable_offset = producers.first_undecided_offset().unwrap_or_else(|| header.next_offset());
+    Ok(first_offset.filter(|_| marker.marker == TransactionMarker::Abort).map(|first_offset| AbortedTxn {
+        producer_id: header.producer_id,
+        first_offset,
+        last_offset: header.last_offset(),
+        last_stable_offset,
+    }))
+}
+
+/// Restores each producer's earlier batches from the log, since a snapshot holds only the last one. Without
+/// them, a producer that retries after a lost response would get an out-of-order error. Only producers that
+/// wrote after `since` are considered.
+pub(crate) fn remember_batches(
+    segments: &[Segment],
+    snapshot_offset: Offset,
+    producers: &mut ProducerState,
+    since: Millis,
+) -> Result<(), StorageError> {
+    for bytes in REMEMBERED_BYTES {
+        if !producers.forgot_batches(since) {
+            return Ok(());
+        }
+        let mut headers = Vec::new();
+        let mut left = bytes;
+        let before = segments.iter().rev().filter(|segment| segment.base_offset < snapshot_offset);
+        for segment in before {
+            let end = segment.find(snapshot_offset)?.map_or(segment.size, |found| found.position);
+            let start = if end > left { segment.cut(0, end - left)?.0 } else { 0 };
+            let (file, path) = (segment.file()?, segment.path());
+            let mut scan = segment.scan(&*file, &path, start, end);
+            let mut of_segment = Vec::new();
+            while let Some((_, header)) = scan.next()? {
+                of_segment.push(header);
+            }
+            headers.push(of_segment);
+            left = left.saturating_sub(end - start);
+            if left == 0 || start > 0 {
+                break;
+            }
+        }
+        headers.iter().rev().flatten().for_each(|header| producers.remember(header));
+    }
+    Ok(())
+}
+
+/// Applies the batches between two offsets to the producer state, and returns the transactions that they
+/// abort. Records below the log start offset are included if they still exist: they may hold the marker of a
+/// transaction that is open in the snapshot.
+pub(crate) fn replay(
+    segments: &[Segment],
+    from: Offset,
+    to: Offset,
+    producers: &mut ProducerState,
+) -> Result<Vec<AbortedTxn>, StorageError> {
+    let mut aborted = Vec::new();
+    let first_base = segments.first().map_or(Offset(0), |segment| segment.base_offset);
+    if from < first_base {
+        producers.forget_open_transactions();
+    }
+    let from = from.max(first_base);
+    let first = segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
+    for segment in segments.get(first..).unwrap_or_default() {
+        if segment.base_offset >= to || from >= to {
+            break;
+        }
+        let Some(start) = segment.find(from)? else { continue };
+        let (file, path) = (segment.file()?, segment.path());
+        let mut scan = segment.scan(&*file, &path, start.position, segment.size);
+        while let Some((position, header)) = scan.next()? {
+            if header.base_offset >= to {
+                break;
+            }
+            if !header.has_producer_id() {
+                continue;
+            }
+            let read_marker = || {
+                inspect(&*file, position, header.size(), |batch| marker(&header, batch))
+                    .map_err(|e| StorageError::io(&path, e))
+            };
+            aborted.extend(apply_batch(producers, &header, read_marker)?);
+        }
+    }
+    Ok(aborted)
+}

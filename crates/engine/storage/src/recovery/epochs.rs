@@ -1,0 +1,42 @@
+//! Restores a log's leader epochs, from their checkpoint or from the batches.
+
+use model::{LeaderEpoch, Offset};
+
+use crate::checkpoint::{TextFileError, load_text};
+use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache};
+use crate::error::StorageError;
+use crate::location::LogLocation;
+use crate::segment::Segment;
+
+/// Loads the epoch checkpoint. A malformed one counts as missing, since the epochs can be rebuilt from the
+/// batches.
+pub(super) fn load_epochs(location: &LogLocation) -> Result<Option<LeaderEpochCache>, StorageError> {
+    let path = location.dir.join(LEADER_EPOCH_CHECKPOINT);
+    let text = load_text(&*location.fs, &path);
+    match text.and_then(|text| text.map(|text| LeaderEpochCache::decode(&path, &text)).transpose()) {
+        Ok(epochs) => Ok(epochs),
+        Err(error @ TextFileError::Io { .. }) => Err(error.into()),
+        Err(error) => {
+            tracing::warn!(%error, "leader epochs are read from the batches");
+            Ok(None)
+        }
+    }
+}
+
+pub(super) fn epochs_of_batches(segments: &[Segment]) -> Result<LeaderEpochCache, StorageError> {
+    let mut epochs = LeaderEpochCache::default();
+    for segment in segments {
+        let (file, path) = (segment.file()?, segment.path());
+        let mut scan = segment.scan(&*file, &path, 0, segment.size);
+        while let Some((_, header)) = scan.next()? {
+            note_epoch(&mut epochs, header.partition_leader_epoch, header.base_offset);
+        }
+    }
+    Ok(epochs)
+}
+
+pub(super) fn note_epoch(epochs: &mut LeaderEpochCache, epoch: LeaderEpoch, offset: Offset) {
+    if epochs.latest() < Some(epoch) {
+        epochs.assign(epoch, offset);
+    }
+}

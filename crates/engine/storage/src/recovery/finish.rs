@@ -1,0 +1,93 @@
+//! Completes recovery once the end of the log is known: restores the producers and collects the files that need a sync.
+
+use model::Offset;
+
+use super::files::Files;
+use super::{Loaded, LoadedFiles, Recovery, Trust};
+use crate::epoch_cache::LeaderEpochCache;
+use crate::error::StorageError;
+use crate::fs::copy_range;
+use crate::gaps::Gaps;
+use crate::location::LogLocation;
+use crate::segment::Segment;
+
+impl Recovery {
+    pub(super) fn finish(
+        mut self,
+        location: &LogLocation,
+        mut segments: Vec<Segment>,
+        files: &Files,
+        mut epochs: LeaderEpochCache,
+    ) -> Result<Loaded, StorageError> {
+        let log_end_offset = self.report.log_end_offset;
+        let first = segments.first().map_or(Offset(0), |first| first.base_offset);
+        let log_start_offset = self.hint.log_start_offset.unwrap_or(first).max(first);
+        let (snapshot_offset, producers) = self.load_producers(location, &segments, files)?;
+        // Only the active segment is appended to; the others' indexes are complete.
+        let sealed = segments.len().saturating_sub(1);
+        let bases = segments.iter().map(|segment| segment.base_offset);
+        let ends: Vec<Offset> = bases.skip(1).chain([log_end_offset]).collect();
+        match self.trust {
+            Trust::Flushed if !self.origin.is_copy() => self.write_again(&segments, &ends)?,
+            // The walk skipped everything before the last index entry.
+            Trust::Written => self.gaps = Gaps::find(&segments, self.recovery_point)?,
+            Trust::Flushed | Trust::Closed => {}
+        }
+        for (index, segment) in (0..).zip(&mut segments) {
+            let is_unflushed = ends.get(index).is_some_and(|end| *end >= self.recovery_point);
+            let is_walked = self.walked.contains(&segment.base_offset);
+            if index < sealed && (is_walked || is_unflushed) {
+                self.scanned.extend(segment.seal()?);
+            }
+            if is_walked || is_unflushed {
+                let file = segment.file()?;
+                // The file has now been verified, or is exactly as it was written.
+                file.set_inode_marker();
+                self.scanned.push(file);
+                self.scanned.extend(segment.txn_index_file()?);
+            }
+        }
+        // At other trust levels no write was lost, and the scan from the last index entry has seen all
+        // timestamps that the time index lacks.
+        if let Some(active) = segments.last_mut().filter(|_| self.trust == Trust::Flushed) {
+            self.scanned.extend(active.complete_time_index()?);
+        }
+        // A tiered log keeps the epochs of its records in remote storage.
+        let epochs_from =
+            if self.is_tiered { self.hint.log_start_offset.unwrap_or(Offset(0)) } else { log_start_offset };
+        let cut_at_start = epochs.truncate_from_start(epochs_from);
+        epochs.truncate_from_end(Offset(log_end_offset.0 + 1));
+        let is_clean = self.trust == Trust::Closed;
+        let recovery_point = if is_clean { log_end_offset } else { self.recovery_point.min(log_end_offset) };
+        let files = Some(LoadedFiles {
+            segments,
+            snapshot_offset,
+            epochs_changed: cut_at_start || !is_clean,
+            unsynced: (!is_clean).then_some(self.scanned),
+        });
+        let (gaps, report) = (self.gaps, self.report);
+        Ok(Loaded {
+            log_start_offset,
+            log_end_offset,
+            recovery_point,
+            gaps,
+            epochs,
+            producers,
+            files,
+            report,
+        })
+    }
+
+    /// Rewrites the data after the recovery point, so that the next sync includes it. It may exist only in
+    /// the page cache: pages that a sync failed to write stay readable, but no later sync writes them.
+    fn write_again(&self, segments: &[Segment], ends: &[Offset]) -> Result<(), StorageError> {
+        let from = self.recovery_point;
+        for (segment, _) in segments.iter().zip(ends).filter(|(_, end)| **end > from) {
+            let at = segment.find(from)?.map_or(segment.size, |found| found.position);
+            let (file, path) = (segment.file()?, segment.path());
+            let written = copy_range(&*file, (at, segment.size), &*file, at);
+            written.map_err(|error| StorageError::io(&path, error))?;
+        }
+        Ok(())
+    }
+}
