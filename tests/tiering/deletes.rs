@@ -157,7 +157,7 @@ fn a_topic_gets_remote_storage_again_when_nothing_is_left_of_before() {
     assert!(start > 50, "{start}");
     assert_eq!(setting.read(), (start..100).collect::<Vec<_>>());
     let refused = setting.set("remote.storage.enable=true");
-    assert!(refused.stderr.contains("is being deleted, try again"), "{refused}");
+    assert!(refused.stderr.contains("are still being deleted"), "{refused}");
     away.bring_back();
 
     until("it can be switched on again", || setting.set("remote.storage.enable=true").code == Some(0));

@@ -63,7 +63,7 @@ fn slow_requests_hold_up_neither_clients_nor_the_quorum_nor_a_stop() {
     assert!(senders.iter().all(is_unanswered));
 
     cluster.stop(busy);
-    assert!(!cluster.log(busy).contains("connections cut"), "{}", cluster.log(busy));
+    assert!(!cluster.log(busy).contains("requests in flight"), "{}", cluster.log(busy));
 }
 
 #[test]

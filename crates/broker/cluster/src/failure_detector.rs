@@ -100,10 +100,10 @@ impl FailureDetector {
             return;
         }
         match self.node.controller.fence_brokers(&gone).await {
-            Ok(()) => tracing::warn!(brokers = ?gone, "fenced: their hosts refuse connections"),
+            Ok(()) => tracing::warn!(brokers = ?gone, "fenced brokers whose hosts refuse connections"),
             // They are probed again later: this node may only just have become the active controller.
             Err(error) => {
-                tracing::info!(brokers = ?gone, %error, "brokers that are gone were not fenced yet");
+                tracing::info!(brokers = ?gone, %error, "failed to fence unreachable brokers; will retry");
             }
         }
     }

@@ -62,7 +62,7 @@ impl IsrUpdater {
             let to_repeat = match self.ask_controller(&request).await {
                 Ok(response) => deliver(with_proposals, &response),
                 Err(error) => {
-                    tracing::warn!(%error, "the controller was not told of in-sync replicas");
+                    tracing::warn!(%error, "failed to send ISR changes to the controller");
                     with_proposals.into_iter().map(|(partition, _)| partition).collect()
                 }
             };
@@ -134,7 +134,7 @@ fn deliver(
         match (error, found) {
             (ErrorCode::None, Some(found)) => partition.isr_answered(&proposal, agreed(found)),
             (ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted, _) => {
-                tracing::info!(partition = %partition.id(), isr = ?proposal.isr, "in-sync replicas not changed: {error}");
+                tracing::info!(partition = %partition.id(), isr = ?proposal.isr, "failed to change the ISR: {error}");
                 partition.isr_answered(&proposal, IsrAnswer::Refused);
             }
             (
@@ -146,11 +146,11 @@ fn deliver(
                 | ErrorCode::NewLeaderElected,
                 _,
             ) => {
-                tracing::debug!(partition = %partition.id(), isr = ?proposal.isr, "in-sync replicas not changed: {error}");
+                tracing::debug!(partition = %partition.id(), isr = ?proposal.isr, "failed to change the ISR: {error}");
                 partition.isr_answered(&proposal, IsrAnswer::Outdated);
             }
             _ => {
-                tracing::debug!(partition = %partition.id(), "in-sync replicas not changed: {error}");
+                tracing::debug!(partition = %partition.id(), "failed to change the ISR: {error}");
                 to_repeat.push(partition);
             }
         }

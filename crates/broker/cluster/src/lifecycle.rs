@@ -98,7 +98,7 @@ impl Lifecycle {
                     if is_stopping || answer.is_fenced { EAGER_INTERVAL.min(interval) } else { interval }
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "the controller did not take a heartbeat");
+                    tracing::warn!(%error, "failed to send a heartbeat to the controller");
                     let wait = retry.min(interval);
                     retry = retry.saturating_mul(2);
                     wait
@@ -187,20 +187,20 @@ impl Lifecycle {
         if !self.has_successors() {
             return;
         }
-        tracing::info!("leaving the cluster: others are to lead what this broker leads");
+        tracing::info!("starting controlled shutdown; moving leadership to other brokers");
         let mut may_stop = self.may_stop.subscribe();
         self.is_stopping.send_replace(true);
         self.is_asked.notify_one();
         tokio::select! {
-            _ = may_stop.wait_for(|may_stop| *may_stop) => tracing::info!("left the cluster"),
+            _ = may_stop.wait_for(|may_stop| *may_stop) => tracing::info!("controlled shutdown completed"),
             () = tokio::time::sleep(CONTROLLED_SHUTDOWN_MAX) => {
-                tracing::warn!("the controller did not let this broker go, it stops all the same");
+                tracing::warn!("controlled shutdown timed out; stopping anyway");
             }
             () = self.without_successors() => {
-                tracing::info!("nobody is left who could lead what this broker leads");
+                tracing::info!("no other broker can take over leadership; stopping");
             }
             () = self.silence() => {
-                tracing::warn!("no active controller answers, this broker stops all the same");
+                tracing::warn!("no active controller responds; stopping without controlled shutdown");
             }
         }
     }

@@ -125,7 +125,7 @@ impl LogCleaning {
     /// `log.cleaner.enable` is false.
     pub(crate) async fn keep_threads(self: Arc<Self>) {
         if !self.config.get_bool(keys::LOG_CLEANER_ENABLE) {
-            tracing::info!("logs are not compacted: {} is false", keys::LOG_CLEANER_ENABLE);
+            tracing::info!("log compaction is disabled because {} is false", keys::LOG_CLEANER_ENABLE);
             return;
         }
         while !self.shutdown.is_cancelled() {
@@ -149,7 +149,7 @@ impl LogCleaning {
         for (index, runs) in running.iter_mut().enumerate().take(wanted).filter(|(_, runs)| !**runs) {
             match self.start(index) {
                 Ok(()) => *runs = true,
-                Err(error) => tracing::warn!(%error, "cleaner thread not started"),
+                Err(error) => tracing::warn!(%error, "failed to start a log cleaner thread"),
             }
         }
     }
@@ -241,7 +241,7 @@ impl LogCleaning {
         );
         if stats.records_without_key > 0 {
             let records = stats.records_without_key;
-            tracing::warn!(%topic, partition, records, "records without a key were removed");
+            tracing::warn!(%topic, partition, records, "compaction removed records that have no key");
         }
         let mut figures = self.figures.lock();
         figures.runs += 1;

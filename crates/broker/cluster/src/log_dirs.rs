@@ -103,7 +103,7 @@ impl LogDirMonitor {
         let registered = image.broker(self.node.node_id).filter(|_| self.node.is_broker())?;
         (registered.epoch > self.node.broker_epoch).then(|| {
             format!(
-                "another process was registered as broker {} after this one: start it again, with a node.id that nobody else has",
+                "another process has registered as broker {}; make sure that node.id is unique, then restart",
                 self.node.node_id
             )
         })
@@ -136,11 +136,14 @@ impl LogDirMonitor {
         }
         match self.node.controller.log_dirs_offline(broker, &online, &lost).await {
             Ok(()) => {
-                tracing::warn!(partitions = lost.len(), "partitions are offline with their log directory");
+                tracing::warn!(
+                    partitions = lost.len(),
+                    "partitions are offline because their log directory failed"
+                );
                 true
             }
             Err(error) => {
-                tracing::warn!(%error, "the controller was not told of an offline log directory");
+                tracing::warn!(%error, "failed to report an offline log directory to the controller");
                 false
             }
         }
@@ -159,7 +162,7 @@ impl LogDirMonitor {
             self.tell_placed_to_other(&assignments).await
         };
         if let Err(error) = &told {
-            tracing::warn!(%error, "the controller was not told of the log directories of new partitions");
+            tracing::warn!(%error, "failed to report log directory assignments to the controller");
         }
         told.is_ok()
     }

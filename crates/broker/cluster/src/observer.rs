@@ -77,8 +77,8 @@ pub async fn discover(config: &Config, security: &PeerSecurity) -> Discovered {
         }
         if round.is_multiple_of(NOTICE_AFTER_ROUNDS) {
             tracing::warn!(
-                "no controller answers yet: see controller.quorum.voters and .bootstrap.servers. The first controller of a \
-                 new cluster is formatted with `ottla storage format --standalone`"
+                "no controller responds yet; check controller.quorum.voters and controller.quorum.bootstrap.servers. \
+                 For a new cluster, format the first controller with `ottla storage format --standalone`"
             );
         }
         tokio::time::sleep(RETRY_INTERVAL).await;
@@ -133,7 +133,7 @@ impl MetadataFetcher {
     pub async fn run(mut self) {
         loop {
             if let Err(error) = self.fetch().await {
-                tracing::debug!(%error, "metadata not fetched");
+                tracing::debug!(%error, "failed to fetch metadata from the controller");
                 self.controller.leader_told(None);
                 // The address may have led to another node: the next connection resolves it again.
                 self.client = None;
@@ -204,7 +204,7 @@ impl MetadataFetcher {
             let Records::Bytes(bytes) = &piece.unaligned_records else { return Ok(()) };
             if bytes.is_empty() {
                 return Err(io::Error::other(format!(
-                    "controller at {host}:{port}: a piece of a snapshot without bytes"
+                    "controller at {host}:{port}: received an empty snapshot chunk"
                 )));
             }
             snapshot.push(bytes)?;

@@ -58,7 +58,9 @@ pub async fn register(
             }
         };
         if Instant::now() >= deadline {
-            return Err(format!("not registered within initial.broker.registration.timeout.ms: {failed}"));
+            return Err(format!(
+                "failed to register within initial.broker.registration.timeout.ms: {failed}"
+            ));
         }
         if Instant::now() >= notice {
             tracing::warn!(reason = failed, "waiting for the controllers");
@@ -75,7 +77,7 @@ pub async fn register(
 
 fn refusal(code: ErrorCode) -> String {
     let hint = match code {
-        ErrorCode::InconsistentClusterId => ": it belongs to another cluster, as its meta.properties says",
+        ErrorCode::InconsistentClusterId => ": its meta.properties has the id of another cluster",
         ErrorCode::DuplicateBrokerRegistration => {
             ": another process runs with the same node.id, or its session (broker.session.timeout.ms) has not expired yet"
         }

@@ -56,7 +56,7 @@ impl ReplicaMover {
         }
         match self.node.log_manager.begin_move(id, to) {
             Ok(true) => {
-                tracing::info!(partition = %id, log_dir = %to.path().display(), "replica moves to another log directory");
+                tracing::info!(partition = %id, log_dir = %to.path().display(), "moving a replica to another log directory");
                 self.wake.notify_one();
                 Ok(())
             }
@@ -64,11 +64,11 @@ impl ReplicaMover {
             Err(LogManagerError::Io { path, source })
                 if source.kind() == std::io::ErrorKind::InvalidFilename =>
             {
-                tracing::warn!(partition = %id, path = %path.display(), %source, "replica cannot be moved");
+                tracing::warn!(partition = %id, path = %path.display(), %source, "failed to start moving a replica");
                 Err(ErrorCode::InvalidTopicException)
             }
             Err(error) => {
-                tracing::warn!(partition = %id, %error, "replica cannot be moved");
+                tracing::warn!(partition = %id, %error, "failed to start moving a replica");
                 Err(ErrorCode::KafkaStorageError)
             }
         }
@@ -96,7 +96,7 @@ impl ReplicaMover {
                 Some(ended) = running.join_next() => match ended {
                     Ok(id) => drop(busy.remove(&id)),
                     // A move that panicked is not retried.
-                    Err(error) => tracing::error!(%error, "a move between log directories has ended"),
+                    Err(error) => tracing::error!(%error, "a replica move between log directories ended unexpectedly"),
                 },
                 () = self.node.shutdown.cancelled() => return,
             }
@@ -110,7 +110,7 @@ impl ReplicaMover {
         {
             let error = match self.copy_and_finish(id, &future) {
                 Ok(true) => {
-                    tracing::info!(partition = %id, "replica has moved to another log directory");
+                    tracing::info!(partition = %id, "moved a replica to another log directory");
                     self.node.log_manager.remove_deleted();
                     return;
                 }
@@ -118,7 +118,7 @@ impl ReplicaMover {
                 Err(_) if !self.node.log_manager.is_moving(&future) => continue,
                 Err(error) => error,
             };
-            tracing::error!(partition = %id, %error, "replica not moved to another log directory");
+            tracing::error!(partition = %id, %error, "failed to move a replica to another log directory");
             if matches!(error, PartitionError::Offline) {
                 // Keep the partial copy: it may be all that is left of the log.
                 self.node.log_manager.abandon_future(id);

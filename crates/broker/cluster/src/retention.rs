@@ -39,7 +39,9 @@ impl Retention {
         while self.sleep(wait).await {
             let now = clock.now(clock::now(), clock::since_boot());
             if clock.is_held_back() {
-                tracing::warn!("the clock was set forwards: retention goes by the old time for an hour");
+                tracing::warn!(
+                    "the system clock jumped forward; retention keeps using the earlier time for one hour"
+                );
             }
             let this = Arc::clone(&self);
             let pass = move || {

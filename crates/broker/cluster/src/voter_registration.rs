@@ -68,14 +68,14 @@ impl VoterRegistration {
 
 fn done(wish: &Wish) -> String {
     match wish {
-        Wish::Update(_) => "the quorum knows where this controller is now".to_owned(),
+        Wish::Update(_) => "updated this controller's endpoints in the voter set".to_owned(),
         Wish::RemoveOld(old) => {
             format!(
-                "the voter with this node's id and its former directory, {}, is removed",
+                "removed the voter with this node's id and its previous directory id {}",
                 old.directory_id
             )
         }
-        Wish::Add(_) => "this controller votes".to_owned(),
+        Wish::Add(_) => "added this controller to the voter set".to_owned(),
     }
 }
 

@@ -89,6 +89,6 @@ pub fn answer_all<S: Message>(
 
 /// Handles a shard response of the wrong type. This is a bug, which the client sees as UNKNOWN_SERVER_ERROR.
 pub fn unexpected(response: &GroupResponse) -> ErrorCode {
-    tracing::error!(?response, "a group shard answered another question");
+    tracing::error!(?response, "internal error: unexpected group coordinator response");
     ErrorCode::UnknownServerError
 }

@@ -148,7 +148,7 @@ impl Families {
         });
         let mut text = String::new();
         if let Err(error) = TextEncoder::new().encode_utf8(&told.collect::<Vec<_>>(), &mut text) {
-            tracing::error!(%error, "metrics cannot be written as text");
+            tracing::error!(%error, "failed to encode metrics");
         }
         text
     }

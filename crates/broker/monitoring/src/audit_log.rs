@@ -150,7 +150,7 @@ impl AuditTopic {
                 self.writer.write(topic, |topic| self.partition_of(topic), &batch.build()).await
             {
                 let (topic, lost) = (&*self.name, entries.len() - written);
-                tracing::warn!(topic, lost, %error, "entries of the audit are lost: see ottla.audit.topic");
+                tracing::warn!(topic, lost, %error, "failed to write audit entries, which are lost; check the topic in ottla.audit.topic");
                 break;
             }
             written = end;

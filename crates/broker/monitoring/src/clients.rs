@@ -23,7 +23,8 @@ pub fn clients(node: Option<&Node>, now: Monotonic) -> String {
     let mut text = encode(&clients);
     let _ = write!(
         text,
-        "# HELP {LOST} Numbers that clients have pushed and for which there was no room.\n# TYPE {LOST} counter\n{LOST} {lost}\n"
+        "# HELP {LOST} Client telemetry samples dropped because the store was full.\n# TYPE {LOST} \
+         counter\n{LOST} {lost}\n"
     );
     text
 }
@@ -48,10 +49,10 @@ fn encode(clients: &[(Uuid, Client)]) -> String {
         }
     }
     let mut text = String::new();
-    let head = "Always 1, with what is known of a client that pushes its metrics.";
+    let head = "Always 1. The labels describe a client that pushes telemetry.";
     push_family(&mut text, INFO, head, (false, info));
     for (name, family) in families {
-        push_family(&mut text, &name, "Told by clients.", family);
+        push_family(&mut text, &name, "Reported by clients.", family);
     }
     text
 }

@@ -71,7 +71,7 @@ async fn write(writer: &TopicWriter, node_id: BrokerId, records: &[Record], time
             batch.push(time, Some(record.key.as_bytes()), Some(&record.value), &[]);
         }
         if let Err(error) = writer.write(topic, index, &batch.build()).await {
-            tracing::warn!(topic = TOPIC, %error, "metrics for Cruise Control not written");
+            tracing::warn!(topic = TOPIC, %error, "failed to write metrics for Cruise Control");
             return;
         }
     }

@@ -36,7 +36,10 @@ pub fn connection_limits(config: &Config, dynamic: &DynamicBrokerConfigs) -> Con
         };
         let ips = addresses(host);
         if ips.is_empty() {
-            tracing::warn!(entry, "max.connections.per.ip.overrides: the host has no address now, ignored");
+            tracing::warn!(
+                entry,
+                "failed to resolve a host in max.connections.per.ip.overrides; ignoring it"
+            );
         }
         per_ip_overrides.extend(ips.into_iter().map(|ip| (ip, max)));
     }
@@ -116,7 +119,7 @@ fn per_listener(config: &Config, dynamic: &DynamicBrokerConfigs, key: &str) -> H
         match text.trim().parse::<i32>().ok().and_then(|max| usize::try_from(max).ok()) {
             Some(max) => Some((listener.name, max)),
             None => {
-                tracing::warn!(key, text, "not a number of connections, ignored");
+                tracing::warn!(key, text, "ignoring a connection limit that is not a number");
                 None
             }
         }

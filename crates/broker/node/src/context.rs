@@ -182,7 +182,7 @@ impl RequestContext {
             Err(error) => {
                 let (client, client_id) = (self.origin.address(), &*self.client_id);
                 let (api, version) = (self.api_key.name(), self.api_version);
-                tracing::error!(client, client_id, api, version, %error, "response not sent");
+                tracing::error!(client, client_id, api, version, %error, "failed to encode a response");
                 return None;
             }
         };

@@ -127,7 +127,7 @@ impl ControllerChannel {
             let failed = match tokio::time::timeout(rest, self.attempt(version, request)).await {
                 Ok(Ok(response)) => return Ok(response),
                 Ok(Err(Failed(reason))) => reason,
-                Err(_) => "the active controller does not answer".to_owned(),
+                Err(_) => "the active controller does not respond".to_owned(),
             };
             if Instant::now() + RETRY_INTERVAL >= deadline {
                 return Err(ApiError::new(ErrorCode::NotController, failed));
@@ -166,10 +166,10 @@ impl ControllerChannel {
             return Err(Failed("no controller is active".to_owned()));
         };
         if leader == self.node_id {
-            return Err(Failed("this controller is not active yet, or not any more".to_owned()));
+            return Err(Failed("this controller is the quorum leader but is not active".to_owned()));
         }
         let Some(place) = self.controller.address_of(leader) else {
-            return Err(Failed(format!("controller {leader} is active, and its address is not known")));
+            return Err(Failed(format!("controller {leader} is active, but its address is unknown")));
         };
         let route = (place, leader, purpose);
         let mut clients = self.clients.lock();
@@ -203,7 +203,7 @@ impl ControllerChannel {
         let response = match client.send_within(ATTEMPT_MAX, 0, &request).await {
             Ok(response) => response,
             Err(error) => {
-                tracing::debug!(%error, "request not forwarded");
+                tracing::debug!(%error, "failed to forward a request to the controller");
                 return Forwarded::Failed;
             }
         };

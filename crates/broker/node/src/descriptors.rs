@@ -14,13 +14,13 @@ const CONNECTIONS_WISHED: usize = 1_000;
 /// Raises the soft limit on open files to the hard limit. Call this before anything reads the limit.
 pub fn raise_limit() {
     if let Err(error) = limits::raise_descriptors() {
-        tracing::warn!(%error, "the limit of open files stays as it is");
+        tracing::warn!(%error, "failed to raise the open file limit");
     }
     let (files, connections) = (limits::descriptors(), connections_max());
     if connections < CONNECTIONS_WISHED {
         tracing::warn!(
-            "at most {connections} connections at a time, as this process may open {} files only: raise the hard limit \
-             (ulimit -Hn, LimitNOFILE of systemd, --ulimit nofile of Docker)",
+            "limited to {connections} connections by the open file limit of {}; raise the hard limit (ulimit \
+             -Hn, LimitNOFILE in systemd, --ulimit nofile in Docker)",
             files.unwrap_or(u64::MAX)
         );
     }

@@ -55,8 +55,8 @@ pub fn check_settings(settings: &TopicConfig<'_>) -> Result<(), ApiError> {
     ] {
         if !is_so {
             let message = format!(
-                "{REMOTE_LOG_METADATA} says which records are in remote storage, and they are lost with it: {key} must be {wanted}, and \
-                 would be {}. Set {key}={wanted}.",
+                "{REMOTE_LOG_METADATA} indexes the records in remote storage, which are lost without it: {key} must \
+                 be {wanted}, not {}. Set {key}={wanted}.",
                 settings.value(key)
             );
             return Err(ApiError::new(ErrorCode::InvalidConfig, message));
@@ -70,18 +70,19 @@ pub fn check_settings(settings: &TopicConfig<'_>) -> Result<(), ApiError> {
 pub fn check_deletion(image: &MetadataImage) -> Result<(), ApiError> {
     let refuse = |name: &str, remedy: &str| {
         let message = format!(
-            "{REMOTE_LOG_METADATA} says where the records of topic {name} are in remote storage, and they are lost with it: {remedy}."
+            "{REMOTE_LOG_METADATA} indexes the remote records of topic {name}, which are lost without it: {remedy}."
         );
         Err(ApiError::new(ErrorCode::PolicyViolation, message))
     };
     if let Some(topic) = tiered_topic(image) {
-        return refuse(&topic.name, "delete first all topics that have remote.storage.enable=true");
+        return refuse(&topic.name, "first delete all topics that have remote.storage.enable=true");
     }
     let mut deleted = image.deleted_topics();
     match deleted.find(|deleted| is_tiered(&deleted.topic.name, &deleted.configs)) {
-        Some(deleted) => {
-            refuse(&deleted.topic.name, "it was deleted and can still come back, so wait until it cannot")
-        }
+        Some(deleted) => refuse(
+            &deleted.topic.name,
+            "that topic is deleted but can still be restored, so wait until its undelete period ends",
+        ),
         None => Ok(()),
     }
 }
@@ -90,7 +91,8 @@ pub fn check_deletion(image: &MetadataImage) -> Result<(), ApiError> {
 /// Always: the partition that holds a topic's metadata depends on the partition count.
 pub fn check_growth() -> Result<(), ApiError> {
     let message = format!(
-        "{REMOTE_LOG_METADATA} cannot have more partitions: what is in remote storage would be looked for in the wrong one."
+        "{REMOTE_LOG_METADATA} cannot have more partitions: existing segment metadata would then be looked \
+         up in the wrong partition."
     );
     Err(ApiError::new(ErrorCode::PolicyViolation, message))
 }

@@ -153,7 +153,7 @@ fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanis
         let settings = match TlsConfig::of_client(config, name) {
             Ok(settings) if settings.client_auth == ClientAuth::Required => {
                 return refused(format!(
-                    "listener {name} lets in only who has a certificate; the console needs one with SASL"
+                    "listener {name} requires client certificates; the console needs a SASL listener"
                 ));
             }
             Ok(settings) => TlsConfig { keystore: None, key_password: None, ..settings },
@@ -178,7 +178,8 @@ fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanis
     mechanisms.sort_by_key(|mechanism| *mechanism == Mechanism::Plain);
     if mechanisms.is_empty() {
         return refused(format!(
-            "listener {name} takes tokens alone, and the console logs in with a password: enable SCRAM-SHA-512"
+            "listener {name} accepts only tokens, but the console authenticates with a password; enable \
+             SCRAM-SHA-512"
         ));
     }
     (security, mechanisms)

@@ -122,7 +122,7 @@ impl ClientService {
         let routed = self.context(frame, Instant::now()).ok().and_then(|(_, context, input)| {
             let name = context.api_key.name();
             let routed = self.broker.apis.route(context, input);
-            routed.inspect_err(|error| tracing::debug!(api = name, %error, "request not understood")).ok()
+            routed.inspect_err(|error| tracing::debug!(api = name, %error, "failed to decode a request")).ok()
         });
         let response = settle(routed?).await?;
         if let Some(stamp) = &response.stamp {

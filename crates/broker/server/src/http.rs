@@ -98,10 +98,11 @@ pub(crate) async fn listen(
     match open(&host, port).await {
         Ok(opened) => Ok(Some(opened)),
         Err(source) if *config.origin(key) == Origin::Default => {
-            let holder = port_holder::find(port).map(|holder| format!(" by {holder}")).unwrap_or_default();
+            let holder =
+                port_holder::find(port).map(|holder| format!(" (in use by {holder})")).unwrap_or_default();
             tracing::warn!(
-                "no {served}: {address} cannot be listened on{holder}: {source}; --override {key}=localhost:0 takes a free \
-                 port, --override {key}=none serves none"
+                "{served} disabled: cannot listen on {address}{holder}: {source}; use --override {key}=localhost:0 \
+                 for a free port, or --override {key}=none to turn it off"
             );
             Ok(None)
         }

@@ -140,7 +140,7 @@ impl<S: Identified> LoginService<S> {
         let (token, wrapping) = match token_in(&running, frame) {
             Ok(found) => found,
             Err(reason) => {
-                tracing::debug!(peer = %self.client.peer, reason, "login given up");
+                tracing::debug!(peer = %self.client.peer, reason, "authentication abandoned");
                 return self.refuse(None);
             }
         };
@@ -247,7 +247,7 @@ impl<S: Identified> Service for LoginService<S> {
         match &self.session {
             Some(session) if session.ends.is_some_and(|ends| ends < Instant::now()) => {
                 self.logins.notices.session_over(&self.client, &session.principal);
-                Reply::CloseQuietly("the session is over, and the client has not logged in again".to_owned())
+                Reply::CloseQuietly("the SASL session expired without re-authentication".to_owned())
             }
             Some(_) => self.inner.call(frame),
             None if api == Some(ApiKey::ApiVersions) => {
@@ -262,7 +262,7 @@ impl<S: Identified> Service for LoginService<S> {
             }
             None => {
                 self.logins.notices.no_login(&self.client, api, &self.logins.sasl);
-                Reply::CloseQuietly("the client does not log in".to_owned())
+                Reply::CloseQuietly("the client did not authenticate".to_owned())
             }
         }
     }
@@ -275,7 +275,7 @@ impl<S: Identified> Service for LoginService<S> {
 fn answer(response: Option<Bytes>) -> Reply {
     match response {
         Some(response) => Reply::Now(Response::from_bytes(response)),
-        None => Reply::Close("an answer cannot be encoded".to_owned()),
+        None => Reply::Close("failed to encode a response".to_owned()),
     }
 }
 
@@ -286,14 +286,14 @@ fn token_in(running: &Running, frame: Bytes) -> Result<(Bytes, Wrapping), &'stat
     }
     let prefix = RequestPrefix::peek(&frame).ok_or("frame too short for a request header")?;
     if prefix.api_key != ApiKey::SaslAuthenticate.code() {
-        return Err("another request than SaslAuthenticate");
+        return Err("expected a SaslAuthenticate request");
     }
     let RequestPrefix { api_version: version, correlation_id, .. } = prefix;
     if !AUTHENTICATE_VERSIONS.contains(&version) {
-        return Err("SaslAuthenticate in a version that is not supported");
+        return Err("unsupported SaslAuthenticate version");
     }
     let request = read_request_of::<SaslAuthenticateRequest>(frame);
-    let request = request.map_err(|_| "no SaslAuthenticate request")?;
+    let request = request.map_err(|_| "malformed SaslAuthenticate request")?;
     Ok((request.auth_bytes, Wrapping::Response { version, correlation_id }))
 }
 

@@ -61,7 +61,7 @@ pub enum StartError {
     LogDirs(#[from] LogManagerError),
     #[error(transparent)]
     Controller(#[from] ControllerError),
-    #[error("the controller refuses this broker: {0}")]
+    #[error("the controller rejected this broker's registration: {0}")]
     Registration(String),
     #[error("{0}")]
     Failed(String),

@@ -72,7 +72,7 @@ impl Share {
             half.entry(*topic_id).or_default().insert(*partition);
         }
         if let Some(error) = outcomes.values().find_map(|outcome| outcome.as_ref().err()) {
-            tracing::warn!(group_id = &*group_id, %error, "share partitions are not initialised");
+            tracing::warn!(group_id = &*group_id, %error, "failed to initialize share partitions");
         }
         if !outcomes.is_empty() {
             self.tell_share_group(&group_id, ShareStatesRequest::Initialized { initialized, failed }).await;
@@ -139,10 +139,14 @@ impl Share {
         let told = self.groups.submit(group_id, request).outcome(self.groups.commit_timeout_ms()).await;
         match told {
             Ok(GroupResponse::ShareStates(ShareStatesResponse::Done)) => {}
-            Ok(other) => tracing::error!(?other, "a group shard answered another question"),
+            Ok(other) => tracing::error!(?other, "internal error: unexpected group coordinator response"),
             Err(ErrorCode::NotCoordinator) => {}
             Err(error) => {
-                tracing::warn!(group_id, error = error.name(), "a share group was not told of its states");
+                tracing::warn!(
+                    group_id,
+                    error = error.name(),
+                    "failed to notify a share group of its partition states"
+                );
             }
         }
     }

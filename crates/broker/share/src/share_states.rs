@@ -133,7 +133,7 @@ impl ShareStates {
                 done => return done,
             };
             if Instant::now() + backoff >= deadline {
-                tracing::warn!(share_partition = %key, %error, "no share coordinator answers");
+                tracing::warn!(share_partition = %key, %error, "no share coordinator responds");
                 return Err(error);
             }
             tokio::time::sleep(backoff).await;
@@ -144,7 +144,7 @@ impl ShareStates {
     async fn attempt<Q: RemoteApi>(&self, key: &SharePartitionKey, asked: Q::Partition) -> Answer {
         if self.live.image().topic(SHARE_GROUP_STATE).is_none() {
             self.coordinator.create_topic(&self.controller).await.map_err(|error| {
-                let message = format!("{SHARE_GROUP_STATE} is not created: {error}");
+                let message = format!("failed to create {SHARE_GROUP_STATE}: {error}");
                 ApiError::new(ErrorCode::CoordinatorNotAvailable, message)
             })?;
         }
@@ -178,6 +178,6 @@ impl ShareStates {
 }
 
 fn not_asked(said: &Said) -> ApiError {
-    tracing::error!(?said, "a share coordinator answered another question");
+    tracing::error!(?said, "internal error: unexpected share coordinator response");
     ErrorCode::UnknownServerError.into()
 }

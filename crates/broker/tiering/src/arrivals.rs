@@ -175,7 +175,7 @@ impl Tiering {
             drop(reading);
             let arrival = read.unwrap_or_else(|error| {
                 this.counters.fetch_errors.add(1);
-                tracing::warn!(partition = %partition.id(), offset = %wish.offset, %error, "records not read from remote storage");
+                tracing::warn!(partition = %partition.id(), offset = %wish.offset, %error, "failed to read from remote storage");
                 Arrival::Failed(match error {
                     RemoteError::Unavailable { .. } | RemoteError::OffsetOutOfRange { .. } => Failed::ForNow,
                     RemoteError::Damaged { .. } => Failed::Damaged,

@@ -161,7 +161,7 @@ impl Tiering {
 /// Logs a failed deletion. The next scan retries it.
 fn told(id: &TopicIdPartition, deleted: Result<(), Failure>) {
     if let Err(error) = deleted {
-        tracing::warn!(partition = %id, %error, "what a topic left in remote storage stays there for now");
+        tracing::warn!(partition = %id, %error, "failed to delete a topic's remote segments; will retry");
     }
 }
 

@@ -12,9 +12,9 @@ pub(super) enum Failure {
     Remote(#[from] RemoteError),
     #[error("__remote_log_metadata: {0}")]
     Metadata(ApiError),
-    #[error("a record of __remote_log_metadata that was written does not come back")]
+    #[error("timed out reading back a record written to __remote_log_metadata")]
     NotReplayed,
-    #[error("__remote_log_metadata has lost records, and is read again")]
+    #[error("__remote_log_metadata has lost records and is being replayed")]
     Forgotten,
 }
 

@@ -44,7 +44,7 @@ impl Tiering {
             match caught_up.get(&index_of(&partition)) {
                 Some(Ok(replayed)) => self.note_copied(&partition, store_id, *replayed),
                 Some(Err(error)) => {
-                    tracing::debug!(partition = %partition.id(), %error, "what is copied is found out later");
+                    tracing::debug!(partition = %partition.id(), %error, "failed to determine which segments are uploaded; will retry");
                 }
                 None => {}
             }

@@ -39,7 +39,7 @@ impl Known {
             log: None,
         });
         if let Err(error) = entry.partition.replay(&record.event) {
-            tracing::debug!(partition = %record.partition, %error, "record of remote segments passed over");
+            tracing::debug!(partition = %record.partition, %error, "skipped an invalid remote segment metadata record");
         }
         entry.log = None;
         drop(partitions);

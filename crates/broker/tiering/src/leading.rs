@@ -72,7 +72,7 @@ impl Tiering {
                 Err(failure) => failure,
             };
             if let Some(partitions) = self.behind.lock().failed(key_of(partition), Instant::now()) {
-                tracing::warn!(partition = %partition.id(), error = %failure, partitions, "remote storage is behind");
+                tracing::warn!(partition = %partition.id(), error = %failure, partitions, "failed to upload or expire remote segments; will retry");
             }
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(PAUSE_MAX);

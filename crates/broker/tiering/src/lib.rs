@@ -149,8 +149,8 @@ fn missed_by(config: &Config, image: &MetadataImage) -> Option<String> {
     }
     let tiered = tiered_topic(image)?;
     Some(format!(
-        "topic {} has remote.storage.enable = true, and this node has no remote storage: set {} = true and {} as the other \
-         brokers have them, or delete the topic before you switch tiered storage off",
+        "topic {} has remote.storage.enable = true, but this node has no remote storage; set {} = true and \
+         {} as on the other brokers, or delete the topic before you disable tiered storage",
         tiered.name,
         keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE,
         keys::OTTLA_REMOTE_STORAGE

@@ -42,9 +42,9 @@ impl Tiering {
         if log.holding(start).is_none() {
             // An answer from the local log alone would make the reader skip earlier records.
             let unknown = RemoteError::Unavailable {
-                action: "tell the times of",
+                action: "look up a timestamp in",
                 object: partition.id().to_string(),
-                reason: format!("what it has from offset {start} on is not known yet"),
+                reason: format!("its segments from offset {start} are not known yet"),
             };
             return Err(unknown);
         }

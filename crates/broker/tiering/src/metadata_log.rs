@@ -127,7 +127,7 @@ impl Tiering {
                     continue;
                 }
                 Err(error) => {
-                    tracing::debug!(partition = index, %error, "records of remote segments are read later");
+                    tracing::debug!(partition = index, %error, "failed to read remote segment metadata; will retry");
                     break;
                 }
             };
@@ -211,7 +211,7 @@ impl Tiering {
                     }
                 }
                 error => {
-                    tracing::debug!(partition = index, %error, "records of remote segments are read later");
+                    tracing::debug!(partition = index, %error, "failed to read remote segment metadata; will retry");
                 }
             }
         }
@@ -224,7 +224,7 @@ impl Tiering {
         if place.next >= log_start_offset {
             return self.forget(topic, index);
         }
-        tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, from = %place.next, to = %log_start_offset, "records are gone: what they said is in remote storage cannot be found");
+        tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, from = %place.next, to = %log_start_offset, "remote segment metadata was deleted; the segments that it described cannot be found");
         self.position.set(index, log_start_offset, LeaderEpoch::NONE);
     }
 
@@ -233,7 +233,7 @@ impl Tiering {
         tracing::warn!(
             topic = REMOTE_LOG_METADATA,
             partition = index,
-            "records were lost in an unclean election: those that are left are read again"
+            "remote segment metadata was lost in an unclean election; replaying what remains"
         );
         // Reset the position first, so that concurrent readers do not mistake partial state for complete
         // state.
@@ -269,7 +269,7 @@ impl Tiering {
             match RemoteMetadataRecord::decode(value) {
                 Ok(record) => self.known.replay(&record),
                 Err(error) => {
-                    tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, offset = %header.base_offset, %error, "record passed over");
+                    tracing::warn!(topic = REMOTE_LOG_METADATA, partition = index, offset = %header.base_offset, %error, "skipped an unreadable remote segment metadata record");
                 }
             }
         }

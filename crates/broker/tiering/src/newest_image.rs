@@ -33,6 +33,9 @@ pub(super) async fn newest_image(node: &Node) -> Result<Arc<MetadataImage>, ApiE
     let applied = node.controller.applied(Offset(end - 1));
     let applied = tokio::time::timeout(WAIT_MAX, applied).await;
     applied.map(|()| node.image()).map_err(|_| {
-        ApiError::new(ErrorCode::RequestTimedOut, format!("the metadata is not here up to offset {end} yet"))
+        ApiError::new(
+            ErrorCode::RequestTimedOut,
+            format!("the metadata has not caught up to offset {end} yet"),
+        )
     })
 }

@@ -44,7 +44,7 @@ impl Tiering {
         task::spawn(async move {
             let begun = shutdown.run_until_cancelled(this.begin(&node, &partition)).await;
             if let Some(Err(error)) = begun {
-                tracing::warn!(partition = %partition.id(), %error, "replica cannot begin behind remote storage yet");
+                tracing::warn!(partition = %partition.id(), %error, "failed to start a replica after the remote segments; will retry");
                 shutdown.run_until_cancelled(tokio::time::sleep(PAUSE)).await;
             }
             this.beginning.lock().remove(&key);
@@ -74,8 +74,7 @@ impl Tiering {
                 (local, LeaderEpochCache::default(), ProducerState::default())
             }
             None => {
-                let message =
-                    format!("no segment in remote storage is known that ends at {local} or holds it");
+                let message = format!("no known remote segment ends at or contains offset {local}");
                 return Err(ApiError::new(ErrorCode::OffsetNotAvailable, message).into());
             }
         };
@@ -92,7 +91,7 @@ fn producers(segment: &RemoteSegment, snapshot: &[u8]) -> Result<ProducerState, 
         return Ok(ProducerState::default());
     }
     ProducerState::decode(snapshot).map_err(|error| RemoteError::Damaged {
-        object: format!("producers' snapshot of the segment at {}", segment.start_offset),
+        object: format!("producer snapshot of the segment at {}", segment.start_offset),
         reason: error.to_string(),
     })
 }

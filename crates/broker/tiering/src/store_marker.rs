@@ -43,7 +43,7 @@ impl Tiering {
             drop(node);
             times = if error == last { times + 1 } else { 1 };
             if times == TOLD_AFTER && !error.is_empty() {
-                tracing::warn!(%error, "remote storage is not there: nothing is copied, and nothing leaves the disks for it");
+                tracing::warn!(%error, "failed to verify remote storage; uploads and the deletion of uploaded local segments are paused");
             }
             let is_well = error.is_empty() && self.store.id().is_some();
             last = error;
@@ -75,7 +75,7 @@ impl Tiering {
         }
         if topic.partition(0).and_then(|partition| partition.leader) == Some(node.node_id) {
             let store_id = self.store.mark(random_id()).await?;
-            tracing::info!(%store_id, "remote storage is new, and marked as this cluster's");
+            tracing::info!(%store_id, "marked new remote storage as belonging to this cluster");
         }
         Ok(())
     }

@@ -49,8 +49,8 @@ impl Tiering {
         let refuse = |message: String| Err(ApiError::new(ErrorCode::InvalidConfig, message));
         if let Err(error) = looked.unwrap_or_else(|_| Err(ErrorCode::RequestTimedOut.into())) {
             return refuse(format!(
-                "Nobody can tell whether remote storage still has segments of topic {} from before, try again later: \
-                 {REMOTE_LOG_METADATA} is not read: {error}",
+                "Cannot determine whether remote storage still has earlier segments of topic {}; try again later. \
+                 Failed to read {REMOTE_LOG_METADATA}: {error}",
                 topic.name
             ));
         }
@@ -59,8 +59,8 @@ impl Tiering {
         };
         if ids.iter().any(is_left) {
             return refuse(format!(
-                "What topic {} had in remote storage before is being deleted, try again in a moment. Until then \
-                 remote.log.delete.on.disable has to stay true.",
+                "The earlier remote segments of topic {} are still being deleted; try again in a moment. Keep \
+                 remote.log.delete.on.disable=true until then.",
                 topic.name
             ));
         }

@@ -18,7 +18,7 @@ impl Tiering {
     /// Advances the start offset of a log that this broker leads past its expired copies.
     pub(super) async fn expire_without_store(&self, partition: &Arc<Partition>) {
         if let Err(error) = self.begin_behind_old_copies(partition).await {
-            tracing::debug!(partition = %partition.id(), %error, "records that are too old stay for now");
+            tracing::debug!(partition = %partition.id(), %error, "failed to delete expired records; will retry");
         }
     }
 

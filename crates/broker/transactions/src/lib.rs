@@ -80,7 +80,7 @@ impl Service for Transactions {
             }
             if self.producer_ids.take_wanted() && self.refill_producer_ids().await.is_err() {
                 // The next caller that needs an id triggers another attempt.
-                tracing::warn!("the controller gives no producer ids");
+                tracing::warn!("failed to allocate producer ids");
             }
         })
     }

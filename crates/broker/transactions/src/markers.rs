@@ -61,7 +61,7 @@ impl Transactions {
             appended.map_err(|error| {
                 if let PartitionError::Append(error) = &error {
                     let (producer_id, epoch) = producer;
-                    tracing::info!(topic = %id.topic, partition = id.partition, %producer_id, %epoch, %error, "marker refused");
+                    tracing::info!(topic = %id.topic, partition = id.partition, %producer_id, %epoch, %error, "rejected a transaction marker");
                 }
                 error.error_code()
             })

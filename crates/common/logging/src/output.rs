@@ -153,7 +153,10 @@ impl Shared {
         let lost_lines = if lost == 0 { std::mem::take(&mut state.lost_lines) } else { 0 };
         drop(state);
         if lost_lines > 0 {
-            tracing::warn!(lost_lines, "the log has a gap: what takes its lines was full, too slow or gone");
+            tracing::warn!(
+                lost_lines,
+                "log lines were dropped because the log output was full, slow or closed"
+            );
         }
     }
 }

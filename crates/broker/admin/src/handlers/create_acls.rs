@@ -28,7 +28,10 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
         codes.contains(&0)
     });
     if is_unknown {
-        return Ok(Reply::Close("CreateAcls request: an ACL for what is unknown".to_owned()));
+        return Ok(Reply::Close(
+            "CreateAcls request: an ACL has an unknown resource type, pattern type, operation or permission"
+                .to_owned(),
+        ));
     }
     if context.node.authorization.is_none() {
         let disabled = ApiError::new(ErrorCode::SecurityDisabled, "No Authorizer is configured.");

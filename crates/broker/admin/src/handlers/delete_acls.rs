@@ -30,7 +30,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
         codes.contains(&0)
     });
     if is_unknown {
-        return Ok(Reply::Close("DeleteAcls request: a filter for what is unknown".to_owned()));
+        return Ok(Reply::Close("DeleteAcls request: a filter has an unknown resource type, pattern type, operation or permission".to_owned()));
     }
     if context.node.authorization.is_none() {
         let disabled = ApiError::new(ErrorCode::SecurityDisabled, "No Authorizer is configured.");

@@ -30,7 +30,7 @@ pub(super) fn handle(context: &RequestContext, input: Decoder) -> protocol::wire
         request.permission_type,
     ];
     if codes.contains(&0) {
-        return Ok(Reply::Close("DescribeAcls request: a filter for what is unknown".to_owned()));
+        return Ok(Reply::Close("DescribeAcls request: a filter has an unknown resource type, pattern type, operation or permission".to_owned()));
     }
     let Some(authorization) = &context.node.authorization else {
         return Ok(context.reply(&DescribeAclsResponse {

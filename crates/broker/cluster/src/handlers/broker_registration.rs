@@ -45,7 +45,7 @@ async fn register(context: RequestContext, request: BrokerRegistrationRequest) -
             // Log the message, because the response cannot carry it. NOT_CONTROLLER is routine: the broker
             // tries another controller.
             if error.code != ErrorCode::NotController {
-                tracing::warn!(node = id, %incarnation, %error, "broker not registered");
+                tracing::warn!(node = id, %incarnation, %error, "rejected a broker registration");
             }
             BrokerRegistrationResponse { error_code: error.code.code(), ..Default::default() }
         }

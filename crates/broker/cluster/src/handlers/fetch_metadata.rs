@@ -82,7 +82,7 @@ fn read(
         },
         Ok(None) => failed(ErrorCode::NotLeaderOrFollower, controller),
         Err(error) => {
-            tracing::debug!(observer = %observer.0, %from, %error, "metadata not read");
+            tracing::debug!(observer = %observer.0, %from, %error, "failed to read the metadata log");
             failed(ErrorCode::OffsetOutOfRange, controller)
         }
     }

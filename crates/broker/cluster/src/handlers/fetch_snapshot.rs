@@ -78,7 +78,7 @@ fn read(
             SnapshotRefusal::NotFound => ErrorCode::SnapshotNotFound,
             SnapshotRefusal::PositionOutOfRange => ErrorCode::PositionOutOfRange,
             SnapshotRefusal::Unreadable(error) => {
-                tracing::error!(?id, %error, "metadata snapshot not read");
+                tracing::error!(?id, %error, "failed to read the metadata snapshot");
                 ErrorCode::KafkaStorageError
             }
         })?;

@@ -22,7 +22,7 @@ async fn unregister(context: RequestContext, request: UnregisterBrokerRequest) -
     let id = BrokerId(request.broker_id);
     let is_running = context.node.image().broker(id).is_some_and(|broker| !broker.fenced);
     let unregistered = if is_running {
-        let message = format!("Broker {id} is running. It can be unregistered once it is stopped for good.");
+        let message = format!("Broker {id} is running. Stop it permanently before you unregister it.");
         Err(ApiError::new(ErrorCode::InvalidRequest, message))
     } else {
         context.node.controller.unregister_broker(id).await

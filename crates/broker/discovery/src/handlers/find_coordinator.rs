@@ -68,7 +68,7 @@ async fn create(service: &Discovery, topic: &'static str, image: &MetadataImage)
         _ => service.share_coordinator.create_topic(controller).await,
     };
     if let Err(error) = created {
-        tracing::warn!(topic, %error, "not created");
+        tracing::warn!(topic, %error, "failed to create an internal topic");
     }
 }
 

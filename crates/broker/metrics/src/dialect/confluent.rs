@@ -39,17 +39,17 @@ const ALSO: &[Row] = &[
     row("kafka_partition_replicas", catalog::PARTITION_REPLICAS, &["topic", "partition"]),
     row("kafka_log_log_tiersize", catalog::TOPIC_SIZE, &["topic"])
         .times(0.0)
-        .meaning("Always 0: all of a log is on the broker's disks."),
+        .meaning("Always 0. For tiered storage, use the remote storage metrics on /metrics."),
 ];
 
 pub(super) const ZEROS: &[Zero] = &[
     Zero {
         name: "kafka_network_acceptor_acceptorblockedpercent",
-        help: "Always 0: who accepts connections hands them on without a queue.",
+        help: "Always 0: accepted connections are not queued.",
     },
     Zero {
         name: "kafka_server_replicamanager_straypartitionscount",
-        help: "Always 0: logs of no known topic are set aside when the broker starts.",
+        help: "Always 0: stray logs are renamed when the broker starts.",
     },
     Zero {
         name: "kafka_server_replicamanager_straypartitionsmisclassifiedcount",

@@ -104,9 +104,9 @@ impl<S: fmt::Display> Event<S> {
 impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoAuthorizer => f.write_str("there is no authorizer"),
+            Self::NoAuthorizer => f.write_str("no authorizer is configured"),
             Self::Rule(rule) => f.write_str(&describe(rule)),
-            Self::AnotherRight => f.write_str("another right of the principal"),
+            Self::AnotherRight => f.write_str("implied by another permission"),
             Self::Login(how) => f.write_str(how),
             Self::Refused(why) => why.fmt(f),
         }

@@ -54,7 +54,7 @@ impl Denials {
             tracing::warn!(
                 principal, host, %operation, resource = %format_args!("{resource_type}:{resource_name}"), api,
                 rule = %describe(rule),
-                "denied; kafka-acls.sh {remedy} allows it"
+                "authorization denied; to allow it, run kafka-acls.sh {remedy}"
             );
         }
     }
@@ -83,7 +83,7 @@ impl Denials {
             );
         }
         if others > 0 {
-            tracing::warn!(others, "denied, of more kinds than are told one by one");
+            tracing::warn!(others, "further authorization denials suppressed");
         }
     }
 
@@ -104,7 +104,7 @@ pub(super) fn describe(rule: &Rule) -> String {
     match rule {
         Rule::SuperUser => "super.users".to_owned(),
         Rule::Acl(acl) => shown(&acl.to_string()),
-        Rule::NoneMatches => "no ACL of the resource allows it".to_owned(),
+        Rule::NoneMatches => "no ACL on the resource allows it".to_owned(),
         Rule::NoAcl => "the resource has no ACL".to_owned(),
     }
 }

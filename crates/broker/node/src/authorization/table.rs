@@ -58,40 +58,40 @@ macro_rules! table {
 table! {
     Produce => [
         Write Topic Marked,
-        Write TransactionalId Refused "with records of a transaction",
-        Alter Cluster Refused "for copies that keep their offsets"
+        Write TransactionalId Refused "for transactional records",
+        Alter Cluster Refused "for imports that preserve offsets"
     ];
     Fetch => [
         Read Topic Marked,
-        ClusterAction Cluster Refused "for brokers and controllers that follow"
+        ClusterAction Cluster Refused "for followers and metadata observers"
     ];
     ListOffsets => [Describe Topic Marked];
     Metadata => [
-        Describe Topic Marked "hidden where all topics are asked for",
-        Create Topic Marked "where asking creates the topic",
-        Create Cluster Other "instead of that",
-        Describe Cluster Hidden "to see the operations that are allowed"
+        Describe Topic Marked "omitted when listing all topics",
+        Create Topic Marked "to auto-create the topic",
+        Create Cluster Other "alternatively",
+        Describe Cluster Hidden "to see the authorized operations"
     ];
-    DescribeTopicPartitions => [Describe Topic Marked "hidden where all topics are asked for"];
+    DescribeTopicPartitions => [Describe Topic Marked "omitted when listing all topics"];
     OffsetForLeaderEpoch => [
         Describe Topic Marked,
-        ClusterAction Cluster Other "instead of that"
+        ClusterAction Cluster Other "alternatively"
     ];
     DeleteRecords => [Delete Topic Marked];
     DescribeProducers => [Read Topic Marked];
     CreateTopics => [
         Create Topic Marked,
-        Create Cluster Other "instead of that",
-        DescribeConfigs Topic Hidden "to see the configuration that was made"
+        Create Cluster Other "alternatively",
+        DescribeConfigs Topic Hidden "to see the resulting configuration"
     ];
     DeleteTopics => [
         Delete Topic Marked,
-        Delete Cluster Other "instead of that",
+        Delete Cluster Other "alternatively",
         Describe Topic Hidden "to see the name of a topic that is given by id"
     ];
     CreatePartitions => [Alter Topic Marked];
     OffsetCommit => [Read Group Refused, Read Topic Marked];
-    OffsetFetch => [Describe Group Marked, Describe Topic Marked "hidden where all topics are asked for"];
+    OffsetFetch => [Describe Group Marked, Describe Topic Marked "omitted when listing all topics"];
     OffsetDelete => [Delete Group Refused, Read Topic Marked];
     FindCoordinator => [
         Describe Group Marked,
@@ -102,7 +102,7 @@ table! {
     ConsumerGroupHeartbeat => [
         Read Group Refused,
         Describe Topic Refused "for topics that are subscribed to by name",
-        Describe Topic Hidden "for topics that a pattern finds"
+        Describe Topic Hidden "for topics that match a pattern"
     ];
     ShareGroupHeartbeat => [
         Read Group Refused,
@@ -111,15 +111,15 @@ table! {
     DescribeGroups => [Describe Group Marked];
     ConsumerGroupDescribe | ShareGroupDescribe | StreamsGroupDescribe => [
         Describe Group Marked,
-        Describe Topic Marked "for all topics of the group, which has the error"
+        Describe Topic Marked "for all topics of the group; the error is reported on the group"
     ];
-    ListGroups => [Describe Group Hidden, Describe Cluster Other "instead of that"];
+    ListGroups => [Describe Group Hidden, Describe Cluster Other "alternatively"];
     DeleteGroups => [Delete Group Marked];
     StreamsGroupHeartbeat => [
         Read Group Refused,
         Describe Topic Refused "for all topics of the topology",
         Create Topic Hidden "for internal topics that are missing",
-        Create Cluster Other "instead of that"
+        Create Cluster Other "alternatively"
     ];
     StreamsGroupTopologyDescriptionUpdate => [Read Group Refused];
     ShareFetch | ShareAcknowledge => [Read Group Refused, Read Topic Marked];
@@ -129,7 +129,7 @@ table! {
     InitProducerId => [
         Write TransactionalId Refused "with a transactional id",
         IdempotentWrite Cluster Refused "without one",
-        Write Topic Other "instead of that, on any topic"
+        Write Topic Other "alternatively, on any topic"
     ];
     AddPartitionsToTxn => [
         Write TransactionalId Refused "up to version 3",
@@ -139,7 +139,7 @@ table! {
     AddOffsetsToTxn => [Write TransactionalId Refused, Read Group Refused];
     EndTxn => [Write TransactionalId Refused];
     TxnOffsetCommit => [Write TransactionalId Refused, Read Group Refused, Read Topic Marked];
-    WriteTxnMarkers => [Alter Cluster Refused, ClusterAction Cluster Refused "instead of that"];
+    WriteTxnMarkers => [Alter Cluster Refused, ClusterAction Cluster Refused "alternatively"];
     DescribeTransactions => [Describe TransactionalId Marked, Describe Topic Hidden];
     ListTransactions => [Describe TransactionalId Hidden];
     DescribeConfigs => [
@@ -156,7 +156,7 @@ table! {
     DescribeClientQuotas | ListConfigResources => [DescribeConfigs Cluster Refused];
     AlterClientQuotas => [AlterConfigs Cluster Refused];
     DescribeCluster => [
-        Describe Cluster Hidden "to see the operations that are allowed",
+        Describe Cluster Hidden "to see the authorized operations",
         Alter Cluster Refused "on a controller's listener"
     ];
     DescribeAcls | DescribeLogDirs | DescribeQuorum | DescribeUserScramCredentials | ListPartitionReassignments => [
@@ -167,8 +167,8 @@ table! {
     | RemoveRaftVoter => [Alter Cluster Refused];
     CreateDelegationToken => [CreateTokens User Refused "for another owner"];
     DescribeDelegationToken => [
-        Describe DelegationToken Hidden "for tokens of others",
-        DescribeTokens User Other "instead of that"
+        Describe DelegationToken Hidden "for other users' tokens",
+        DescribeTokens User Other "alternatively"
     ];
     Envelope | BrokerRegistration | BrokerHeartbeat | AllocateProducerIds | AlterPartition | AssignReplicasToDirs
     | FetchSnapshot | UpdateRaftVoter | Vote | BeginQuorumEpoch | EndQuorumEpoch | ControllerRegistration

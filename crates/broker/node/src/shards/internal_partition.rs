@@ -68,7 +68,7 @@ impl PartitionWriter for InternalPartition {
         if let Some(slice) = read.slice {
             let read = slice.read_to(&mut bytes);
             read.map_err(|error| {
-                tracing::error!(partition = %self.partition.id(), %error, "records not read");
+                tracing::error!(partition = %self.partition.id(), %error, "failed to read a coordinator's log");
                 WriteError(ErrorCode::KafkaStorageError)
             })?;
         }

@@ -85,7 +85,7 @@ async fn in_remote_storage(
         let found = match timeout_at(deadline, find).await {
             Ok(found) => found.map_err(|error| {
                 if let LookupError::Remote(error) = &error {
-                    tracing::warn!(partition = %partition.id(), %error, "time not looked up in remote storage");
+                    tracing::warn!(partition = %partition.id(), %error, "failed to look up a timestamp in remote storage");
                 }
                 error.error_code()
             }),

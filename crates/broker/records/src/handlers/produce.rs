@@ -70,7 +70,7 @@ pub(super) fn handle(context: crate::Context, input: Decoder) -> protocol::wire:
         return Ok(start(context, request, refused.map_or_else(|| Ok(Refused::new()), Err)));
     };
     if request.acks == 0 {
-        return Ok(Reply::Close("a transaction begins with acks=0".to_owned()));
+        return Ok(Reply::Close("a transactional produce request must not use acks=0".to_owned()));
     }
     Ok(Reply::Deferred(context.scheduler().timed(Box::pin(async move {
         let not_verified = to_verify.verify(&service).await;

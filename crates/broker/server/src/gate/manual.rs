@@ -42,14 +42,14 @@ fn cells(rights: &[Right]) -> [String; 3] {
         };
         let cell = &mut cells[column];
         let between = match right.without {
-            _ if right.condition.starts_with("instead of that") => " or ",
+            _ if right.condition.starts_with("alternatively") => " or ",
             Other => " or ",
             _ if cell.is_empty() => "",
             _ => "; ",
         };
         write!(cell, "{between}{} {}", right.operation.title(), right.resource_type.title()).unwrap();
-        if !["", "instead of that"].contains(&right.condition) {
-            write!(cell, " ({})", right.condition.trim_start_matches("instead of that, ")).unwrap();
+        if !["", "alternatively"].contains(&right.condition) {
+            write!(cell, " ({})", right.condition.trim_start_matches("alternatively, ")).unwrap();
         }
     }
     cells

@@ -59,7 +59,7 @@ pub(crate) async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) 
                 });
             }
             Err(error) => {
-                tracing::warn!(%error, "accept of the HTTP listener failed");
+                tracing::warn!(%error, "failed to accept an HTTP connection");
                 tokio::time::sleep(ACCEPT_BACKOFF).await;
             }
         }
@@ -80,8 +80,8 @@ async fn enter(socket: TcpStream, service: Service) {
         Ok(Ok(Err(socket))) => serve(socket, service.plain).await,
         // This is routine: browsers disconnect on an unknown certificate, and reconnect once the user trusts
         // it.
-        Ok(Err(error)) => tracing::debug!(%error, "TLS handshake of an HTTP connection ended"),
-        Err(_) => tracing::debug!("TLS handshake of an HTTP connection took too long"),
+        Ok(Err(error)) => tracing::debug!(%error, "TLS handshake failed on an HTTP connection"),
+        Err(_) => tracing::debug!("TLS handshake timed out on an HTTP connection"),
     }
 }
 

@@ -8,7 +8,7 @@ pub(super) fn warnings(node: Option<&Node>) -> Vec<String> {
     let refusing = dirs.iter().filter(|dir| dir.refuses_records() && !dir.is_offline());
     refusing
         .map(|dir| {
-            format!("log directory {} takes no records: its disk is full or read-only", dir.path().display())
+            format!("log directory {} rejects writes: its disk is full or read-only", dir.path().display())
         })
         .collect()
 }

@@ -23,22 +23,22 @@ const CLIENTS: &str = "/metrics/clients";
 
 /// Metrics endpoints, one per naming scheme that dashboards expect.
 const DIALECTS: &[(&str, Dialect, &str)] = &[
-    ("/metrics", Dialect::Kafka, "what the broker counts and measures, for Prometheus"),
-    ("/metrics/confluent", Dialect::Confluent, "the same for dashboards of Confluent"),
+    ("/metrics", Dialect::Kafka, "broker metrics in Prometheus format"),
+    ("/metrics/confluent", Dialect::Confluent, "the same, named for Confluent dashboards"),
     (
         "/metrics/strimzi-reporter",
         Dialect::StrimziReporter,
-        "the same for dashboards of Strimzi's metrics reporter",
+        "the same, named for Strimzi metrics reporter dashboards",
     ),
-    ("/metrics/kminion", Dialect::Kminion, "the same for dashboards of kminion"),
-    ("/public_metrics", Dialect::Redpanda, "the same for dashboards of Redpanda"),
+    ("/metrics/kminion", Dialect::Kminion, "the same, named for kminion dashboards"),
+    ("/public_metrics", Dialect::Redpanda, "the same, named for Redpanda dashboards"),
 ];
 
 /// Path and description of the other endpoints.
 const ENDPOINTS: &[(&str, &str)] = &[
-    (CLIENTS, "what clients measure of themselves, if they are asked to"),
-    ("/livez", "200 as long as the process turns"),
-    ("/readyz", "200 when the broker serves, 503 with the reasons otherwise"),
+    (CLIENTS, "telemetry pushed by clients, if subscribed to"),
+    ("/livez", "200 while the process is responsive"),
+    ("/readyz", "200 when the broker is ready, otherwise 503 with the reasons"),
 ];
 
 pub(super) fn router(state: Arc<HttpState>) -> Router {
@@ -81,7 +81,7 @@ async fn collected(collect: impl FnOnce() -> String + Send + 'static) -> Respons
     match file_work::begin(collect).await {
         Ok(text) => answer(StatusCode::OK, METRICS, text),
         Err(error) => {
-            tracing::error!(%error, "metrics not collected");
+            tracing::error!(%error, "failed to collect metrics");
             answer(StatusCode::INTERNAL_SERVER_ERROR, TEXT, error.to_string())
         }
     }

@@ -48,7 +48,7 @@ pub(super) async fn accept(
             None
         }
         Ok(Err(HandshakeError::Io(error))) => {
-            tracing::debug!(%peer, %error, "TLS handshake ended");
+            tracing::debug!(%peer, %error, "connection closed during the TLS handshake");
             None
         }
         Ok(Err(HandshakeError::Tls(error))) => {

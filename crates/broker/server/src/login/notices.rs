@@ -46,13 +46,13 @@ impl Cause {
         Reason::Login(match self {
             Self::Refused(why) => return Reason::Refused(why),
             Self::Mechanism => "the mechanism is not enabled",
-            Self::NoLogin => "the client does not log in",
-            Self::SessionOver => "the session is over",
-            Self::Outstayed => "the client took too long to say who it is",
-            Self::PlainToTls => "the client does not speak TLS",
-            Self::TlsToPlain => "the client speaks TLS, and the listener does not",
+            Self::NoLogin => "the client did not authenticate",
+            Self::SessionOver => "the SASL session expired",
+            Self::Outstayed => "authentication timed out",
+            Self::PlainToTls => "the client does not use TLS",
+            Self::TlsToPlain => "the client uses TLS, but the listener does not",
             Self::Handshake(_) => "TLS handshake failed",
-            Self::NoRule => "no rule of ssl.principal.mapping.rules applies",
+            Self::NoRule => "no rule in ssl.principal.mapping.rules matches",
         })
     }
 }
@@ -119,18 +119,18 @@ impl Notices {
     pub(super) fn refused(&self, client: &Client, mechanism: Mechanism, refused: &Refused) {
         let user = shown(refused.user.as_deref().unwrap_or_default());
         let remedy = self.remedy(mechanism, refused.why, &user);
-        let what = format!("login refused: {}{remedy}", refused.why);
+        let what = format!("authentication failed: {}{remedy}", refused.why);
         self.say(Cause::Refused(refused.why), client, &user, &format!("{what} (mechanism {mechanism})"));
     }
 
     fn remedy(&self, mechanism: Mechanism, why: Refusal, user: &str) -> String {
         match (mechanism, why) {
             (Mechanism::Scram(_), Refusal::UnknownUser | Refusal::OtherMechanism) => format!(
-                "; kafka-configs.sh --alter --entity-type users --entity-name {user} --add-config '{mechanism}=[password=…]' \
-                 gives it one"
+                "; to set a password, run kafka-configs.sh --alter --entity-type users --entity-name {user} \
+                 --add-config '{mechanism}=[password=…]'"
             ),
             (Mechanism::Plain, Refusal::UnknownUser) => format!(
-                "; listener.name.{}.plain.sasl.jaas.config has its users",
+                "; users are defined in listener.name.{}.plain.sasl.jaas.config",
                 self.listener.name.to_lowercase()
             ),
             _ => String::new(),
@@ -140,7 +140,8 @@ impl Notices {
     pub(super) fn mechanism(&self, client: &Client, asked: &str, possible: &[Mechanism]) {
         let possible: Vec<&str> = possible.iter().map(|mechanism| mechanism.name()).collect();
         let what = format!(
-            "login refused: the client's sasl.mechanism is {}, and this listener takes {}; see sasl.enabled.mechanisms",
+            "authentication failed: the client's sasl.mechanism is {}, but this listener accepts {}; see \
+             sasl.enabled.mechanisms",
             shown(asked),
             possible.join(", ")
         );
@@ -150,8 +151,8 @@ impl Notices {
     pub(super) fn no_login(&self, client: &Client, api: Option<ApiKey>, sasl: &SaslConfig) {
         let possible: Vec<&str> = sasl.mechanisms.iter().map(|known| known.mechanism.name()).collect();
         let what = format!(
-            "the client sends {} and does not log in: it needs security.protocol={} and sasl.mechanism={}",
-            api.map_or("what is no request", ApiKey::name),
+            "the client sent {} without authenticating; it needs security.protocol={} and sasl.mechanism={}",
+            api.map_or("an invalid request", ApiKey::name),
             self.listener.protocol.name(),
             possible.join(" or ")
         );
@@ -159,24 +160,19 @@ impl Notices {
     }
 
     pub(super) fn session_over(&self, client: &Client, user: &Principal) {
-        let what = "closed: the session is over (connections.max.reauth.ms), and the client has not logged in again; its \
-                    library must know KIP-368";
+        let what = "connection closed: the SASL session expired (connections.max.reauth.ms) without re-authentication; \
+             the client library must support KIP-368";
         self.say(Cause::SessionOver, client, &user.name, what);
     }
 
     pub(super) fn outstayed(&self, peer: SocketAddr) {
-        self.say(
-            Cause::Outstayed,
-            &Client::new(peer),
-            "",
-            "closed: the client took too long to say who it is",
-        );
+        self.say(Cause::Outstayed, &Client::new(peer), "", "connection closed: authentication timed out");
     }
 
     pub(super) fn plain_to_tls(&self, client: &Client) {
         let protocol = self.listener.protocol.name();
         let what = format!(
-            "the client does not speak TLS, and this listener does: it needs security.protocol={protocol}"
+            "the client connected without TLS to a TLS listener; it needs security.protocol={protocol}"
         );
         self.say(Cause::PlainToTls, client, "", &what);
     }
@@ -184,7 +180,7 @@ impl Notices {
     pub(super) fn tls_to_plain(&self, peer: SocketAddr) {
         let protocol = self.listener.protocol.name();
         let what = format!(
-            "the client speaks TLS, and this listener does not: it needs security.protocol={protocol}"
+            "the client connected with TLS to a listener without TLS; it needs security.protocol={protocol}"
         );
         self.say(Cause::TlsToPlain, &Client::new(peer), "", &what);
     }
@@ -195,7 +191,8 @@ impl Notices {
     }
 
     pub(super) fn no_rule(&self, peer: SocketAddr, subject: &str) {
-        let what = format!("closed: no rule of ssl.principal.mapping.rules applies to {}", shown(subject));
+        let what =
+            format!("connection closed: no rule in ssl.principal.mapping.rules matches {}", shown(subject));
         self.say(Cause::NoRule, &Client::new(peer), "", &what);
     }
 
@@ -229,18 +226,18 @@ impl Notices {
 fn remedy_of_tls(error: &TlsFailure) -> &'static str {
     match error {
         TlsFailure::AlertReceived(_) => {
-            "; the client has refused: if it is for this broker's certificate, its ssl.truststore lacks the authority, or the \
-             name that it connects to is not in the certificate"
+            "; the client aborted the handshake: check that its ssl.truststore has this broker's CA, and that \
+             the host name it connects to is in the certificate"
         }
         TlsFailure::NoCertificatesPresented => {
             "; ssl.client.auth=required: the client needs ssl.keystore.location"
         }
         TlsFailure::InvalidCertificate(CertificateError::Revoked) => "; see ottla.ssl.crl.location",
         TlsFailure::InvalidCertificate(CertificateError::UnknownRevocationStatus) => {
-            "; the file of ottla.ssl.crl.location has no list of the authority that issued the client's certificate"
+            "; ottla.ssl.crl.location has no CRL from the CA that issued the client's certificate"
         }
         TlsFailure::InvalidCertificate(_) => {
-            "; it is about the client's certificate: see ssl.truststore.location here"
+            "; the client's certificate was rejected: check this broker's ssl.truststore.location"
         }
         TlsFailure::PeerIncompatible(_) => "; see ssl.enabled.protocols and ssl.cipher.suites on both sides",
         _ => "",

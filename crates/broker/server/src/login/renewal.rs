@@ -32,7 +32,7 @@ impl Gatekeeper {
                 if let Err(error) = tokens.fetch().await {
                     tracing::error!(
                         error,
-                        "the keys of tokens are not to be had: see sasl.oauthbearer.jwks.endpoint.url"
+                        "failed to fetch the OAuth signing keys; check sasl.oauthbearer.jwks.endpoint.url"
                     );
                 }
             }
@@ -54,7 +54,7 @@ impl Gatekeeper {
 
     fn renew(&self, tokens: &[Arc<Tokens>]) {
         for error in tokens.iter().filter_map(|tokens| tokens.renew().err()) {
-            tracing::error!(%error, "the old keys of tokens stay");
+            tracing::error!(%error, "failed to refresh the OAuth signing keys; keeping the previous ones");
         }
         let (config, all) = (self.live.listeners_config(), self.live.listener_tls.lock().clone());
         for tls in &all {
@@ -76,9 +76,9 @@ fn renew<T, P>(tls: &Tls<T>, config: &Config, settings: fn(&Config, &str) -> Res
     let renewed = tls.renew(wanted, clock::now().0 / 1000);
     match &renewed {
         Ok(false) => {}
-        Ok(true) => tracing::info!(listener, "new certificates from now on"),
+        Ok(true) => tracing::info!(listener, "reloaded TLS certificates"),
         Err(error) => {
-            tracing::error!(listener, %error, "the old certificates stay: the new ones are of no use");
+            tracing::error!(listener, %error, "failed to reload TLS certificates; keeping the previous ones");
         }
     }
     renewed.unwrap_or(false)
@@ -89,14 +89,18 @@ fn warn_of_end(tls: &ServerTls, now_s: i64) {
     if tls.lists_end_s().is_some_and(|end| end < now_s) {
         tracing::warn!(
             listener,
-            "ottla.ssl.crl.location has a list of revoked certificates that is out of date: it still counts, but lacks who was \
-             revoked since"
+            "a CRL in ottla.ssl.crl.location has expired; it is still enforced, but lacks later revocations"
         );
     }
     let Some(certificate) = tls.certificate() else { return };
     let days = (certificate.valid.end - now_s).div_euclid(24 * 60 * 60);
     if days < DAYS_TO_RENEW {
         let subject = certificate.subject;
-        tracing::warn!(listener, subject, days, "the certificate ends soon: clients refuse it from then on");
+        tracing::warn!(
+            listener,
+            subject,
+            days,
+            "the TLS certificate expires soon; renew it, or clients will reject it"
+        );
     }
 }

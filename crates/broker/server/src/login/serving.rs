@@ -114,7 +114,7 @@ impl Gatekeeper {
                 listener,
                 host,
                 subject,
-                "clients are told to connect to a host that is not among the certificate's alternative names: they will refuse it"
+                "the advertised host is not among the certificate's subject alternative names; clients will reject it"
             );
         }
     }

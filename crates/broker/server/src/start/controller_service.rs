@@ -83,7 +83,7 @@ impl ControllerService {
             resource_name: CLUSTER_NAME,
         };
         let image = self.controller.image();
-        authorization.decide(image.acls(), &question, "messages of controllers", clock::now()).is_allowed
+        authorization.decide(image.acls(), &question, "quorum requests", clock::now()).is_allowed
     }
 
     fn note_heartbeat(&mut self, frame: &Bytes) {
@@ -107,7 +107,7 @@ impl ControllerService {
         self.account.exempt();
         let request = match read_request_of::<QuorumRequest>(frame) {
             Ok(request) => request,
-            Err(error) => return Reply::Close(format!("message of a controller: {error}")),
+            Err(error) => return Reply::Close(format!("invalid quorum request: {error}")),
         };
         if request.kind == kind::APPEND {
             self.led_by = Some(BrokerId(request.from_id));

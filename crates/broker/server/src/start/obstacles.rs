@@ -63,7 +63,7 @@ fn missing_metadata_log(config: &Config, fs: &dyn Fs, metadata_dir: &Path) -> Op
     }
     if let Some(found) = config.log_dirs().iter().find(|dir| is_of_kafka(fs, dir)) {
         return Some(format!(
-            "{} has none: set metadata.log.dir to the directory with Kafka's, {}",
+            "{} has no metadata log; set metadata.log.dir to the directory that has Kafka's, {}",
             metadata_dir.display(),
             found.display()
         ));

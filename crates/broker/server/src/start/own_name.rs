@@ -18,8 +18,8 @@ pub(super) async fn own_name() -> String {
         _ => {
             tracing::warn!(
                 name,
-                "the name of this machine cannot be looked up: only clients on it can connect to listeners without a host; set \
-                 advertised.listeners to a name that others know"
+                "failed to resolve this machine's host name, so only local clients can use listeners without a host; \
+                 set advertised.listeners to a name that clients can resolve"
             );
             LOCALHOST.to_owned()
         }

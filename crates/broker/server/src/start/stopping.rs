@@ -45,15 +45,18 @@ pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker) {
         broker.node.compute.close();
     }
     if tokio::time::timeout(DRAIN_MAX, connections.wait()).await.is_err() {
-        tracing::warn!(connections = connections.len(), "connections cut with requests in flight");
+        tracing::warn!(
+            connections = connections.len(),
+            "closed connections that still had requests in flight"
+        );
     }
     broker.services.all.iter().for_each(|service| service.close());
     let (log_manager, broker_epoch) = (Arc::clone(&broker.node.log_manager), broker.node.broker_epoch.0);
     if let Err(error) = file_work::begin(move || log_manager.close(broker_epoch)).await {
-        tracing::error!(%error, "logs not closed cleanly");
+        tracing::error!(%error, "failed to close the logs cleanly");
     }
     if tokio::time::timeout(CLOSE_MAX, broker.node.controller.shutdown()).await.is_err() {
-        tracing::warn!("metadata log not closed in time: the next start checks it");
+        tracing::warn!("timed out closing the metadata log; the next start recovers it");
     }
     tracing::info!("stopped");
 }

@@ -36,7 +36,7 @@ fn take_over_metadata(config: &Config, fs: &Arc<dyn Fs>, dir: &Path) -> Result<(
     if !config.has_role(CONTROLLER) {
         let kept = node.set_aside_observed_log(&**fs, dir).map_err(|error| error.to_string())?;
         if let Some(kept) = kept {
-            tracing::info!(kept = %kept.display(), "Apache Kafka's copy of the metadata log is set aside: remove it when nobody is to go back");
+            tracing::info!(kept = %kept.display(), "archived Apache Kafka's copy of the metadata log; remove it once you no longer need to roll back");
         }
         return Ok(());
     }
@@ -48,9 +48,9 @@ fn take_over_metadata(config: &Config, fs: &Arc<dyn Fs>, dir: &Path) -> Result<(
             topics = survey.image.topic_count(),
             partitions = survey.image.partition_count(),
             end_offset = survey.end_offset.0,
-            "going on where Apache Kafka has stopped"
+            "took over Apache Kafka's data directory"
         );
-        tracing::info!(kept = %kept.display(), "Apache Kafka's metadata log is kept: remove it when nobody is to go back");
+        tracing::info!(kept = %kept.display(), "kept Apache Kafka's metadata log; remove it once you no longer need to roll back");
     }
     Ok(())
 }

@@ -63,7 +63,7 @@ pub(super) async fn read(
         }
         if timeout_at(deadline, watch.notified()).await.is_err() {
             let (partition, offset) = (partition.id(), source.next.0);
-            tracing::warn!(%partition, offset, "records not copied to a dead-letter queue: remote storage takes too long");
+            tracing::warn!(%partition, offset, "failed to copy records to a dead-letter queue: remote storage timed out");
             break;
         }
     }
@@ -105,7 +105,7 @@ impl Source {
                 Ok(false) => {}
                 Ok(true) => return true,
                 Err(error) => {
-                    tracing::warn!(partition = %partition.id(), offset = self.next.0, %error, "records not copied to a dead-letter queue");
+                    tracing::warn!(partition = %partition.id(), offset = self.next.0, %error, "failed to copy records to a dead-letter queue");
                     return false;
                 }
             }

@@ -32,7 +32,7 @@ impl ShareCoordinator {
                 match self.prune(partition, offset).await {
                     Ok(()) => drop(pruned.insert(partition, offset)),
                     Err(error) => {
-                        tracing::warn!(topic = SHARE_GROUP_STATE, partition, offset = offset.0, %error, "not pruned");
+                        tracing::warn!(topic = SHARE_GROUP_STATE, partition, offset = offset.0, %error, "failed to prune share group state");
                     }
                 }
             }

@@ -203,7 +203,7 @@ impl PartitionAnswer for read_summary::PartitionResult {
 }
 
 fn state_batch((first, last): (i64, i64), state: i8, delivery_count: i16) -> Result<StateBatch, ApiError> {
-    let unknown = || ApiError::new(ErrorCode::InvalidRequest, format!("{state} is no delivery state."));
+    let unknown = || ApiError::new(ErrorCode::InvalidRequest, format!("Invalid delivery state {state}."));
     let state = DeliveryState::from_id(state).ok_or_else(unknown)?;
     Ok(StateBatch { first_offset: Offset(first), last_offset: Offset(last), state, delivery_count })
 }

@@ -131,7 +131,7 @@ async fn ask<Q: StateApi>(client: &PeerClient, group_id: &str, questions: Vec<Qu
                 .collect()
         }
         Err(error) => {
-            tracing::info!(%error, partitions = asked.len(), "a share coordinator does not answer");
+            tracing::info!(%error, partitions = asked.len(), "failed to reach a share coordinator");
             let error = ApiError::new(ErrorCode::NetworkException, error.to_string());
             vec![Err(error); asked.len()]
         }

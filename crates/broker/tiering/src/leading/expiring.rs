@@ -62,7 +62,8 @@ impl Leading<'_> {
             self.raise_start(start).await?;
         }
         if start < first {
-            tracing::warn!(partition = %self.id, from = %start.max(from), to = %first, "records are neither on this disk nor known to be in remote storage; kafka-delete-records.sh has the log begin behind them");
+            tracing::warn!(partition = %self.id, from = %start.max(from), to = %first, "records are neither on this disk nor known to be in remote storage; to start the log after them, \
+                 use kafka-delete-records.sh");
         }
         Ok(())
     }

@@ -48,7 +48,7 @@ pub(super) async fn ask(service: &Transactions, transactional_id: &str, request:
             return outcome;
         }
         if let Err(error) = service.refill_producer_ids().await {
-            tracing::warn!(%error, "no producer ids");
+            tracing::warn!(%error, "failed to allocate producer ids");
             return Err(ErrorCode::CoordinatorLoadInProgress);
         }
     }
@@ -68,6 +68,6 @@ pub(super) fn known_to(version: i16, since: i16, error: ErrorCode) -> ErrorCode 
 
 /// Handles a shard response of the wrong type. This is a bug, which the client sees as UNKNOWN_SERVER_ERROR.
 pub(super) fn unexpected(response: &TxnResponse) -> ErrorCode {
-    tracing::error!(?response, "a transaction shard answered another question");
+    tracing::error!(?response, "internal error: unexpected transaction coordinator response");
     ErrorCode::UnknownServerError
 }

@@ -86,7 +86,7 @@ impl TransactionCoordinator {
                     }
                 }
                 Ok(other) => {
-                    tracing::error!(?other, "a transaction shard answered another question");
+                    tracing::error!(?other, "internal error: unexpected transaction coordinator response");
                     sleep(BACKOFF_MAX).await;
                 }
                 // The decision could not be written, or the shard was dropped.
@@ -141,7 +141,7 @@ impl Ending {
             if outcomes.contains(&Outcome::Fenced) {
                 tracing::warn!(
                     transactional_id = &*markers.id.transactional_id,
-                    "another coordinator has written to a partition of the transaction"
+                    "transaction marker fenced by a newer coordinator"
                 );
                 return;
             }
@@ -215,7 +215,7 @@ fn outcome(id: &TopicPartition, error: ErrorCode) -> Outcome {
         ErrorCode::TransactionCoordinatorFenced => Outcome::Fenced,
         // The partition has seen a later producer epoch, so this transaction has already ended there.
         ErrorCode::InvalidProducerEpoch => {
-            tracing::warn!(partition = %id, "a marker comes after a later epoch of its producer");
+            tracing::warn!(partition = %id, "transaction marker fenced by a newer producer epoch");
             Outcome::Done
         }
         _ => Outcome::Again,

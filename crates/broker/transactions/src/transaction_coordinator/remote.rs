@@ -128,7 +128,7 @@ async fn write_markers(
     let results = match client.send(WRITE_TXN_MARKERS_VERSION, &request).await {
         Ok(response) => response.markers,
         Err(error) => {
-            tracing::info!(%error, markers = batch.len(), "markers not written by another broker");
+            tracing::info!(%error, markers = batch.len(), "failed to send transaction markers to another broker");
             Vec::new()
         }
     };
@@ -177,7 +177,7 @@ async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<Question>) -> Vec<C
     let (error, results) = match client.send(version, &request).await {
         Ok(response) => (response.error_code, response.results_by_transaction),
         Err(error) => {
-            tracing::info!(%error, "a transaction coordinator does not answer");
+            tracing::info!(%error, "failed to reach a transaction coordinator");
             (ErrorCode::NetworkException.code(), Vec::new())
         }
     };

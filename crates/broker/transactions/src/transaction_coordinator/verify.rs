@@ -42,7 +42,7 @@ impl TransactionCoordinator {
             Ok(TxnResponse::VerifyPartitions(codes)) => codes,
             Ok(TxnResponse::AddPartitions(error)) | Err(error) => vec![error; count],
             Ok(other) => {
-                tracing::error!(?other, "a transaction shard answered another question");
+                tracing::error!(?other, "internal error: unexpected transaction coordinator response");
                 vec![ErrorCode::UnknownServerError; count]
             }
         }
