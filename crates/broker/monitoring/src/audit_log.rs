@@ -221,7 +221,7 @@ mod tests {
         let line = serde_json::to_string(&Line::new(&entry, 7)).unwrap();
         let expected = r#"{"time":"1970-01-01T00:00:00.000Z","node":7,"principal":"User:a\n\"","host":"10.0.0.9","client_id":"c","listener":"L","api":"Produce","operation":"Write","resource_type":"Topic","resource_name":"t","allowed":false,"rule":"the resource has no ACL","count":2,"dropped":1}"#;
         assert_eq!(line, expected);
-        let page = include_str!("../../../../../docs/security.md");
+        let page = include_str!("../../../../docs/security.md");
         let fields: serde_json::Value = serde_json::from_str(&line).unwrap();
         for field in fields.as_object().unwrap().keys() {
             assert!(page.contains(&format!("| `{field}` |")), "docs/security.md does not know {field}");
