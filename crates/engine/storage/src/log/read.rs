@@ -124,6 +124,12 @@ impl Reading<'_> {
         if end <= start {
             return Ok(LogRead { slice: None, next_offset: bounds.from });
         }
+        if next_offset <= bounds.from {
+            // A caller that continues at `next_offset` would never finish.
+            let reason =
+                format!("the batches from offset {} are followed by offset {next_offset}", bounds.from);
+            return Err(StorageError::Corrupt { path: self.segment.path(), position: end, reason });
+        }
         let len = usize::try_from(end - start).unwrap_or(usize::MAX);
         let appended = self.stored.appended.filter(|_| self.is_active && self.stored.recent.reach(start));
         let slice = LogSlice::new(self.segment.file()?, start, len).appended(appended);

@@ -119,6 +119,18 @@ fn a_base_offset_at_the_end_of_the_range_is_reported_as_corruption() {
 }
 
 #[test]
+fn a_read_that_would_not_advance_is_reported_as_corruption() {
+    let (fs, config, _) = written();
+    overwrite(&fs, "00000000000000000000.log", BATCH_BYTES, &0i64.to_be_bytes());
+    let (log, _) = open(&fs, &config, hint(Offset(9), Offset(0), true)).unwrap();
+    // The size limit falls within the second batch, whose base offset is now that of the first.
+    match log.read(Offset(0), Offset(9), 300, true) {
+        Err(StorageError::Corrupt { position, .. }) => assert_eq!(position, BATCH_BYTES),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
 fn damaged_or_missing_indexes_are_made_anew() {
     let (fs, config, bytes) = written();
     for suffix in ["index", "timeindex"] {
