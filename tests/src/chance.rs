@@ -3,16 +3,16 @@
 use std::thread;
 use std::time::Duration;
 
-/// The seed must not be 0.
+use model::SeededRandom;
+
+/// The seed of the next number.
 #[derive(Clone, Debug)]
 pub struct Chance(pub u64);
 
 impl Chance {
     pub fn below(&mut self, bound: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 11) % bound
+        self.0 = SeededRandom::new(self.0).next_u64();
+        self.0 % bound
     }
 
     /// Like [`Self::below`], for an index.

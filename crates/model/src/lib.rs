@@ -5,11 +5,14 @@
 pub mod api_error;
 pub mod batch;
 pub mod batch_builder;
+pub mod calendar;
 pub mod compression;
 pub mod control;
 pub mod error_code;
+mod hash;
 pub mod ids;
 pub mod record;
+mod seeded_random;
 pub mod uuid;
 mod varint;
 
@@ -21,8 +24,10 @@ pub use batch_builder::BatchBuilder;
 pub use compression::{Compression, CompressionError, compress, decompress};
 pub use control::{ControlRecordType, EndTxnMarker, TransactionMarker};
 pub use error_code::ErrorCode;
+pub use hash::murmur2;
 pub use ids::{
     BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, ProducerEpoch, ProducerId, TopicPartition,
 };
 pub use record::{Headers, Record, RecordError, Records};
+pub use seeded_random::SeededRandom;
 pub use uuid::Uuid;

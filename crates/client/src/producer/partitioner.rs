@@ -1,43 +1,9 @@
 //! Key-based partitioning, compatible with Java's producer.
 
+pub use model::murmur2;
+
 /// Returns the partition for `key` in a topic with `count` partitions.
 #[must_use]
 pub fn partition_of(key: &[u8], count: i32) -> i32 {
     (murmur2(key) & i32::MAX) % count.max(1)
-}
-
-/// Kafka's `Utils.murmur2`.
-#[must_use]
-pub fn murmur2(data: &[u8]) -> i32 {
-    const SEED: u32 = 0x9747_b28c;
-    const M: u32 = 0x5bd1_e995;
-    let mut hash = SEED ^ data.len() as u32;
-    let mut words = data.chunks_exact(4);
-    for word in &mut words {
-        let mut k = word.iter().rev().fold(0, |k, byte| k << 8 | u32::from(*byte)).wrapping_mul(M);
-        k ^= k >> 24;
-        hash = hash.wrapping_mul(M) ^ k.wrapping_mul(M);
-    }
-    let rest = words.remainder();
-    if !rest.is_empty() {
-        hash ^= rest.iter().rev().fold(0, |k, byte| k << 8 | u32::from(*byte));
-        hash = hash.wrapping_mul(M);
-    }
-    hash ^= hash >> 13;
-    hash = hash.wrapping_mul(M);
-    (hash ^ hash >> 15).cast_signed()
-}
-
-#[test]
-fn hashes_are_those_of_kafka_s_own_tests() {
-    for (text, hash) in [
-        ("21", -973_932_308),
-        ("foobar", -790_332_482),
-        ("a-little-bit-long-string", -985_981_536),
-        ("a-little-bit-longer-string", -1_486_304_829),
-        ("lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8", -58_897_971),
-        ("abc", 479_470_107),
-    ] {
-        assert_eq!(murmur2(text.as_bytes()), hash, "{text}");
-    }
 }

@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
+use model::SeededRandom;
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{
@@ -39,7 +40,7 @@ pub struct FaultyStore {
 #[derive(Debug)]
 struct State {
     faults: Faults,
-    random: u64,
+    random: SeededRandom,
     requests: u64,
 }
 
@@ -47,7 +48,7 @@ impl FaultyStore {
     /// Creates the wrapper, initially without faults.
     #[must_use]
     pub fn new(inner: Arc<dyn ObjectStore>, seed: u64) -> Self {
-        let state = State { faults: Faults::default(), random: seed, requests: 0 };
+        let state = State { faults: Faults::default(), random: SeededRandom::new(seed), requests: 0 };
         Self { inner, state: Arc::new(Mutex::new(state)) }
     }
 
@@ -76,12 +77,7 @@ impl FaultyStore {
 impl State {
     /// Returns true with a probability of `percent` percent.
     fn happens(&mut self, percent: u8) -> bool {
-        // SplitMix64.
-        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut bits = self.random;
-        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (bits ^ (bits >> 31)) % 100 < u64::from(percent)
+        self.random.below(100) < percent
     }
 }
 

@@ -55,14 +55,3 @@ pub(crate) fn file(bytes: &[u8]) -> Arc<dyn File> {
     file.write_at(&[IoSlice::new(bytes)], 0).unwrap();
     file
 }
-
-/// A seeded, deterministic random number generator.
-pub(crate) struct Random(pub(crate) u64);
-
-impl Random {
-    /// Returns a number below `end`.
-    pub(crate) fn below(&mut self, end: i64) -> i64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        ((self.0 >> 33) as i64) % end
-    }
-}

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use model::Uuid;
+use model::{Uuid, murmur2};
 
 /// A partition of one topic, distinct from that of any other topic with the same name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -30,7 +30,7 @@ impl TopicIdPartition {
         let hash = [hash_of(least), hash_of(most), self.partition]
             .into_iter()
             .fold(1i32, |hash, next| hash.wrapping_mul(31).wrapping_add(next));
-        (murmur2(hash.to_be_bytes()) & 0x7fff_ffff) % count.max(1)
+        (murmur2(&hash.to_be_bytes()) & 0x7fff_ffff) % count.max(1)
     }
 }
 
@@ -38,14 +38,4 @@ impl fmt::Display for TopicIdPartition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{} (topic id {})", self.topic, self.partition, self.topic_id)
     }
-}
-
-/// Kafka's key hash, for a four-byte key.
-fn murmur2(bytes: [u8; 4]) -> i32 {
-    const M: u32 = 0x5bd1_e995;
-    let mut k = u32::from_le_bytes(bytes).wrapping_mul(M);
-    k = (k ^ (k >> 24)).wrapping_mul(M);
-    let mut hash = (0x9747_b28c_u32 ^ 4).wrapping_mul(M) ^ k;
-    hash = (hash ^ (hash >> 13)).wrapping_mul(M);
-    (hash ^ (hash >> 15)) as i32
 }

@@ -45,11 +45,11 @@ use controller::SimQuorum;
 use coordinator::group::GroupResponse;
 use coordinator::share::ShareResponse;
 use coordinator::txn::TxnResponse;
-use model::{BrokerId, ErrorCode};
+use model::{BrokerId, ErrorCode, SeededRandom};
 use storage::sim_fs::SimFs;
 use tokio::runtime::Runtime;
 
-use chance::{Chance, seed_ids, set_clock};
+use chance::{seed_ids, set_clock};
 use clients::Stream;
 use committers::Committer;
 use deliveries::Deliveries;
@@ -101,7 +101,7 @@ struct Node {
 
 struct World {
     settings: Settings,
-    chance: Chance,
+    chance: SeededRandom,
     now: i64,
     events: BTreeMap<(i64, u64), Event>,
     /// Counter that numbers events and requests.
@@ -133,8 +133,8 @@ struct World {
 
 impl World {
     fn new(seed: u64, settings: Settings) -> Self {
-        let mut chance = Chance(seed);
-        seed_ids(chance.next());
+        let mut chance = SeededRandom::new(seed);
+        seed_ids(chance.next_u64());
         set_clock(START, 0);
         let count = 3 + chance.below(2);
         let node = |id| Node {

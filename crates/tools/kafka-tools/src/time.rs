@@ -1,5 +1,7 @@
 //! Parses timestamps and durations on the command line.
 
+use model::{Millis, calendar};
+
 use crate::throwable::Throwable;
 
 const DAY_MS: i64 = 86_400_000;
@@ -18,7 +20,7 @@ pub(crate) fn point(text: &str) -> Result<i64, Throwable> {
     let shown = if zone.is_empty() { format!("{text}Z") } else { text.to_owned() };
     let ((day, clock), offset) =
         found.ok_or_else(|| parse_error(format!("Unparseable date: \"{shown}\"")))?;
-    Ok(day * DAY_MS + clock - offset)
+    Ok(day.0 + clock - offset)
 }
 
 fn number(text: &str, max: i64) -> Option<i64> {
@@ -26,25 +28,11 @@ fn number(text: &str, max: i64) -> Option<i64> {
     text.parse().ok().filter(|number| is_number && *number <= max)
 }
 
-/// Parses a date into days since the epoch.
-fn day(date: &str) -> Option<i64> {
+/// Parses a date into the time at which it starts.
+fn day(date: &str) -> Option<Millis> {
     let parts: Vec<&str> = date.split('-').collect();
     let [year, month, day] = parts[..] else { return None };
-    let (year, month, day) = (number(year, 9999)?, number(month, 12)?, number(day, 31)?);
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let length = match month {
-        2 if is_leap => 29,
-        2 => 28,
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    };
-    if month == 0 || day == 0 || day > length {
-        return None;
-    }
-    // Counting years from March puts the leap day at the end.
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let of_years = year * 365 + year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
-    Some(of_years + (153 * month + 2) / 5 + day - 1 - 719_468)
+    calendar::start_of_day(number(year, 9999)?, number(month, 12)?, number(day, 31)?)
 }
 
 fn milliseconds(clock: &str) -> Option<i64> {

@@ -137,7 +137,7 @@ impl World {
             // loss.
             return self.kill(node);
         }
-        let seed = self.chance.next();
+        let seed = self.chance.next_u64();
         let disk = self.nodes[node].disk.crash(seed);
         self.nodes[node].boot += 1;
         boot_again(&disk, self.nodes[node].boot);

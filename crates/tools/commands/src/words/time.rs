@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
+use model::{Millis, calendar};
+
 const SECOND_MS: i64 = 1_000;
-const DAY_MS: i64 = 24 * 3_600 * SECOND_MS;
 
 /// Parses `500ms`, `90s`, `5m`, `2h`, `7d`, `1w`, or a combination such as `1h30m`. A bare number is seconds.
 pub(crate) fn parse_span(text: &str) -> Result<Duration, String> {
@@ -61,7 +62,7 @@ fn date_time(text: &str) -> Option<i64> {
     if parts.next().is_some() || year.len() != 4 {
         return None;
     }
-    let days = days_of(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?)?;
+    let Millis(day_ms) = calendar::start_of_day(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?)?;
     let (time, offset_ms) = match (time.strip_suffix('Z'), time.rfind(['+', '-'])) {
         (Some(time), _) => (time, 0),
         (None, Some(at)) => {
@@ -71,7 +72,7 @@ fn date_time(text: &str) -> Option<i64> {
         }
         (None, None) => (time, 0),
     };
-    Some(days * DAY_MS + clock_ms(time)? - offset_ms)
+    Some(day_ms + clock_ms(time)? - offset_ms)
 }
 
 /// Parses `12:00`, `12:00:30` or `12:00:30.250` into milliseconds since midnight.
@@ -83,41 +84,9 @@ fn clock_ms(text: &str) -> Option<i64> {
     Some((hours * 3_600 + minutes * 60) * SECOND_MS + (seconds * 1_000.0).round() as i64)
 }
 
-/// Returns the days since 1970 of a Gregorian date. The calculation starts the year in March, so that the
-/// leap day comes last.
-fn days_of(year: i64, month: i64, day: i64) -> Option<i64> {
-    if !(1..=12).contains(&month) || !(1..=31).contains(&day) {
-        return None;
-    }
-    let year = if month <= 2 { year - 1 } else { year };
-    let (era, of_era) = (year.div_euclid(400), year.rem_euclid(400));
-    let of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let days = era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468;
-    // Reject dates such as April 31, which would roll over into the next month.
-    (date_of(days).2 == day).then_some(days)
-}
-
-fn date_of(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let (era, of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));
-    let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year + year / 4 - year / 100);
-    let month = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * month + 2) / 5 + 1;
-    let month = if month < 10 { month + 3 } else { month - 9 };
-    (year + era * 400 + i64::from(month <= 2), month, day)
-}
-
 /// Formats a timestamp like `2026-07-01T12:00:30.250Z`, or as `-` if it is negative.
 pub(crate) fn iso(ms: i64) -> String {
-    if ms < 0 {
-        return "-".to_owned();
-    }
-    let (days, rest) = (ms.div_euclid(DAY_MS), ms.rem_euclid(DAY_MS));
-    let (year, month, day) = date_of(days);
-    let (seconds, ms) = (rest / SECOND_MS, rest % SECOND_MS);
-    let (hour, minute, second) = (seconds / 3_600, seconds / 60 % 60, seconds % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z")
+    if ms < 0 { "-".to_owned() } else { calendar::to_rfc3339(Millis(ms)) }
 }
 
 #[cfg(test)]

@@ -1,25 +1,9 @@
 //! Compares the ACL index with a naive linear matcher, and covers bugs seen in other implementations.
 
-use model::Uuid;
+use model::{SeededRandom, Uuid};
 
 use super::*;
 use crate::acl::HostPattern;
-
-/// A seeded xorshift random number generator.
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, end: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        usize::try_from(self.0 % end as u64).unwrap()
-    }
-
-    fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.below(all.len())]
-    }
-}
 
 const PRINCIPALS: [&str; 5] = ["User:a", "User:b", "User:*", "Group:a", "Group:*"];
 const NAMES: [&str; 10] = ["*", "a", "aa", "aab", "ab", "abé", "abè", "b", "ba", "\u{1}"];
@@ -35,15 +19,15 @@ const OPERATIONS: [Operation; 7] = [
 ];
 const TYPES: [ResourceType; 2] = [ResourceType::Topic, ResourceType::Group];
 
-fn acl(dice: &mut Dice) -> Acl {
+fn acl(random: &mut SeededRandom) -> Acl {
     Acl {
-        resource_type: dice.one_of(&TYPES),
-        resource_name: dice.one_of(&NAMES).into(),
-        pattern_type: dice.one_of(PatternType::ALL),
-        principal: dice.one_of(&PRINCIPALS).parse().unwrap(),
-        host: HostPattern::new(dice.one_of(&HOSTS)),
-        operation: dice.one_of(&OPERATIONS),
-        permission: if dice.below(4) == 0 { Permission::Deny } else { Permission::Allow },
+        resource_type: random.pick(&TYPES).unwrap(),
+        resource_name: random.pick(&NAMES).unwrap().into(),
+        pattern_type: random.pick(PatternType::ALL).unwrap(),
+        principal: random.pick(&PRINCIPALS).unwrap().parse().unwrap(),
+        host: HostPattern::new(random.pick(&HOSTS).unwrap()),
+        operation: random.pick(&OPERATIONS).unwrap(),
+        permission: if random.below(4) == 0 { Permission::Deny } else { Permission::Allow },
     }
 }
 
@@ -84,29 +68,34 @@ fn naive(authorizer: &Authorizer, acls: &[(Uuid, Acl)], question: &Question<'_>)
 #[test]
 fn the_index_decides_as_a_matcher_does_that_looks_at_every_acl() {
     for seed in 1..=60u64 {
-        let mut dice = Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
-        let authorizer = Authorizer::new("User:root; Group:b;", dice.below(2) == 0).unwrap();
+        let mut random = SeededRandom::new(seed);
+        let authorizer = Authorizer::new("User:root; Group:b;", random.below(2) == 0).unwrap();
         let (mut index, mut acls) = (AclIndex::default(), Vec::new());
         for step in 0..120u128 {
-            if acls.is_empty() || dice.below(3) > 0 {
-                let acl = acl(&mut dice);
+            if acls.is_empty() || random.below(3) > 0 {
+                let acl = acl(&mut random);
                 index.insert(Uuid::from_u128(step), acl.clone());
                 assert!(index.contains(&acl), "seed {seed}");
                 acls.push((Uuid::from_u128(step), acl));
             } else {
-                let (id, _) = acls.swap_remove(dice.below(acls.len()));
+                let (id, _) = acls.swap_remove(random.below(acls.len()));
                 assert!(index.remove(id) && !index.remove(id), "seed {seed}");
             }
             assert_eq!(index.len(), acls.len());
-            let principal =
-                dice.one_of(&["User:a", "User:c", "Group:a", "Group:b", "User:root"]).parse().unwrap();
-            let host = dice.one_of(&["10.0.0.1", "10.0.0.2", "0:0:0:0:0:0:0:1"]);
+            let principal = random
+                .pick(&["User:a", "User:c", "Group:a", "Group:b", "User:root"])
+                .unwrap()
+                .parse()
+                .unwrap();
+            let host = random.pick(&["10.0.0.1", "10.0.0.2", "0:0:0:0:0:0:0:1"]).unwrap();
             let question = Question {
                 principal: &principal,
                 host,
-                operation: dice.one_of(&OPERATIONS[1..]),
-                resource_type: dice.one_of(&TYPES),
-                resource_name: dice.one_of(&["a", "aa", "aabc", "ab", "abéx", "abè", "c", "\u{1}x", "*"]),
+                operation: random.pick(&OPERATIONS[1..]).unwrap(),
+                resource_type: random.pick(&TYPES).unwrap(),
+                resource_name: random
+                    .pick(&["a", "aa", "aabc", "ab", "abéx", "abè", "c", "\u{1}x", "*"])
+                    .unwrap(),
             };
             let decision = authorizer.authorize(&index, &question);
             let expected = naive(&authorizer, &acls, &question);

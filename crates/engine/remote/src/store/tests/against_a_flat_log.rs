@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use model::{LeaderEpoch, Offset, ProducerId, Uuid};
+use model::{LeaderEpoch, Offset, ProducerId, SeededRandom, Uuid};
 use storage::AbortedTxn;
 use storage::epoch_cache::LeaderEpochCache;
 
@@ -13,7 +13,7 @@ use crate::partition::RemotePartition;
 use crate::remote_log::RemoteLog;
 use crate::segment::{RemoteSegment, SegmentState, epochs_between};
 use crate::store::{RemoteStore, SegmentFiles};
-use crate::testing::{Random, batch_of_epoch, segment};
+use crate::testing::{batch_of_epoch, segment};
 
 const SEGMENTS: usize = 12;
 
@@ -34,7 +34,7 @@ struct FlatLog {
 }
 
 impl FlatLog {
-    fn new(random: &mut Random) -> Self {
+    fn new(random: &mut SeededRandom) -> Self {
         let (mut batches, mut segments, mut offset) = (Vec::new(), vec![0], 0);
         let (mut epoch, mut epochs) = (0, LeaderEpochCache::default());
         for _ in 0..SEGMENTS {
@@ -91,7 +91,7 @@ impl FlatLog {
 }
 
 struct Run {
-    random: Random,
+    random: SeededRandom,
     flat: FlatLog,
     objects: Arc<FaultyStore>,
     store: RemoteStore,
@@ -199,7 +199,7 @@ impl Run {
 #[tokio::test]
 async fn remote_segments_tell_what_a_flat_log_tells() {
     for seed in 0..12 {
-        let mut random = Random(seed);
+        let mut random = SeededRandom::new(seed);
         let (objects, store) = store(seed).await;
         let flat = FlatLog::new(&mut random);
         let mut run = Run { random, flat, objects, store, remote: RemotePartition::default(), copies: 0 };
