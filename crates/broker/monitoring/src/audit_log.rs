@@ -6,7 +6,7 @@ use std::time::Duration;
 use config::keys;
 use controller::NewTopic;
 use metadata::{MetadataImage, TopicImage};
-use model::{BatchBuilder, Millis};
+use model::BatchBuilder;
 use node::authorization::audit::{Entry, Summary};
 use node::topic_writer::TopicWriter;
 use node::{Node, clock};
@@ -44,7 +44,7 @@ impl<'a> Line<'a> {
     fn new(entry: &'a Entry, node: i32) -> Self {
         let event = &entry.event;
         Self {
-            time: in_words(entry.time),
+            time: model::calendar::to_rfc3339(entry.time),
             node,
             principal: event.principal_in_words(),
             host: &event.host,
@@ -168,41 +168,13 @@ impl AuditTopic {
     }
 }
 
-/// Formats a time as RFC 3339, in UTC.
-fn in_words(time: Millis) -> String {
-    const DAY_MS: i64 = 24 * 60 * 60 * 1000;
-    let (days, ms) = (time.0.div_euclid(DAY_MS), time.0.rem_euclid(DAY_MS));
-    // Years begin in March here, so that a leap day is the last of its year. Day 0 is 0000-03-01.
-    let days = days + 719_468;
-    let (era, day) = (days.div_euclid(146_097), days.rem_euclid(146_097));
-    let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
-    let day = day - (365 * year + year / 4 - year / 100);
-    let month = (5 * day + 2) / 153;
-    let day = day - (153 * month + 2) / 5 + 1;
-    let (month, next) = if month < 10 { (month + 3, 0) } else { (month - 9, 1) };
-    let year = era * 400 + year + next;
-    let (hour, minute, second) = (ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{:03}Z", ms % 1000)
-}
-
 #[cfg(test)]
 mod tests {
+    use model::Millis;
     use security::acl::Rule;
 
     use super::*;
     use node::authorization::audit::{Event, Reason};
-
-    #[test]
-    fn times_are_those_of_the_calendar() {
-        for (ms, words) in [
-            (0, "1970-01-01T00:00:00.000Z"),
-            (951_782_400_000, "2000-02-29T00:00:00.000Z"),
-            (1_709_251_199_999, "2024-02-29T23:59:59.999Z"),
-            (4_107_542_400_000, "2100-03-01T00:00:00.000Z"),
-        ] {
-            assert_eq!(in_words(Millis(ms)), words);
-        }
-    }
 
     #[test]
     fn a_line_has_the_fields_that_the_page_names() {
