@@ -11,6 +11,7 @@ use logging::output::answer;
 use protocol::header::end_frame;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, Decoder, Encoder, Message, RequestHeader, ResponseHeader};
+use transport::web::{WebAddress, WebAnswer};
 
 use super::{EXIT_FAILED, HealthArgs, report};
 
@@ -56,27 +57,25 @@ fn is_ready(url: &str, timeout: Duration) -> Result<String, String> {
     if rest.contains("://") {
         return Err(format!("{url}: only http:// is supported"));
     }
-    let (address, path) = match rest.split_once('/') {
-        Some((address, path)) if !path.is_empty() => (address, format!("/{path}")),
-        Some((address, _)) => (address, "/readyz".to_owned()),
-        None => (rest, "/readyz".to_owned()),
+    let url = match rest.split_once('/') {
+        Some((_, path)) if !path.is_empty() => format!("http://{rest}"),
+        _ => format!("http://{}/readyz", rest.trim_end_matches('/')),
     };
-    let asked = format!("http://{address}{path}");
-    let answer = get(address, &path, timeout).map_err(|error| format!("{asked}: {error}"))?;
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
-    match head.split_whitespace().nth(1) {
-        Some("200") => Ok(format!("healthy: {asked}")),
-        Some(status) => Err(format!("{asked}: {status} {}", body.trim().replace('\n', " "))),
-        None => Err(format!("{asked}: the answer is not HTTP")),
+    let address = WebAddress::parse(&url).ok_or_else(|| format!("{url}: invalid URL"))?;
+    let response = probe(&address, timeout).map_err(|error| format!("{url}: {error}"))?;
+    if response.is_ok() {
+        return Ok(format!("healthy: {url}"));
     }
+    let body = String::from_utf8_lossy(&response.body);
+    Err(format!("{url}: {} {}", response.code(), body.trim().replace('\n', " ")))
 }
 
-fn get(address: &str, path: &str, timeout: Duration) -> io::Result<String> {
-    let mut stream = connect(address, timeout)?;
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n")?;
-    let mut answer = Vec::new();
-    stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer)?;
-    Ok(String::from_utf8_lossy(&answer).into_owned())
+fn probe(address: &WebAddress, timeout: Duration) -> io::Result<WebAnswer> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let response = runtime.block_on(address.probe(timeout));
+    // Dropping the runtime would wait for a name lookup that has timed out.
+    runtime.shutdown_background();
+    response
 }
 
 /// Sends ApiVersions, which every listener answers before authentication.

@@ -94,3 +94,26 @@ fn records_with_protobuf_schemas_stay_as_they_are_and_it_is_said_why() {
     assert_eq!(read.stdout, "0000000006000801");
     assert!(read.stderr.contains("schema 6 are written as they are: it is of type PROTOBUF"), "{read}");
 }
+
+#[test]
+fn a_proxy_is_used_for_a_remote_registry_but_not_for_loopback() {
+    let setting = Setting::new(&[]);
+    setting.says(&["topic", "create", "orders"]);
+    let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let proxy_url = format!("http://{}", proxy.local_addr().unwrap());
+    let first_request = std::thread::spawn(move || {
+        let (mut client, _) = proxy.accept().unwrap();
+        let mut request = [0; 1024];
+        let read = client.read(&mut request).unwrap();
+        write!(client, "HTTP/1.1 200 OK\r\n\r\n{{\"schema\": \"{ORDER}\"}}").unwrap();
+        String::from_utf8_lossy(&request[..read]).into_owned()
+    });
+    for url in [&*registry(), "http://registry.invalid"] {
+        let url = format!("schema.registry.url={url}");
+        let produce =
+            setting.tool(&["produce", "orders", "--value", "{\"id\": 1}", "--value-schema", "7", "-X", &url]);
+        produce.env("HTTP_PROXY", &proxy_url).env("NO_PROXY", "").env("no_proxy", "").succeeds();
+    }
+    let request = first_request.join().unwrap();
+    assert!(request.starts_with("GET http://registry.invalid/schemas/ids/7 HTTP/1.1\r\n"), "{request}");
+}
