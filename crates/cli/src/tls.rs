@@ -65,17 +65,17 @@ fn make(dir: &Path, hosts: &[String]) -> io::Result<String> {
         let reason = format!("{name} is there without {AUTHORITY}: remove it, or take another directory");
         return Err(io::Error::other(reason));
     }
-    let no_key = |_| io::Error::other("a key cannot be made");
+    let failed = |error| io::Error::other(format!("failed to generate a certificate: {error}"));
     let now_s = clock::now().0 / 1000;
     // Backdate by a day, because other machines' clocks may be behind.
-    let signer = Authority::new("ottla tls dev-certs", now_s - DAY_S..now_s + VALID_S).map_err(no_key)?;
+    let signer = Authority::new("ottla tls dev-certs", now_s - DAY_S..now_s + VALID_S).map_err(failed)?;
     let hosts: Vec<String> =
         ALWAYS.into_iter().chain(hosts.iter().map(String::as_str)).map(str::to_owned).collect();
     std::fs::create_dir_all(dir)?;
-    write(dir, NODE, &signer.issue("node", &hosts).map_err(no_key)?, SECRET)?;
-    write(dir, CLIENT, &signer.issue("client", &[]).map_err(no_key)?, SECRET)?;
+    write(dir, NODE, &signer.issue("node", &hosts).map_err(failed)?, SECRET)?;
+    write(dir, CLIENT, &signer.issue("client", &[]).map_err(failed)?, SECRET)?;
     // Written last, so that its presence implies that the other files are complete.
-    write(dir, AUTHORITY, &signer.certificate().map_err(no_key)?, PUBLIC)?;
+    write(dir, AUTHORITY, &signer.certificate(), PUBLIC)?;
     Ok(format!(
         "{authority}: the authority, for ssl.truststore.location\n\
          {node}: key and certificate of the nodes, CN=node, for ssl.keystore.location\n\

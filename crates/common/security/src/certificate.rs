@@ -1,17 +1,18 @@
 //! Reads names and validity dates from X.509 certificates. Verifying them is left to the TLS library.
 
 mod name;
+mod schema;
 
 use std::net::IpAddr;
 use std::ops::Range;
 
-use crate::der::{Element, Elements, INTEGER, OBJECT_ID, OCTET_STRING, SEQUENCE};
-use name::distinguished_name;
+use der::{AnyRef, Decode as _, Encode as _, SliceReader};
+use x509_cert::crl::CertificateList;
+use x509_cert::time::Time;
 
-const VERSION: u8 = 0xa0;
-const EXTENSIONS: u8 = 0xa3;
-const UTC_TIME: u8 = 0x17;
-const GENERALIZED_TIME: u8 = 0x18;
+use name::distinguished_name;
+use schema::{Extension, SignedCertificate};
+
 /// OID 2.5.29.17.
 const SUBJECT_ALTERNATIVE_NAME: &[u8] = &[0x55, 0x1d, 0x11];
 
@@ -40,10 +41,9 @@ impl Certificate {
             Ok(IpAddr::V6(address)) => Some(address.octets().to_vec()),
             Err(_) => None,
         };
-        let mut names = self.alternative_names.iter().filter_map(|name| Elements(name).next());
-        names.any(|name| match (&octets, name.tag) {
-            (Some(octets), IP_ADDRESS) => name.content == octets,
-            (None, DNS_NAME) => std::str::from_utf8(name.content).is_ok_and(|name| covers(name, host)),
+        self.alternative_names.iter().any(|name| match (&octets, name.first().copied(), content(name)) {
+            (Some(octets), Some(IP_ADDRESS), Some(address)) => address == octets,
+            (None, Some(DNS_NAME), Some(name)) => str::from_utf8(name).is_ok_and(|name| covers(name, host)),
             _ => false,
         })
     }
@@ -51,20 +51,13 @@ impl Certificate {
     /// Parses a DER certificate. Returns `None` if it is malformed.
     #[must_use]
     pub fn parse(der: &[u8]) -> Option<Self> {
-        let mut signed = Elements(der).expect(SEQUENCE)?.elements().expect(SEQUENCE)?.elements();
-        signed.next_if(VERSION);
-        let _serial_number = signed.next()?;
-        let _algorithm = signed.expect(SEQUENCE)?;
-        let issuer = signed.expect(SEQUENCE)?;
-        let mut valid = signed.expect(SEQUENCE)?.elements();
-        let valid = time(valid.next()?)?..time(valid.next()?)?;
-        let subject = signed.expect(SEQUENCE)?;
-        let extensions = signed.find(|element| element.tag == EXTENSIONS);
+        // OpenSSL's `TRUSTED CERTIFICATE` has trust settings after the certificate, which are ignored.
+        let fields = SignedCertificate::decode(&mut SliceReader::new(der).ok()?).ok()?.fields;
         Some(Self {
-            subject: distinguished_name(subject)?,
-            issuer: distinguished_name(issuer)?,
-            valid,
-            alternative_names: extensions.and_then(alternative_names).unwrap_or_default(),
+            subject: distinguished_name(&fields.subject)?,
+            issuer: distinguished_name(&fields.issuer)?,
+            valid: unix_seconds(fields.validity.not_before)?..unix_seconds(fields.validity.not_after)?,
+            alternative_names: fields.extensions.as_deref().and_then(alternative_names).unwrap_or_default(),
         })
     }
 }
@@ -73,12 +66,7 @@ impl Certificate {
 /// none.
 #[must_use]
 pub fn list_ends(der: &[u8]) -> Option<i64> {
-    let mut signed = Elements(der).expect(SEQUENCE)?.elements().expect(SEQUENCE)?.elements();
-    signed.next_if(INTEGER);
-    let _algorithm = signed.expect(SEQUENCE)?;
-    let _issuer = signed.expect(SEQUENCE)?;
-    let _made = time(signed.next()?)?;
-    time(signed.next()?)
+    unix_seconds(CertificateList::from_der(der).ok()?.tbs_cert_list.next_update?)
 }
 
 /// Matches a host against a DNS name. The wildcard in `*.example.org` matches exactly one label.
@@ -87,42 +75,19 @@ fn covers(name: &str, host: &str) -> bool {
     name.eq_ignore_ascii_case(host) || of_any.is_some_and(|(name, rest)| name.eq_ignore_ascii_case(rest))
 }
 
-fn alternative_names(extensions: Element<'_>) -> Option<Vec<Vec<u8>>> {
-    for extension in extensions.elements().expect(SEQUENCE)?.elements() {
-        let mut parts = extension.elements();
-        if parts.expect(OBJECT_ID)?.content == SUBJECT_ALTERNATIVE_NAME {
-            let value = parts.find(|part| part.tag == OCTET_STRING)?;
-            let names = value.elements().expect(SEQUENCE)?;
-            return Some(names.elements().map(|name| name.whole.to_vec()).collect());
-        }
-    }
-    None
+fn alternative_names(extensions: &[Extension<'_>]) -> Option<Vec<Vec<u8>>> {
+    let extension = extensions.iter().find(|extension| extension.id.value() == SUBJECT_ALTERNATIVE_NAME)?;
+    let names = Vec::<AnyRef<'_>>::from_der(extension.value.as_bytes()).ok()?;
+    names.iter().map(|name| name.to_der().ok()).collect()
 }
 
-/// Parses `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ` into Unix seconds.
-fn time(element: Element<'_>) -> Option<i64> {
-    let text = std::str::from_utf8(element.content).ok()?.strip_suffix('Z')?;
-    let digits = |range: Range<usize>| text.get(range)?.parse::<i64>().ok();
-    let (year, rest) = match element.tag {
-        UTC_TIME => (digits(0..2)?, 2),
-        GENERALIZED_TIME => (digits(0..4)?, 4),
-        _ => return None,
-    };
-    let year = match (element.tag, year) {
-        (UTC_TIME, 0..50) => year + 2000,
-        (UTC_TIME, _) => year + 1900,
-        _ => year,
-    };
-    let part = |at: usize| digits(rest + 2 * at..rest + 2 * at + 2);
-    let days = days_since_1970(year, part(0)?, part(1)?);
-    Some(((days * 24 + part(2)?) * 60 + part(3)?) * 60 + part(4)?)
+/// Strips the tag and length from a DER value.
+fn content(der: &[u8]) -> Option<&[u8]> {
+    AnyRef::from_der(der).ok().map(AnyRef::value)
 }
 
-/// Converts a Gregorian date. The calculation starts each year in March, so that the leap day comes last.
-fn days_since_1970(year: i64, month: i64, day: i64) -> i64 {
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let leap_days = year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
-    365 * year + leap_days + (153 * month + 2) / 5 + day - 719_469
+fn unix_seconds(time: Time) -> Option<i64> {
+    time.to_unix_duration().as_secs().try_into().ok()
 }
 
 #[cfg(test)]
@@ -150,12 +115,33 @@ mod tests {
         }
     }
 
+    /// Returns the DER form of a file in `testdata`.
+    fn read(pem: &str) -> Vec<u8> {
+        crate::PemBlock::all(pem).unwrap().remove(0).content
+    }
+
     #[test]
-    fn times_are_seconds_since_1970() {
-        let at = |tag, text: &str| time(Element { tag, content: text.as_bytes(), whole: &[] });
-        assert_eq!(at(UTC_TIME, "700101000000Z"), Some(0));
-        assert_eq!(at(UTC_TIME, "240229120000Z"), Some(1_709_208_000));
-        assert_eq!(at(GENERALIZED_TIME, "20500101000001Z"), Some(2_524_608_001));
-        assert_eq!(at(UTC_TIME, "24022912"), None);
+    fn a_version_1_certificate_is_parsed() {
+        let certificate =
+            Certificate::parse(&read(include_str!("certificate/testdata/version-1.pem"))).unwrap();
+        assert_eq!((&*certificate.subject, &*certificate.issuer), ("CN=old", "CN=ca"));
+        // From 2024-02-29T12:00:00Z, a UTCTime, to 2050-01-01T00:00:01Z, a GeneralizedTime.
+        assert_eq!(certificate.valid, 1_709_208_000..2_524_608_001);
+        assert!(certificate.alternative_names.is_empty());
+    }
+
+    #[test]
+    fn an_extension_with_a_uuid_for_its_identifier_is_skipped() {
+        let der = read(include_str!("certificate/testdata/uuid-extension.pem"));
+        let certificate = Certificate::parse(&der).unwrap();
+        assert!(certificate.is_for("a.org") && certificate.is_for("::1"));
+        assert_eq!(Certificate::parse(&[&der[..], &[0x30, 0]].concat()), Some(certificate));
+        assert!((0..der.len()).all(|len| Certificate::parse(&der[..len]).is_none()));
+    }
+
+    #[test]
+    fn a_revocation_list_ends_at_its_next_update() {
+        assert_eq!(list_ends(&read(include_str!("certificate/testdata/revoked.pem"))), Some(2_524_608_001));
+        assert_eq!(list_ends(&[0x30, 0]), None);
     }
 }

@@ -4,7 +4,6 @@
 
 pub mod acl;
 pub mod certificate;
-pub mod der;
 pub mod jaas;
 pub mod pem;
 pub mod principal;

@@ -1,7 +1,4 @@
-//! A PEM (RFC 7468) parser that also accepts the single-line form used in properties files.
-
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+//! PEM (RFC 7468) blocks, including the single-line form used in properties files.
 
 /// `-----BEGIN label-----` … `-----END label-----`
 #[derive(Clone, PartialEq, Eq)]
@@ -14,16 +11,12 @@ impl PemBlock {
     /// Parses all blocks in order, ignoring text between them. Returns `None` if any block is malformed.
     #[must_use]
     pub fn all(text: &str) -> Option<Vec<Self>> {
-        let mut blocks = Vec::new();
-        let mut rest = text;
-        while let Some((_, begun)) = rest.split_once("-----BEGIN ") {
-            let (label, body) = begun.split_once("-----")?;
-            let (body, behind) = body.split_once(&format!("-----END {label}-----"))?;
-            let bare: String = body.chars().filter(|sign| !sign.is_whitespace()).collect();
-            blocks.push(Self { label: label.to_owned(), content: STANDARD.decode(bare).ok()? });
-            rest = behind;
-        }
-        Some(blocks)
+        // The parser takes whatever precedes a blank line for headers, so the text is joined into one line.
+        let blocks = pem::parse_many(text.replace('\n', " ")).ok()?;
+        // The parser ignores a block that has no end.
+        let is_complete = blocks.len() == text.matches("-----BEGIN ").count();
+        let block = |block: pem::Pem| Self { label: block.tag().to_owned(), content: block.into_contents() };
+        is_complete.then(|| blocks.into_iter().map(block).collect())
     }
 }
 
@@ -47,5 +40,7 @@ mod tests {
         assert_eq!(PemBlock::all("nothing"), Some(Vec::new()));
         assert_eq!(PemBlock::all(&one.replace("END A B", "END C")), None);
         assert_eq!(PemBlock::all(&one.replace("aGVs", "aGV!")), None);
+        assert_eq!(PemBlock::all(&format!("{one}\n-----BEGIN C-----\naGVs")), None);
+        assert_eq!(PemBlock::all(&one.replace("s b", "s\n\nb")), PemBlock::all(one));
     }
 }

@@ -4,10 +4,12 @@
 
 mod any_name;
 mod contents;
+mod encryption;
 mod io;
 mod jks;
+#[cfg(test)]
+mod keystore_tests;
 mod material;
-mod pbes2;
 mod pkcs12;
 mod renewal;
 mod settings;

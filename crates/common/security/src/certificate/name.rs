@@ -1,6 +1,8 @@
 //! Formats distinguished names exactly as Java does, because ACLs match them as literal text.
 
-use crate::der::{Element, OBJECT_ID};
+use der::{AnyRef, Encode as _, Reader as _, SliceReader, Tag, Tagged as _};
+
+use super::schema::Attribute;
 
 /// The attribute keywords of RFC 2253, by object identifier.
 const KEYWORDS: [(&[u8], &str); 9] = [
@@ -17,43 +19,42 @@ const KEYWORDS: [(&[u8], &str); 9] = [
 const ESCAPED: &str = ",=+<>#;\"\\";
 
 /// Formats a name in RFC 2253 order, which is the reverse of the encoded order.
-pub(super) fn distinguished_name(name: Element<'_>) -> Option<String> {
+pub(super) fn distinguished_name(name: &[AnyRef<'_>]) -> Option<String> {
     let mut parts = Vec::new();
-    for part in name.elements() {
-        let attributes: Option<Vec<String>> = part.elements().map(attribute).collect();
-        parts.push(attributes?.join("+"));
+    for part in name.iter().rev() {
+        let (mut set, mut attributes) = (SliceReader::new(part.value()).ok()?, Vec::new());
+        while !set.is_finished() {
+            attributes.push(attribute(&set.decode().ok()?)?);
+        }
+        parts.push(attributes.join("+"));
     }
-    parts.reverse();
     Some(parts.join(","))
 }
 
-fn attribute(element: Element<'_>) -> Option<String> {
-    let mut parts = element.elements();
-    let (kind, value) = (parts.expect(OBJECT_ID)?, parts.next()?);
-    let keyword = KEYWORDS.iter().find(|(id, _)| *id == kind.content).map(|(_, keyword)| *keyword);
+fn attribute(&Attribute { id, value }: &Attribute<'_>) -> Option<String> {
+    let keyword = KEYWORDS.iter().find(|(known, _)| *known == id.value()).map(|(_, keyword)| *keyword);
     match (keyword, text(value)) {
         (Some(keyword), Some(text)) => Some(format!("{keyword}={}", escape(&text))),
         (keyword, _) => {
-            let mut written = keyword.map_or_else(|| dotted(kind.content), str::to_owned);
+            let mut written = keyword.map_or_else(|| dotted(id.value()), str::to_owned);
             written.push_str("=#");
-            value.whole.iter().for_each(|byte| written.push_str(&format!("{byte:02x}")));
+            value.to_der().ok()?.iter().for_each(|byte| written.push_str(&format!("{byte:02x}")));
             Some(written)
         }
     }
 }
 
 /// Decodes an attribute value. Returns `None` if it is not a string type.
-fn text(value: Element<'_>) -> Option<String> {
-    let latin = || value.content.iter().map(|byte| char::from(*byte)).collect();
-    match value.tag {
-        // UTF8String, NumericString, PrintableString, IA5String
-        0x0c | 0x12 | 0x13 | 0x16 => Some(String::from_utf8_lossy(value.content).into_owned()),
-        // T61String
-        0x14 => Some(latin()),
-        // BMPString
-        0x1e => {
+fn text(value: AnyRef<'_>) -> Option<String> {
+    let bytes = value.value();
+    match value.tag() {
+        Tag::Utf8String | Tag::NumericString | Tag::PrintableString | Tag::Ia5String => {
+            Some(String::from_utf8_lossy(bytes).into_owned())
+        }
+        Tag::TeletexString => Some(bytes.iter().map(|byte| char::from(*byte)).collect()),
+        Tag::BmpString => {
             let units: Vec<u16> =
-                value.content.chunks_exact(2).map(|two| u16::from(two[0]) << 8 | u16::from(two[1])).collect();
+                bytes.chunks_exact(2).map(|two| u16::from(two[0]) << 8 | u16::from(two[1])).collect();
             Some(String::from_utf16_lossy(&units))
         }
         _ => None,
@@ -99,8 +100,9 @@ fn dotted(id: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use der::Decode as _;
+
     use super::*;
-    use crate::der::Elements;
 
     /// DER-encoded names, each with the output of Java's `X500Principal.getName`.
     const NAMES: &[(&str, &str)] = &[
@@ -122,6 +124,8 @@ mod tests {
             "CN=x y,OU=\\#a\\<b\\>\\;c\\\"d\\\\e\\=f\\+g\\,,O=ü水,ST=NRW,STREET=Way 1,DC=org,UID=u1",
         ),
         ("301a31093007060355040a1300310d300b0603550403130461202062", "CN=a  b,O="),
+        // The attributes of this set are not in DER order.
+        ("301631143008060355040a13016230080603550403130161", "O=b+CN=a"),
         ("3000", ""),
     ];
 
@@ -130,7 +134,7 @@ mod tests {
         for (hex, name) in NAMES {
             let digits = |at: usize| u8::from_str_radix(&hex[at..at + 2], 16).unwrap();
             let der: Vec<u8> = (0..hex.len()).step_by(2).map(digits).collect();
-            assert_eq!(distinguished_name(Elements(&der).next().unwrap()).as_deref(), Some(*name));
+            assert_eq!(distinguished_name(&Vec::from_der(&der).unwrap()).as_deref(), Some(*name));
         }
         assert_eq!(escape(" a "), "\\ a\\ ");
     }

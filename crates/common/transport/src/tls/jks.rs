@@ -8,8 +8,9 @@
 //! Numbers are big-endian, names have two bytes of length, everything else four.
 
 use aws_lc_rs::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY};
+use der::Decode as _;
+use pkcs12::pbe_params::EncryptedPrivateKeyInfo;
 use rustls::pki_types::PrivateKeyDer;
-use security::der::{Elements, OCTET_STRING, SEQUENCE};
 
 use super::contents::Contents;
 
@@ -70,12 +71,8 @@ impl<'a> Input<'a> {
 /// Decrypts a key stored as `salt, key, hash`. The key is XORed with a hash chain seeded by the password and
 /// the salt.
 fn unprotect(info: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, &'static str> {
-    let data = Elements(info).expect(SEQUENCE).and_then(|info| {
-        let mut parts = info.elements();
-        parts.expect(SEQUENCE)?;
-        parts.expect(OCTET_STRING)
-    });
-    let data = data.ok_or(BROKEN)?.content;
+    let info = EncryptedPrivateKeyInfo::from_der(info).map_err(|_| BROKEN)?;
+    let data = info.encrypted_data.as_bytes();
     let (salt, rest) = data.split_at_checked(HASH_LEN).ok_or(BROKEN)?;
     let (protected, check) = rest.split_at_checked(rest.len().saturating_sub(HASH_LEN)).ok_or(BROKEN)?;
     let password: Vec<u8> = password.encode_utf16().flat_map(u16::to_be_bytes).collect();

@@ -8,11 +8,13 @@ use config::{Secret, Store, TlsConfig, decode_text};
 use rustls::crypto::aws_lc_rs::sign::any_supported_type;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
 use security::PemBlock;
-use security::der::{Elements, SEQUENCE};
 
 use super::contents::Contents;
-use super::pbes2::OLD_CIPHER;
+use super::encryption::{UNSUPPORTED, decrypt_key};
 use super::{jks, pkcs12};
+
+/// First byte of a PKCS12 store or of a CRL in DER form.
+const SEQUENCE: u8 = 0x30;
 
 /// This node's TLS key material.
 pub struct Material {
@@ -70,7 +72,7 @@ impl Material {
 
 type OwnKeys = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
-fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<OwnKeys, TlsError> {
+pub(super) fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<OwnKeys, TlsError> {
     let Contents { mut keys, mut certificates } = open(store, key_password)?;
     if certificates.is_empty() {
         return Err(lacks(store, "certificate"));
@@ -131,20 +133,22 @@ fn open(store: &Store, key_password: Option<&Secret>) -> Result<Contents, TlsErr
             (read.map_err(|error| TlsError::Read { place: place.clone(), error })?, password.as_ref())
         }
     };
-    let text = |secret: Option<&Secret>| secret.map(|secret| secret.0.clone()).unwrap_or_default();
-    let (password, key_password) = (text(password), text(key_password.or(password)));
+    let key_password = key_password.or(password).map_or("", |secret| &secret.0);
+    let is_pkcs12 = bytes.first() == Some(&SEQUENCE);
     let read = if bytes.starts_with(&jks::MAGIC) {
-        jks::read(&bytes, &key_password)
-    } else if bytes.first() == Some(&SEQUENCE) {
-        pkcs12::read(&bytes, &password, &key_password)
+        jks::read(&bytes, key_password)
+    } else if is_pkcs12 {
+        pkcs12::read(&bytes, password.map(|secret| &*secret.0), key_password)
     } else {
-        read_pem(&bytes, &key_password)
+        read_pem(&bytes, key_password)
     };
     read.map_err(|reason| {
-        let remedy = if reason == OLD_CIPHER {
-            format!("; `openssl pkcs12 -legacy -nodes -in {place} -out {place}.pem` makes a PEM file of it")
-        } else {
-            String::new()
+        let remedy = match reason {
+            UNSUPPORTED if is_pkcs12 => {
+                format!("; `openssl pkcs12 -legacy -nodes -in {place} -out {place}.pem` converts it to PEM")
+            }
+            UNSUPPORTED => "; `openssl pkcs8 -topk8 -in FILE` prints the key encrypted with AES".to_owned(),
+            _ => String::new(),
         };
         TlsError::Content { place, reason: format!("{reason}{remedy}") }
     })
@@ -159,10 +163,7 @@ fn read_pem(bytes: &[u8], key_password: &str) -> Result<Contents, &'static str> 
             "PRIVATE KEY" => contents.keys.push(PrivateKeyDer::Pkcs8(der.into())),
             "RSA PRIVATE KEY" => contents.keys.push(PrivateKeyDer::Pkcs1(der.into())),
             "EC PRIVATE KEY" => contents.keys.push(PrivateKeyDer::Sec1(der.into())),
-            "ENCRYPTED PRIVATE KEY" => {
-                let info = Elements(&der).expect(SEQUENCE).ok_or("its key is damaged")?;
-                contents.keys.push(pkcs12::encrypted_key(info, key_password)?);
-            }
+            "ENCRYPTED PRIVATE KEY" => contents.keys.push(decrypt_key(&der, key_password)?),
             _ => {}
         }
     }
