@@ -20,7 +20,7 @@ impl Authority {
         let mut parameters = parameters(name, &[], &valid)?;
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        Ok(Self { issuer: CertifiedIssuer::self_signed(parameters, KeyPair::generate()?)?, valid })
+        Ok(Self { issuer: CertifiedIssuer::self_signed(parameters, generate_key()?)?, valid })
     }
 
     /// Returns the CA's self-signed certificate as PEM.
@@ -33,9 +33,13 @@ impl Authority {
     pub(super) fn issue(&self, name: &str, hosts: &[String]) -> Result<String, Error> {
         let mut parameters = parameters(name, hosts, &self.valid)?;
         parameters.use_authority_key_identifier_extension = true;
-        let key = KeyPair::generate()?;
+        let key = generate_key()?;
         Ok(key.serialize_pem() + &parameters.signed_by(&key, &self.issuer)?.pem())
     }
+}
+
+fn generate_key() -> Result<KeyPair, Error> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
 }
 
 fn parameters(name: &str, hosts: &[String], valid: &Range<i64>) -> Result<CertificateParams, Error> {
@@ -54,6 +58,11 @@ mod tests {
     use security::{Certificate, PemBlock};
 
     use super::*;
+
+    #[test]
+    fn keys_are_p256() {
+        assert_eq!(generate_key().unwrap().algorithm(), &rcgen::PKCS_ECDSA_P256_SHA256);
+    }
 
     #[test]
     fn certificates_have_the_validity_period_of_their_authority() {
