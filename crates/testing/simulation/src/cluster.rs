@@ -136,7 +136,7 @@ impl World {
         let mut chance = SeededRandom::new(seed);
         seed_ids(chance.next_u64());
         set_clock(START, 0);
-        let count = 3 + chance.below(2);
+        let count = 3 + chance.below(2_usize);
         let node = |id| Node {
             id: BrokerId(id),
             disk: faults::new_disk(),

@@ -64,12 +64,12 @@ impl World {
     fn create_topic(&mut self, controller: &controller::Controller) {
         // Topic names are reused.
         let name = format!("t{}", self.chance.below(TOPICS_MAX));
-        let partitions = 1 + self.chance.below(2) as i32;
+        let partitions = 1 + self.chance.below(2_i32);
         let topic = NewTopic { partitions, replication_factor: 3, ..NewTopic::with_defaults(name.into()) };
         let created = self.runtime.block_on(controller.create_topics(vec![topic], false)).remove(0);
         let Ok(created) = created else { return };
         for index in 0..partitions {
-            let producers = 1 + self.chance.below(2);
+            let producers = 1 + self.chance.below(2_usize);
             for _ in 0..producers {
                 self.streams.push(Stream::new((created.id, index), self.streams.len() as i64));
             }
@@ -94,7 +94,7 @@ impl World {
         while replicas.len() > 3 {
             replicas.remove(self.chance.below(replicas.len()));
         }
-        let turn = self.chance.below(3);
+        let turn = self.chance.below(3_usize);
         replicas.rotate_left(turn);
         let wanted = Reassignment {
             topic: topic.name.to_string(),

@@ -85,7 +85,7 @@ impl World {
                 continue;
             }
             if is_writing && self.streams[index].may_go_on() && self.chance.one_in(3) {
-                let count = 1 + self.chance.below(4) as i32;
+                let count = 1 + self.chance.below(4_i32);
                 let now = self.now;
                 self.streams[index].produce(count, now);
             }

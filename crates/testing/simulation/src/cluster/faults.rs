@@ -47,7 +47,7 @@ impl World {
         let wait = self.chance.between(100, 3_000);
         self.after(wait, Event::Disturb);
         let node = self.chance.below(self.nodes.len());
-        let kind = self.chance.below(21);
+        let kind = self.chance.below(21_usize);
         self.trace.note(self.now, format_args!("fault {kind} at {node}"));
         match kind {
             0..=3 => self.kill(node),
@@ -60,16 +60,16 @@ impl World {
                 self.mend_later(Fault::Links);
             }
             13 => {
-                let bytes = self.chance.below(3_000) as u64;
+                let bytes = self.chance.below(3_000_u64);
                 self.nodes[node].disk.set_capacity(Some(self.nodes[node].disk.used_bytes() + bytes));
                 self.mend_later(Fault::FullDisk(node));
             }
             14 => {
-                let after = self.chance.below(4) as u64;
+                let after = self.chance.below(4_u64);
                 self.nodes[node].disk.fail_sync(after, Errno::IO);
             }
             15 => {
-                let after = self.chance.below(6) as u64;
+                let after = self.chance.below(6_u64);
                 self.nodes[node].disk.fail_write(after, Errno::IO);
             }
             16 => {
@@ -107,7 +107,7 @@ impl World {
 
     /// Cuts the node's links in both directions or in one, or cuts a single link.
     fn cut_links(&mut self, node: usize) {
-        let kind = self.chance.below(4);
+        let kind = self.chance.below(4_usize);
         let only = self.chance.below(self.nodes.len());
         for other in 0..self.nodes.len() {
             if kind == 3 && other != only || other == node {

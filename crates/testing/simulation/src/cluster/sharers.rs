@@ -80,9 +80,9 @@ impl World {
                 self.deal_with(client, &has);
                 continue;
             }
-            let (asked, partition) = (self.chance.below(self.nodes.len()), self.chance.below(2) as i32);
+            let (asked, partition) = (self.chance.below(self.nodes.len()), self.chance.below(2_i32));
             if let Some(leader) = self.known_leader(asked, (topic, partition)) {
-                let records_max = 1 + self.chance.below(6) as i32;
+                let records_max = 1 + self.chance.below(6_i32);
                 self.say(client, self.place(leader), (partition, SharerAsks::Records { records_max }));
             }
         }
