@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use tests::oracle::Oracle;
-use tests::subject::{KEEPS_OLD_RECORDS, Subject};
+use tests::subject::{KEEPS_OLD_RECORDS, Subject, create_topic};
 use tests::tool::Tool;
 
 const TOPIC: &str = "across";
@@ -95,14 +95,14 @@ fn dump_log_reads_the_segment_of_a_busy_partition_to_its_end() {
 const CONFIGS: [&str; 2] = ["segment.bytes=1048576", "index.interval.bytes=0"];
 
 fn create(bootstrap: &str) {
-    Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
+    create_topic(bootstrap, TOPIC, 1, &CONFIGS);
     // Produce one record, so that the partition directory exists and contains the topic ID.
     Tool::python("admin.py").args([bootstrap, "produce", TOPIC, "to be replaced", "1"]).succeeds();
 }
 
 /// Fills the topic and returns what kcat reads back.
 fn write(bootstrap: &str) -> String {
-    Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
+    create_topic(bootstrap, TOPIC, 1, &CONFIGS);
     Tool::python("admin.py").args([bootstrap, "fill", TOPIC]).succeeds();
     let written = read(bootstrap);
     assert_eq!(written.lines().count(), 1500);

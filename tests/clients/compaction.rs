@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use tests::oracle::Oracle;
-use tests::subject::Subject;
+use tests::subject::{Subject, create_topic};
 use tests::tool::Tool;
 use tests::wait::until;
 
@@ -77,7 +77,7 @@ fn read(bootstrap: &str) -> (usize, Values) {
 }
 
 fn create(bootstrap: &str) {
-    Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
+    create_topic(bootstrap, TOPIC, 1, &CONFIGS);
 }
 
 /// Waits until compaction has left few records, then compares their values with `expected`.

@@ -13,7 +13,7 @@ use std::cell::Cell;
 
 use tests::subject::{Subject, unique};
 use tests::tool::Tool;
-use tests::wait::within;
+use tests::wait::until;
 
 use super::members::{Members, produce, type_of_group};
 
@@ -99,7 +99,7 @@ fn kafkajs_shares_hands_over_and_survives() {
 #[ignore = "tier 2: needs node, python"]
 fn confluent_kafka_javascript_shares_hands_over_and_survives() {
     let is_committed =
-        |group: &Group<'_>| within(100, "everything is committed", || group.committed() == group.ends());
+        |group: &Group<'_>| until("everything is committed", || group.committed() == group.ends());
     life_with_pauses(|| Tool::node_member("confluent_member.js"), is_committed);
 }
 

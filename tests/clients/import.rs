@@ -1,7 +1,7 @@
 //! `ottla import` from Apache Kafka: every kind of log reads the same in both clusters, and Java consumers
 //! resume at their offsets.
 
-use tests::broker_process::{BrokerProcess, binary};
+use tests::broker_process::BrokerProcess;
 use tests::oracle::Oracle;
 use tests::tool::{Tool, end};
 use tests::wait;
@@ -9,17 +9,9 @@ use tests::wait;
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
 const TOPICS: [&str; 5] = ["codecs", "compacted", "trimmed", "txn", "half"];
 
-fn ottla(brokers: &str, args: &[&str]) -> Tool {
-    Tool::new(binary())
-        .args(args)
-        .env("OTTLA_BROKERS", brokers)
-        .env("HOME", "/no/home")
-        .env("XDG_CONFIG_HOME", "")
-}
-
 /// Returns every record with its offset.
 fn records(brokers: &str, topic: &str, more: &[&str]) -> Vec<String> {
-    let said = ottla(brokers, &[&["consume", topic, "-o", "json"], more].concat()).stdout();
+    let said = Tool::ottla(brokers, &[&["consume", topic, "-o", "json"], more].concat()).stdout();
     let mut lines: Vec<String> = said.lines().map(str::to_owned).collect();
     lines.sort();
     lines
@@ -36,35 +28,37 @@ fn a_kafka_cluster_is_copied_with_its_offsets() {
 
     // An import that is interrupted at any point can be resumed.
     let import = ["import", "--from", &there];
-    let first = ottla(&here, &import).spawn();
+    let first = Tool::ottla(&here, &import).spawn();
     wait::until("some records are here", || {
-        ottla(&here, &["consume", "codecs", "-n", "1"]).run().code == Some(0)
+        Tool::ottla(&here, &["consume", "codecs", "-n", "1"]).run().code == Some(0)
     });
     end(first);
-    ottla(&here, &import).succeeds();
+    Tool::ottla(&here, &import).succeeds();
     for topic in TOPICS {
         for more in [&[][..], &["--committed"]] {
             assert_eq!(records(&here, topic, more), records(&there, topic, more), "{topic} {more:?}");
         }
     }
-    let offsets = ottla(&here, &["consume", "compacted", "-f", "%o "]).stdout();
+    let offsets = Tool::ottla(&here, &["consume", "compacted", "-f", "%o "]).stdout();
     assert!(!offsets.starts_with("0 1 2 3 4 5 6 "), "compaction has left gaps: {offsets}");
 
     for what in [&["share", "describe", "jobs"], &["config", "get", "group:jobs"]] {
-        assert_eq!(ottla(&here, what).stdout(), ottla(&there, what).stdout(), "{what:?}");
+        assert_eq!(Tool::ottla(&here, what).stdout(), Tool::ottla(&there, what).stdout(), "{what:?}");
     }
 
     // Follow mode copies new records and group offsets.
-    let follower = ottla(&here, &[&import[..], &["--follow"]].concat()).spawn();
-    ottla(&there, &["produce", "half", "--value", "11"]).succeeds();
-    wait::until("the last record is here", || ottla(&here, &["consume", "half"]).stdout().ends_with("11\n"));
+    let follower = Tool::ottla(&here, &[&import[..], &["--follow"]].concat()).spawn();
+    Tool::ottla(&there, &["produce", "half", "--value", "11"]).succeeds();
+    wait::until("the last record is here", || {
+        Tool::ottla(&here, &["consume", "half"]).stdout().ends_with("11\n")
+    });
     end(follower);
     assert_eq!(consume(&here, 7), "5\n6\n7\n8\n9\n10\n11\n");
     Tool::kafka("kafka-console-producer")
         .args(["--bootstrap-server", &here, "--topic", "half"])
         .stdin("12\n")
         .succeeds();
-    assert_eq!(ottla(&here, &["consume", "half", "--from", "-1", "-f", "%o %v"]).stdout(), "11 12");
+    assert_eq!(Tool::ottla(&here, &["consume", "half", "--from", "-1", "-f", "%o %v"]).stdout(), "11 12");
 }
 
 #[test]
@@ -88,8 +82,8 @@ fn settings_of_all_brokers_are_copied_and_others_named() {
 
     let broker = BrokerProcess::start(&[]);
     let here = broker.address().to_string();
-    let import = |more: &[&str]| ottla(&here, &[&["import", "--from", &there], more].concat()).stdout();
-    let get = |what: &str| ottla(&here, &["config", "get", what]).stdout();
+    let import = |more: &[&str]| Tool::ottla(&here, &[&["import", "--from", &there], more].concat()).stdout();
+    let get = |what: &str| Tool::ottla(&here, &["config", "get", what]).stdout();
     let before = get("brokers");
     let planned = import(&["--dry-run"]);
     assert!(planned.contains("all brokers would get "), "{planned}");
@@ -129,7 +123,7 @@ fn consume(brokers: &str, count: usize) -> String {
 }
 
 fn fill(there: &str) {
-    let says = |args: &[&str]| ottla(there, args).stdout();
+    let says = |args: &[&str]| Tool::ottla(there, args).stdout();
     says(&["topic", "create", "codecs", "-n", "2"]);
     for codec in CODECS {
         let lines: String =
@@ -142,13 +136,13 @@ fn fill(there: &str) {
     says(&["topic", "create", "trimmed", "half", "txn", "-n", "1"]);
     let lines =
         |numbers: std::ops::RangeInclusive<i32>| numbers.map(|i| format!("{i}\n")).collect::<String>();
-    ottla(there, &["produce", "trimmed"]).stdin(lines(1..=20)).succeeds();
+    Tool::ottla(there, &["produce", "trimmed"]).stdin(lines(1..=20)).succeeds();
     says(&["topic", "trim", "trimmed", "--before", "7", "--yes"]);
-    ottla(there, &["produce", "half"]).stdin(lines(1..=10)).succeeds();
+    Tool::ottla(there, &["produce", "half"]).stdin(lines(1..=10)).succeeds();
     assert_eq!(consume(there, 4), "1\n2\n3\n4\n");
     share(there);
     says(&["config", "set", "topic:txn", "max.message.bytes=1000"]);
-    let transaction = |lines: &str| ottla(there, &["produce", "txn", "--txn", "loader"]).stdin(lines);
+    let transaction = |lines: &str| Tool::ottla(there, &["produce", "txn", "--txn", "loader"]).stdin(lines);
     transaction("good\n").succeeds();
     drop(transaction(&format!("lost\n{}\n", "x".repeat(5_000))).fails());
     transaction("good too\n").succeeds();
@@ -157,12 +151,12 @@ fn fill(there: &str) {
 
 /// Creates a share group with its own setting and has it consume the first records of a topic.
 fn share(there: &str) {
-    ottla(there, &["config", "set", "group:jobs", "share.auto.offset.reset=earliest"]).succeeds();
+    Tool::ottla(there, &["config", "set", "group:jobs", "share.auto.offset.reset=earliest"]).succeeds();
     let consumer = Tool::kafka("kafka-console-share-consumer").args(["--bootstrap-server", there]);
     let taken = consumer.args(["--topic", "half", "--group", "jobs", "--max-messages", "3"]).stdout();
     assert_eq!(taken, "1\n2\n3\n");
     wait::until("they are acknowledged", || {
-        let described = ottla(there, &["share", "describe", "jobs"]).stdout();
+        let described = Tool::ottla(there, &["share", "describe", "jobs"]).stdout();
         described.lines().any(|line| line.split_whitespace().take(2).eq(["half-0", "3"]))
     });
 }
@@ -171,13 +165,13 @@ fn share(there: &str) {
 fn compact(there: &str) {
     let settings = ["cleanup.policy=compact", "segment.ms=500", "min.cleanable.dirty.ratio=0.01"];
     let settings = settings.iter().flat_map(|setting| ["--set", setting]);
-    ottla(there, &["topic", "create", "compacted", "-n", "1"]).args(settings).succeeds();
+    Tool::ottla(there, &["topic", "create", "compacted", "-n", "1"]).args(settings).succeeds();
     let mut round = 0;
     wait::until("the topic is compacted", || {
         round += 1;
-        ottla(there, &["produce", "compacted", "-K", ":"])
+        Tool::ottla(there, &["produce", "compacted", "-K", ":"])
             .stdin(format!("a:{round}\nb:{round}\n"))
             .succeeds();
-        !ottla(there, &["consume", "compacted", "-f", "%o "]).stdout().starts_with("0 1 ")
+        !Tool::ottla(there, &["consume", "compacted", "-f", "%o "]).stdout().starts_with("0 1 ")
     });
 }

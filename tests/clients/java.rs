@@ -32,14 +32,14 @@ fn java_begins_again_when_its_brokers_address_leads_to_another_cluster() {
     let address = proxy.address().to_string();
     let advertised = format!("advertised.listeners=PLAINTEXT://{address}");
     let [first, second] = [(); 2].map(|()| BrokerProcess::start(&[&advertised]));
-    proxy.lead_to(first.address());
+    proxy.set_target(first.address());
     let logging = kafka_home().join("config/log4j2.yaml");
     let options = format!("-Dkafka.log.level=INFO -Dlog4j2.configurationFile={}", logging.display());
     let java = Tool::java("Rebootstrapping.java").arg(&address).env("JAVA_TOOL_OPTIONS", &options);
     let mut client = java.spawn_with_input();
     let mut lines = BufReader::new(client.stdout.take().expect("stdout")).lines().map_while(Result::ok);
     assert!(lines.any(|line| line == "first"));
-    proxy.lead_to(second.address());
+    proxy.set_target(second.address());
     drop(first);
     writeln!(client.stdin.take().expect("stdin")).expect("the client reads");
     let log: Vec<String> = lines.by_ref().take_while(|line| line != "second").collect();

@@ -31,7 +31,7 @@ fn numbered(count: usize) -> String {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn metadata_shows_the_broker_and_every_partition_of_a_topic() {
     let subject = Subject::start();
     let topic = subject.create_topic("metadata", 3, &[]);
@@ -60,7 +60,7 @@ fn a_topic_comes_into_being_with_its_first_record() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn reading_starts_at_the_beginning_an_offset_or_so_many_before_the_end() {
     let subject = Subject::start();
     let topic = subject.create_topic("positions", 1, &[]);
@@ -73,7 +73,7 @@ fn reading_starts_at_the_beginning_an_offset_or_so_many_before_the_end() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn a_reader_at_the_end_gets_what_is_produced_from_then_on() {
     let subject = Subject::start();
     let topic = subject.create_topic("tail", 1, &[]);
@@ -88,7 +88,7 @@ fn a_reader_at_the_end_gets_what_is_produced_from_then_on() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn reading_starts_and_ends_at_timestamps() {
     let subject = Subject::start();
     let topic = subject.create_topic("timestamps", 1, &[]);
@@ -110,7 +110,7 @@ fn reading_starts_and_ends_at_timestamps() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn every_codec_is_stored_as_sent_and_read_back() {
     let subject = Subject::start();
     for (codec, id) in [("none", 0), ("gzip", 1), ("snappy", 2), ("lz4", 3), ("zstd", 4)] {
@@ -146,7 +146,7 @@ fn codecs(segment: &Path) -> Vec<u8> {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn keys_headers_and_nulls_survive() {
     let subject = Subject::start();
     let topic = subject.create_topic("envelope", 1, &[]);
@@ -166,7 +166,7 @@ fn keys_headers_and_nulls_survive() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn every_kind_of_acknowledgement_works_and_so_does_idempotence() {
     let subject = Subject::start();
     let topic = subject.create_topic("acks", 1, &[]);
@@ -181,7 +181,7 @@ fn every_kind_of_acknowledgement_works_and_so_does_idempotence() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn a_large_record_makes_the_round_trip() {
     let subject = Subject::start();
     let topic = subject.create_topic("large", 1, &[]);
@@ -191,7 +191,7 @@ fn a_large_record_makes_the_round_trip() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn a_record_over_the_topics_limit_is_refused_and_the_next_is_not() {
     let subject = Subject::start();
     let topic = subject.create_topic("limit", 1, &["max.message.bytes=1000"]);
@@ -202,7 +202,7 @@ fn a_record_over_the_topics_limit_is_refused_and_the_next_is_not() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn query_mode_gives_the_offsets_for_times() {
     let subject = Subject::start();
     let topic = subject.create_topic("query", 1, &[]);
@@ -216,7 +216,7 @@ fn query_mode_gives_the_offsets_for_times() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn a_partition_that_does_not_exist_is_named_as_such() {
     let subject = Subject::start();
     let topic = subject.create_topic("one-partition", 1, &[]);
@@ -225,7 +225,7 @@ fn a_partition_that_does_not_exist_is_named_as_such() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn an_offset_beyond_the_end_resets_as_the_client_asks() {
     let subject = Subject::start();
     let topic = subject.create_topic("reset", 1, &[]);

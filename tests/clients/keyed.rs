@@ -102,7 +102,7 @@ fn table(bootstrap: &str, topic: &str) -> (BTreeMap<String, String>, usize) {
 /// Rows of four database tables are constantly inserted, updated and deleted while the topic is compacted and
 /// read.
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
+#[ignore = "tier 2: needs kcat"]
 fn tables_that_change_all_the_time_can_be_read_at_any_time() {
     const WRITERS: u32 = 4;
     const CHANGES: u32 = 60_000;
@@ -145,7 +145,7 @@ fn tables_that_change_all_the_time_can_be_read_at_any_time() {
 
 /// Every key is deleted, so only the topic's active segment remains.
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn a_flood_of_tombstones_goes() {
     const KEYS: u32 = 100_000;
     let subject = Subject::start_with(&BUSY);

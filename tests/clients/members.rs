@@ -195,7 +195,7 @@ pub(super) fn is_stable(subject: &Subject, group: &str) -> bool {
 
 fn listed(subject: &Subject, group: &str) -> ListedGroup {
     let address = subject.bootstrap().parse().expect("one address");
-    let mut client = RawClient::connect(address, "looks", Duration::from_secs(60)).expect("a connection");
+    let mut client = RawClient::open(address);
     let (states_filter, types_filter) = (Vec::new(), Vec::new());
     let request = ListGroupsRequest { states_filter, types_filter, unknown_tags: UnknownTags::default() };
     let groups = client.answer(&request, 5).groups;

@@ -1,8 +1,6 @@
 //! Pattern subscriptions in the consumer protocol: the broker matches only topics that the member may
 //! describe.
 
-use std::time::Duration;
-
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use testkit::RawClient;
 use tests::subject::{Subject, unique};
@@ -41,7 +39,7 @@ fn a_pattern_finds_the_topics_that_the_consumer_may_describe() {
             ..AclCreation::default()
         };
         let address = subject.bootstrap().parse().expect("one address");
-        let mut client = RawClient::connect(address, "acls", Duration::from_secs(30)).expect("a connection");
+        let mut client = RawClient::open(address);
         let request = CreateAclsRequest { creations: vec![creation], ..CreateAclsRequest::default() };
         assert_eq!(client.answer(&request, 3).results[0].error_code, 0);
     };

@@ -35,7 +35,7 @@ fn segments(subject: &Subject, topic: &str) -> Option<usize> {
 }
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn a_topic_whose_retention_is_shortened_loses_its_old_records_and_goes_on() {
     let mut subject = Subject::start_with(SETTINGS);
     let topic = subject.create_topic("short", 1, &["retention.ms=-1"]);
@@ -60,7 +60,7 @@ fn a_topic_whose_retention_is_shortened_loses_its_old_records_and_goes_on() {
 }
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn sizes_and_deleted_records_count_and_what_is_deleted_stays_deleted() {
     let mut subject = Subject::start_with(SETTINGS);
     let topic = subject.create_topic("small", 1, &["internal.segment.bytes=100"]);

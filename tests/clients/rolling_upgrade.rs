@@ -6,9 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use testkit::{RawBatch, RawClient};
+use testkit::RawBatch;
 use tests::subject::{KEEPS_OLD_RECORDS, Subject, unique};
 use tests::tool::Tool;
 use tests::wait::until;
@@ -89,19 +87,17 @@ const BETWEEN_BATCHES: Duration = Duration::from_millis(10);
 
 impl Load {
     fn start(subject: &Subject, topic: &str, partitions: u32) -> Self {
-        let address = subject.bootstrap().parse().expect("one address");
+        let mut client = subject.client();
         let (is_enough, topic) = (Arc::new(AtomicBool::new(false)), topic.to_owned());
         let asked = Arc::clone(&is_enough);
         let thread = std::thread::spawn(move || {
-            let mut client =
-                RawClient::connect(address, "load", Duration::from_secs(60)).expect("a connection");
             let values = ["1", "2", "3", "4", "5"];
             let mut records = 0;
             for (_, partition) in (0..BATCHES_MAX).zip((0..partitions).cycle()) {
                 if asked.load(Ordering::Relaxed) {
                     break;
                 }
-                produce(&mut client, &topic, i32::try_from(partition).unwrap(), &values);
+                client.produce(&topic, partition.cast_signed(), RawBatch::of(&values, 1_700_000_000_000));
                 records += values.len() as u64;
                 std::thread::sleep(BETWEEN_BATCHES);
             }
@@ -115,16 +111,4 @@ impl Load {
         self.is_enough.store(true, Ordering::Relaxed);
         self.thread.join().expect("every record was acknowledged")
     }
-}
-
-fn produce(client: &mut RawClient, topic: &str, index: i32, values: &[&str]) {
-    let records = Records::Bytes(RawBatch::of(values, 1_700_000_000_000).encode());
-    let partition_data = vec![PartitionProduceData { index, records, ..PartitionProduceData::default() }];
-    let topic_data =
-        vec![TopicProduceData { name: topic.into(), partition_data, ..TopicProduceData::default() }];
-    let request = ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data, ..ProduceRequest::default() };
-    // The leader of a new topic may be the last to learn of it.
-    until("a leader takes records", || {
-        client.answer(&request, 9).responses[0].partition_responses[0].error_code == 0
-    });
 }

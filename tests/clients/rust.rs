@@ -4,7 +4,7 @@ use tests::subject::{Subject, unique};
 use tests::tool::Tool;
 
 #[test]
-#[ignore = "tier 2: needs python, rdkafka"]
+#[ignore = "tier 2: needs rdkafka"]
 fn rdkafka_writes_with_every_codec_and_reads_back_by_assignment() {
     let subject = Subject::start();
     let topic = subject.create_topic("rdkafka", 1, &[]);

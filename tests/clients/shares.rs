@@ -22,7 +22,7 @@ const RECORDS: u64 = 200;
 const PATIENCE_S: u32 = 120;
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn every_record_is_acknowledged_whoever_dies() {
     let mut group = Group::new();
     let (a, b) = (group.start_member(), group.start_member());

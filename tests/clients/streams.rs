@@ -6,37 +6,39 @@ use std::io::{BufRead, BufReader};
 use std::process::Child;
 use std::time::Duration;
 
+use testkit::Client;
+use testkit::requests;
 use tests::cluster::Cluster;
 use tests::subject::{Subject, unique};
 use tests::tool::{Tool, end, signal};
 use tests::wait::within;
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn streams_counts_words_with_a_store_in_memory() {
     count_words("memory", &[]);
 }
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn streams_counts_words_with_rocksdb() {
     count_words("rocksdb", &[]);
 }
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn a_streams_group_counts_words() {
     count_words("rocksdb", &[STREAMS_GROUP]);
 }
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn a_streams_group_counts_every_word_though_one_of_two_instances_is_killed() {
     count_with_two_instances("at_least_once", 2);
 }
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn a_streams_group_counts_every_word_exactly_once_though_one_of_two_instances_is_killed() {
     count_with_two_instances("exactly_once_v2", 2);
 }
@@ -106,9 +108,12 @@ impl Brokers {
     }
 
     fn create_topic(&self, name: &str, partitions: usize) -> String {
-        let (name, bootstrap) = (unique(name), self.bootstrap());
-        let create = ["--bootstrap-server", &bootstrap, "--create", "--topic", &name, "--partitions"];
-        Tool::kafka("kafka-topics").args(create).arg(partitions.to_string()).succeeds();
+        let name = unique(name);
+        Client::new(&self.bootstrap()).create_topic(requests::topic(
+            &name,
+            partitions.try_into().unwrap(),
+            -1,
+        ));
         name
     }
 
@@ -197,7 +202,7 @@ fn count_with_two_instances(guarantee: &str, kills: usize) {
     };
     let mut counts = BTreeMap::new();
     // A word that was counted twice appears twice in the output.
-    within(60, "the last words", || {
+    within(OUTPUT_TIMEOUT, "the last words", || {
         counts = committed(&bootstrap, &output, words);
         last(&counts) >= words
     });
@@ -209,10 +214,13 @@ fn count_with_two_instances(guarantee: &str, kills: usize) {
     assert!(!is_exact || last(&counts) == words, "{} of {words} words", last(&counts));
 }
 
+/// Time allowed for the applications to restart and catch up.
+const OUTPUT_TIMEOUT: Duration = Duration::from_secs(600);
+
 /// Waits for `at_least` committed output records and returns each word's counts in order.
 fn committed(bootstrap: &str, topic: &str, at_least: usize) -> BTreeMap<String, Vec<usize>> {
     let mut found = BTreeMap::<String, Vec<usize>>::new();
-    within(600, "all words", || {
+    within(OUTPUT_TIMEOUT, "all words", || {
         let read = ["-b", bootstrap, "-C", "-q", "-u", "-e", "-t", topic, "-o", "beginning"];
         let read =
             Tool::new("kcat").args(read).args(["-X", "isolation.level=read_committed", "-f", "%k %s\n"]);

@@ -47,7 +47,7 @@ fn java_transacts(java: Tool, bootstrap: &str) {
 }
 
 #[test]
-#[ignore = "tier 2: needs go, kcat, python"]
+#[ignore = "tier 2: needs go, kcat"]
 fn franz_go_moves_records_from_topic_to_topic() {
     let subject = Subject::start_with(&["group.initial.rebalance.delay.ms=0"]);
     let (input, output) = (subject.create_topic("input", 1, &[]), subject.create_topic("output", 1, &[]));
@@ -67,7 +67,7 @@ fn franz_go_moves_records_from_topic_to_topic() {
 
 /// Runs the program that Apache Kafka's system tests use to copy a topic record by record, in order.
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn the_copier_of_kafkas_system_tests_copies_exactly_once_though_it_and_the_broker_are_killed() {
     const RECORDS: usize = 6_000;
     let mut subject = Subject::start();
@@ -88,8 +88,8 @@ fn the_copier_of_kafkas_system_tests_copies_exactly_once_though_it_and_the_broke
         let mut copier = start();
         let lines = BufReader::new(copier.stdout.take().unwrap()).lines().map_while(Result::ok);
         // The copier prints a line per transaction, so the kill lands somewhere in the next one.
-        let has_ended = lines.take(25).count() < 25;
-        if has_ended && copier.wait().unwrap().success() {
+        let has_exited = lines.take(25).count() < 25;
+        if has_exited && copier.wait().unwrap().success() {
             assert!(kill > 3, "it was killed some times");
             break;
         }

@@ -1,7 +1,8 @@
 //! Leadership moves to other brokers when a broker crashes or stops, and the broker can rejoin.
 
 use protocol::messages::describe_cluster::DescribeClusterRequest;
-use tests::cluster::{Cluster, placed_topic};
+use testkit::requests::assigned_topic;
+use tests::cluster::Cluster;
 use tests::wait;
 
 const TOPIC: &str = "turns";
@@ -18,7 +19,7 @@ fn partitions(cluster: &Cluster, by: i32) -> Vec<(i32, Vec<i32>)> {
 fn brokers(cluster: &Cluster, by: i32) -> Vec<i32> {
     let request =
         DescribeClusterRequest { include_fenced_brokers: true, ..DescribeClusterRequest::default() };
-    let brokers = cluster.client(by).answer(&request, 2).brokers.into_iter();
+    let brokers = cluster.connect(by).answer(&request, 2).brokers.into_iter();
     brokers.map(|broker| if broker.is_fenced { -broker.broker_id } else { broker.broker_id }).collect()
 }
 
@@ -33,7 +34,7 @@ fn is_out(cluster: &Cluster, by: i32, id: i32) -> bool {
 fn others_lead_when_a_broker_dies_or_stops() {
     let mut cluster =
         Cluster::start(3, &["broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=300"]);
-    cluster.create(1, placed_topic(TOPIC, &REPLICAS));
+    cluster.create_topic(assigned_topic(TOPIC, &REPLICAS));
     for id in cluster.ids() {
         wait::until("the topic is known", || {
             partitions(&cluster, id).iter().map(|(leader, _)| *leader).eq([1, 2, 3])
@@ -67,7 +68,7 @@ fn others_lead_when_a_broker_dies_or_stops() {
 #[test]
 fn a_process_that_is_gone_is_noticed_though_its_session_lasts_for_long() {
     let mut cluster = Cluster::start(3, &["broker.session.timeout.ms=600000"]);
-    cluster.create(1, placed_topic(TOPIC, &REPLICAS));
+    cluster.create_topic(assigned_topic(TOPIC, &REPLICAS));
     let active = cluster.active_controller();
     let other = cluster.ids().find(|id| *id != active).unwrap();
     for killed in [other, active] {

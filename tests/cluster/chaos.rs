@@ -18,9 +18,11 @@ mod faults;
 mod judge;
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
+use std::time::Duration;
 
+use testkit::requests::topic;
 use tests::chance::Chance;
-use tests::cluster::{Cluster, topic};
+use tests::cluster::Cluster;
 use tests::tool::Tool;
 use tests::wait;
 
@@ -41,8 +43,8 @@ const SETTINGS: [&str; 7] = [
     "default.replication.factor=3",
     "group.initial.rebalance.delay.ms=0",
 ];
-/// Number of polls allowed for recovery, far more than a slow machine needs.
-const LOOKS: u32 = 9_000;
+/// Time allowed for recovery, far more than a slow machine needs.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(300);
 
 fn is_whole(cluster: &Cluster) -> bool {
     let is_in_sync = |id: i32, topic: &str| {
@@ -62,7 +64,7 @@ fn what_was_acknowledged_outlives_chaos() {
     let mut chance = Chance(seed);
     let dir = tempfile::tempdir().unwrap();
     let mut victims = Victims::start(dir.path());
-    TOPICS.iter().chain(&OF_TRANSACTIONS).for_each(|name| victims.cluster.create(1, topic(name, 1, 3)));
+    TOPICS.iter().chain(&OF_TRANSACTIONS).for_each(|name| victims.cluster.create_topic(topic(name, 1, 3)));
     let bootstrap = victims.cluster.bootstrap();
     // The newer clients and faults are opt-in until they have proved stable.
     let is_full = std::env::var_os("OTTLA_CHAOS_FULL").is_some();
@@ -90,7 +92,7 @@ fn what_was_acknowledged_outlives_chaos() {
             println!("SKIPPED {fault:?}: not possible on this machine");
         }
         chance.pause(300, 2_000);
-        wait::within(LOOKS, "the cluster is whole again", || is_whole(&victims.cluster));
+        wait::within(RECOVERY_TIMEOUT, "the cluster is whole again", || is_whole(&victims.cluster));
     }
     let mut written = Vec::new();
     for (topic, ledger) in TOPICS.iter().zip(ledgers) {

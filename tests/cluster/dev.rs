@@ -5,8 +5,11 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
+use testkit::requests::{topic, with_configs};
+use testkit::{Client, RawBatch};
 use tests::broker_process::binary;
-use tests::tool::{Tool, signal};
+use tests::reader::Reader;
+use tests::tool::signal;
 
 /// Starts `ottla dev` and returns the process and the line that reports all nodes ready.
 fn dev(dir: &Path) -> (Child, Value) {
@@ -29,18 +32,22 @@ fn bootstrap(ready: &Value) -> String {
 }
 
 #[test]
-#[ignore = "tier 2: needs java, kcat"]
 fn three_brokers_start_stop_and_come_back_with_what_was_acknowledged() {
     let dir = tempfile::tempdir().unwrap();
     let (mut child, ready) = dev(dir.path());
     assert_eq!(ready["nodes"].as_array().map(Vec::len), Some(3), "{ready}");
     let bootstrap = bootstrap(&ready);
     assert_eq!(bootstrap.split(',').count(), 3);
-    let create = ["--create", "--topic", "orders", "--partitions", "3"];
-    Tool::kafka("kafka-topics").args(["--bootstrap-server", &bootstrap]).args(create).succeeds();
-    let values: String = (0..100).map(|n| format!("{n}\n")).collect();
-    let produce = ["-P", "-t", "orders", "-X", "acks=all"];
-    Tool::new("kcat").args(["-b", &bootstrap]).args(produce).stdin(values).succeeds();
+    let mut client = Client::new(&bootstrap);
+    client.create_topic(with_configs(topic("orders", 3, -1), &[("retention.ms", "-1")]));
+    let values: Vec<String> = (0..100).map(|number| number.to_string()).collect();
+    for partition in 0..3 {
+        client.produce(
+            "orders",
+            partition,
+            RawBatch::of(&values.iter().map(String::as_str).collect::<Vec<_>>(), 0),
+        );
+    }
 
     // Killing the parent leaves no broker behind, and the next run restarts the same cluster.
     signal(&child, "KILL");
@@ -54,24 +61,9 @@ fn three_brokers_start_stop_and_come_back_with_what_was_acknowledged() {
         dev(dir.path())
     };
     assert_eq!(self::bootstrap(&ready), bootstrap, "the ports are kept");
-    // A new leader that does not know the end offset yet returns an error, and the client retries.
-    let offsets =
-        Tool::kafka("kafka-get-offsets").args(["--bootstrap-server", &bootstrap, "--topic", "orders"]);
-    let ends: u32 =
-        offsets.stdout().lines().map(|line| line.rsplit(':').next().unwrap().parse::<u32>().unwrap()).sum();
-    assert_eq!(100, ends);
-    // Read a fixed count rather than to the end, because a new leader does not know the high watermark until
-    // its followers have fetched.
-    let read = ["-C", "-q", "-c", "100", "-t", "orders", "-o", "beginning"];
-    let mut found: Vec<u32> = Tool::new("kcat")
-        .args(["-b", &bootstrap])
-        .args(read)
-        .stdout()
-        .lines()
-        .map(|line| line.parse().unwrap())
-        .collect();
-    found.sort_unstable();
-    assert_eq!(found, (0..100).collect::<Vec<_>>());
+    for partition in 0..3 {
+        assert_eq!(Reader::new("orders").partition(partition).values(&mut client), values);
+    }
     signal(&child, "TERM");
     assert!(child.wait().unwrap().success());
 }

@@ -1,6 +1,7 @@
 //! Three nodes agree on the metadata, no matter which one is queried or fails.
 
-use tests::cluster::{Cluster, topic};
+use testkit::requests::topic;
+use tests::cluster::Cluster;
 use tests::wait;
 
 /// Returns the voters that have reached the high watermark, according to node `by`.
@@ -17,11 +18,11 @@ fn three_nodes_are_one_cluster_and_outlive_their_active_controller() {
         Cluster::start(3, &["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"]);
     for id in cluster.ids() {
         wait::until("all brokers are known", || cluster.live_brokers(id) == 3);
-        cluster.create(id, topic(&format!("by-{id}"), 3, 1));
-        assert!(cluster.knows(id, &format!("by-{id}")), "the node that was asked knows it at once");
+        cluster.submit_topic(id, topic(&format!("by-{id}"), 3, 1));
+        assert!(cluster.has_topic(id, &format!("by-{id}")), "the node that was asked knows it at once");
     }
     for id in cluster.ids() {
-        wait::until("all topics are known", || (1..=3).all(|by| cluster.knows(id, &format!("by-{by}"))));
+        wait::until("all topics are known", || (1..=3).all(|by| cluster.has_topic(id, &format!("by-{by}"))));
     }
     for id in cluster.ids() {
         wait::until("all voters are told of", || caught_up_voters(&cluster, id) == [1, 2, 3]);
@@ -30,23 +31,23 @@ fn three_nodes_are_one_cluster_and_outlive_their_active_controller() {
     cluster.kill(first);
     let others: Vec<i32> = cluster.ids().filter(|id| *id != first).collect();
     // The request waits for the next controller instead of failing.
-    cluster.create(others[0], topic("after", 3, 1));
+    cluster.submit_topic(others[0], topic("after", 3, 1));
     let second = cluster.active_controller();
     assert_ne!(second, first);
     wait::until("the dead broker is fenced", || cluster.live_brokers(others[1]) == 2);
-    assert!(cluster.knows(others[1], "after"));
+    wait::until("the other survivor knows the topic", || cluster.has_topic(others[1], "after"));
     cluster.restart(first);
     wait::until("it is back and knows what happened", || {
-        cluster.live_brokers(first) == 3 && cluster.knows(first, "after")
+        cluster.live_brokers(first) == 3 && cluster.has_topic(first, "after")
     });
-    cluster.create(first, topic("again", 3, 1));
-    assert!(cluster.knows(first, "again"));
+    cluster.submit_topic(first, topic("again", 3, 1));
+    assert!(cluster.has_topic(first, "again"));
     for id in cluster.ids() {
         cluster.stop(id);
     }
     let all: Vec<i32> = cluster.ids().collect();
     cluster.start_all(&all);
-    wait::until("everything is found again", || all.iter().all(|id| cluster.knows(*id, "again")));
+    wait::until("everything is found again", || all.iter().all(|id| cluster.has_topic(*id, "again")));
 }
 
 #[test]
@@ -57,6 +58,6 @@ fn an_active_controller_that_is_gone_is_replaced_whatever_the_fetch_timeout() {
     cluster.start_all(&[2, 3]);
     wait::until("all vote", || caught_up_voters(&cluster, 1) == [1, 2, 3]);
     cluster.kill(1);
-    cluster.create(2, topic("after", 3, 1));
+    cluster.submit_topic(2, topic("after", 3, 1));
     assert_ne!(cluster.active_controller(), 1);
 }

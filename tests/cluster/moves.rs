@@ -7,10 +7,11 @@ use protocol::messages::alter_partition_reassignments::{
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
 use protocol::messages::elect_leaders::ElectLeadersRequest;
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
-use tests::cluster::{Cluster, placed_topic};
-use tests::tool::Tool;
+use testkit::RawBatch;
+use testkit::requests::{EARLIEST, assigned_topic, with_configs};
+use tests::cluster::Cluster;
+use tests::reader::Reader;
 use tests::wait;
 
 const TOPIC: &str = "moves";
@@ -34,18 +35,19 @@ fn reassign(cluster: &Cluster, by: i32, replicas: Option<&[i32]>) -> ErrorCode {
         topics: vec![topic],
         ..AlterPartitionReassignmentsRequest::default()
     };
-    let answer = cluster.client(by).answer(&request, 0);
+    let answer = cluster.connect(by).answer(&request, 0);
     ErrorCode::from_code(answer.responses[0].partitions[0].error_code)
 }
 
 fn is_moving(cluster: &Cluster, by: i32) -> bool {
     let request = ListPartitionReassignmentsRequest { timeout_ms: 30_000, ..Default::default() };
-    !cluster.client(by).answer(&request, 0).topics.is_empty()
+    !cluster.connect(by).answer(&request, 0).topics.is_empty()
 }
 
 /// Returns the topic's size in bytes as reported by broker `by`.
 fn size(cluster: &Cluster, by: i32) -> i64 {
-    let answer = cluster.client(by).answer(&DescribeLogDirsRequest { topics: None, ..Default::default() }, 4);
+    let answer =
+        cluster.connect(by).answer(&DescribeLogDirsRequest { topics: None, ..Default::default() }, 4);
     let topics = answer.results.iter().flat_map(|dir| &dir.topics).filter(|topic| &*topic.name == TOPIC);
     topics.flat_map(|topic| &topic.partitions).map(|partition| partition.partition_size).sum()
 }
@@ -60,36 +62,19 @@ fn delete_before(cluster: &Cluster, by: i32, offset: i64) -> (ErrorCode, i64) {
     };
     let request =
         DeleteRecordsRequest { topics: vec![topic], timeout_ms: 30_000, ..DeleteRecordsRequest::default() };
-    let answer = cluster.client(by).answer(&request, 2);
+    let answer = cluster.connect(by).answer(&request, 2);
     let partition = &answer.topics[0].partitions[0];
     (ErrorCode::from_code(partition.error_code), partition.low_watermark)
 }
 
-fn log_start(cluster: &Cluster, by: i32) -> i64 {
-    const EARLIEST: i64 = -2;
-    let partition = ListOffsetsPartition {
-        timestamp: EARLIEST,
-        current_leader_epoch: -1,
-        ..ListOffsetsPartition::default()
-    };
-    let topic =
-        ListOffsetsTopic { name: TOPIC.into(), partitions: vec![partition], ..ListOffsetsTopic::default() };
-    let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..ListOffsetsRequest::default() };
-    cluster.client(by).answer(&request, 5).topics[0].partitions[0].offset
-}
-
 #[test]
-#[ignore = "tier 2: needs kcat"]
 fn partitions_move_and_preferred_leaders_lead_again() {
     let mut cluster =
         Cluster::start(3, &["broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=300"]);
-    cluster.create(2, placed_topic(TOPIC, &[&[1, 2]]));
-    let bootstrap = cluster.bootstrap();
-    let records: String = (0..500).map(|number| format!("{number}\n")).collect();
-    Tool::new("kcat")
-        .args(["-b", &bootstrap, "-P", "-t", TOPIC, "-X", "acks=all"])
-        .stdin(records.as_str())
-        .succeeds();
+    let (mut client, reader) = (cluster.client(), Reader::new(TOPIC));
+    client.create_topic(with_configs(assigned_topic(TOPIC, &[&[1, 2]]), &[("retention.ms", "-1")]));
+    let records: Vec<String> = (0..500).map(|number| number.to_string()).collect();
+    client.produce(TOPIC, 0, RawBatch::of(&records.iter().map(String::as_str).collect::<Vec<_>>(), 0));
 
     // Move to a broker without a replica, which then becomes the leader.
     assert_eq!(reassign(&cluster, 3, Some(&[3, 2])), ErrorCode::None);
@@ -99,12 +84,7 @@ fn partitions_move_and_preferred_leaders_lead_again() {
             .all(|id| partition(&cluster, id) == (3, vec![3, 2], vec![2, 3]) && !is_moving(&cluster, id))
     });
     assert_eq!(reassign(&cluster, 1, None), ErrorCode::NoReassignmentInProgress);
-    let read = ["-C", "-q", "-c", "500", "-t", TOPIC, "-o", "beginning"];
-    assert_eq!(
-        Tool::new("kcat").args(["-b", &bootstrap]).args(read).stdout(),
-        records,
-        "everything was copied"
-    );
+    assert_eq!(reader.values(&mut client), records, "everything was copied");
 
     assert_eq!(size(&cluster, 2), size(&cluster, 3), "as large at the follower");
     assert!(size(&cluster, 2) > 0);
@@ -133,13 +113,13 @@ fn partitions_move_and_preferred_leaders_lead_again() {
         timeout_ms: 30_000,
         ..ElectLeadersRequest::default()
     };
-    assert_eq!(cluster.client(1).answer(&elect, 2).error_code, 0);
+    assert_eq!(cluster.connect(1).answer(&elect, 2).error_code, 0);
     wait::until("3 leads again", || cluster.ids().all(|id| partition(&cluster, id).0 == 3));
-    assert_eq!(Tool::new("kcat").args(["-b", &bootstrap]).args(read).stdout(), records, "and all is there");
+    assert_eq!(reader.values(&mut client), records, "and all is there");
 
     // Deleted records stay deleted after a leader change.
     assert_eq!(delete_before(&cluster, 3, 100), (ErrorCode::None, 100));
     cluster.kill(3);
     wait::until("2 leads", || partition(&cluster, 2).0 == 2);
-    assert_eq!(log_start(&cluster, 2), 100);
+    assert_eq!(reader.offset(&mut client, EARLIEST), 100);
 }

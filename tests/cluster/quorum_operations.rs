@@ -7,8 +7,9 @@ use model::ErrorCode;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::unregister_controller::UnregisterControllerRequest;
 use testkit::RawClient;
+use testkit::requests::topic;
 use tests::broker_process::binary;
-use tests::cluster::{Cluster, topic};
+use tests::cluster::Cluster;
 use tests::tool::{Tool, end};
 use tests::wait;
 
@@ -18,10 +19,6 @@ const SETTINGS: [&str; 3] = [
     "controller.quorum.fetch.timeout.ms=1000",
 ];
 const TOPIC: &str = "orders";
-
-fn ottla(cluster: &Cluster, by: i32, arguments: &[&str]) -> Tool {
-    Tool::new(binary()).args(arguments).args(["--brokers", &cluster.address(by).to_string()])
-}
 
 fn recover_quorum(cluster: &Cluster, id: i32, flags: &[&str]) -> Tool {
     Tool::new(binary())
@@ -56,14 +53,13 @@ fn until_observer(cluster: &Cluster, by: i32, id: i32) {
 
 fn replace_disk(cluster: &mut Cluster, id: i32) {
     cluster.stop(id);
-    std::fs::remove_dir_all(cluster.data_dir(id)).unwrap();
+    cluster.wipe(id);
     cluster.restart(id);
 }
 
 /// Returns the active controller as node `id` names it on its controller listener.
 fn named_leader(cluster: &Cluster, id: i32) -> i32 {
-    let timeout = std::time::Duration::from_secs(30);
-    let mut client = RawClient::connect(cluster.controller_address(id), "quorum-test", timeout).unwrap();
+    let mut client = RawClient::open(cluster.controller_address(id));
     client.answer(&DescribeClusterRequest { endpoint_type: 2, ..Default::default() }, 1).controller_id
 }
 
@@ -75,36 +71,36 @@ fn the_active_controller_resigns_without_a_majority_and_the_quorum_resumes_with_
     others.iter().for_each(|id| cluster.kill(*id));
     wait::until("it names no leader", || named_leader(&cluster, active) == -1);
     cluster.restart(others[0]);
-    cluster.create(active, topic(TOPIC, 1, 1));
+    cluster.submit_topic(active, topic(TOPIC, 1, 1));
 }
 
 #[test]
 fn the_disks_of_static_voters_are_replaced_in_turn() {
     let mut cluster = Cluster::start(3, &SETTINGS);
-    cluster.create(3, topic(TOPIC, 1, 3));
-    ottla(&cluster, 3, &["produce", TOPIC]).stdin("first\n").succeeds();
+    cluster.create_topic(topic(TOPIC, 1, 3));
+    cluster.ottla_via(3, &["produce", TOPIC]).stdin("first\n").succeeds();
     for id in [1, 2] {
         replace_disk(&mut cluster, id);
         wait::until("the new disk votes", || cluster.quorum(3).observers.is_empty());
         until_voters(&cluster, 3, &[1, 2, 3]);
         until_in_sync(&cluster, 3, 3);
     }
-    let refused = ottla(&cluster, 3, &["cluster", "remove-controller", "1", "--yes"]).fails();
+    let refused = cluster.ottla_via(3, &["cluster", "remove-controller", "1", "--yes"]).fails();
     assert!(refused.stderr.contains("controller.quorum.voters"), "{refused:?}");
     cluster.stop(3);
-    cluster.create(1, topic("later", 1, 2));
-    assert_eq!(ottla(&cluster, 1, &["consume", TOPIC, "--count", "1"]).stdout(), "first\n");
+    cluster.submit_topic(1, topic("later", 1, 2));
+    assert_eq!(cluster.ottla_via(1, &["consume", TOPIC, "--count", "1"]).stdout(), "first\n");
 }
 
 #[test]
 fn a_lost_majority_is_recovered_from_the_survivor() {
     let mut cluster = Cluster::start(3, &SETTINGS);
-    cluster.create(1, topic(TOPIC, 1, 3));
+    cluster.create_topic(topic(TOPIC, 1, 3));
     until_in_sync(&cluster, 1, 3);
-    ottla(&cluster, 1, &["produce", TOPIC]).stdin("before\n").succeeds();
+    cluster.ottla_via(1, &["produce", TOPIC]).stdin("before\n").succeeds();
     assert!(recover_quorum(&cluster, 1, &["--yes"]).fails().stderr.contains("stop the node first"));
     (1..=3).for_each(|id| cluster.kill(id));
-    std::fs::remove_dir_all(cluster.data_dir(2)).unwrap();
+    cluster.wipe(2);
 
     let unconfirmed = recover_quorum(&cluster, 1, &[]).stdin("").fails();
     assert!(unconfirmed.stdout.contains("What may be lost") && unconfirmed.stderr.contains("--yes"));
@@ -122,10 +118,10 @@ fn a_lost_majority_is_recovered_from_the_survivor() {
     cluster.start_all(&[2, 3]);
     until_voters(&cluster, 1, &[1, 2, 3]);
     until_in_sync(&cluster, 1, 3);
-    ottla(&cluster, 1, &["produce", TOPIC]).stdin("after\n").succeeds();
+    cluster.ottla_via(1, &["produce", TOPIC]).stdin("after\n").succeeds();
 
     cluster.stop(1);
-    assert_eq!(ottla(&cluster, 2, &["consume", TOPIC, "--count", "2"]).stdout(), "before\nafter\n");
+    assert_eq!(cluster.ottla_via(2, &["consume", TOPIC, "--count", "2"]).stdout(), "before\nafter\n");
     wait::until("the others have a leader", || {
         recover_quorum(&cluster, 1, &["--dry-run"]).run().stderr.contains("needs no recovery")
     });
@@ -133,16 +129,16 @@ fn a_lost_majority_is_recovered_from_the_survivor() {
 
 #[test]
 fn a_broker_that_runs_through_a_recovery_stops_and_rejoins_after_a_restart() {
-    let mut cluster = Cluster::start_apart(1, 2, &SETTINGS);
-    cluster.create(1, topic(TOPIC, 1, 1));
-    ottla(&cluster, 1, &["produce", TOPIC]).stdin("kept\n").succeeds();
+    let mut cluster = Cluster::start_with_separate_roles(1, 2, &SETTINGS);
+    cluster.create_topic(topic(TOPIC, 1, 1));
+    cluster.ottla_via(1, &["produce", TOPIC]).stdin("kept\n").succeeds();
     (2..=3).for_each(|id| cluster.kill(id));
     recover_quorum(&cluster, 2, &["--yes"]).succeeds();
     cluster.restart(2);
-    wait::until("the broker stops", || cluster.has_ended(1));
+    wait::until("the broker stops", || cluster.has_exited(1));
     assert!(cluster.log(1).contains("recovered while this broker was running"));
     cluster.restart(1);
-    assert_eq!(ottla(&cluster, 1, &["consume", TOPIC, "--count", "1"]).stdout(), "kept\n");
+    assert_eq!(cluster.ottla_via(1, &["consume", TOPIC, "--count", "1"]).stdout(), "kept\n");
 }
 
 #[test]
@@ -152,25 +148,27 @@ fn controllers_are_added_replaced_and_removed_with_the_cluster_command() {
     for id in [2, 3] {
         until_observer(&cluster, 1, id);
         let address = cluster.controller_address(id).to_string();
-        ottla(&cluster, 1, &["cluster", "add-controller", &id.to_string(), "--address", &address]).succeeds();
+        cluster
+            .ottla_via(1, &["cluster", "add-controller", &id.to_string(), "--address", &address])
+            .succeeds();
     }
     until_voters(&cluster, 1, &[1, 2, 3]);
     assert!(
-        ottla(&cluster, 1, &["cluster", "add-controller", "3"]).fails().stderr.contains("already a voter")
+        cluster.ottla_via(1, &["cluster", "add-controller", "3"]).fails().stderr.contains("already a voter")
     );
 
     replace_disk(&mut cluster, 3);
     until_observer(&cluster, 1, 3);
-    ottla(&cluster, 1, &["cluster", "add-controller", "3", "--yes"]).succeeds();
+    cluster.ottla_via(1, &["cluster", "add-controller", "3", "--yes"]).succeeds();
     until_voters(&cluster, 1, &[1, 2, 3]);
 
     let unregister = |cluster: &Cluster, controller_id| {
         let request = UnregisterControllerRequest { controller_id, ..Default::default() };
-        ErrorCode::from_code(cluster.client(2).answer(&request, 0).error_code)
+        ErrorCode::from_code(cluster.connect(2).answer(&request, 0).error_code)
     };
     assert_eq!(unregister(&cluster, 3), ErrorCode::InvalidRequest);
     assert_eq!(unregister(&cluster, 7), ErrorCode::ControllerIdNotRegistered);
-    ottla(&cluster, 1, &["cluster", "remove-controller", "3", "--yes"]).succeeds();
+    cluster.ottla_via(1, &["cluster", "remove-controller", "3", "--yes"]).succeeds();
     cluster.stop(3);
     assert_eq!(unregister(&cluster, 3), ErrorCode::None);
     until_voters(&cluster, 1, &[1, 2]);

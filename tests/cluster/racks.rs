@@ -1,28 +1,18 @@
 //! Consumers that read from a replica of their rack.
 
 use protocol::Records;
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
-use tests::cluster::{Cluster, placed_topic};
+use protocol::messages::fetch::{FetchRequest, PartitionData};
+use testkit::requests::{self, assigned_topic};
+use tests::cluster::Cluster;
 use tests::tool::Tool;
 use tests::wait;
 
 const TOPIC: &str = "near";
 const SELECTOR: &str = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector";
-/// A version that still uses topic names.
-const VERSION: i16 = 12;
 
 fn fetch(cluster: &Cluster, from: i32, rack: &str, offset: i64) -> PartitionData {
-    let partition =
-        FetchPartition { fetch_offset: offset, partition_max_bytes: 1 << 20, ..FetchPartition::default() };
-    let topic = FetchTopic { topic: TOPIC.into(), partitions: vec![partition], ..FetchTopic::default() };
-    let request = FetchRequest {
-        replica_id: -1,
-        max_bytes: 1 << 20,
-        rack_id: rack.into(),
-        topics: vec![topic],
-        ..FetchRequest::default()
-    };
-    cluster.client(from).answer(&request, VERSION).responses.remove(0).partitions.remove(0)
+    let request = FetchRequest { rack_id: rack.into(), ..requests::fetch(TOPIC, 0, offset, 1 << 20) };
+    cluster.connect(from).fetch(&request)
 }
 
 fn has_records(answer: &PartitionData) -> bool {
@@ -33,7 +23,7 @@ fn has_records(answer: &PartitionData) -> bool {
 #[ignore = "tier 2: needs kcat"]
 fn a_consumer_reads_from_a_replica_of_its_rack() {
     let cluster = Cluster::start(3, &["broker.rack=rack-{id}", SELECTOR]);
-    cluster.create(1, placed_topic(TOPIC, &[&[1, 2]]));
+    cluster.create_topic(assigned_topic(TOPIC, &[&[1, 2]]));
     let values: String = (0..100).map(|value| format!("{value}\n")).collect();
     let produce = ["-P", "-t", TOPIC, "-X", "acks=all"];
     Tool::new("kcat").args(["-b", &cluster.bootstrap()]).args(produce).stdin(values.as_str()).succeeds();

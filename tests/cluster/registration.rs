@@ -1,20 +1,16 @@
 //! Simulated brokers register with a real controller, heartbeat, shut down, time out and return.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::time::Duration;
 
 use model::{ErrorCode, Uuid};
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use protocol::messages::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
-use protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
 use protocol::messages::describe_cluster::DescribeClusterRequest;
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use testkit::requests::{self, assigned_topic};
 use testkit::{Outcome, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::ports::free_ports;
 use tests::wait::until;
-
-const LIMIT: Duration = Duration::from_secs(30);
 
 /// A real broker with ID 1, whose process also runs the controller.
 struct Cluster {
@@ -25,7 +21,7 @@ struct Cluster {
 
 /// A simulated broker that only registers and sends heartbeats.
 #[derive(Clone)]
-struct Played {
+struct FakeBroker {
     id: i32,
     incarnation: u8,
     dir: u8,
@@ -38,20 +34,20 @@ impl Cluster {
         let listeners = format!("listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         let broker = BrokerProcess::start(&[&listeners, "broker.session.timeout.ms=6000"]);
         let controller = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        let mut client = RawClient::connect(broker.address(), "registration", LIMIT).unwrap();
+        let mut client = broker.connect();
         let described = client.answer(&DescribeClusterRequest::default(), 0);
         Self { broker, controller, cluster_id: described.cluster_id.to_string() }
     }
 
     fn client(&self) -> RawClient {
-        RawClient::connect(self.broker.address(), "registration", LIMIT).unwrap()
+        self.broker.connect()
     }
 
     fn controller(&self) -> RawClient {
-        RawClient::connect(self.controller, "registration", LIMIT).unwrap()
+        RawClient::open(self.controller)
     }
 
-    fn request(&self, played: &Played) -> BrokerRegistrationRequest {
+    fn request(&self, fake: &FakeBroker) -> BrokerRegistrationRequest {
         let listener = Listener {
             name: "PLAINTEXT".into(),
             host: "127.0.0.1".into(),
@@ -71,28 +67,28 @@ impl Cluster {
             ("eligible.leader.replicas.version", 0, 1),
         ];
         BrokerRegistrationRequest {
-            broker_id: played.id,
+            broker_id: fake.id,
             cluster_id: self.cluster_id.as_str().into(),
-            incarnation_id: Uuid([played.incarnation; 16]),
+            incarnation_id: Uuid([fake.incarnation; 16]),
             listeners: vec![listener],
             features: features.into_iter().map(feature).collect(),
             rack: None,
-            log_dirs: vec![Uuid([played.dir; 16])],
+            log_dirs: vec![Uuid([fake.dir; 16])],
             ..BrokerRegistrationRequest::default()
         }
     }
 
     /// Registers the broker and stores its new epoch.
-    fn register(&self, played: &mut Played) -> Result<(), ErrorCode> {
-        let response = self.controller().answer(&self.request(played), 4);
-        played.epoch = response.broker_epoch;
+    fn register(&self, fake: &mut FakeBroker) -> Result<(), ErrorCode> {
+        let response = self.controller().answer(&self.request(fake), 4);
+        fake.epoch = response.broker_epoch;
         refused(response.error_code)
     }
 
-    fn heartbeat(&self, played: &Played, metadata_offset: i64, stops: bool) -> BrokerHeartbeatResponse {
+    fn heartbeat(&self, fake: &FakeBroker, metadata_offset: i64, stops: bool) -> BrokerHeartbeatResponse {
         let request = BrokerHeartbeatRequest {
-            broker_id: played.id,
-            broker_epoch: played.epoch,
+            broker_id: fake.id,
+            broker_epoch: fake.epoch,
             current_metadata_offset: metadata_offset,
             want_shut_down: stops,
             ..BrokerHeartbeatRequest::default()
@@ -100,9 +96,9 @@ impl Cluster {
         self.controller().answer(&request, 1)
     }
 
-    fn joins(&self, played: &mut Played) {
-        self.register(played).unwrap();
-        assert!(!self.heartbeat(played, i64::MAX, false).is_fenced);
+    fn joins(&self, fake: &mut FakeBroker) {
+        self.register(fake).unwrap();
+        assert!(!self.heartbeat(fake, i64::MAX, false).is_fenced);
     }
 
     /// Returns the broker IDs, negated for fenced brokers.
@@ -113,29 +109,14 @@ impl Cluster {
         brokers.map(|broker| if broker.is_fenced { -broker.broker_id } else { broker.broker_id }).collect()
     }
 
-    fn create(&self, name: &str, replicas: &[i32]) {
-        let assignment = CreatableReplicaAssignment {
-            partition_index: 0,
-            broker_ids: replicas.to_vec(),
-            ..CreatableReplicaAssignment::default()
-        };
-        let topic = CreatableTopic {
-            name: name.into(),
-            num_partitions: -1,
-            replication_factor: -1,
-            assignments: vec![assignment],
-            ..CreatableTopic::default()
-        };
-        let request =
-            CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..CreateTopicsRequest::default() };
+    fn submit_topic(&self, name: &str, replicas: &[i32]) {
+        let request = requests::create_topics([assigned_topic(name, &[replicas])]);
         assert_eq!(refused(self.client().answer(&request, 7).topics[0].error_code), Ok(()));
     }
 
     /// The leader of the topic's partition, and its ISR.
     fn partition(&self, name: &str) -> (i32, Vec<i32>) {
-        let topic = MetadataRequestTopic { name: Some(name.into()), ..MetadataRequestTopic::default() };
-        let request = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
-        let response = self.client().answer(&request, 9);
+        let response = self.client().answer(&requests::metadata(name), 9);
         let partition = &response.topics[0].partitions[0];
         (partition.leader_id, partition.isr_nodes.clone())
     }
@@ -145,8 +126,8 @@ fn refused(code: i16) -> Result<(), ErrorCode> {
     if code == 0 { Ok(()) } else { Err(ErrorCode::from_code(code)) }
 }
 
-fn played(id: i32, incarnation: u8, dir: u8) -> Played {
-    Played { id, incarnation, dir, epoch: -1 }
+fn fake(id: i32, incarnation: u8, dir: u8) -> FakeBroker {
+    FakeBroker { id, incarnation, dir, epoch: -1 }
 }
 
 #[test]
@@ -154,7 +135,7 @@ fn a_broker_stops_when_another_process_was_registered_in_its_place() {
     let mut cluster = Cluster::start();
     let properties = std::fs::read_to_string(cluster.broker.data_dir().join("meta.properties")).unwrap();
     let dir = properties.lines().find_map(|line| line.strip_prefix("directory.id=")).unwrap();
-    let late = cluster.request(&Played { id: 1, incarnation: 9, dir: 0, epoch: 0 });
+    let late = cluster.request(&FakeBroker { id: 1, incarnation: 9, dir: 0, epoch: 0 });
     let late = BrokerRegistrationRequest { log_dirs: vec![dir.parse().unwrap()], ..late };
     assert_eq!(cluster.controller().answer(&late, 4).error_code, 0);
     until("the end of the broker", || !cluster.broker.is_running());
@@ -163,7 +144,7 @@ fn a_broker_stops_when_another_process_was_registered_in_its_place() {
 #[test]
 fn brokers_register_live_stop_and_fall_silent() {
     let cluster = Cluster::start();
-    let mut two = played(2, 20, 2);
+    let mut two = fake(2, 20, 2);
 
     // The broker is registered but has not caught up.
     let mut stranger = BrokerRegistrationRequest { cluster_id: "other".into(), ..cluster.request(&two) };
@@ -179,14 +160,14 @@ fn brokers_register_live_stop_and_fall_silent() {
     assert_eq!(cluster.brokers(), [1, 2]);
 
     // No other broker can register with its ID or its directory.
-    assert_eq!(cluster.register(&mut played(2, 21, 9)), Err(ErrorCode::DuplicateBrokerRegistration));
-    assert_eq!(cluster.register(&mut played(3, 21, 2)), Err(ErrorCode::InvalidRegistration));
-    let stale = Played { epoch: two.epoch - 1, ..two.clone() };
+    assert_eq!(cluster.register(&mut fake(2, 21, 9)), Err(ErrorCode::DuplicateBrokerRegistration));
+    assert_eq!(cluster.register(&mut fake(3, 21, 2)), Err(ErrorCode::InvalidRegistration));
+    let stale = FakeBroker { epoch: two.epoch - 1, ..two.clone() };
     let answer = cluster.heartbeat(&stale, i64::MAX, false);
     assert_eq!(refused(answer.error_code), Err(ErrorCode::StaleBrokerEpoch));
 
     // The broker restarts before its session expires.
-    cluster.create("restart", &[2, 1]);
+    cluster.submit_topic("restart", &[2, 1]);
     assert_eq!(cluster.partition("restart"), (2, vec![2, 1]));
     two.incarnation = 22;
     cluster.register(&mut two).unwrap();
@@ -194,7 +175,7 @@ fn brokers_register_live_stop_and_fall_silent() {
     cluster.joins(&mut two);
 
     // A controlled shutdown first moves the leaderships.
-    cluster.create("stop", &[2, 1]);
+    cluster.submit_topic("stop", &[2, 1]);
     assert!(!cluster.heartbeat(&two, i64::MAX, true).should_shut_down);
     assert_eq!(cluster.partition("stop"), (1, vec![1]));
     until("may stop", || cluster.heartbeat(&two, i64::MAX, true).should_shut_down);
@@ -203,8 +184,8 @@ fn brokers_register_live_stop_and_fall_silent() {
     // The broker starts again and then stops sending heartbeats.
     two.incarnation = 23;
     cluster.joins(&mut two);
-    cluster.create("silent", &[2, 1]);
-    cluster.create("alone", &[2]);
+    cluster.submit_topic("silent", &[2, 1]);
+    cluster.submit_topic("alone", &[2]);
     until("fenced", || cluster.brokers() == [1, -2]);
     assert_eq!(cluster.partition("silent"), (1, vec![1]));
     assert_eq!(cluster.partition("alone"), (-1, vec![]), "it is an eligible leader replica now");

@@ -1,33 +1,21 @@
 //! The procedures of `docs/replacement.md`: addresses change hands, disks are replaced or fill up, brokers are added and removed.
 
-use std::time::Duration;
-
 use model::ErrorCode;
-use protocol::Records;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::produce::ProduceRequest;
+use testkit::requests::{self, assigned_topic, topic};
 use testkit::{RawBatch, RawClient};
-use tests::broker_process::binary;
-use tests::cluster::{Cluster, placed_topic, topic};
+use tests::cluster::Cluster;
 use tests::disk::SmallDisk;
-use tests::tool::Tool;
 use tests::wait::until;
 
-fn ottla(cluster: &Cluster, by: i32, args: &[&str]) -> Tool {
-    let address = cluster.address(by).to_string();
-    Tool::new(binary()).args(args).env("OTTLA_BROKERS", &address).env("HOME", "/no/home")
-}
-
-/// Writes one record to partition 0 with `acks=all`, and returns whether it was acknowledged.
-fn produce(cluster: &Cluster, to: i32, topic: &str, value: &str) -> bool {
-    let records = Records::Bytes(RawBatch::of(&[value], 1_000).encode());
-    let partition_data = vec![PartitionProduceData { records, ..PartitionProduceData::default() }];
-    let topic_data = vec![TopicProduceData { name: topic.into(), partition_data, ..Default::default() }];
-    let request = ProduceRequest { acks: -1, timeout_ms: 10_000, topic_data, ..ProduceRequest::default() };
-    cluster.client(to).answer(&request, 7).responses[0].partition_responses[0].error_code == 0
+/// Sends one record for partition 0 to node `to`, once, and returns whether it was acknowledged.
+fn accepts(cluster: &Cluster, to: i32, topic: &str, value: &str) -> bool {
+    let request = requests::produce(topic, 0, RawBatch::of(&[value], 1_000).encode());
+    cluster.connect(to).produce(&ProduceRequest { timeout_ms: 10_000, ..request }).is_ok()
 }
 
 /// Returns the leader and the sorted ISR of partition 0, as node `by` knows them.
@@ -40,7 +28,6 @@ fn state(cluster: &Cluster, by: i32, topic: &str) -> (i32, Vec<i32>) {
 }
 
 fn hosts(cluster: &Cluster, by: i32, topic: &str, id: i32) -> bool {
-    until("the topic is known", || cluster.knows(by, topic));
     cluster.partitions(by, topic).iter().any(|partition| partition.replica_nodes.contains(&id))
 }
 
@@ -56,10 +43,10 @@ fn connections_that_reach_the_wrong_node_are_dropped() {
     let (moved, other) = (others[0], others[1]);
 
     cluster.redirect(moved, other);
-    cluster.create(active, placed_topic("t", &[&[moved, active]]));
+    cluster.submit_topic(active, assigned_topic("t", &[&[moved, active]]));
     until("the follower notices", || cluster.log(active).contains("leads to another node"));
     cluster.redirect(moved, moved);
-    until("the follower replicates", || produce(&cluster, moved, "t", "a"));
+    until("the follower replicates", || accepts(&cluster, moved, "t", "a"));
 
     cluster.redirect(moved, other);
     cluster.kill(moved);
@@ -70,7 +57,7 @@ fn connections_that_reach_the_wrong_node_are_dropped() {
     cluster.restart(moved);
 
     // Heartbeats and forwarded requests rely on the same check of the controller's listener.
-    let cluster_id = cluster.client(other).answer(&DescribeClusterRequest::default(), 0).cluster_id;
+    let cluster_id = cluster.connect(other).answer(&DescribeClusterRequest::default(), 0).cluster_id;
     let check = |node_id| {
         let request = ApiVersionsRequest {
             client_software_name: "ottla-node".into(),
@@ -79,8 +66,7 @@ fn connections_that_reach_the_wrong_node_are_dropped() {
             node_id,
             ..ApiVersionsRequest::default()
         };
-        let mut client =
-            RawClient::connect(cluster.controller_address(other), "test", Duration::from_secs(30)).unwrap();
+        let mut client = RawClient::open(cluster.controller_address(other));
         ErrorCode::from_code(client.answer(&request, 5).error_code)
     };
     assert_eq!([check(other), check(moved)], [ErrorCode::None, ErrorCode::RebootstrapRequired]);
@@ -93,41 +79,41 @@ fn a_replacement_waits_for_the_session_of_its_predecessor() {
     let mut cluster = Cluster::start_subject(3, &settings, &[], |_, _| {});
     let active = cluster.active_controller();
     let replaced = cluster.ids().find(|id| *id != active).unwrap();
-    cluster.create(active, placed_topic("t", &[&[active, replaced]]));
+    cluster.create_topic(assigned_topic("t", &[&[active, replaced]]));
     cluster.kill(replaced);
-    std::fs::remove_dir_all(cluster.data_dir(replaced)).unwrap();
+    cluster.wipe(replaced);
     cluster.restart(replaced);
     until("the new disk is in sync", || state(&cluster, active, "t").1.len() == 2);
 }
 
 #[test]
 fn an_empty_replica_leads_only_after_an_unclean_election() {
-    let mut cluster = Cluster::start_apart(2, 1, &[KEEP_RECORDS]);
-    cluster.create(1, placed_topic("single", &[&[1]]));
-    cluster.create(1, placed_topic("kept", &[&[1, 2]]));
-    cluster.create(1, placed_topic("abandoned", &[&[1, 2]]));
-    until("a record is replicated", || produce(&cluster, 1, "kept", "precious"));
+    let mut cluster = Cluster::start_with_separate_roles(2, 1, &[KEEP_RECORDS]);
+    cluster.create_topic(assigned_topic("single", &[&[1]]));
+    cluster.create_topic(assigned_topic("kept", &[&[1, 2]]));
+    cluster.create_topic(assigned_topic("abandoned", &[&[1, 2]]));
+    cluster.client().produce("kept", 0, RawBatch::of(&["precious"], 1_000));
     cluster.stop(2);
     cluster.stop(1);
-    std::fs::remove_dir_all(cluster.data_dir(1)).unwrap();
+    cluster.wipe(1);
     cluster.restart(1);
 
     // This opens every log that may be opened.
-    ottla(&cluster, 1, &["broker", "disks"]).succeeds();
+    cluster.ottla_via(1, &["broker", "disks"]).succeeds();
     for topic in ["single", "kept"] {
         assert!(!cluster.data_dir(1).join(format!("{topic}-0")).exists());
         assert_eq!(state(&cluster, 1, topic).0, -1);
     }
 
     for topic in ["single", "abandoned"] {
-        ottla(&cluster, 1, &["partition", "elect", topic, "--unclean", "--yes"]).succeeds();
-        until("the forced leader takes records", || produce(&cluster, 1, topic, "a"));
+        cluster.ottla_via(1, &["partition", "elect", topic, "--unclean", "--yes"]).succeeds();
+        until("the forced leader takes records", || accepts(&cluster, 1, topic, "a"));
     }
 
     cluster.restart(2);
-    ottla(&cluster, 1, &["partition", "elect", "kept", "--unclean", "--yes"]).succeeds();
+    cluster.ottla_via(1, &["partition", "elect", "kept", "--unclean", "--yes"]).succeeds();
     until("the new disk is in sync", || state(&cluster, 1, "kept") == (2, vec![1, 2]));
-    assert_eq!(ottla(&cluster, 1, &["consume", "kept"]).stdout(), "precious\n");
+    assert_eq!(cluster.ottla_via(1, &["consume", "kept"]).stdout(), "precious\n");
 }
 
 #[test]
@@ -141,43 +127,43 @@ fn a_leader_with_a_full_disk_hands_over_until_it_has_space() {
         }
     });
     let disk = disk.as_ref().expect("mounting a small disk needs root");
-    cluster.create(1, placed_topic("busy", &[&[1, 2, 3]]));
-    cluster.create(1, placed_topic("idle", &[&[1, 2, 3]]));
-    until("a record is replicated", || produce(&cluster, 1, "idle", "a"));
+    cluster.create_topic(assigned_topic("busy", &[&[1, 2, 3]]));
+    cluster.create_topic(assigned_topic("idle", &[&[1, 2, 3]]));
+    cluster.client().produce("idle", 0, RawBatch::of(&["a"], 1_000));
     disk.fill();
     let value = "x".repeat(500_000);
-    until("the disk is full", || !produce(&cluster, 1, "busy", &value));
-    until("another broker takes the records", || produce(&cluster, 2, "busy", &value));
+    until("the disk is full", || !accepts(&cluster, 1, "busy", &value));
+    until("another broker takes the records", || accepts(&cluster, 2, "busy", &value));
 
     // The full broker has all records of the idle topic, and still does not get it back.
-    assert_eq!(ottla(&cluster, 2, &["partition", "elect", "idle"]).run().code, Some(1));
+    assert_eq!(cluster.ottla_via(2, &["partition", "elect", "idle"]).run().code, Some(1));
     assert_eq!(state(&cluster, 2, "idle"), (2, vec![2, 3]));
 
     disk.free();
     until("it is in sync", || ["busy", "idle"].iter().all(|topic| state(&cluster, 2, topic).1 == [1, 2, 3]));
-    ottla(&cluster, 2, &["partition", "elect"]).succeeds();
-    until("it leads again", || produce(&cluster, 1, "busy", "a"));
+    cluster.ottla_via(2, &["partition", "elect"]).succeeds();
+    until("it leads again", || accepts(&cluster, 1, "busy", "a"));
 }
 
 #[test]
 fn a_drained_broker_gets_no_replicas_and_only_an_empty_one_is_forgotten() {
-    let mut cluster = Cluster::start_apart(3, 1, &[]);
-    let run = |cluster: &Cluster, args: &[&str]| ottla(cluster, 1, args).arg("--yes");
-    cluster.create(1, topic("before", 3, 2));
+    let mut cluster = Cluster::start_with_separate_roles(3, 1, &[]);
+    let run = |cluster: &Cluster, args: &[&str]| cluster.ottla_via(1, args).arg("--yes");
+    cluster.create_topic(topic("before", 3, 2));
     let refused = run(&cluster, &["broker", "forget", "3"]).fails();
     assert!(refused.stderr.contains("broker 3 still has 2 replicas"), "{}", refused.stderr);
 
     run(&cluster, &["broker", "drain", "3", "--wait"]).succeeds();
     cluster.stop(3);
     cluster.restart(3);
-    cluster.create(1, topic("after", 3, 2));
+    cluster.create_topic(topic("after", 3, 2));
     run(&cluster, &["partition", "balance", "--wait"]).succeeds();
     let refused = run(&cluster, &["partition", "move", "after:0", "--to", "1,3"]).fails();
     assert!(refused.stderr.contains("cordoned"), "{}", refused.stderr);
     assert!(!hosts(&cluster, 1, "before", 3) && !hosts(&cluster, 1, "after", 3));
 
     run(&cluster, &["broker", "undrain", "3"]).succeeds();
-    cluster.create(1, topic("undrained", 3, 2));
+    cluster.create_topic(topic("undrained", 3, 2));
     assert!(hosts(&cluster, 1, "undrained", 3));
 
     run(&cluster, &["broker", "drain", "3", "--wait"]).succeeds();
@@ -190,7 +176,7 @@ fn a_drained_broker_gets_no_replicas_and_only_an_empty_one_is_forgotten() {
 fn the_min_isr_of_the_transaction_log_rises_when_a_broker_is_added() {
     let mut cluster = Cluster::start_standalone(2, &["transaction.state.log.num.partitions=2"]);
     let find = FindCoordinatorRequest { key: "id".into(), key_type: 1, ..FindCoordinatorRequest::default() };
-    until("the topic exists", || cluster.client(1).answer(&find, 2).error_code == 0);
+    until("the topic exists", || cluster.connect(1).answer(&find, 2).error_code == 0);
     let min_isr = |cluster: &Cluster| {
         let resource = DescribeConfigsResource {
             resource_type: 2,
@@ -200,7 +186,7 @@ fn the_min_isr_of_the_transaction_log_rises_when_a_broker_is_added() {
         };
         let request =
             DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
-        cluster.client(1).answer(&request, 4).results[0].configs[0].value.as_deref().unwrap().to_owned()
+        cluster.connect(1).answer(&request, 4).results[0].configs[0].value.as_deref().unwrap().to_owned()
     };
     assert_eq!(min_isr(&cluster), "1");
     cluster.restart(2);

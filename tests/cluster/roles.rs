@@ -1,7 +1,8 @@
 //! Brokers and controllers in processes of their own.
 
 use protocol::messages::metadata::MetadataRequest;
-use tests::cluster::{Cluster, topic};
+use testkit::requests::topic;
+use tests::cluster::Cluster;
 use tests::tool::Tool;
 use tests::wait;
 
@@ -26,11 +27,11 @@ fn produce(cluster: &Cluster, values: std::ops::Range<usize>) {
 #[test]
 #[ignore = "tier 2: needs java, kcat"]
 fn brokers_follow_controllers_apart_and_outlive_them() {
-    let mut cluster = Cluster::start_apart(BROKERS.len(), 3, &SETTINGS);
+    let mut cluster = Cluster::start_with_separate_roles(BROKERS.len(), 3, &SETTINGS);
     for by in BROKERS {
         wait::until("both brokers are known", || cluster.live_brokers(by) == BROKERS.len());
     }
-    cluster.create(1, topic("orders", 3, 2));
+    cluster.create_topic(topic("orders", 3, 2));
     produce(&cluster, 0..100);
     wait::until("brokers are observers", || quorum(&cluster, 1) == (vec![3, 4, 5], BROKERS.to_vec()));
     for (option, address) in [
@@ -70,7 +71,7 @@ fn brokers_follow_controllers_apart_and_outlive_them() {
     let first = cluster.active_controller();
     assert!(first > 2);
     cluster.kill(first);
-    cluster.create(2, topic("after", 3, 2));
+    cluster.submit_topic(2, topic("after", 3, 2));
     assert_ne!(cluster.active_controller(), first);
     produce(&cluster, 100..200);
 
@@ -81,10 +82,10 @@ fn brokers_follow_controllers_apart_and_outlive_them() {
     cluster.restart(first);
     cluster.restart(1);
     wait::until("it is back", || BROKERS.iter().all(|by| cluster.live_brokers(*by) == 2));
-    cluster.create(1, topic("again", 3, 2));
+    cluster.create_topic(topic("again", 3, 2));
     wait::until("it is in sync", || {
         let topics =
-            cluster.client(2).answer(&MetadataRequest { topics: None, ..Default::default() }, 9).topics;
+            cluster.connect(2).answer(&MetadataRequest { topics: None, ..Default::default() }, 9).topics;
         topics.iter().flat_map(|topic| &topic.partitions).all(|partition| partition.isr_nodes.len() == 2)
     });
     let read = ["-C", "-q", "-c", "300", "-t", "orders", "-p", "0", "-o", "beginning"];

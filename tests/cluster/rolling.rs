@@ -2,25 +2,15 @@
 
 use std::io::{BufRead, BufReader};
 
-use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
+use testkit::requests::{topic, with_configs};
 use tests::certificates::Certificates;
-use tests::cluster::{Cluster, topic};
+use tests::cluster::Cluster;
 use tests::tool::Tool;
 use tests::wait;
 
 const TOPIC: &str = "rolling";
 const RECORDS: usize = 12_000;
 const SETTINGS: [&str; 2] = ["broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=300"];
-
-/// Creates a topic with one partition, three replicas and `min.insync.replicas=2`.
-fn create(cluster: &Cluster) {
-    let config = CreatableTopicConfig {
-        name: "min.insync.replicas".into(),
-        value: Some("2".into()),
-        ..CreatableTopicConfig::default()
-    };
-    cluster.create(1, CreatableTopic { configs: vec![config], ..topic(TOPIC, 1, 3) });
-}
 
 /// Returns the partition's leader and ISR according to a running node.
 fn partition(cluster: &Cluster) -> (i32, Vec<i32>) {
@@ -43,7 +33,7 @@ fn produce_to(
     settings: &[&str],
     mut disturb: impl FnMut(&mut Cluster, i32),
 ) {
-    create(&cluster);
+    cluster.create_topic(with_configs(topic(TOPIC, 1, 3), &[("min.insync.replicas", "2")]));
     let (bootstrap, count) = (cluster.bootstrap(), RECORDS.to_string());
     let mut producer = Tool::python("steady.py")
         .args([producing_to, TOPIC, &count, "enable.idempotence=true"])

@@ -2,7 +2,6 @@
 //! snapshot instead.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use model::ErrorCode;
 use protocol::Records;
@@ -12,11 +11,9 @@ use protocol::messages::describe_configs::{
 use protocol::messages::fetch_snapshot::{
     FetchSnapshotRequest, RequestPartitionSnapshot, RequestSnapshotId, RequestTopicSnapshot,
 };
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
-use testkit::RawClient;
-use tests::cluster::{Cluster, topic};
+use testkit::requests::{self, ConfigResource, topic};
+use testkit::{Client, RawClient};
+use tests::cluster::Cluster;
 use tests::tool::Tool;
 use tests::wait;
 
@@ -28,22 +25,13 @@ const SETTINGS: [&str; 4] = [
     "broker.heartbeat.interval.ms=500",
 ];
 const TOPIC: i8 = 2;
-const CHANGES: i64 = 3000;
+/// Each change adds over 1 KiB to the log, so that all of them span about ten snapshots.
+const CHANGES: i64 = 300;
 const LOADED: &str = "metadata snapshot of the active controller loaded";
 
 fn set_retention(client: &mut RawClient, topic: &str, value: i64) {
-    let config = AlterableConfig {
-        name: "retention.ms".into(),
-        value: Some(value.to_string().into()),
-        ..AlterableConfig::default()
-    };
-    let resource = AlterConfigsResource {
-        resource_type: TOPIC,
-        resource_name: topic.into(),
-        configs: vec![config],
-        ..AlterConfigsResource::default()
-    };
-    let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
+    let request =
+        requests::set_configs(ConfigResource::Topic, topic, &[("retention.ms", &value.to_string())]);
     assert_eq!(client.answer(&request, 1).responses[0].error_code, 0);
 }
 
@@ -56,7 +44,7 @@ fn retention(cluster: &Cluster, by: i32, topic: &str) -> Option<String> {
         ..DescribeConfigsResource::default()
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
-    let DescribeConfigsResult { configs, .. } = cluster.client(by).answer(&request, 4).results.remove(0);
+    let DescribeConfigsResult { configs, .. } = cluster.connect(by).answer(&request, 4).results.remove(0);
     configs.first().and_then(|config| config.value.as_deref().map(ToOwned::to_owned))
 }
 
@@ -76,18 +64,22 @@ fn log_bytes(cluster: &Cluster, node: i32) -> u64 {
 
 #[test]
 fn who_was_away_for_longer_than_the_log_reaches_back_catches_up() {
-    let mut cluster = Cluster::start_apart(2, 3, &SETTINGS);
-    let mut client = cluster.client(1);
-    cluster.create(1, topic("changing", 1, 1));
+    let mut cluster = Cluster::start_with_separate_roles(2, 3, &SETTINGS);
+    // Broker 2 is frozen below.
+    let mut client = Client::new(&cluster.address(1).to_string());
+    cluster.create_topic(topic("changing", 1, 1));
     let active = cluster.active_controller();
     let away = if active == 3 { 4 } else { 3 };
     cluster.kill(away);
     // A frozen observer falls just as far behind, but resumes with its in-memory state.
     cluster.signal(2, "STOP");
     for value in 1..=CHANGES {
-        set_retention(&mut client, "changing", value * 1000);
+        let replicas: Vec<String> = (0..160).map(|partition| format!("{partition}:{value}")).collect();
+        let (retention, replicas) = ((value * 1000).to_string(), replicas.join(","));
+        let configs = [("retention.ms", &*retention), ("leader.replication.throttled.replicas", &*replicas)];
+        client.set_configs(ConfigResource::Topic, "changing", &configs);
     }
-    cluster.create(1, topic("late", 1, 1));
+    cluster.submit_topic(1, topic("late", 1, 1));
     wait::until("the log is short", || log_bytes(&cluster, active) < 5 * 32768);
     assert!(!cluster.log(away).contains(LOADED) && !cluster.log(2).contains(LOADED));
     cluster.signal(2, "CONT");
@@ -100,7 +92,7 @@ fn who_was_away_for_longer_than_the_log_reaches_back_catches_up() {
     // The node that was down can become the leader.
     let others = (3..=5).filter(|id| *id != away && *id != active);
     others.for_each(|id| cluster.kill(id));
-    cluster.create(1, topic("by-two", 1, 1));
+    cluster.submit_topic(1, topic("by-two", 1, 1));
     let all: Vec<i32> = cluster.ids().collect();
     all.iter().filter(|id| cluster.is_running(**id)).copied().collect::<Vec<_>>().iter().for_each(|id| {
         cluster.kill(*id);
@@ -137,7 +129,7 @@ fn piece(cluster: &Cluster, id: (i64, i32), leader_epoch: i32, position: i64) ->
 }
 
 fn controller(cluster: &Cluster) -> RawClient {
-    RawClient::connect(cluster.controller_address(1), "observer", Duration::from_secs(30)).unwrap()
+    RawClient::open(cluster.controller_address(1))
 }
 
 fn fetch_in_pieces(cluster: &Cluster, path: &Path) {
@@ -170,8 +162,8 @@ fn fetch_in_pieces(cluster: &Cluster, path: &Path) {
 fn kafkas_tools_read_log_and_snapshot() {
     // Keep old snapshots, so that none is deleted while a tool reads it.
     let mut cluster = Cluster::start(1, &SETTINGS[..1]);
-    let mut client = cluster.client(1);
-    cluster.create(1, topic("seen", 1, 1));
+    let mut client = cluster.connect(1);
+    cluster.create_topic(topic("seen", 1, 1));
     for value in 1..=400 {
         set_retention(&mut client, "seen", value * 1000);
     }

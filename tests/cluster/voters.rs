@@ -1,7 +1,8 @@
 //! A quorum grows from one node, loses that node and replaces its machine, all driven by Apache Kafka's tool.
 
 use protocol::messages::describe_quorum::ReplicaState;
-use tests::cluster::{Cluster, topic};
+use testkit::requests::topic;
+use tests::cluster::Cluster;
 use tests::tool::Tool;
 use tests::wait;
 
@@ -39,17 +40,20 @@ fn remove(cluster: &Cluster, by: i32, voter: &ReplicaState) -> Tool {
 #[ignore = "tier 2: needs java"]
 fn a_quorum_grows_from_one_node_and_outlives_it() {
     let mut cluster = Cluster::start_standalone(3, &SETTINGS);
-    cluster.create(1, topic("alone", 1, 1));
+    cluster.submit_topic(1, topic("alone", 1, 1));
     cluster.start_all(&[2, 3]);
     for id in [2, 3] {
-        assert!(cluster.knows(id, "alone"), "a controller that does not vote yet is a broker all the same");
+        assert!(
+            cluster.has_topic(id, "alone"),
+            "a controller that does not vote yet is a broker all the same"
+        );
         wait::until("it is told of as an observer", || ids(&cluster.quorum(id).observers).contains(&id));
         let said = add(&cluster, 1, id).stdout();
         assert!(said.contains(&format!("Added controller {id} with directory id ")), "{said}");
     }
     let before = cluster.quorum(1);
     assert_eq!((ids(&before.current_voters), ids(&before.observers)), (vec![1, 2, 3], vec![]));
-    cluster.create(2, topic("together", 1, 1));
+    cluster.submit_topic(2, topic("together", 1, 1));
 
     cluster.kill(1);
     let first = before.current_voters.iter().find(|voter| voter.replica_id == 1).unwrap();
@@ -57,12 +61,12 @@ fn a_quorum_grows_from_one_node_and_outlives_it() {
     let said = remove(&cluster, 2, first).stdout();
     assert!(said.starts_with("Removed KRaft controller 1 with directory id "), "{said}");
     assert_eq!(ids(&cluster.quorum(3).current_voters), [2, 3]);
-    cluster.create(3, topic("without", 1, 1));
+    cluster.submit_topic(3, topic("without", 1, 1));
 
     // The machine is replaced: the same configuration, an empty disk.
-    std::fs::remove_dir_all(cluster.data_dir(1)).unwrap();
+    cluster.wipe(1);
     cluster.restart(1);
-    assert!(["alone", "together", "without"].iter().all(|name| cluster.knows(1, name)));
+    assert!(["alone", "together", "without"].iter().all(|name| cluster.has_topic(1, name)));
     add(&cluster, 2, 1).succeeds();
     for id in cluster.ids() {
         wait::until("all vote", || ids(&cluster.quorum(id).current_voters) == [1, 2, 3]);
@@ -73,6 +77,6 @@ fn a_quorum_grows_from_one_node_and_outlives_it() {
     }
     let all: Vec<i32> = cluster.ids().collect();
     cluster.start_all(&all);
-    cluster.create(1, topic("again", 1, 1));
-    wait::until("everything is found again", || all.iter().all(|id| cluster.knows(*id, "again")));
+    cluster.submit_topic(1, topic("again", 1, 1));
+    wait::until("everything is found again", || all.iter().all(|id| cluster.has_topic(*id, "again")));
 }

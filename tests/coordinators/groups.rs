@@ -8,12 +8,12 @@ mod limits;
 mod member;
 mod settings;
 
-use std::time::Duration;
-
 use model::ErrorCode;
+use testkit::requests::topic;
 use tests::broker_process::BrokerProcess;
+use tests::wait::until;
 
-use member::{Member, create_topic, delete_topic};
+use member::Member;
 
 const TOPIC: &str = "groups";
 
@@ -24,7 +24,7 @@ fn broker() -> BrokerProcess {
 /// Joins, syncs and commits an offset, then checks the group after a broker restart.
 fn survives(group: &str, restart: impl FnOnce(BrokerProcess) -> BrokerProcess) {
     let broker = broker();
-    create_topic(&broker, TOPIC);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
     let mut member = Member::join(&broker, group);
     assert_eq!(member.sync(b"partition 0"), (ErrorCode::None, b"partition 0".to_vec()));
     assert_eq!(member.commit(TOPIC, 42), ErrorCode::None);
@@ -50,13 +50,13 @@ fn a_group_survives_kill_9() {
 #[test]
 fn offsets_go_with_their_topic() {
     let broker = broker();
-    create_topic(&broker, TOPIC);
-    create_topic(&broker, "stays");
+    broker.client().create_topic(topic(TOPIC, 1, 1));
+    broker.client().create_topic(topic("stays", 1, 1));
     let mut member = Member::join(&broker, "deleted");
     member.sync(b"");
     assert_eq!(member.commit(TOPIC, 42), ErrorCode::None);
     assert_eq!(member.commit("stays", 7), ErrorCode::None);
-    delete_topic(&broker, TOPIC);
+    broker.client().delete_topic(TOPIC);
     assert_eq!(member.committed(TOPIC), -1);
     assert_eq!(member.committed("stays"), 7);
     assert_eq!(member.commit(TOPIC, 43), ErrorCode::UnknownTopicOrPartition);
@@ -68,14 +68,12 @@ fn offsets_go_with_their_topic() {
 #[test]
 fn a_stop_does_not_wait_for_who_waits_for_a_group() {
     let mut broker = BrokerProcess::start(&["group.initial.rebalance.delay.ms=60000"]);
-    create_topic(&broker, TOPIC);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
     let address = broker.address();
     let waiting = std::thread::spawn(move || Member::join_at(address, "waits"));
     // Wait until the member has joined and is waiting for others.
-    let mut looks = Member::stranger(address, "waits");
-    while looks.state() != "PreparingRebalance" {
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    let mut observer = Member::stranger(address, "waits");
+    until("the group rebalances", || observer.state() == "PreparingRebalance");
     // The pending request must get a response before its connection is closed.
     broker.stop();
     let joined = waiting.join().expect("no panic");
@@ -85,7 +83,7 @@ fn a_stop_does_not_wait_for_who_waits_for_a_group() {
 #[test]
 fn a_topic_of_offsets_without_offsets_has_no_files() {
     let broker = broker();
-    create_topic(&broker, TOPIC);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
     let mut member = Member::join(&broker, "one");
     member.sync(b"");
     let files = std::fs::read_dir(broker.data_dir()).unwrap().map(|entry| entry.unwrap().file_name());

@@ -7,11 +7,13 @@ mod dead_letters;
 mod unsent;
 
 use model::{ErrorCode, Uuid};
-use tests::cluster::{Cluster, topic};
+use testkit::requests::{EARLIEST, topic};
+use tests::cluster::Cluster;
+use tests::reader::Reader;
 use tests::subject::{Subject, unique};
 use tests::wait::until;
 
-use client::{Batch, Client};
+use client::{Batch, StateClient};
 
 const STATE_TOPIC: &str = "__share_group_state";
 const ACKNOWLEDGED: i8 = 2;
@@ -26,7 +28,6 @@ fn kafka_itself_says_how_batches_are_merged() {
 }
 
 #[test]
-#[ignore = "tier 2: needs python"]
 fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
     let subject = Subject::start_with(&[
         "share.coordinator.state.topic.num.partitions=2",
@@ -34,7 +35,8 @@ fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
         "share.coordinator.state.topic.prune.interval.ms=100",
     ]);
     let topic = subject.create_topic("shared", 1, &[]);
-    let connect = |subject: &Subject| Client::connect(subject.bootstrap().parse().unwrap(), "g:1", &topic);
+    let connect =
+        |subject: &Subject| StateClient::connect(subject.bootstrap().parse().unwrap(), "g:1", &topic);
     let mut client = connect(&subject);
     refuses_what_is_no_key(&mut client);
     until("a coordinator", || client.coordinator(0).is_ok());
@@ -52,7 +54,9 @@ fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
         assert_eq!(client.write(0, (1, 2), 5, &[(offset, offset, ACKNOWLEDGED, 1)]), Ok(()));
     }
     assert_eq!(client.read(0, 2), Ok((1, 5, [&batches[..], &[(11, 19, ACKNOWLEDGED, 1)]].concat())));
-    until("updates before the newest snapshot are deleted", || client.log_starts(STATE_TOPIC, 2) > 0);
+    let log_start =
+        |partition| Reader::new(STATE_TOPIC).partition(partition).offset(&mut subject.client(), EARLIEST);
+    until("updates before the newest snapshot are deleted", || log_start(0) + log_start(1) > 0);
 
     let mut subject = subject;
     subject.kill();
@@ -66,19 +70,19 @@ fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
 
     // Deleting the topic deletes its state.
     assert_eq!(client.initialize(0, 1, 5), Ok(()));
-    client.delete_topic(&topic);
+    subject.client().delete_topic(&topic);
     let message = "Read operation on uninitialized share partition not allowed.".to_owned();
     until("the state is gone", || client.read(0, 2) == Err((ErrorCode::InvalidRequest, message.clone())));
 }
 
-fn refuses_what_is_no_key(client: &mut Client) {
+fn refuses_what_is_no_key(client: &mut StateClient) {
     let id = Uuid::from_u128(7);
     for key in ["g", "g:1", &format!("g:{id}:x"), &format!(" :{id}:1"), &format!("g:{id}")] {
         assert_eq!(client.find(key), Err(ErrorCode::InvalidRequest), "{key}");
     }
 }
 
-fn refuses_old_epochs_and_missing_partitions(client: &mut Client) {
+fn refuses_old_epochs_and_missing_partitions(client: &mut StateClient) {
     let leader_epoch = "The leader epoch in the request is older than the epoch on the broker.";
     let state_epoch = "The coordinator rejected the request because the state epoch did not match.";
     let missing = "This server does not host this topic-partition.";
@@ -93,8 +97,8 @@ fn refuses_old_epochs_and_missing_partitions(client: &mut Client) {
 fn another_broker_goes_on_where_a_share_coordinator_was_killed() {
     let name = unique("moving");
     let mut cluster = Cluster::start(3, &["share.coordinator.state.topic.num.partitions=1"]);
-    cluster.create(1, topic(&name, 1, 3));
-    let connect = |cluster: &Cluster, id| Client::connect(cluster.address(id), "g", &name);
+    cluster.create_topic(topic(&name, 1, 3));
+    let connect = |cluster: &Cluster, id| StateClient::connect(cluster.address(id), "g", &name);
     until("a coordinator", || connect(&cluster, 1).coordinator(0).is_ok());
     let first = connect(&cluster, 1).coordinator(0).unwrap();
     let mut client = connect(&cluster, first);

@@ -6,26 +6,27 @@ mod retries;
 mod tiered;
 
 use model::ErrorCode;
-use tests::broker_process::{BrokerProcess, binary};
-use tests::tool::Tool;
+use testkit::requests::ConfigResource;
+use tests::broker_process::BrokerProcess;
+use tests::subject::KEEPS_OLD_RECORDS;
 
 use member::{ACCEPT, Member, REJECT, RELEASE, RENEW, produce, topic};
 
 const TOPIC: &str = "shares";
 const GROUP: &str = "sharers";
+const LOCK_MS: &str = "share.record.lock.duration.ms";
+const RETRY_DELAY_MS: &str = "ottla.share.retry.delay.ms";
 
 /// Starts a broker with a topic that has these records in one batch.
 fn broker(overrides: &[&str], configs: &[(&str, &str)], keys: &str) -> (BrokerProcess, model::Uuid) {
-    let broker = BrokerProcess::start(overrides);
+    let broker = BrokerProcess::start(&[&[KEEPS_OLD_RECORDS], overrides].concat());
     let id = topic(&broker, TOPIC, GROUP, configs);
     produce(&broker, TOPIC, keys);
     (broker, id)
 }
 
-/// Runs an `ottla` command against the broker, and returns its output.
-fn ottla(broker: &BrokerProcess, args: &[&str]) -> String {
-    let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
-    tool.env("OTTLA_BROKERS", &broker.address().to_string()).stdout()
+fn configure_group(broker: &BrokerProcess, key: &str, value: &str) {
+    broker.client().set_configs(ConfigResource::Group, GROUP, &[(key, value)]);
 }
 
 /// Returns a metric of the test's group. `None` if the broker does not report it.
@@ -73,9 +74,8 @@ fn nothing_is_forgotten_when_the_broker_is_killed() {
 
 #[test]
 fn acknowledgements_of_what_a_member_does_not_have_are_refused() {
-    let short_locks =
-        ["group.share.min.record.lock.duration.ms=1000", "group.share.record.lock.duration.ms=1000"];
-    let (broker, id) = broker(&short_locks, &[], "abcdef");
+    let (broker, id) =
+        broker(&["group.share.min.record.lock.duration.ms=1000"], &[(LOCK_MS, "60000")], "abcdef");
     let mut a = Member::join(&broker, GROUP, "a", (TOPIC, id));
     let mut b = Member::stranger(&broker, GROUP, "b", id);
     assert_eq!(a.fetch(&[]), [(0, 5, 1)]);
@@ -85,6 +85,10 @@ fn acknowledgements_of_what_a_member_does_not_have_are_refused() {
     assert_eq!(a.acknowledge(&[(3, 1, ACCEPT)]), Err(ErrorCode::InvalidRequest));
     assert_eq!(a.acknowledge(&[(0, 0, 5)]), Err(ErrorCode::InvalidRequest));
     assert_eq!(a.acknowledge(&[(0, 0, ACCEPT)]), Ok(()));
+    // Only the renewed locks of `a` are short, so that no other step races against an expiry.
+    configure_group(&broker, LOCK_MS, "1000");
+    assert_eq!(a.acknowledge(&[(1, 5, RENEW)]), Ok(()));
+    configure_group(&broker, LOCK_MS, "60000");
     // A fetch reports the acknowledgement error alongside its records.
     let refused = b.ask(&[(1, 1, ACCEPT)]).expect("no error");
     assert_eq!(refused.acknowledge_error_code, ErrorCode::InvalidRecordState.code());
@@ -132,7 +136,7 @@ fn sessions_have_their_order_and_their_number() {
 
 #[test]
 fn records_with_one_key_are_with_one_member_at_a_time() {
-    let configs = [("ottla.share.order", "key"), ("ottla.share.retry.delay.ms", "300")];
+    let configs = [("ottla.share.order", "key"), (RETRY_DELAY_MS, "3600000")];
     let (broker, id) = broker(&[], &configs, "xyxzy");
     let mut a = Member::join(&broker, GROUP, "a", (TOPIC, id));
     let mut b = Member::stranger(&broker, GROUP, "b", id);
@@ -145,6 +149,7 @@ fn records_with_one_key_are_with_one_member_at_a_time() {
     assert_eq!(a.acknowledge(&[(0, 0, RELEASE)]), Ok(()));
     // The record waits for its retry delay and still precedes the other record with its key.
     assert_eq!(a.fetch_at_once(&[]), []);
+    configure_group(&broker, RETRY_DELAY_MS, "0");
     assert_eq!(a.fetch(&[]), [(0, 0, 2)]);
     assert_eq!(a.acknowledge(&[(0, 0, ACCEPT)]), Ok(()));
     assert_eq!(b.fetch(&[]), [(2, 2, 1)]);

@@ -18,7 +18,7 @@ use tests::tool::Tool;
 use history::{History, Topics};
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
+#[ignore = "tier 2: needs java, kcat"]
 fn transactions_are_whole_though_the_broker_is_killed() {
     survive(3, 60, 3);
 }

@@ -3,8 +3,11 @@
 use std::net::TcpListener;
 use std::path::Path;
 
+use testkit::requests::topic;
 use tests::broker_process::{BrokerProcess, binary};
-use tests::tool::{Finished, Tool, end};
+use tests::tool::{Finished, Tool};
+
+use super::metrics::traffic::start_waiting_fetch;
 
 fn serve(data_dir: &Path, overrides: &[&str]) -> Finished {
     let tool = Tool::new(binary()).args(["serve", "--data-dir"]).arg(data_dir);
@@ -76,25 +79,16 @@ fn a_broken_configuration_file_is_named() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat"]
 fn sigterm_stops_the_broker_with_exit_code_0_and_the_data_stays() {
     let broker = BrokerProcess::start(&[]);
-    let kcat = |broker: &BrokerProcess, args: &[&str]| {
-        Tool::new("kcat").args(["-b", &broker.address().to_string(), "-t", "kept", "-p", "0"]).args(args)
-    };
-    kcat(&broker, &["-P"]).stdin("hello\n").succeeds();
-    let broker = broker.stop_and_restart();
-    assert_eq!(kcat(&broker, &["-C", "-q", "-e", "-o", "beginning"]).stdout(), "hello\n");
+    broker.ottla(&["produce", "kept", "--create", "--value", "hello"]).succeeds();
+    assert_eq!(broker.stop_and_restart().ottla(&["consume", "kept"]).stdout(), "hello\n");
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat"]
 fn a_client_that_is_connected_does_not_keep_the_broker_from_stopping() {
     let mut broker = BrokerProcess::start(&[]);
-    let args = ["-C", "-q", "-t", "waiting", "-p", "0", "-o", "beginning", "-X", "fetch.wait.max.ms=30000"];
-    let reader = Tool::new("kcat").args(["-b", &broker.address().to_string()]).args(args);
-    let reader = reader.spawn();
-    std::thread::sleep(std::time::Duration::from_millis(500));
+    broker.client().create_topic(topic("waiting", 1, 1));
+    let _consumer = start_waiting_fetch(&broker, "waiting");
     broker.stop();
-    end(reader);
 }

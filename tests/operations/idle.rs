@@ -25,6 +25,8 @@ fn an_idle_broker_wakes_up_a_few_times_a_second() {
         std::thread::sleep(Duration::from_secs(3));
         naps(broker.pid()).saturating_sub(before)
     };
-    let counts: Vec<u64> = std::iter::repeat_with(in_three_seconds).take(3).collect();
-    assert!(counts.iter().any(|count| *count < 90), "{counts:?}");
+    // Work that follows the start may fall into a sample, so one quiet sample suffices.
+    let mut counts =
+        std::iter::repeat_with(in_three_seconds).take(3).inspect(|count| println!("{count} wake-ups"));
+    assert!(counts.any(|count| count < 90));
 }

@@ -9,4 +9,4 @@ pub(crate) mod http;
 mod neighbours;
 mod prometheus;
 pub(crate) mod samples;
-mod traffic;
+pub(crate) mod traffic;

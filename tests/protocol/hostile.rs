@@ -11,15 +11,14 @@ mod good_client;
 mod requests;
 mod target;
 
-use std::time::Duration;
-
-use good_client::GoodClient;
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 use protocol::messages::metadata::MetadataRequest;
-use target::Target;
 use testkit::{Outcome, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::ports::free_ports;
+
+use good_client::GoodClient;
+use target::Target;
 
 /// Limit on the broker's peak resident memory, in bytes.
 const RESIDENT_MAX: u64 = 512 << 20;
@@ -58,11 +57,10 @@ fn cve_2026_83525_a_controller_outlives_whoever_asks_for_no_snapshot() {
     let controller = ([127, 0, 0, 1], free_ports(1)).into();
     let mut broker =
         BrokerProcess::start(&[&format!("listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://{controller}")]);
-    let client = |address| RawClient::connect(address, "raw", Duration::from_secs(30)).expect("a connection");
     for version in 0..=1 {
-        drop(client(controller).ask(&FetchSnapshotRequest::default(), version));
+        drop(RawClient::open(controller).ask(&FetchSnapshotRequest::default(), version));
     }
     assert!(broker.is_running());
-    let outcome = client(broker.address()).ask(&MetadataRequest::default(), 9);
+    let outcome = broker.connect().ask(&MetadataRequest::default(), 9);
     assert!(matches!(outcome, Outcome::Answer(_)), "{outcome:?}");
 }

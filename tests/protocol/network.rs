@@ -1,57 +1,41 @@
 //! Listeners, connections, and fetches that must not make clients spin.
 
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, ToSocketAddrs as _};
+use std::net::{Ipv4Addr, Ipv6Addr, TcpListener, ToSocketAddrs as _};
 use std::time::{Duration, Instant};
 
 use model::Uuid;
-use protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
+use protocol::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
+};
 use protocol::messages::api_versions::ApiVersionsRequest;
-use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use testkit::{Outcome, RawClient};
+use protocol::messages::metadata::MetadataRequest;
+use testkit::requests::topic;
+use testkit::{Coordinator, Outcome, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::ports::free_ports;
 use tests::wait::until;
 
-const LIMIT: Duration = Duration::from_secs(30);
 const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 const UNKNOWN_TOPIC_ID: i16 = 100;
-
-fn connect(address: SocketAddr) -> RawClient {
-    RawClient::connect(address, "network", LIMIT).unwrap()
-}
-
-fn topic_id(client: &mut RawClient, name: &str) -> Uuid {
-    let topic = MetadataRequestTopic { name: Some(name.into()), ..MetadataRequestTopic::default() };
-    client.answer(&MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() }, 12).topics[0]
-        .topic_id
-}
 
 /// The coordinator logs a line when it aborts a timed-out transaction.
 #[test]
 fn a_transaction_is_aborted_though_nobody_reads_the_log() {
-    let broker =
-        BrokerProcess::start_unheard(&["transaction.abort.timed.out.transaction.cleanup.interval.ms=100"]);
-    let mut client = connect(broker.address());
-    client.create_topic("t", 1);
-    // FindCoordinator triggers the creation of the transaction state topic.
-    let find = FindCoordinatorRequest { key: "x".into(), key_type: 1, ..FindCoordinatorRequest::default() };
-    until("a coordinator", || client.answer(&find, 3).error_code == 0);
+    let broker = BrokerProcess::start_with_closed_output(&[
+        "transaction.abort.timed.out.transaction.cleanup.interval.ms=100",
+    ]);
+    let (mut client, coordinator) = (broker.client(), Coordinator::Transaction("x"));
+    client.create_topic(topic("t", 1, 1));
     let begin = InitProducerIdRequest {
         transactional_id: Some("x".into()),
         transaction_timeout_ms: 100,
         ..InitProducerIdRequest::default()
     };
-    let mut producer = (-1, -1);
-    until("a producer id", || {
-        let answer = client.answer(&begin, 4);
-        producer = (answer.producer_id, answer.producer_epoch);
-        answer.error_code == 0
-    });
+    let producer = client.call_coordinator(coordinator, &begin, 4, |it| it.error_code);
+    assert_eq!(producer.error_code, 0);
     let topic = AddPartitionsToTxnTopic {
         name: "t".into(),
         partitions: vec![0],
@@ -59,21 +43,21 @@ fn a_transaction_is_aborted_though_nobody_reads_the_log() {
     };
     let add = AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: "x".into(),
-        v3_and_below_producer_id: producer.0,
-        v3_and_below_producer_epoch: producer.1,
+        v3_and_below_producer_id: producer.producer_id,
+        v3_and_below_producer_epoch: producer.producer_epoch,
         v3_and_below_topics: vec![topic],
         ..AddPartitionsToTxnRequest::default()
     };
-    until("the partition is added", || {
-        let added = client.answer(&add, 3);
-        added.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code == 0
-    });
+    let error_code = |response: &AddPartitionsToTxnResponse| {
+        response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code
+    };
+    assert_eq!(error_code(&client.call_coordinator(coordinator, &add, 3, error_code)), 0);
     let describe = DescribeTransactionsRequest {
         transactional_ids: vec!["x".into()],
         ..DescribeTransactionsRequest::default()
     };
     until("the transaction is aborted", || {
-        *client.answer(&describe, 0).transaction_states[0].transaction_state == *"CompleteAbort"
+        *broker.connect().answer(&describe, 0).transaction_states[0].transaction_state == *"CompleteAbort"
     });
 }
 
@@ -110,20 +94,12 @@ fn fetch(client: &mut RawClient, topics: &[Uuid], session: (i32, i32)) -> (i32, 
 #[test]
 fn who_reads_a_topic_that_is_gone_waits_for_the_others() {
     let broker = BrokerProcess::start(&[]);
-    let mut client = connect(broker.address());
-    let [idle, deleted] = ["idle", "deleted"].map(|name| {
-        client.create_topic(name, 1);
-        topic_id(&mut client, name)
-    });
+    let mut client = broker.connect();
+    let [idle, deleted] = ["idle", "deleted"].map(|name| broker.client().create_topic(topic(name, 1, 1)));
     let both = [idle, deleted];
     let (session, codes, _) = fetch(&mut client, &both, (0, 0));
     assert_eq!(codes, [0, 0]);
-    let delete = DeleteTopicsRequest {
-        topic_names: vec!["deleted".into()],
-        timeout_ms: 30_000,
-        ..DeleteTopicsRequest::default()
-    };
-    assert_eq!(client.answer(&delete, 5).responses[0].error_code, 0);
+    broker.client().delete_topic("deleted");
     let gone = vec![0, UNKNOWN_TOPIC_ID];
     until("the topic is gone", || fetch(&mut client, &both, (0, -1)).1 == gone);
     assert_eq!(fetch(&mut client, &both, (0, -1)), (0, gone, true));
@@ -138,9 +114,9 @@ fn who_reads_a_topic_that_is_gone_waits_for_the_others() {
 fn a_listener_without_a_host_is_reached_by_the_name_of_the_machine() {
     let broker = BrokerProcess::start(&["listeners=PLAINTEXT://:0"]);
     let port = broker.address().port();
-    let mut client = connect((Ipv4Addr::LOCALHOST, port).into());
+    let mut client = RawClient::open((Ipv4Addr::LOCALHOST, port).into());
     if TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_ok() {
-        client = connect((Ipv6Addr::LOCALHOST, port).into());
+        client = RawClient::open((Ipv6Addr::LOCALHOST, port).into());
     }
     let told = client.answer(&MetadataRequest::default(), 12).brokers[0].host.to_string();
     let own = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
@@ -161,11 +137,11 @@ fn clients_make_room_for_brokers() {
         "listener.name.clients.max.connections=1",
     ]);
     let ask = |client: &mut RawClient| client.ask(&ApiVersionsRequest::default(), 0);
-    let mut client = connect((Ipv4Addr::LOCALHOST, port).into());
+    let mut client = RawClient::open((Ipv4Addr::LOCALHOST, port).into());
     assert!(matches!(ask(&mut client), Outcome::Answer(_)));
     let mut second = RawClient::connect((Ipv4Addr::LOCALHOST, port).into(), "network", WAIT).unwrap();
     assert!(matches!(ask(&mut second), Outcome::Silence), "the listener has one place");
-    let mut brokers = [connect(broker.address()), connect(broker.address())];
+    let mut brokers = [broker.connect(), broker.connect()];
     assert!(brokers.iter_mut().all(|broker| matches!(ask(broker), Outcome::Answer(_))));
     until("the client makes room", || matches!(ask(&mut client), Outcome::Closed));
 }

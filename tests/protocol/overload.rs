@@ -3,22 +3,15 @@
 mod compute;
 mod memory;
 
-use std::net::SocketAddr;
-use std::time::Duration;
-
 use bytes::Bytes;
 use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
-use testkit::{RawBatch, RawClient};
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use testkit::RawBatch;
 use tests::broken_batches::NOW;
 
 const MIB: usize = 1 << 20;
 const PRODUCE_VERSION: i16 = 7;
 const TOPIC: &str = "load";
-
-fn connect(address: SocketAddr) -> RawClient {
-    RawClient::connect(address, "overload", Duration::from_secs(120)).unwrap()
-}
 
 /// Returns a batch with one record of `len` bytes.
 fn batch(len: usize) -> RawBatch {
@@ -31,8 +24,4 @@ fn produce(topic: &str, batches: impl IntoIterator<Item = Bytes>) -> ProduceRequ
     let partition_data = batches.into_iter().map(partition).collect();
     let topic = TopicProduceData { name: topic.into(), partition_data, ..Default::default() };
     ProduceRequest { acks: -1, timeout_ms: 120_000, topic_data: vec![topic], ..Default::default() }
-}
-
-fn error_code(response: &ProduceResponse) -> i16 {
-    response.responses[0].partition_responses[0].error_code
 }

@@ -11,17 +11,17 @@ use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, OpData, RequestEntityData, RequestEntryData,
 };
 use protocol::messages::api_versions::ApiVersionsRequest;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest, CreateTopicsResponse};
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+use protocol::messages::create_topics::CreateTopicsResponse;
+use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::metadata::MetadataRequest;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::produce::ProduceRequest;
+use testkit::requests::{self, topic};
 use testkit::{Outcome, RawBatch, RawClient, encode_request};
 use tests::cluster::Cluster;
 use tests::subject::Subject;
 use tests::tool::Tool;
 use tests::wait::until;
 
-const LIMIT: Duration = Duration::from_secs(30);
 /// Two one-second windows, so that a burst counts as one second's usage.
 const SHORT_WINDOWS: &str = "quota.window.num=2";
 const THROTTLING_QUOTA_EXCEEDED: i16 = 89;
@@ -32,7 +32,7 @@ const PRODUCE: i16 = 12;
 const FETCH: i16 = 12;
 
 fn connect(subject: &Subject, client_id: &str) -> RawClient {
-    RawClient::connect(subject.bootstrap().parse().unwrap(), client_id, LIMIT).unwrap()
+    RawClient::open_as(subject.bootstrap().parse().unwrap(), client_id)
 }
 
 /// Sets a quota, or removes it if `value` is `None`.
@@ -57,11 +57,7 @@ fn set(admin: &mut RawClient, (kind, name): (&str, Option<&str>), key: &str, val
 /// Builds a request with one record of `bytes` bytes.
 fn produce(bytes: usize, acks: i16) -> ProduceRequest {
     let records = RawBatch::of(&[&"x".repeat(bytes)], 1_700_000_000_000).encode();
-    let partition =
-        PartitionProduceData { records: Records::Bytes(records), ..PartitionProduceData::default() };
-    let topic =
-        TopicProduceData { name: "t".into(), partition_data: vec![partition], ..TopicProduceData::default() };
-    ProduceRequest { acks, timeout_ms: 30_000, topic_data: vec![topic], ..ProduceRequest::default() }
+    ProduceRequest { acks, ..requests::produce("t", 0, records) }
 }
 
 fn produced(client: &mut RawClient, bytes: usize) -> i32 {
@@ -71,18 +67,8 @@ fn produced(client: &mut RawClient, bytes: usize) -> i32 {
 }
 
 fn fetch(client: &mut RawClient, fetch_offset: i64) -> FetchResponse {
-    let partition =
-        FetchPartition { fetch_offset, partition_max_bytes: 1 << 20, ..FetchPartition::default() };
-    let topic = FetchTopic { topic: "t".into(), partitions: vec![partition], ..FetchTopic::default() };
-    let request = FetchRequest {
-        session_epoch: -1,
-        max_bytes: 50 << 20,
-        min_bytes: 1,
-        max_wait_ms: 10_000,
-        topics: vec![topic],
-        ..FetchRequest::default()
-    };
-    client.answer(&request, FETCH)
+    let request = requests::fetch("t", 0, fetch_offset, 1 << 20);
+    client.answer(&FetchRequest { max_bytes: 50 << 20, max_wait_ms: 10_000, ..request }, FETCH)
 }
 
 fn records_len(response: &FetchResponse) -> usize {
@@ -165,15 +151,7 @@ fn a_client_that_keeps_threads_busy_waits() {
 }
 
 fn create(client: &mut RawClient, name: &str, version: i16) -> CreateTopicsResponse {
-    let topic = CreatableTopic {
-        name: name.into(),
-        num_partitions: 10,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    };
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: 30_000, ..CreateTopicsRequest::default() };
-    client.answer(&request, version)
+    client.answer(&requests::create_topics([topic(name, 10, 1)]), version)
 }
 
 #[test]
@@ -196,8 +174,8 @@ fn who_has_created_too_many_partitions_is_refused_or_waits_afterwards() {
 /// The controller tracks the quota, and the client's broker applies the throttling.
 #[test]
 fn what_a_controller_elsewhere_refuses_is_waited_for_here() {
-    let cluster = Cluster::start_apart(1, 1, &[]);
-    let connect = |name| RawClient::connect(cluster.address(BROKER), name, LIMIT).unwrap();
+    let cluster = Cluster::start_with_separate_roles(1, 1, &[]);
+    let connect = |name| RawClient::open_as(cluster.address(BROKER), name);
     set(&mut connect("admin"), ("user", None), "controller_mutation_rate", Some(0.5));
     let mut client = connect("maker");
     assert_eq!(create(&mut client, "first", 7).topics[0].error_code, 0);

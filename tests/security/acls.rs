@@ -2,23 +2,20 @@
 //!
 //! These tests do not authenticate: `User:ANONYMOUS` may use a resource until it gets an ACL.
 
-use std::time::Duration;
-
 use model::ErrorCode;
-use protocol::Records;
 use protocol::messages::alter_configs::{AlterConfigsRequest, AlterConfigsResource, AlterableConfig};
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::describe_acls::DescribeAclsRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::produce::ProduceRequest;
 use protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest, Subtopology, TopicInfo, Topology,
 };
+use testkit::requests::{self, LATEST, topic};
 use testkit::{RawBatch, RawClient};
 use tests::broker_process::BrokerProcess;
-use tests::cluster::{Cluster, topic};
+use tests::cluster::Cluster;
 use tests::wait;
 
 const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -40,7 +37,7 @@ struct Setting {
 
 fn start() -> Setting {
     let broker = BrokerProcess::start(&[AUTHORIZER, FOR_EVERYBODY, "super.users=User:admin"]);
-    let client = RawClient::connect(broker.address(), "acls", Duration::from_secs(30)).unwrap();
+    let client = broker.connect();
     Setting { broker, client }
 }
 
@@ -60,30 +57,6 @@ fn acl(
     }
 }
 
-fn produce(
-    client: &mut RawClient,
-    topic: &str,
-    transactional_id: Option<&str>,
-    batch: &RawBatch,
-) -> ErrorCode {
-    let records = Records::Bytes(batch.encode());
-    let partition = PartitionProduceData { records, ..PartitionProduceData::default() };
-    let topic = TopicProduceData {
-        name: topic.into(),
-        partition_data: vec![partition],
-        ..TopicProduceData::default()
-    };
-    let request = ProduceRequest {
-        transactional_id: transactional_id.map(Into::into),
-        acks: -1,
-        timeout_ms: 10_000,
-        topic_data: vec![topic],
-        ..ProduceRequest::default()
-    };
-    let response = client.answer(&request, 9);
-    ErrorCode::from_code(response.responses[0].partition_responses[0].error_code)
-}
-
 impl Setting {
     fn create(&mut self, creations: Vec<AclCreation>) {
         let request = CreateAclsRequest { creations, ..CreateAclsRequest::default() };
@@ -92,7 +65,9 @@ impl Setting {
     }
 
     fn produce(&mut self, topic: &str, transactional_id: Option<&str>, batch: &RawBatch) -> ErrorCode {
-        produce(&mut self.client, topic, transactional_id, batch)
+        let request = requests::produce(topic, 0, batch.encode());
+        let request = ProduceRequest { transactional_id: transactional_id.map(Into::into), ..request };
+        self.client.produce(&request).err().unwrap_or(ErrorCode::None)
     }
 
     /// Returns the name and error code of the given topics, or of all topics.
@@ -118,14 +93,7 @@ fn who_may_not_see_a_topic_neither_finds_nor_writes_it() {
     let batch = RawBatch::of(&["a"], 1_000);
     assert_eq!(it.produce("secret", None, &batch), denied);
     assert_eq!(it.produce("open", None, &batch), ErrorCode::None);
-    let partition = ListOffsetsPartition { timestamp: -1, ..ListOffsetsPartition::default() };
-    let topic = ListOffsetsTopic {
-        name: "secret".into(),
-        partitions: vec![partition],
-        ..ListOffsetsTopic::default()
-    };
-    let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..ListOffsetsRequest::default() };
-    let answered = it.client.answer(&request, 5);
+    let answered = it.client.answer(&requests::list_offsets("secret", &[0], LATEST), 5);
     assert_eq!(answered.topics[0].partitions[0].error_code, denied.code());
 }
 
@@ -172,22 +140,13 @@ fn acls_outlive_a_kill_and_the_command_line_says_which_decides() {
         acl((TOPIC, "t"), "User:bob", (DENY, ALL)),
     ]);
     let broker = it.broker.kill_and_restart();
-    let mut client = RawClient::connect(broker.address(), "acls", Duration::from_secs(30)).unwrap();
+    let mut client = broker.connect();
     assert_eq!(client.answer(&DescribeAclsRequest::all(), 3).resources[0].acls.len(), 2);
     let check = |principal: &str, operation: &str| {
-        let mut command = std::process::Command::new(tests::broker_process::binary());
-        command.args([
-            "acl",
-            "check",
-            "--resource",
-            "topic:t",
-            "--principal",
-            principal,
-            "--operation",
-            operation,
-        ]);
-        let output = command.args(["--bootstrap", &broker.address().to_string()]).output().unwrap();
-        (output.status.code(), String::from_utf8(output.stdout).unwrap())
+        let address = broker.address().to_string();
+        let subject = ["--principal", principal, "--operation", operation, "--bootstrap", &address];
+        let finished = broker.ottla(&["acl", "check", "--resource", "topic:t"]).args(subject).run();
+        (finished.code, finished.stdout)
     };
     let (code, said) = check("User:alice", "describe");
     assert!(code == Some(0) && said.starts_with("allowed: by (pattern=ResourcePattern("), "{said}");
@@ -208,22 +167,19 @@ fn brokers_need_clusteraction_and_what_they_forward_is_their_clients() {
         creations: vec![acl((CLUSTER, "kafka-cluster"), "User:ANONYMOUS", (ALLOW, operation))],
         ..CreateAclsRequest::default()
     };
-    assert_eq!(cluster.client(1).answer(&request(CLUSTER_ACTION), 3).results[0].error_code, 0);
+    assert_eq!(cluster.connect(1).answer(&request(CLUSTER_ACTION), 3).results[0].error_code, 0);
     // Altering the cluster is now denied on every broker, including the two that forward the request.
     let denied = ErrorCode::ClusterAuthorizationFailed.code();
     for id in cluster.ids() {
         wait::until("the ACL holds", || {
-            cluster.client(id).answer(&request(ALL), 3).results[0].error_code == denied
+            cluster.connect(id).answer(&request(ALL), 3).results[0].error_code == denied
         });
     }
     cluster.kill(2);
     cluster.restart(2);
     wait::until("the broker is back", || cluster.live_brokers(1) == 3);
-    cluster.create(1, topic("orders", 1, 3));
-    wait::until("all know the topic", || cluster.ids().into_iter().all(|id| cluster.knows(id, "orders")));
-    let leader = cluster.partitions(1, "orders")[0].leader_id;
-    let batch = RawBatch::of(&["a"], 1_000);
-    assert_eq!(produce(&mut cluster.client(leader), "orders", None, &batch), ErrorCode::None);
+    cluster.create_topic(topic("orders", 1, 3));
+    cluster.client().produce("orders", 0, RawBatch::of(&["a"], 1_000));
 }
 
 #[test]
@@ -237,8 +193,7 @@ fn a_streams_member_creates_only_the_internal_topics_it_may_create() {
         acl((TOPIC, "denied-changelog"), anonymous, (ALLOW, DESCRIBE)),
         acl((CLUSTER, "kafka-cluster"), anonymous, (DENY, CREATE)),
     ]);
-    let find = FindCoordinatorRequest { key: "app".into(), ..Default::default() };
-    wait::until("the group has a coordinator", || it.client.answer(&find, 3).error_code == 0);
+    it.broker.client().await_group_coordinator("app");
 
     let changelog = |name: &str| TopicInfo { name: name.into(), ..Default::default() };
     let subtopology = Subtopology {
@@ -257,12 +212,9 @@ fn a_streams_member_creates_only_the_internal_topics_it_may_create() {
         warmup_tasks: Some(Vec::new()),
         ..Default::default()
     };
-    let mut status = Vec::new();
-    wait::until("the member has joined", || {
-        let response = it.client.answer(&join, 0);
-        status = response.status.unwrap_or_default();
-        response.error_code == 0
-    });
+    let response = it.client.answer(&join, 0);
+    assert_eq!(response.error_code, 0, "{response:?}");
+    let status = response.status.unwrap_or_default();
     assert!(
         status.iter().any(|it| it.status_detail.contains("denied-changelog (not authorized")),
         "{status:?}"

@@ -4,10 +4,13 @@ use std::io::{BufRead, BufReader, Lines, Read};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use tempfile::TempDir;
+use testkit::{Client, RawClient};
 
-use crate::tool::signal;
+use crate::ports::free_ports;
+use crate::tool::{Tool, signal};
 
 /// A running broker; killed when dropped.
 #[derive(Debug)]
@@ -18,7 +21,12 @@ pub struct BrokerProcess {
     console: Option<SocketAddr>,
     data: DataDir,
     overrides: Vec<String>,
+    /// Output since the broker became ready.
+    log: Arc<Mutex<Vec<String>>>,
 }
+
+/// Lines of the log that are shown when a test fails.
+const LOG_TAIL: usize = 40;
 
 #[derive(Debug)]
 enum DataDir {
@@ -34,7 +42,7 @@ impl BrokerProcess {
     #[must_use]
     pub fn start(overrides: &[&str]) -> Self {
         let dir = tempfile::Builder::new().prefix("ottla-test-").tempdir().expect("a temporary directory");
-        Self::launch(DataDir::Owned(dir), overrides.iter().map(ToString::to_string).collect(), 0)
+        Self::launch(DataDir::Owned(dir), overrides.iter().map(ToString::to_string).collect(), free_ports(1))
     }
 
     /// Like [`Self::start`], limited to `count` file descriptors. A restart inherits the test's limit.
@@ -50,15 +58,15 @@ impl BrokerProcess {
         let mut limited = Command::new("prlimit");
         limited.arg(limit).arg(binary());
         let overrides = overrides.iter().map(ToString::to_string).collect();
-        Self::launch_by(limited, DataDir::Owned(dir), overrides, 0)
+        Self::launch_by(limited, DataDir::Owned(dir), overrides, free_ports(1))
     }
 
     /// Like [`Self::start`], but closes the broker's output pipes once it is ready.
     #[must_use]
-    pub fn start_unheard(overrides: &[&str]) -> Self {
+    pub fn start_with_closed_output(overrides: &[&str]) -> Self {
         let dir = tempfile::Builder::new().prefix("ottla-test-").tempdir().expect("a temporary directory");
         let overrides = overrides.iter().map(ToString::to_string).collect();
-        Self::spawn(Command::new(binary()), DataDir::Owned(dir), overrides, 0).0
+        Self::spawn(Command::new(binary()), DataDir::Owned(dir), overrides, free_ports(1)).0
     }
 
     /// Starts a broker on an existing data directory, which is kept when it stops.
@@ -67,7 +75,7 @@ impl BrokerProcess {
         Self::launch(
             DataDir::Given(dir.to_path_buf()),
             overrides.iter().map(ToString::to_string).collect(),
-            0,
+            free_ports(1),
         )
     }
 
@@ -77,10 +85,15 @@ impl BrokerProcess {
 
     fn launch_by(command: Command, data: DataDir, overrides: Vec<String>, port: u16) -> Self {
         let (broker, lines, stderr) = Self::spawn(command, data, overrides, port);
-        // Keep both pipes drained, so that no line is lost.
-        std::thread::spawn(move || lines.map_while(Result::ok).for_each(drop));
-        std::thread::spawn(move || BufReader::new(stderr).lines().map_while(Result::ok).for_each(drop));
+        broker.collect_log(lines);
+        broker.collect_log(BufReader::new(stderr).lines());
         broker
+    }
+
+    fn collect_log(&self, lines: Lines<impl BufRead + Send + 'static>) {
+        let log = Arc::clone(&self.log);
+        let push = move |line| log.lock().unwrap_or_else(PoisonError::into_inner).push(line);
+        std::thread::spawn(move || lines.map_while(Result::ok).for_each(push));
     }
 
     /// Starts a broker and waits until it is ready. Returns it with its remaining output.
@@ -112,12 +125,36 @@ impl BrokerProcess {
             panic!("the broker did not come up: {:?}\n{errors}", child.wait());
         };
         let stderr = child.stderr.take().expect("stderr");
-        (Self { child, address, metrics, console, data, overrides }, lines, stderr)
+        (Self { child, address, metrics, console, data, overrides, log: Arc::default() }, lines, stderr)
     }
 
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
+    }
+
+    /// Opens a connection, for requests that are sent once.
+    #[must_use]
+    pub fn connect(&self) -> RawClient {
+        RawClient::open(self.address)
+    }
+
+    /// Returns a retrying client.
+    #[must_use]
+    pub fn client(&self) -> Client {
+        Client::new(&self.address.to_string())
+    }
+
+    /// Returns an `ottla` command for this broker.
+    #[must_use]
+    pub fn ottla(&self, args: &[&str]) -> Tool {
+        Tool::ottla(&self.address.to_string(), args)
+    }
+
+    /// Returns the lines that the broker has logged since it became ready.
+    #[must_use]
+    pub fn log(&self) -> Vec<String> {
+        self.log.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Returns the address of the HTTP listener, unless it is disabled.
@@ -192,6 +229,14 @@ impl BrokerProcess {
 impl Drop for BrokerProcess {
     fn drop(&mut self) {
         self.kill();
+        if std::thread::panicking() {
+            let log = self.log();
+            eprintln!(
+                "--- broker at {}\n{}",
+                self.address,
+                log[log.len().saturating_sub(LOG_TAIL)..].join("\n")
+            );
+        }
     }
 }
 

@@ -3,8 +3,8 @@
 //! The nodes run Ottla, except that [`Cluster::start_subject`] runs Apache Kafka if `SUBJECT=kafka` is set.
 
 mod apache;
-mod ask;
 mod maintenance;
+mod metadata;
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -14,15 +14,14 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use tempfile::TempDir;
-use testkit::RawClient;
-
-pub use ask::{placed_topic, topic};
+use testkit::client::DEADLINE;
+use testkit::{Client, RawClient};
 
 use crate::broker_process::binary;
 use crate::certificates::Certificates;
 use crate::ports::free_ports;
 use crate::proxy::{Link, Proxy};
-use crate::tool::signal;
+use crate::tool::{Tool, signal};
 use crate::wait;
 
 /// A cluster of nodes that are numbered from 1. All are killed when it is dropped.
@@ -55,8 +54,8 @@ struct Node {
 struct Proxies {
     /// The inter-broker listener.
     internal: SocketAddr,
-    of_internal: Proxy,
-    of_controller: Proxy,
+    internal_proxy: Proxy,
+    controller_proxy: Proxy,
 }
 
 impl Cluster {
@@ -75,7 +74,7 @@ impl Cluster {
     /// # Panics
     /// As [`Self::start`].
     #[must_use]
-    pub fn start_apart(brokers: usize, controllers: usize, overrides: &[&str]) -> Self {
+    pub fn start_with_separate_roles(brokers: usize, controllers: usize, overrides: &[&str]) -> Self {
         Self::start_as(&[vec![BROKER; brokers], vec![CONTROLLER; controllers]].concat(), overrides)
     }
 
@@ -100,8 +99,8 @@ impl Cluster {
             prepare(id, &cluster.data_dir(id));
         }
         for (node, internal) in cluster.nodes.iter_mut().zip(free_addresses(count)) {
-            let (of_internal, of_controller) = (Proxy::start(internal), Proxy::start(node.controller));
-            node.proxies = Some(Proxies { internal, of_internal, of_controller });
+            let (internal_proxy, controller_proxy) = (Proxy::start(internal), Proxy::start(node.controller));
+            node.proxies = Some(Proxies { internal, internal_proxy, controller_proxy });
         }
         cluster.started()
     }
@@ -109,8 +108,8 @@ impl Cluster {
     /// Sets the behaviour of the links from one node to another. Has no effect on a cluster without proxies.
     pub fn set_link(&self, from: i32, to: i32, link: Link) {
         if let Some(proxies) = &self.node(to).proxies {
-            proxies.of_internal.set(from, link);
-            proxies.of_controller.set(from, link);
+            proxies.internal_proxy.set(from, link);
+            proxies.controller_proxy.set(from, link);
         }
     }
 
@@ -120,16 +119,16 @@ impl Cluster {
     /// When there is no such node.
     pub fn redirect(&self, id: i32, to: i32) {
         if let (Some(proxies), Some(target)) = (&self.node(id).proxies, &self.node(to).proxies) {
-            proxies.of_internal.lead_to(target.internal);
-            proxies.of_controller.lead_to(self.node(to).controller);
+            proxies.internal_proxy.set_target(target.internal);
+            proxies.controller_proxy.set_target(self.node(to).controller);
         }
     }
 
-    /// All links are as they should be.
-    pub fn mend_links(&self) {
+    /// Undoes every [`Self::set_link`].
+    pub fn restore_links(&self) {
         for proxies in self.nodes.iter().filter_map(|node| node.proxies.as_ref()) {
-            proxies.of_internal.mend();
-            proxies.of_controller.mend();
+            proxies.internal_proxy.restore();
+            proxies.controller_proxy.restore();
         }
     }
 
@@ -168,7 +167,7 @@ impl Cluster {
     #[must_use]
     pub fn internal(&self) -> String {
         let proxies = self.nodes.iter().filter_map(|node| node.proxies.as_ref());
-        let addresses: Vec<String> = proxies.map(|it| it.of_internal.address().to_string()).collect();
+        let addresses: Vec<String> = proxies.map(|it| it.internal_proxy.address().to_string()).collect();
         addresses.join(",")
     }
 
@@ -266,7 +265,7 @@ impl Cluster {
     pub fn start_all(&mut self, ids: &[i32]) {
         let started: Vec<_> = ids.iter().map(|id| (*id, self.spawn(*id))).collect();
         for (id, ready) in started {
-            assert!(ready.recv().is_ok(), "node {id} did not come up:\n{}", self.log(id));
+            assert!(ready.recv_timeout(DEADLINE).is_ok(), "node {id} did not come up:\n{}", self.log(id));
         }
     }
 
@@ -322,13 +321,13 @@ impl Cluster {
     ///
     /// # Panics
     /// When it was stopped or killed.
-    pub fn has_ended(&mut self, id: i32) -> bool {
+    pub fn has_exited(&mut self, id: i32) -> bool {
         let child = &mut self.node_mut(id).child;
-        let has_ended = child.as_mut().expect("the node was started").try_wait().expect("wait").is_some();
-        if has_ended {
+        let has_exited = child.as_mut().expect("the node was started").try_wait().expect("wait").is_some();
+        if has_exited {
             *child = None;
         }
-        has_ended
+        has_exited
     }
 
     #[must_use]
@@ -367,20 +366,35 @@ impl Cluster {
         std::fs::read_to_string(self.log_path(id)).unwrap_or_default()
     }
 
-    /// A connection to a node.
-    ///
-    /// # Panics
-    /// When the node does not accept it.
+    /// Opens a connection to a node, for requests that are sent once.
     #[must_use]
-    pub fn client(&self, id: i32) -> RawClient {
-        RawClient::connect(self.address(id), "cluster-test", CLIENT_TIMEOUT).expect("connect")
+    pub fn connect(&self, id: i32) -> RawClient {
+        RawClient::open(self.address(id))
+    }
+
+    /// Returns a retrying client that bootstraps from all brokers.
+    #[must_use]
+    pub fn client(&self) -> Client {
+        Client::new(&self.bootstrap())
+    }
+
+    /// Returns an `ottla` command that bootstraps from all brokers.
+    #[must_use]
+    pub fn ottla(&self, args: &[&str]) -> Tool {
+        Tool::ottla(&self.bootstrap(), args)
+    }
+
+    /// Returns an `ottla` command that bootstraps from node `id`.
+    #[must_use]
+    pub fn ottla_via(&self, id: i32, args: &[&str]) -> Tool {
+        Tool::ottla(&self.address(id).to_string(), args)
     }
 
     /// Waits for an active controller and returns its ID, according to the first running broker that
     /// responds.
     ///
     /// # Panics
-    /// When there is none for a minute.
+    /// On timeout.
     #[must_use]
     pub fn active_controller(&self) -> i32 {
         let mut active = None;
@@ -389,7 +403,7 @@ impl Cluster {
             let running = brokers.filter(|node| node.child.is_some());
             active = running.map(|node| node.broker).find_map(|address| {
                 let mut client = RawClient::connect(address, "cluster-test", CLIENT_TIMEOUT).ok()?;
-                ask::leader_by(&mut client)
+                metadata::quorum_leader(&mut client)
             });
             active.is_some_and(|leader| self.is_running(leader))
         });
@@ -412,7 +426,7 @@ impl Cluster {
         let node = self.node(id);
         let controllers = self.nodes.iter().filter(|node| node.roles.contains(CONTROLLER));
         let voter = |node: &Node| {
-            let proxy = node.proxies.as_ref().map(|proxies| proxies.of_controller.address());
+            let proxy = node.proxies.as_ref().map(|proxies| proxies.controller_proxy.address());
             format!("{}@{}", node.id, proxy.unwrap_or(node.controller))
         };
         let quorum = if self.is_dynamic {
@@ -422,25 +436,25 @@ impl Cluster {
             let voters: Vec<String> = controllers.map(voter).collect();
             format!("controller.quorum.voters={}", voters.join(","))
         };
-        let of_broker = format!("PLAINTEXT://{}", node.broker);
-        let of_controller = format!("CONTROLLER://{}", node.controller);
+        let broker_listener = format!("PLAINTEXT://{}", node.broker);
+        let controller_listener = format!("CONTROLLER://{}", node.controller);
         let mut settings = vec![
             format!("node.id={id}"),
             format!("process.roles={}", node.roles),
             quorum,
             "controller.listener.names=CONTROLLER".to_owned(),
             match node.roles {
-                BROKER => format!("listeners={of_broker}"),
-                CONTROLLER => format!("listeners={of_controller}"),
-                _ => format!("listeners={of_broker},{of_controller}"),
+                BROKER => format!("listeners={broker_listener}"),
+                CONTROLLER => format!("listeners={controller_listener}"),
+                _ => format!("listeners={broker_listener},{controller_listener}"),
             },
             METRICS.to_owned(),
             CONSOLE.to_owned(),
         ];
-        if let Some(Proxies { internal, of_internal, .. }) = &node.proxies {
+        if let Some(Proxies { internal, internal_proxy, .. }) = &node.proxies {
             settings.extend([
-                format!("listeners={of_broker},INTERNAL://{internal},{of_controller}"),
-                format!("advertised.listeners={of_broker},INTERNAL://{}", of_internal.address()),
+                format!("listeners={broker_listener},INTERNAL://{internal},{controller_listener}"),
+                format!("advertised.listeners={broker_listener},INTERNAL://{}", internal_proxy.address()),
                 "inter.broker.listener.name=INTERNAL".to_owned(),
                 "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT"
                     .to_owned(),
@@ -452,9 +466,9 @@ impl Cluster {
 
     /// Starts a node. The receiver gets a message when it is ready, or an error if it exits first.
     fn spawn(&mut self, id: i32) -> std::sync::mpsc::Receiver<()> {
-        let of_node =
+        let expand =
             |(name, value): &(String, String)| (name.clone(), value.replace("{id}", &id.to_string()));
-        let environment: Vec<(String, String)> = self.environment.iter().map(of_node).collect();
+        let environment: Vec<(String, String)> = self.environment.iter().map(expand).collect();
         if self.is_apache {
             let child =
                 apache::spawn(&self.data_dir(id), &self.settings(id), environment, &self.log_path(id));

@@ -1,7 +1,7 @@
 //! A proxy for one listener that can cut, delay and restore links per calling node.
 //!
 //! Nodes are identified by the client ID of their first request, so one proxy serves all links to its
-//! listener. TLS and HTTP clients cannot be identified and count as [`ANYBODY`].
+//! listener. TLS and HTTP clients cannot be identified and count as [`UNIDENTIFIED`].
 
 use std::collections::HashMap;
 use std::io::{Read, Write};
@@ -38,11 +38,11 @@ struct Shared {
 }
 
 /// The ID of callers that do not identify themselves as a node.
-pub const ANYBODY: i32 = -1;
+pub const UNIDENTIFIED: i32 = -1;
 /// The first byte of a TLS connection: the handshake record type.
 const HANDSHAKE: u8 = 22;
 /// Poll interval while a link is cut.
-const LOOK: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 const CHUNK: usize = 64 << 10;
 
 impl Proxy {
@@ -79,7 +79,7 @@ impl Proxy {
     }
 
     /// New connections go to another listener from now on.
-    pub fn lead_to(&self, target: SocketAddr) {
+    pub fn set_target(&self, target: SocketAddr) {
         *self.shared.target() = target;
     }
 
@@ -89,7 +89,7 @@ impl Proxy {
     }
 
     /// Restores all links.
-    pub fn mend(&self) {
+    pub fn restore(&self) {
         self.shared.links().clear();
     }
 }
@@ -122,7 +122,7 @@ impl Shared {
             if !self.links().get(&from).is_some_and(|link| link.is_cut) {
                 return true;
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
         false
     }
@@ -135,14 +135,14 @@ fn serve(shared: &Arc<Shared>, mut caller: TcpStream) {
     }
     let target = *shared.target();
     let Ok(mut target) = TcpStream::connect(target) else { return };
-    let (Ok(back), Ok(answers)) = (caller.try_clone(), target.try_clone()) else { return };
+    let (Ok(back), Ok(responses)) = (caller.try_clone(), target.try_clone()) else { return };
     if target.write_all(&first).is_err() {
         return;
     }
-    let of_answers = Arc::clone(shared);
-    let answering = thread::spawn(move || copy(&of_answers, from, answers, back));
+    let response_side = Arc::clone(shared);
+    let responding = thread::spawn(move || copy(&response_side, from, responses, back));
     copy(shared, from, caller, target);
-    drop(answering.join());
+    drop(responding.join());
 }
 
 /// Copies data until one side closes, and then closes the other.
@@ -158,13 +158,13 @@ fn copy(shared: &Shared, from: i32, mut source: TcpStream, mut sink: TcpStream) 
     drop(sink.shutdown(Shutdown::Both));
 }
 
-/// Returns the node ID in the first request's client ID, or [`ANYBODY`] if there is none, and the bytes read.
+/// Returns the node ID in the first request's client ID, or [`UNIDENTIFIED`] if there is none, and the bytes read.
 fn first_request(caller: &mut TcpStream) -> Option<(i32, Vec<u8>)> {
     let mut frame = vec![0; 4];
     caller.read_exact(&mut frame).ok()?;
     // No real frame starts like an HTTP method, since it would be over a gigabyte long.
     if frame.first().is_some_and(|first| *first == HANDSHAKE || first.is_ascii_uppercase()) {
-        return Some((ANYBODY, frame));
+        return Some((UNIDENTIFIED, frame));
     }
     let len = u32::from_be_bytes(frame.get(..4)?.try_into().ok()?);
     let mut rest = vec![0; usize::try_from(len).ok()?.min(CHUNK)];
@@ -174,5 +174,5 @@ fn first_request(caller: &mut TcpStream) -> Option<(i32, Vec<u8>)> {
     let id = String::from_utf8_lossy(rest.get(10..10 + len).unwrap_or_default()).into_owned();
     frame.extend(rest);
     let digits = id.split(|c: char| !c.is_ascii_digit()).find(|part| !part.is_empty());
-    Some((digits.and_then(|digits| digits.parse().ok()).unwrap_or(ANYBODY), frame))
+    Some((digits.and_then(|digits| digits.parse().ok()).unwrap_or(UNIDENTIFIED), frame))
 }

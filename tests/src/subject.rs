@@ -6,9 +6,11 @@
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use testkit::requests::{topic, with_configs};
+use testkit::{Client, RawClient};
+
 use crate::broker_process::BrokerProcess;
 use crate::oracle::Oracle;
-use crate::tool::Tool;
 
 /// For tests with very old record timestamps, which retention would otherwise delete during the test.
 pub const KEEPS_OLD_RECORDS: &str = "log.retention.ms=-1";
@@ -48,6 +50,21 @@ impl Subject {
         }
     }
 
+    /// Returns a retrying client.
+    #[must_use]
+    pub fn client(&self) -> Client {
+        Client::new(&self.bootstrap())
+    }
+
+    /// Opens a connection, for requests that are sent once.
+    ///
+    /// # Panics
+    /// When the broker does not accept it.
+    #[must_use]
+    pub fn connect(&self) -> RawClient {
+        RawClient::open(self.bootstrap().parse().expect("one IP address and port"))
+    }
+
     /// Returns the log directory, which is unknown for an external broker.
     #[must_use]
     pub fn log_dir(&self) -> Option<PathBuf> {
@@ -67,9 +84,7 @@ impl Subject {
     }
 
     pub fn create_topic_named(&self, name: &str, partitions: u32, configs: &[&str]) {
-        let partitions = partitions.to_string();
-        let call = Tool::python("admin.py").args([&self.bootstrap(), "create", name, &partitions]);
-        call.args(configs).succeeds();
+        create_topic(&self.bootstrap(), name, partitions, configs);
     }
 
     /// Sends SIGKILL.
@@ -102,6 +117,15 @@ impl Subject {
             Self::Running(address) => panic!("{address} is not ours to start"),
         }
     }
+}
+
+/// Creates a topic with one replica and `configs` (`key=value`). See [`Client::create_topic`].
+///
+/// # Panics
+/// When a setting has no `=`.
+pub fn create_topic(bootstrap: &str, name: &str, partitions: u32, configs: &[&str]) {
+    let configs: Vec<_> = configs.iter().map(|pair| pair.split_once('=').expect("key=value")).collect();
+    Client::new(bootstrap).create_topic(with_configs(topic(name, partitions.cast_signed(), 1), &configs));
 }
 
 /// A name that no other test of this run uses, also against a broker that several share.

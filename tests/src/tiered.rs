@@ -3,14 +3,13 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
+use protocol::messages::create_topics::CreatableTopic;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use tempfile::TempDir;
-
-use crate::cluster;
+use testkit::requests::{self, with_configs};
 
 /// Settings that make a broker run its remote storage and local retention tasks constantly.
-pub const BUSY: &[&str] = &[
+pub const FAST_TIERING: &[&str] = &[
     "remote.log.storage.system.enable=true",
     "remote.log.manager.task.interval.ms=50",
     "rlmm.config.remote.log.metadata.topic.num.partitions=1",
@@ -21,30 +20,41 @@ pub const BUSY: &[&str] = &[
 
 /// A directory used as remote storage. Deleted on drop.
 #[derive(Debug)]
-pub struct Folder {
-    dir: TempDir,
+pub struct RemoteStore {
+    /// Contains the store, so that an [`Outage`] leaves nothing behind.
+    _parent: TempDir,
+    path: PathBuf,
+    setting: String,
 }
 
-impl Folder {
+impl RemoteStore {
     /// # Panics
     /// When the directory cannot be created.
     #[must_use]
-    #[expect(clippy::new_without_default, reason = "it makes a folder")]
+    #[expect(clippy::new_without_default, reason = "it creates a directory")]
     pub fn new() -> Self {
-        Self {
-            dir: tempfile::Builder::new().prefix("ottla-store-").tempdir().expect("a temporary directory"),
-        }
+        let parent =
+            tempfile::Builder::new().prefix("ottla-store-").tempdir().expect("a temporary directory");
+        let path = parent.path().join("store");
+        fs::create_dir(&path).expect("a directory");
+        Self { setting: format!("ottla.remote.storage=file://{}", path.display()), path, _parent: parent }
     }
 
     #[must_use]
     pub fn path(&self) -> &Path {
-        self.dir.path()
+        &self.path
     }
 
     /// Returns the `ottla.remote.storage` setting.
     #[must_use]
-    pub fn setting(&self) -> String {
-        format!("ottla.remote.storage=file://{}", self.dir.path().display())
+    pub fn setting(&self) -> &str {
+        &self.setting
+    }
+
+    /// Returns [`FAST_TIERING`], [`Self::setting`] and `more`.
+    #[must_use]
+    pub fn settings<'a>(&'a self, more: &[&'a str]) -> Vec<&'a str> {
+        [FAST_TIERING, &[&self.setting], more].concat()
     }
 
     /// All files of the topics whose names begin with `topic`.
@@ -61,32 +71,32 @@ impl Folder {
 /// Makes a directory unavailable by atomically swapping a file into its place, so that an upload in progress
 /// cannot recreate it.
 #[derive(Debug)]
-pub struct Away {
-    folder: PathBuf,
+pub struct Outage {
+    dir: PathBuf,
     aside: PathBuf,
 }
 
-impl Away {
+impl Outage {
     /// # Panics
-    /// When there is no such folder.
+    /// When there is no such directory.
     #[must_use]
-    pub fn take(folder: &Path) -> Self {
-        let away = Self { folder: folder.to_owned(), aside: folder.with_extension("aside") };
-        fs::write(&away.aside, "in the way").expect("a file");
-        away.exchange();
-        away
+    pub fn begin(dir: &Path) -> Self {
+        let outage = Self { dir: dir.to_owned(), aside: dir.with_extension("aside") };
+        fs::write(&outage.aside, "in the way").expect("a file");
+        outage.exchange();
+        outage
     }
 
     /// # Panics
     /// When the directory has been moved in the meantime.
-    pub fn bring_back(self) {
+    pub fn end(self) {
         self.exchange();
         fs::remove_file(&self.aside).expect("the file that was in the way");
     }
 
     fn exchange(&self) {
-        let exchanged = renameat_with(CWD, &self.folder, CWD, &self.aside, RenameFlags::EXCHANGE);
-        exchanged.expect("one in the place of the other");
+        let exchanged = renameat_with(CWD, &self.dir, CWD, &self.aside, RenameFlags::EXCHANGE);
+        exchanged.expect("swap the directory and the file");
     }
 }
 
@@ -101,7 +111,7 @@ pub fn files_below(dir: &Path) -> Vec<PathBuf> {
 /// Like [`tiered`], for a new topic with one partition.
 #[must_use]
 pub fn topic(name: &str, replicas: i16, segment_bytes: u32) -> CreatableTopic {
-    tiered(cluster::topic(name, 1, replicas), segment_bytes)
+    tiered(requests::topic(name, 1, replicas), segment_bytes)
 }
 
 /// Configures a topic to delete local segments as soon as they are uploaded, and to retain old timestamps.
@@ -115,16 +125,4 @@ pub fn tiered(topic: CreatableTopic, segment_bytes: u32) -> CreatableTopic {
         ("retention.ms", "-1"),
     ];
     with_configs(topic, &configs)
-}
-
-/// Adds these settings to a topic, replacing existing values.
-#[must_use]
-pub fn with_configs(mut topic: CreatableTopic, configs: &[(&str, &str)]) -> CreatableTopic {
-    topic.configs.retain(|it| !configs.iter().any(|(name, _)| it.name == *name));
-    topic.configs.extend(configs.iter().map(|(name, value)| CreatableTopicConfig {
-        name: (*name).into(),
-        value: Some((*value).into()),
-        ..CreatableTopicConfig::default()
-    }));
-    topic
 }

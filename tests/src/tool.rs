@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::OnceLock;
 
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+
+use crate::broker_process::binary;
 use crate::java;
 
 /// Far more than any tool needs, so that a slow machine fails no test but a hung tool is still stopped.
@@ -36,6 +39,13 @@ impl Tool {
             command.args(["-m", "60"]);
         }
         Self { command, stdin: Vec::new() }
+    }
+
+    /// An `ottla` command for the cluster at `brokers`, which ignores the user's profiles.
+    #[must_use]
+    pub fn ottla(brokers: &str, args: &[&str]) -> Self {
+        let tool = Self::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
+        tool.env("OTTLA_BROKERS", brokers)
     }
 
     /// One of Apache Kafka's own tools, by the name of its script without `.sh`.
@@ -233,7 +243,7 @@ pub fn end(mut child: Child) {
 /// # Panics
 /// When the program has ended and was waited for.
 pub fn signal(child: &Child, name: &str) {
-    kill(name, &child.id().to_string());
+    kill_process(Pid::from_child(child), signal_named(name)).expect("send a signal");
 }
 
 /// Sends a signal to a program started by [`Tool`] and to its wrapper process, which leads their process group. Use it for STOP and
@@ -242,12 +252,19 @@ pub fn signal(child: &Child, name: &str) {
 /// # Panics
 /// When the program has ended and was waited for.
 pub fn signal_group(child: &Child, name: &str) {
-    kill(name, &format!("-{}", child.id()));
+    kill_process_group(Pid::from_child(child), signal_named(name)).expect("send a signal");
 }
 
-fn kill(signal: &str, target: &str) {
-    let sent = Command::new("kill").args(["-s", signal, "--", target]).status().expect("kill");
-    assert!(sent.success(), "kill: {sent}");
+fn signal_named(name: &str) -> Signal {
+    match name {
+        "CONT" => Signal::CONT,
+        "HUP" => Signal::HUP,
+        "INT" => Signal::INT,
+        "KILL" => Signal::KILL,
+        "STOP" => Signal::STOP,
+        "TERM" => Signal::TERM,
+        _ => panic!("unknown signal {name}"),
+    }
 }
 
 impl From<Output> for Finished {

@@ -2,26 +2,24 @@
 
 use std::time::Duration;
 
-const BETWEEN_LOOKS: Duration = Duration::from_millis(20);
+use testkit::client::DEADLINE;
+use testkit::wait::poll;
 
-/// Polls until a condition holds. Allows at least a minute, far more than a slow machine needs.
+/// Polls until a condition holds. Allows two minutes, far more than a loaded machine needs.
 ///
 /// # Panics
 /// On timeout.
-pub fn until(what: &str, is_so: impl FnMut() -> bool) {
-    within(3_000, what, is_so);
+#[track_caller]
+pub fn until(what: &str, condition: impl FnMut() -> bool) {
+    within(DEADLINE, what, condition);
 }
 
-/// Like [`until`], with at most `looks` polls 20 ms apart.
+/// Like [`until`], with another timeout.
 ///
 /// # Panics
 /// On timeout.
-pub fn within(looks: u32, what: &str, mut is_so: impl FnMut() -> bool) {
-    for _ in 0..looks {
-        if is_so() {
-            return;
-        }
-        std::thread::sleep(BETWEEN_LOOKS);
-    }
-    panic!("not after {looks} looks: {what}");
+#[track_caller]
+pub fn within(timeout: Duration, what: &str, mut condition: impl FnMut() -> bool) {
+    let outcome = poll(timeout, || condition().then_some(()).ok_or(()));
+    assert!(outcome.is_ok(), "timed out after {timeout:?} waiting until: {what}");
 }

@@ -2,18 +2,16 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use serde_json::Value;
 use tempfile::TempDir;
-use testkit::{RawBatch, RawClient};
+use testkit::requests::{EARLIEST, EARLIEST_LOCAL, LATEST, assigned_topic, with_configs};
+use testkit::{Client, RawBatch};
 use tests::broker_process::{BrokerProcess, binary};
-use tests::cluster::{Cluster, placed_topic};
-use tests::reader::{EARLIEST, EARLIEST_LOCAL, LATEST, Reader};
-use tests::tiered::{BUSY, Folder, with_configs};
-use tests::tool::{Finished, Tool, end};
+use tests::cluster::Cluster;
+use tests::reader::Reader;
+use tests::tiered::{FAST_TIERING, RemoteStore};
+use tests::tool::{Tool, end};
 use tests::wait::until;
 
 use crate::operations::metrics::http::get;
@@ -43,41 +41,19 @@ impl Backup {
     }
 }
 
-fn ottla(brokers: &str, args: &[&str]) -> Finished {
-    let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
-    tool.env("OTTLA_BROKERS", brokers).run()
-}
-
-fn succeeds(broker: &BrokerProcess, args: &[&str]) -> String {
-    let finished = ottla(&broker.address().to_string(), args);
-    assert_eq!(finished.code, Some(0), "{finished}");
-    finished.stdout
-}
-
-fn connect(broker: &BrokerProcess) -> RawClient {
-    RawClient::connect(broker.address(), "backup", Duration::from_secs(30)).unwrap()
-}
-
 fn metric(broker: &BrokerProcess, name: &str) -> i64 {
     Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics").body).value(name, &[]) as i64
 }
 
-/// Writes one batch per record, with `acks=all`.
-fn produce(client: &mut RawClient, topic: &str, count: i64) {
-    let records = Records::Bytes(RawBatch::of(&[&"x".repeat(100)], 1_000_000).encode());
-    let partition_data = vec![PartitionProduceData { records, ..PartitionProduceData::default() }];
-    let topic_data =
-        vec![TopicProduceData { name: topic.into(), partition_data, ..TopicProduceData::default() }];
-    let request = ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data, ..ProduceRequest::default() };
+/// Writes one batch per record.
+fn produce(client: &mut Client, topic: &str, count: i64) {
     for _ in 0..count {
-        until("the record is accepted", || {
-            client.answer(&request, 9).responses[0].partition_responses[0].error_code == 0
-        });
+        client.produce(topic, 0, RawBatch::of(&[&"x".repeat(100)], 1_000_000));
     }
 }
 
 /// Reads the whole topic, and returns how many records it has.
-fn count(client: &mut RawClient, at_least: i64) -> i64 {
+fn count(client: &mut Client, at_least: i64) -> i64 {
     let reader = Reader::new(TOPIC);
     until("the records are committed", || reader.offset(client, LATEST) >= at_least);
     let end = reader.offset(client, LATEST);
@@ -105,18 +81,18 @@ fn with_topic(cluster: Cluster, replicas: &[i32]) -> Cluster {
     // With three replicas, one stays an eligible leader in whichever order the nodes register.
     let min_isr = if replicas.len() > 2 { "2" } else { "1" };
     let configs = [("retention.ms", "-1"), ("min.insync.replicas", min_isr)];
-    cluster.create(1, with_configs(placed_topic(TOPIC, &[replicas]), &configs));
-    produce(&mut cluster.client(replicas[0]), TOPIC, 10);
+    cluster.create_topic(with_configs(assigned_topic(TOPIC, &[replicas]), &configs));
+    produce(&mut cluster.client(), TOPIC, 10);
     cluster
 }
 
 #[test]
 fn the_only_replica_serves_what_its_backup_has_and_reports_the_rest() {
     let live = BrokerProcess::start(&[]);
-    succeeds(&live, &["topic", "create", TOPIC, "--set", "retention.ms=-1"]);
-    produce(&mut connect(&live), TOPIC, 10);
+    live.ottla(&["topic", "create", TOPIC, "--set", "retention.ms=-1"]).succeeds();
+    produce(&mut live.client(), TOPIC, 10);
     let older_partition = Backup::of(&live.data_dir().join("orders-0"));
-    produce(&mut connect(&live), TOPIC, 10);
+    produce(&mut live.client(), TOPIC, 10);
     // Writes the checkpoints, and removes the journal, which could supply the missing records.
     let live = live.stop_and_restart();
     let dir = tempfile::tempdir().unwrap();
@@ -124,37 +100,37 @@ fn the_only_replica_serves_what_its_backup_has_and_reports_the_rest() {
     older_partition.restore(&dir.path().join("orders-0"));
 
     let restored = BrokerProcess::start_on(dir.path(), &[]);
-    assert_eq!(count(&mut connect(&restored), 10), 10);
+    assert_eq!(count(&mut restored.client(), 10), 10);
     assert_eq!(metric(&restored, "ottla_logs_missing_records"), 1);
     assert!(doctor(&restored).contains("such as orders-0 from offset 10"));
-    produce(&mut connect(&restored), TOPIC, 1);
+    produce(&mut restored.client(), TOPIC, 1);
     let restored = restored.stop_and_restart();
-    assert_eq!(count(&mut connect(&restored), 11), 11);
+    assert_eq!(count(&mut restored.client(), 11), 11);
     assert_eq!(metric(&restored, "ottla_logs_missing_records"), 0);
     assert!(!doctor(&restored).contains("KafkaRecordsMissing"));
 }
 
 fn doctor(broker: &BrokerProcess) -> String {
-    ottla(&broker.address().to_string(), &["doctor", "-o", "json"]).stdout
+    broker.ottla(&["doctor", "-o", "json"]).run().stdout
 }
 
 #[test]
 fn a_restored_node_does_not_lead_when_the_whole_cluster_starts_again() {
     let mut cluster = cluster_with(&[1, 2, 3]);
     let backup = Backup::of(&cluster.data_dir(1));
-    produce(&mut cluster.client(1), TOPIC, 10);
+    produce(&mut cluster.client(), TOPIC, 10);
     cluster.ids().for_each(|id| cluster.kill(id));
     backup.restore(&cluster.data_dir(1));
     cluster.start_all(&[1, 2, 3]);
-    let leader = await_isr(&cluster, 1, 3);
-    assert_eq!(count(&mut cluster.client(leader), 20), 20);
+    await_isr(&cluster, 1, 3);
+    assert_eq!(count(&mut cluster.client(), 20), 20);
 }
 
 #[test]
 fn a_restored_last_in_sync_replica_waits_for_an_election() {
     for is_stopped in [false, true] {
         // A separate controller keeps the quorum while both brokers are down.
-        let mut cluster = with_topic(Cluster::start_apart(2, 1, &[]), &[1, 2]);
+        let mut cluster = with_topic(Cluster::start_with_separate_roles(2, 1, &[]), &[1, 2]);
         if is_stopped {
             cluster.stop(1);
         }
@@ -162,8 +138,8 @@ fn a_restored_last_in_sync_replica_waits_for_an_election() {
         if is_stopped {
             cluster.restart(1);
         }
-        let leader = await_isr(&cluster, 1, 2);
-        produce(&mut cluster.client(leader), TOPIC, 10);
+        await_isr(&cluster, 1, 2);
+        produce(&mut cluster.client(), TOPIC, 10);
         cluster.stop(2);
         until("node 1 leads alone", || await_isr(&cluster, 1, 1) == 1);
         cluster.kill(1);
@@ -174,11 +150,11 @@ fn a_restored_last_in_sync_replica_waits_for_an_election() {
 
         cluster.stop(1);
         let elect = ["partition", "elect", TOPIC, "--unclean", "--yes"];
-        let elected = ottla(&cluster.address(2).to_string(), &elect);
+        let elected = cluster.ottla_via(2, &elect).run();
         assert_eq!(elected.code, Some(0), "{elected}");
         cluster.restart(1);
         assert_eq!(await_isr(&cluster, 2, 2), 2);
-        assert_eq!(count(&mut cluster.client(2), 20), 20);
+        assert_eq!(count(&mut cluster.client(), 20), 20);
     }
 }
 
@@ -188,7 +164,7 @@ fn a_moved_last_in_sync_replica_leads_again() {
         let mut cluster = cluster_with(&[1, 2]);
         cluster.stop(2);
         until("node 1 leads alone", || await_isr(&cluster, 1, 1) == 1);
-        produce(&mut cluster.client(1), TOPIC, 10);
+        produce(&mut cluster.client(), TOPIC, 10);
         let dir = cluster.data_dir(1);
         if is_stopped {
             cluster.stop(1);
@@ -205,8 +181,8 @@ fn a_moved_last_in_sync_replica_leads_again() {
             fs::remove_file(dir.join(".identity")).unwrap();
         }
         cluster.start_all(if is_stopped { &[1, 2, 3] } else { &[1, 2] });
-        let leader = await_isr(&cluster, 1, 2);
-        assert_eq!(count(&mut cluster.client(leader), 20), 20);
+        await_isr(&cluster, 1, 2);
+        assert_eq!(count(&mut cluster.client(), 20), 20);
     }
 }
 
@@ -217,19 +193,19 @@ fn a_node_that_is_restored_into_a_running_cluster_catches_up() {
     let backup = Backup::of(&cluster.data_dir(1));
     cluster.restart(1);
     let leader = await_isr(&cluster, 1, 3);
-    produce(&mut cluster.client(leader), TOPIC, 10);
+    produce(&mut cluster.client(), TOPIC, 10);
     cluster.kill(1);
     backup.restore(&cluster.data_dir(1));
     cluster.restart(1);
     await_isr(&cluster, 1, 3);
     cluster.stop(leader);
     until("the restored node leads", || await_isr(&cluster, 1, 2) == 1);
-    assert_eq!(count(&mut cluster.client(1), 20), 20);
+    assert_eq!(count(&mut cluster.client(), 20), 20);
 }
 
 #[test]
 fn an_in_sync_replica_that_is_shorter_than_its_checkpoint_stops_leading_and_refetches() {
-    let mut cluster = with_topic(Cluster::start_apart(2, 1, &[]), &[1, 2]);
+    let mut cluster = with_topic(Cluster::start_with_separate_roles(2, 1, &[]), &[1, 2]);
     cluster.stop(2);
     cluster.stop(1);
     let segments = [1, 2].map(|id| cluster.data_dir(id).join("orders-0/00000000000000000000.log"));
@@ -240,9 +216,9 @@ fn an_in_sync_replica_that_is_shorter_than_its_checkpoint_stops_leading_and_refe
         cluster.log(1).contains("but was flushed up to 10") && partition.leader_id == -1
     });
     let elect = ["partition", "elect", TOPIC, "--unclean", "--yes"];
-    until("the other replica is elected", || ottla(&cluster.address(2).to_string(), &elect).code == Some(0));
+    until("the other replica is elected", || cluster.ottla_via(2, &elect).run().code == Some(0));
     until("the replica has refetched", || await_isr(&cluster, 2, 2) == 2);
-    assert_eq!(count(&mut cluster.client(2), 10), 10);
+    assert_eq!(count(&mut cluster.client(), 10), 10);
     cluster.stop(1);
     cluster.stop(2);
     assert_eq!(fs::read(&segments[0]).unwrap(), fs::read(&segments[1]).unwrap());
@@ -252,21 +228,21 @@ fn an_in_sync_replica_that_is_shorter_than_its_checkpoint_stops_leading_and_refe
 fn a_cluster_is_restored_from_backups_of_its_running_nodes() {
     let mut cluster = cluster_with(&[1, 2, 3]);
     let backups: Vec<Backup> = cluster.ids().map(|id| Backup::of(&cluster.data_dir(id))).collect();
-    produce(&mut cluster.client(1), TOPIC, 10);
+    produce(&mut cluster.client(), TOPIC, 10);
     for (id, backup) in cluster.ids().zip(&backups) {
         cluster.kill(id);
         backup.restore(&cluster.data_dir(id));
     }
     cluster.start_all(&[1, 2, 3]);
     // The first leaders may be registrations from the backup, which the new processes replace.
-    let leader = await_isr(&cluster, 1, 3);
-    assert_eq!(count(&mut cluster.client(leader), 10), 10);
-    produce(&mut cluster.client(leader), TOPIC, 1);
+    await_isr(&cluster, 1, 3);
+    assert_eq!(count(&mut cluster.client(), 10), 10);
+    produce(&mut cluster.client(), TOPIC, 1);
 }
 
 /// Starts a broker with a tiered topic.
-fn tiered_broker(store: &Folder) -> BrokerProcess {
-    let broker = BrokerProcess::start(&[BUSY, &[&store.setting()]].concat());
+fn tiered_broker(store: &RemoteStore) -> BrokerProcess {
+    let broker = BrokerProcess::start(&store.settings(&[]));
     create_tiered(&broker, TOPIC);
     broker
 }
@@ -279,19 +255,19 @@ fn create_tiered(broker: &BrokerProcess, topic: &str) {
         "retention.ms=-1",
     ];
     let settings = settings.into_iter().flat_map(|setting| ["--set", setting]);
-    succeeds(broker, &["topic", "create", topic].into_iter().chain(settings).collect::<Vec<_>>());
+    broker.ottla(&["topic", "create", topic].into_iter().chain(settings).collect::<Vec<_>>()).succeeds();
 }
 
 /// Writes 30 records, and waits until all are in remote storage only.
 fn produce_tiered(broker: &BrokerProcess, topic: &str) {
-    let (client, reader) = (&mut connect(broker), Reader::new(topic));
+    let (client, reader) = (&mut broker.client(), Reader::new(topic));
     produce(client, topic, 30);
     until("all segments are uploaded", || {
         reader.offset(client, EARLIEST_LOCAL) == reader.offset(client, LATEST)
     });
 }
 
-fn sorted_files(store: &Folder, topic: &str) -> Vec<PathBuf> {
+fn sorted_files(store: &RemoteStore, topic: &str) -> Vec<PathBuf> {
     let mut files = store.files_of(topic);
     files.sort();
     files
@@ -299,13 +275,13 @@ fn sorted_files(store: &Folder, topic: &str) -> Vec<PathBuf> {
 
 fn unknown(broker: &BrokerProcess) -> Vec<Value> {
     let listed: Value =
-        serde_json::from_str(&succeeds(broker, &["remote", "list-unknown", "-o", "json"])).unwrap();
+        serde_json::from_str(&broker.ottla(&["remote", "list-unknown", "-o", "json"]).stdout()).unwrap();
     listed["items"].as_array().unwrap().clone()
 }
 
 #[test]
 fn a_restore_drill_changes_nothing_in_the_live_store() {
-    let store = Folder::new();
+    let store = RemoteStore::new();
     let live = tiered_broker(&store);
     produce_tiered(&live, TOPIC);
     let dir = tempfile::tempdir().unwrap();
@@ -316,30 +292,30 @@ fn a_restore_drill_changes_nothing_in_the_live_store() {
     let newer = (store.files_of(TOPIC).len() - at_backup) as i64;
 
     let read_only = format!("{}?read_only=true", store.setting());
-    let mut drill = BrokerProcess::start_on(dir.path(), &[BUSY, &[&read_only]].concat());
-    assert_eq!(count(&mut connect(&drill), 30), 30);
-    produce(&mut connect(&drill), TOPIC, 30);
-    succeeds(&drill, &["config", "set", "topic:orders", "retention.ms=1"]);
+    let mut drill = BrokerProcess::start_on(dir.path(), &[FAST_TIERING, &[&read_only]].concat());
+    assert_eq!(count(&mut drill.client(), 30), 30);
+    produce(&mut drill.client(), TOPIC, 30);
+    drill.ottla(&["config", "set", "topic:orders", "retention.ms=1"]).succeeds();
     until("the scan finds the live cluster's uploads", || {
         metric(&drill, "ottla_remote_unknown_objects") == newer
     });
     assert!(doctor(&drill).contains("KafkaUnknownRemoteObjects"));
     assert_eq!(unknown(&drill)[0]["objects"], newer);
-    let refused = ottla(&drill.address().to_string(), &["remote", "delete-unknown", "--yes"]);
+    let refused = drill.ottla(&["remote", "delete-unknown", "--yes"]).run();
     assert!(refused.code == Some(1) && refused.stderr.contains("read_only=true"), "{refused}");
-    succeeds(&drill, &["topic", "delete", TOPIC, "--yes"]);
+    drill.ottla(&["topic", "delete", TOPIC, "--yes"]).succeeds();
     assert_eq!(unknown(&drill)[0]["reason"], "unknown-topic");
     drill.stop();
 
     assert_eq!(sorted_files(&store, ""), before);
-    assert_eq!(Reader::new(TOPIC).offset(&mut connect(&live), EARLIEST), 0);
-    assert_eq!(count(&mut connect(&live), 60), 60);
+    assert_eq!(Reader::new(TOPIC).offset(&mut live.client(), EARLIEST), 0);
+    assert_eq!(count(&mut live.client(), 60), 60);
     assert_eq!(unknown(&live), Vec::<Value>::new());
 }
 
 #[test]
 fn a_topic_that_is_newer_than_the_restored_metadata_is_deleted_only_by_command() {
-    let store = Folder::new();
+    let store = RemoteStore::new();
     let mut broker = tiered_broker(&store);
     produce_tiered(&broker, TOPIC);
     let metadata_dir = broker.data_dir().join("__cluster_metadata-0");
@@ -362,11 +338,11 @@ fn a_topic_that_is_newer_than_the_restored_metadata_is_deleted_only_by_command()
         listed.len() == 1 && listed[0]["topic"] == "later" && listed[0]["reason"] == "unknown-topic",
         "{listed:?}"
     );
-    assert_eq!(ottla(&broker.address().to_string(), &["remote", "delete-unknown"]).code, Some(2));
-    succeeds(&broker, &["remote", "delete-unknown", "--dry-run"]);
+    assert_eq!(broker.ottla(&["remote", "delete-unknown"]).run().code, Some(2));
+    broker.ottla(&["remote", "delete-unknown", "--dry-run"]).succeeds();
     assert_eq!(sorted_files(&store, "later"), later);
 
-    succeeds(&broker, &["remote", "delete-unknown", "--yes"]);
+    broker.ottla(&["remote", "delete-unknown", "--yes"]).succeeds();
     assert_eq!((sorted_files(&store, TOPIC), store.files_of("later")), (known, vec![]));
-    assert_eq!(count(&mut connect(&broker), 30), 30);
+    assert_eq!(count(&mut broker.client(), 30), 30);
 }

@@ -22,14 +22,9 @@ const BROKER_ONLY: [&str; 3] = [
     "controller.listener.names=CONTROLLER",
 ];
 
-fn ottla(verb: &[&str], dir: &Path, settings: &[&str]) -> Tool {
+fn on_data_dir(verb: &[&str], dir: &Path, settings: &[&str]) -> Tool {
     let tool = Tool::new(binary()).args(verb).arg("--data-dir").arg(dir);
     tool.args(settings.iter().flat_map(|setting| ["--override", setting]))
-}
-
-fn client(broker: &BrokerProcess, args: &[&str]) -> Tool {
-    let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
-    tool.env("OTTLA_BROKERS", &broker.address().to_string())
 }
 
 fn written_by_kafka_3() -> tempfile::TempDir {
@@ -70,7 +65,7 @@ fn exported(dir: &Path) -> Exported {
 #[ignore = "tier 2: needs python"]
 fn a_directory_of_kafka_3_9_is_taken_over_and_exported_in_its_own_record_versions() {
     let dir = written_by_kafka_3();
-    let info = ottla(&["storage", "info"], dir.path(), &[]).stdout();
+    let info = on_data_dir(&["storage", "info"], dir.path(), &[]).stdout();
     assert!(info.contains("metadata.version 3.9-IV0"), "{info}");
     assert!(
         info.contains("without effect: message.downconversion.enable (1 topic), message.format.version"),
@@ -86,16 +81,16 @@ fn a_directory_of_kafka_3_9_is_taken_over_and_exported_in_its_own_record_version
     let mut broker = BrokerProcess::start_on(dir.path(), &settings);
     assert_eq!(Tool::python("cluster.py").args(["read", &broker.address().to_string()]).stdout(), HELD);
     // The topic has keys that Kafka 4.0 removed, and a segment size below its minimum.
-    client(&broker, &["config", "set", "topic:codec-gzip", "max.message.bytes=5000"]).succeeds();
-    let too_small = client(&broker, &["config", "set", "topic:codec-gzip", "segment.bytes=4096"]).fails();
+    broker.ottla(&["config", "set", "topic:codec-gzip", "max.message.bytes=5000"]).succeeds();
+    let too_small = broker.ottla(&["config", "set", "topic:codec-gzip", "segment.bytes=4096"]).fails();
     assert!(too_small.stderr.contains("at least 1048576"), "{too_small}");
-    let described = client(&broker, &["config", "get", "topic:codec-gzip"]).stdout();
+    let described = broker.ottla(&["config", "get", "topic:codec-gzip"]).stdout();
     assert!(described.contains("65536") && described.contains("5000"), "{described}");
-    client(&broker, &["config", "set", "group:readers", "consumer.session.timeout.ms=50000"]).succeeds();
-    client(&broker, &["topic", "create", "new"]).succeeds();
+    broker.ottla(&["config", "set", "group:readers", "consumer.session.timeout.ms=50000"]).succeeds();
+    broker.ottla(&["topic", "create", "new"]).succeeds();
     broker.stop();
 
-    let said = ottla(&["storage", "export-to-kafka"], dir.path(), &[]).stdout();
+    let said = on_data_dir(&["storage", "export-to-kafka"], dir.path(), &[]).stdout();
     assert!(said.contains("Use Kafka 3.9 or later") && said.contains("left out: readers."), "{said}");
     let Exported { mut versions, settings } = exported(dir.path());
     versions.retain(|(_, version)| *version > 0);
@@ -110,10 +105,10 @@ fn an_export_refuses_tiered_topics_unless_their_remote_records_are_abandoned() {
     let store = format!("ottla.remote.storage=file://{}", store.path().display());
     let settings = ["remote.log.storage.system.enable=true", &store];
     let mut broker = BrokerProcess::start_on(dir.path(), &settings);
-    client(&broker, &["topic", "create", "archive", "--set", "remote.storage.enable=TRUE"]).succeeds();
+    broker.ottla(&["topic", "create", "archive", "--set", "remote.storage.enable=TRUE"]).succeeds();
     broker.stop();
 
-    let export = || ottla(&["storage", "export-to-kafka"], dir.path(), &settings);
+    let export = || on_data_dir(&["storage", "export-to-kafka"], dir.path(), &settings);
     let refused = export().fails();
     assert!(refused.stderr.contains("tiered topics: archive."), "{refused}");
     assert!(!fs::read(dir.path().join(METADATA_LOG).join("quorum-state")).unwrap().starts_with(b"{"));
@@ -126,7 +121,7 @@ fn an_export_refuses_tiered_topics_unless_their_remote_records_are_abandoned() {
 #[test]
 fn storage_info_finds_the_obstacles_of_a_broker_only_node() {
     let dir = written_by_kafka_3();
-    let info = |more: &[&str]| ottla(&["storage", "info"], dir.path(), &[&BROKER_ONLY, more].concat());
+    let info = |more: &[&str]| on_data_dir(&["storage", "info"], dir.path(), &[&BROKER_ONLY, more].concat());
     let said = info(&[]).stdout();
     assert!(said.contains("broker-only") && said.ends_with("The next start takes this over.\n"), "{said}");
 

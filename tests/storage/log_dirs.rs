@@ -4,28 +4,23 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use model::ErrorCode;
-use protocol::Records;
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
 };
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use testkit::{RawBatch, RawClient, Request};
+use protocol::messages::produce::ProduceRequest;
+use testkit::client::DEADLINE;
+use testkit::requests::{self, ConfigResource, topic};
+use testkit::{RawBatch, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::tool::Tool;
-use tests::wait::within;
+use tests::wait::until;
 
 const TOPIC: &str = "spread";
 const PARTITIONS: i32 = 6;
-const LIMIT: Duration = Duration::from_secs(30);
 
 /// Directories below one temporary directory, and a broker that uses them all.
 struct Setting {
@@ -44,40 +39,19 @@ fn start(names: &[&str], overrides: &[&str]) -> Setting {
     Setting { _base: base, dirs, broker }
 }
 
-fn ask<Q: Request>(broker: &BrokerProcess, request: &Q, version: i16) -> Q::Response {
-    connect(broker).unwrap().answer(request, version)
+fn produce_request(topic: &str, partition: i32) -> ProduceRequest {
+    requests::produce(topic, partition, RawBatch::of(&["a", "b"], 1_000).encode())
 }
 
-fn connect(broker: &BrokerProcess) -> std::io::Result<RawClient> {
-    RawClient::connect(broker.address(), "log-dirs", LIMIT)
-}
-
-fn create_topic(broker: &BrokerProcess, name: &str, partitions: i32) {
-    connect(broker).unwrap().create_topic(name, partitions);
-}
-
-fn produce(broker: &BrokerProcess, topic: &str, index: i32) -> i16 {
-    produce_on(&mut connect(broker).unwrap(), topic, index, -1)
-}
-
-fn produce_on(connection: &mut RawClient, topic: &str, index: i32, acks: i16) -> i16 {
-    let records = Records::Bytes(RawBatch::of(&["a", "b"], 1_000).encode());
-    let partition = PartitionProduceData { index, records, ..PartitionProduceData::default() };
-    let topic = TopicProduceData {
-        name: topic.into(),
-        partition_data: vec![partition],
-        ..TopicProduceData::default()
-    };
-    let request =
-        ProduceRequest { acks, timeout_ms: 10_000, topic_data: vec![topic], ..ProduceRequest::default() };
-    connection.answer(&request, 7).responses[0].partition_responses[0].error_code
+/// Sends two records, once, and returns the error code.
+fn produce(broker: &BrokerProcess, topic: &str, partition: i32) -> i16 {
+    broker.connect().produce(&produce_request(topic, partition)).map_or_else(ErrorCode::code, |_| 0)
 }
 
 /// Partition → error, leader, whether its replica is offline.
 fn metadata(broker: &BrokerProcess) -> BTreeMap<i32, (i16, i32, bool)> {
-    let topic = MetadataRequestTopic { name: Some(TOPIC.into()), ..MetadataRequestTopic::default() };
-    let request = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
-    let partitions = &ask(broker, &request, 7).topics[0].partitions;
+    let request = requests::metadata(TOPIC);
+    let partitions = &broker.connect().answer(&request, 7).topics[0].partitions;
     let seen = partitions.iter().map(|partition| {
         let seen = (partition.error_code, partition.leader_id, !partition.offline_replicas.is_empty());
         (partition.partition_index, seen)
@@ -87,7 +61,8 @@ fn metadata(broker: &BrokerProcess) -> BTreeMap<i32, (i16, i32, bool)> {
 
 /// Directory → error, and the partitions of the topic in it.
 fn described(broker: &BrokerProcess) -> BTreeMap<PathBuf, (i16, Vec<i32>)> {
-    let results = ask(broker, &DescribeLogDirsRequest { topics: None, ..Default::default() }, 4).results;
+    let results =
+        broker.connect().answer(&DescribeLogDirsRequest { topics: None, ..Default::default() }, 4).results;
     let described = results.iter().map(|dir| {
         let of_topic = dir.topics.iter().filter(|topic| *topic.name == *TOPIC);
         let partitions = of_topic.flat_map(|topic| &topic.partitions).map(|one| one.partition_index);
@@ -105,11 +80,6 @@ fn partitions_in(dir: &Path) -> Vec<i32> {
     found
 }
 
-/// Waits up to 30 seconds for a condition.
-fn until(what: &str, is_so: impl FnMut() -> bool) {
-    within(1_500, what, is_so);
-}
-
 /// Makes a directory's next checkpoint fail, as on a broken disk.
 fn break_dir(dir: &Path) {
     for name in ["recovery-point-offset-checkpoint.tmp", "replication-offset-checkpoint.tmp"] {
@@ -117,7 +87,7 @@ fn break_dir(dir: &Path) {
     }
 }
 
-fn mend_dir(dir: &Path) {
+fn repair_dir(dir: &Path) {
     for name in ["recovery-point-offset-checkpoint.tmp", "replication-offset-checkpoint.tmp"] {
         fs::remove_dir_all(dir.join(name)).unwrap();
     }
@@ -126,7 +96,7 @@ fn mend_dir(dir: &Path) {
 #[test]
 fn a_failed_log_directory_takes_its_own_partitions_offline_and_they_come_back_with_it() {
     let Setting { _base, dirs, mut broker } = start(&["a", "b"], &[]);
-    create_topic(&broker, TOPIC, PARTITIONS);
+    broker.client().create_topic(topic(TOPIC, PARTITIONS, 1));
     for partition in 0..PARTITIONS {
         assert_eq!(produce(&broker, TOPIC, partition), 0);
     }
@@ -146,12 +116,12 @@ fn a_failed_log_directory_takes_its_own_partitions_offline_and_they_come_back_wi
     let storage_error = ErrorCode::KafkaStorageError.code();
     assert_eq!(described(&broker)[&dirs[1]], (storage_error, Vec::new()));
     assert_eq!(described(&broker)[&dirs[0]], (0, kept.clone()));
-    create_topic(&broker, "later", 2);
+    broker.client().create_topic(topic("later", 2, 1));
     assert_eq!([produce(&broker, "later", 0), produce(&broker, "later", 1)], [0, 0]);
 
     // The disk is missing. Its partitions must not be recreated empty on another one.
     broker.stop();
-    mend_dir(&dirs[1]);
+    repair_dir(&dirs[1]);
     let away = dirs[1].with_extension("away");
     fs::rename(&dirs[1], &away).unwrap();
     fs::write(&dirs[1], b"no directory").unwrap();
@@ -185,7 +155,7 @@ fn check_degraded(broker: &BrokerProcess, kept: &[i32], lost: &[i32]) {
 #[test]
 fn a_partition_whose_files_cannot_be_opened_is_offline_until_they_can() {
     let Setting { _base, dirs, mut broker } = start(&["a"], &[]);
-    create_topic(&broker, TOPIC, 2);
+    broker.client().create_topic(topic(TOPIC, 2, 1));
     assert_eq!([produce(&broker, TOPIC, 0), produce(&broker, TOPIC, 1)], [0, 0]);
     broker.stop();
     let topic_id = dirs[0].join("spread-1/partition.metadata");
@@ -208,21 +178,13 @@ fn a_partition_whose_files_cannot_be_opened_is_offline_until_they_can() {
 #[test]
 fn the_broker_stops_when_its_last_log_directory_has_failed() {
     let Setting { _base, dirs, mut broker } = start(&["a", "b"], &[]);
-    create_topic(&broker, TOPIC, 2);
+    broker.client().create_topic(topic(TOPIC, 2, 1));
     dirs.iter().for_each(|dir| break_dir(dir));
     until("the end of the broker", || {
         // Produce, so that there is a checkpoint to write.
         for partition in [0, 1] {
-            let records = Records::Bytes(RawBatch::of(&["a"], 1_000).encode());
-            let partition = PartitionProduceData { index: partition, records, ..Default::default() };
-            let topic = TopicProduceData {
-                name: TOPIC.into(),
-                partition_data: vec![partition],
-                ..Default::default()
-            };
-            let request =
-                ProduceRequest { acks: -1, timeout_ms: 1_000, topic_data: vec![topic], ..Default::default() };
-            if let Ok(mut client) = connect(&broker) {
+            let request = ProduceRequest { timeout_ms: 1_000, ..produce_request(TOPIC, partition) };
+            if let Ok(mut client) = RawClient::connect(broker.address(), "test", DEADLINE) {
                 drop(client.ask(&request, 7));
             }
         }
@@ -232,7 +194,8 @@ fn the_broker_stops_when_its_last_log_directory_has_failed() {
 
 /// Returns the directory of partition 0 and, during a move, that of its future replica.
 fn place(broker: &BrokerProcess) -> (Option<PathBuf>, Option<PathBuf>) {
-    let results = ask(broker, &DescribeLogDirsRequest { topics: None, ..Default::default() }, 4).results;
+    let results =
+        broker.connect().answer(&DescribeLogDirsRequest { topics: None, ..Default::default() }, 4).results;
     let mut place = (None, None);
     for dir in results {
         let of_topic = dir.topics.iter().filter(|topic| *topic.name == *TOPIC);
@@ -252,7 +215,7 @@ fn move_to(broker: &BrokerProcess, dir: &str, topic: &str) -> ErrorCode {
     };
     let dir = AlterReplicaLogDir { path: dir.into(), topics: vec![topic], ..AlterReplicaLogDir::default() };
     let request = AlterReplicaLogDirsRequest { dirs: vec![dir], ..AlterReplicaLogDirsRequest::default() };
-    ErrorCode::from_code(ask(broker, &request, 2).results[0].partitions[0].error_code)
+    ErrorCode::from_code(broker.connect().answer(&request, 2).results[0].partitions[0].error_code)
 }
 
 /// Sets or lifts the throttle on moves between directories.
@@ -266,7 +229,7 @@ fn limit_moves(broker: &BrokerProcess, bytes_per_second: &str) {
 fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kills() {
     const RECORDS: usize = 6_000;
     let Setting { _base, dirs, broker } = start(&["a", "b"], &[]);
-    create_topic(&broker, TOPIC, 1);
+    broker.client().create_topic(topic(TOPIC, 1, 1));
     assert_eq!(produce(&broker, TOPIC, 0), 0);
     let (at, copy) = place(&broker);
     assert_eq!(copy, None);
@@ -303,7 +266,7 @@ fn a_replica_moves_to_another_log_directory_while_it_is_written_to_and_after_kil
     assert_eq!(place(&broker), (Some(at.clone()), Some(other.clone())));
     assert_eq!(produce(&broker, TOPIC, 0), 0);
     limit_moves(&broker, "9223372036854775807");
-    within(4_500, "it has moved", || place(&broker) == (Some(other.clone()), None));
+    until("it has moved", || place(&broker) == (Some(other.clone()), None));
     until("nothing is left behind", || names_of(&at).iter().all(|name| !name.starts_with(TOPIC)));
     assert_eq!(names_of(&other).iter().filter(|name| name.starts_with(TOPIC)).count(), 1);
     let broker = broker.kill_and_restart();
@@ -324,12 +287,12 @@ fn names_of(dir: &Path) -> Vec<String> {
 fn more_new_partitions_than_file_descriptors_fail_nothing() {
     let partitions = 1_000;
     let mut broker = BrokerProcess::start_with_descriptors(300, &[]);
-    create_topic(&broker, TOPIC, partitions);
-    until("all have a leader", || metadata(&broker).values().all(|(error, ..)| *error == 0));
-    let mut connection = connect(&broker).unwrap();
+    broker.client().create_topic(topic(TOPIC, partitions, 1));
+    let mut connection = broker.connect();
     for index in 0..partitions {
         // No request waits for a flush, so each partition is left with three files to sync.
-        assert_eq!(produce_on(&mut connection, TOPIC, index, 1), 0, "partition {index}");
+        let request = ProduceRequest { acks: 1, ..produce_request(TOPIC, index) };
+        assert_eq!(connection.produce(&request), Ok(0), "partition {index}");
     }
     assert!(broker.is_running());
     broker.stop();
@@ -356,18 +319,18 @@ fn a_disk_of_another_cluster_is_refused_by_name() {
 #[test]
 fn a_cordoned_log_directory_keeps_what_it_has_and_gets_nothing_new() {
     let Setting { _base, dirs, broker } = start(&["a", "b"], &[]);
-    create_topic(&broker, "before", 2);
+    broker.client().create_topic(topic("before", 2, 1));
     assert_eq!([produce(&broker, "before", 0), produce(&broker, "before", 1)], [0, 0]);
     let second = dirs[1].to_str().unwrap();
     assert_eq!(cordon(&broker, second), ErrorCode::None);
-    create_topic(&broker, TOPIC, PARTITIONS);
+    broker.client().create_topic(topic(TOPIC, PARTITIONS, 1));
     for partition in 0..PARTITIONS {
         assert_eq!(produce(&broker, TOPIC, partition), 0);
     }
     assert_eq!(partitions_in(&dirs[0]).len(), 6, "all of them");
     assert_eq!([produce(&broker, "before", 0), produce(&broker, "before", 1)], [0, 0]);
     let request = DescribeLogDirsRequest { topics: None, ..Default::default() };
-    let described = ask(&broker, &request, 5).results;
+    let described = broker.connect().answer(&request, 5).results;
     let cordoned: Vec<&str> =
         described.iter().filter(|dir| dir.is_cordoned).map(|dir| &*dir.log_dir).collect();
     assert_eq!(cordoned, [second]);
@@ -383,19 +346,8 @@ fn a_cordoned_log_directory_keeps_what_it_has_and_gets_nothing_new() {
 
 /// Only validates the request, so that it can be repeated.
 fn try_create(broker: &BrokerProcess, name: &str) -> ErrorCode {
-    let topic = CreatableTopic {
-        name: name.into(),
-        num_partitions: 1,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    };
-    let request = CreateTopicsRequest {
-        topics: vec![topic],
-        timeout_ms: 10_000,
-        validate_only: true,
-        ..CreateTopicsRequest::default()
-    };
-    ErrorCode::from_code(ask(broker, &request, 5).topics[0].error_code)
+    let request = CreateTopicsRequest { validate_only: true, ..requests::create_topics([topic(name, 1, 1)]) };
+    ErrorCode::from_code(broker.connect().answer(&request, 5).topics[0].error_code)
 }
 
 fn cordon(broker: &BrokerProcess, dirs: &str) -> ErrorCode {
@@ -403,17 +355,6 @@ fn cordon(broker: &BrokerProcess, dirs: &str) -> ErrorCode {
 }
 
 fn set(broker: &BrokerProcess, name: &str, value: &str) -> ErrorCode {
-    let config =
-        AlterableConfig { name: name.into(), value: Some(value.into()), ..AlterableConfig::default() };
-    let resource = AlterConfigsResource {
-        resource_type: 4,
-        resource_name: "1".into(),
-        configs: vec![config],
-        ..AlterConfigsResource::default()
-    };
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![resource],
-        ..IncrementalAlterConfigsRequest::default()
-    };
-    ErrorCode::from_code(ask(broker, &request, 1).responses[0].error_code)
+    let request = requests::set_configs(ConfigResource::Broker, "1", &[(name, value)]);
+    ErrorCode::from_code(broker.connect().answer(&request, 1).responses[0].error_code)
 }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use testkit::requests::assigned_topic;
 use tests::broker_process::BrokerProcess;
 use tests::certificates::Certificates;
-use tests::cluster::{Cluster, placed_topic};
+use tests::cluster::Cluster;
 use tests::tool::Tool;
 use tests::wait::until;
 
@@ -48,7 +49,7 @@ fn each_of_three_nodes_maps_the_segment_that_it_leads() {
     let cluster = Cluster::start(3, &[]);
     let ids: Vec<i32> = cluster.ids().collect();
     let replicas = [0, 1, 2].map(|first| [0, 1, 2].map(|next| ids[(first + next) % 3]));
-    cluster.create(ids[0], placed_topic("orders", &[&replicas[0], &replicas[1], &replicas[2]]));
+    cluster.create_topic(assigned_topic("orders", &[&replicas[0], &replicas[1], &replicas[2]]));
     let kcat = || Tool::new("kcat").args(["-b", &cluster.bootstrap(), "-q"]);
     for (partition, id) in ids.iter().enumerate() {
         let target = ["-t", "orders", "-p", &partition.to_string()];

@@ -6,38 +6,22 @@ use std::process::Child;
 use std::time::Duration;
 
 use model::ErrorCode;
-use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use testkit::requests::{self, CREATE_TOPICS_VERSION, topic};
 use testkit::{RawBatch, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::disk::SmallDisk;
+use tests::reader::Reader;
+use tests::subject::KEEPS_OLD_RECORDS;
 use tests::tool::Tool;
 use tests::wait::until;
 
 const LIMIT: Duration = Duration::from_secs(60);
 const VALUE_BYTES: usize = 900_000;
 
-fn connect(broker: &BrokerProcess) -> RawClient {
-    RawClient::connect(broker.address(), "scarcity", LIMIT).unwrap()
-}
-
+/// Sends one record, once, and returns the error code.
 fn produce(connection: &mut RawClient, topic: &str, index: i32, value: &str) -> i16 {
-    let records = Records::Bytes(RawBatch::of(&[value], 1_000).encode());
-    let partition = PartitionProduceData { index, records, ..PartitionProduceData::default() };
-    let topic = TopicProduceData {
-        name: topic.into(),
-        partition_data: vec![partition],
-        ..TopicProduceData::default()
-    };
-    let request =
-        ProduceRequest { acks: -1, timeout_ms: 10_000, topic_data: vec![topic], ..ProduceRequest::default() };
-    connection.answer(&request, 7).responses[0].partition_responses[0].error_code
-}
-
-fn read(broker: &BrokerProcess, topic: &str) -> Vec<String> {
-    let args = ["-C", "-q", "-e", "-t", topic, "-o", "beginning", "-X", "check.crcs=true"];
-    let output = Tool::new("kcat").args(["-b", &broker.address().to_string()]).args(args).stdout();
-    output.lines().map(str::to_owned).collect()
+    let request = requests::produce(topic, index, RawBatch::of(&[value], 1_000).encode());
+    connection.produce(&request).map_or_else(ErrorCode::code, |_| 0)
 }
 
 /// Starts Apache Kafka's console producer with one record for the topic.
@@ -55,8 +39,8 @@ fn a_full_disk_refuses_records_alone_and_a_deleted_topic_makes_room_also_after_a
     let base = tempfile::Builder::new().prefix("ottla-test-").tempdir().unwrap();
     let dir = base.path().join("data");
     let disk = SmallDisk::mount(&dir).expect("mounting a small disk needs root");
-    let mut broker = BrokerProcess::start_on(&dir, &[]);
-    let mut connection = connect(&broker);
+    let mut broker = BrokerProcess::start_on(&dir, &[KEEPS_OLD_RECORDS]);
+    let mut connection = broker.connect();
     connection.create_topic("large", 1);
     connection.create_topic("kept", 1);
     let value = "x".repeat(VALUE_BYTES);
@@ -67,7 +51,7 @@ fn a_full_disk_refuses_records_alone_and_a_deleted_topic_makes_room_also_after_a
     let storage_error = ErrorCode::KafkaStorageError.code();
     until("the disk is full", || produce(&mut connection, "large", 0, &value) == storage_error);
     assert_eq!(produce(&mut connection, "kept", 0, "refused"), storage_error);
-    assert_eq!(read(&broker, "kept"), ["before"]);
+    assert_eq!(Reader::new("kept").values(&mut broker.client()), ["before"]);
     let mut waiting = java_producer(&broker, "kept", "waited");
     // Directory-level files are still written.
     let checkpoint = dir.join("recovery-point-offset-checkpoint");
@@ -75,13 +59,11 @@ fn a_full_disk_refuses_records_alone_and_a_deleted_topic_makes_room_also_after_a
     assert!(broker.is_running());
 
     let mut broker = broker.kill_and_restart();
-    assert_eq!(read(&broker, "kept"), ["before"]);
-    assert_eq!(produce(&mut connect(&broker), "kept", 0, "refused"), storage_error);
-    let address = broker.address().to_string();
-    let topics = Tool::kafka("kafka-topics").args(["--bootstrap-server", &address]);
-    topics.args(["--delete", "--topic", "large"]).succeeds();
+    assert_eq!(Reader::new("kept").values(&mut broker.client()), ["before"]);
+    assert_eq!(produce(&mut broker.connect(), "kept", 0, "refused"), storage_error);
+    broker.client().delete_topic("large");
     assert!(waiting.wait().unwrap().success());
-    assert_eq!(read(&broker, "kept"), ["before", "waited"]);
+    assert_eq!(Reader::new("kept").values(&mut broker.client()), ["before", "waited"]);
     assert!(broker.is_running());
     broker.stop();
 }
@@ -89,16 +71,19 @@ fn a_full_disk_refuses_records_alone_and_a_deleted_topic_makes_room_also_after_a
 #[test]
 fn connections_leave_descriptors_to_files() {
     let mut broker = BrokerProcess::start_with_descriptors(300, &["socket.listen.backlog.size=400"]);
-    let mut connection = connect(&broker);
+    let mut connection = broker.connect();
     let others: Vec<TcpStream> =
         (0..320).map(|_| TcpStream::connect_timeout(&broker.address(), LIMIT).unwrap()).collect();
     let partitions = 200;
-    connection.create_topic("many", partitions);
+    // No further connection is accepted, so the topic is created on this one.
+    let created =
+        connection.answer(&requests::create_topics([topic("many", partitions, 1)]), CREATE_TOPICS_VERSION);
+    assert_eq!(created.topics[0].error_code, 0);
     for index in 0..partitions {
         assert_eq!(produce(&mut connection, "many", index, "a"), 0, "partition {index}");
     }
     drop(others);
-    assert_eq!(produce(&mut connect(&broker), "many", 0, "b"), 0, "those who waited are gone");
+    assert_eq!(produce(&mut broker.connect(), "many", 0, "b"), 0, "those who waited are gone");
     assert!(broker.is_running());
     broker.stop();
 }

@@ -5,18 +5,15 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
-use protocol::Records;
-use protocol::messages::create_topics::CreateTopicsRequest;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use remote::{RemoteMetadataRecord, RemotePartition, RemoteSegment, SegmentState};
-use testkit::{RawBatch, RawClient};
+use testkit::requests::{EARLIEST, EARLIEST_LOCAL, LATEST, with_configs};
+use testkit::{Client, RawBatch};
 use tests::broker_process::BrokerProcess;
 use tests::chance::Chance;
-use tests::reader::{EARLIEST, EARLIEST_LOCAL, LATEST, Reader};
-use tests::tiered::{BUSY, Folder, topic, with_configs};
+use tests::reader::Reader;
+use tests::tiered::{RemoteStore, topic};
 use tests::wait::until;
 
 const TOPIC: &str = "killed";
@@ -31,45 +28,30 @@ const RETENTION_BYTES: usize = 20_000;
 const COPY_BYTES_PER_SECOND: u32 = 50_000;
 
 /// Returns a batch with one record whose value contains its offset.
-fn batch(offset: i64) -> Bytes {
-    RawBatch::of(&[&value(offset)], 1_000_000 + offset).encode()
+fn batch(offset: i64) -> RawBatch {
+    RawBatch::of(&[&value(offset)], 1_000_000 + offset)
 }
 
 fn value(offset: i64) -> String {
     format!("{offset:0>100}")
 }
 
-fn produce(client: &mut RawClient, offset: i64) {
-    let records = Records::Bytes(batch(offset));
-    let topic = TopicProduceData {
-        name: TOPIC.into(),
-        partition_data: vec![PartitionProduceData { records, ..PartitionProduceData::default() }],
-        ..TopicProduceData::default()
-    };
-    let request =
-        ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data: vec![topic], ..ProduceRequest::default() };
-    let answer = client.answer(&request, 9);
-    let partition = &answer.responses[0].partition_responses[0];
-    assert_eq!((partition.error_code, partition.base_offset), (0, offset));
+fn produce(client: &mut Client, offset: i64) {
+    assert_eq!(client.produce(TOPIC, 0, batch(offset)), offset);
 }
 
 #[test]
 fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_behind() {
-    let folder = Folder::new();
-    let place = folder.setting();
+    let folder = RemoteStore::new();
     let quota = format!("remote.log.manager.copy.max.bytes.per.second={COPY_BYTES_PER_SECOND}");
-    let overrides: Vec<&str> = BUSY.iter().copied().chain([&*place, &quota]).collect();
-    let mut broker = BrokerProcess::start(&overrides);
-    let mut client = connect(&broker);
+    let mut broker = BrokerProcess::start(&folder.settings(&[&quota]));
+    let mut client = broker.client();
     let retention = RETENTION_BYTES.to_string();
     let topic = with_configs(topic(TOPIC, 1, SEGMENT_BYTES), &[("retention.bytes", &retention)]);
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: 60_000, ..CreateTopicsRequest::default() };
-    assert_eq!(client.answer(&request, 7).topics[0].error_code, 0);
+    client.create_topic(topic);
 
     let (reader, mut chance, mut end) = (Reader::new(TOPIC), Chance(7), 0);
     for _ in 0..KILLS {
-        // This also waits until the broker leads the partition.
         assert_eq!(reader.offset(&mut client, LATEST), end, "what was acknowledged is there");
         for _ in 0..20 + chance.below(30) {
             produce(&mut client, end);
@@ -77,7 +59,6 @@ fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_
         }
         chance.pause(0, 400);
         broker = broker.kill_and_restart();
-        client = connect(&broker);
     }
 
     let last = end;
@@ -87,12 +68,12 @@ fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_
         end += 1;
         reader.offset(&mut client, EARLIEST_LOCAL) > last
     });
-    assert_eq!(SEGMENT_BYTES as usize / batch(0).len(), SEGMENT_RECORDS);
+    assert_eq!(SEGMENT_BYTES as usize / batch(0).encode().len(), SEGMENT_RECORDS);
     let mut start = -1;
     // Retention then stops, because deleting another segment would leave less than the limit.
     until("what is too much is deleted", || {
         start = reader.offset(&mut client, EARLIEST);
-        kept_bytes(start, end) < RETENTION_BYTES + SEGMENT_RECORDS * batch(0).len()
+        kept_bytes(start, end) < RETENTION_BYTES + SEGMENT_RECORDS * batch(0).encode().len()
     });
     assert!(kept_bytes(start, end) >= RETENTION_BYTES, "records from {start} to {end} are too few");
     let values = reader.read(&mut client, start, end).into_iter().map(|it| (it.offset, it.value.unwrap()));
@@ -105,28 +86,22 @@ fn a_broker_killed_while_it_copies_and_deletes_loses_nothing_and_leaves_nothing_
     });
 }
 
-fn connect(broker: &BrokerProcess) -> RawClient {
-    RawClient::connect(broker.address(), "tiering", Duration::from_secs(90)).unwrap()
-}
-
 fn kept_bytes(start: i64, end: i64) -> usize {
-    usize::try_from(end - start).unwrap() * batch(0).len()
+    usize::try_from(end - start).unwrap() * batch(0).encode().len()
 }
 
 /// Returns the names of all objects except the marker. Partial uploads have `#` in their name and are removed
 /// by the daily orphan clean-up.
-fn stored(folder: &Folder) -> BTreeSet<String> {
+fn stored(folder: &RemoteStore) -> BTreeSet<String> {
     let files = folder.files_of(TOPIC).into_iter();
     let names = files.map(|path| path.file_name().unwrap().to_string_lossy().into_owned());
     names.filter(|name| !name.contains('#')).collect()
 }
 
 /// Returns the objects that should exist, or none while an upload or deletion is unfinished.
-fn known(client: &mut RawClient) -> BTreeSet<String> {
-    let reader = Reader { partition_max_bytes: 1 << 20, ..Reader::new(METADATA_TOPIC) };
-    let end = reader.offset(client, LATEST);
+fn known(client: &mut Client) -> BTreeSet<String> {
     let mut partition = RemotePartition::default();
-    for record in reader.read(client, 0, end) {
+    for record in Reader::new(METADATA_TOPIC).read_all(client) {
         let record = RemoteMetadataRecord::decode(record.value.unwrap()).unwrap();
         // Skip duplicate records, as the broker does.
         partition.replay(&record.event).ok();

@@ -1,119 +1,56 @@
 //! Tiered storage: which remote objects are deleted, and when.
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::PathBuf;
 
-use protocol::Records;
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use tempfile::TempDir;
-use testkit::{RawBatch, RawClient};
-use tests::broker_process::{BrokerProcess, binary};
-use tests::tiered::Away;
-use tests::tool::{Finished, Tool};
+use testkit::RawBatch;
+use testkit::requests::{EARLIEST, EARLIEST_LOCAL};
+use tests::broker_process::BrokerProcess;
+use tests::reader::Reader;
+use tests::tiered::{Outage, RemoteStore, files_below, topic};
+use tests::tool::Finished;
 use tests::wait::until;
 
 use crate::operations::metrics::http::get;
 use crate::operations::metrics::samples::Samples;
 
 const TOPIC: &str = "years";
-const TIMEOUT: Duration = Duration::from_secs(30);
-const EARLIEST: i64 = -2;
-const EARLIEST_LOCAL: i64 = -4;
 
 /// A broker that quickly uploads old segments to a directory, and a topic with small segments.
 struct Setting {
-    dir: TempDir,
     broker: BrokerProcess,
+    store: RemoteStore,
 }
 
 impl Setting {
     fn new(more: &[&str]) -> Self {
-        let dir = tempfile::Builder::new().prefix("ottla-test-").tempdir().unwrap();
-        fs::create_dir(dir.path().join("store")).unwrap();
-        let place = format!("ottla.remote.storage=file://{}/store", dir.path().display());
-        let overrides = [
-            &place,
-            "remote.log.storage.system.enable=true",
-            "remote.log.manager.task.interval.ms=100",
-            "rlmm.config.remote.log.metadata.topic.num.partitions=3",
-            "log.retention.check.interval.ms=100",
-            "log.initial.task.delay.ms=100",
-            "log.segment.delete.delay.ms=0",
-        ];
-        let broker = BrokerProcess::start(&[&overrides, more].concat());
-        let this = Self { dir, broker };
-        let settings = [
-            "remote.storage.enable=true",
-            "internal.segment.bytes=1000",
-            "local.retention.bytes=1",
-            "retention.ms=-1",
-        ];
-        let settings = settings.iter().flat_map(|setting| ["--set", setting]);
-        let create: Vec<&str> = ["topic", "create", TOPIC].into_iter().chain(settings).collect();
-        this.says(&create);
-        this
-    }
-
-    fn run(&self, args: &[&str]) -> Finished {
-        let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
-        tool.env("OTTLA_BROKERS", &self.broker.address().to_string()).run()
+        let store = RemoteStore::new();
+        let settings = [&["rlmm.config.remote.log.metadata.topic.num.partitions=3"], more].concat();
+        let broker = BrokerProcess::start(&store.settings(&settings));
+        broker.client().create_topic(topic(TOPIC, 1, 1_000));
+        Self { broker, store }
     }
 
     /// Runs a command that must succeed and returns its stdout.
     fn says(&self, args: &[&str]) -> String {
-        let finished = self.run(args);
-        assert_eq!(finished.code, Some(0), "{finished}");
-        finished.stdout
+        self.broker.ottla(args).stdout()
     }
 
     fn set(&self, setting: &str) -> Finished {
-        self.run(&["config", "set", &format!("topic:{TOPIC}"), setting])
-    }
-
-    fn connect(&self) -> RawClient {
-        RawClient::connect(self.broker.address(), "tiering", TIMEOUT).unwrap()
+        self.broker.ottla(&["config", "set", &format!("topic:{TOPIC}"), setting]).run()
     }
 
     /// Produces one record per batch, each containing its offset.
     fn produce(&self, from: i64, to: i64) {
-        let mut client = self.connect();
+        let mut client = self.broker.client();
         for number in from..to {
             let value = format!("record {number:06} {}", "x".repeat(100));
-            let records = Records::Bytes(RawBatch::of(&[&value], 1_000_000 + number).encode());
-            let partition = PartitionProduceData { records, ..PartitionProduceData::default() };
-            let topic = TopicProduceData {
-                name: TOPIC.into(),
-                partition_data: vec![partition],
-                ..TopicProduceData::default()
-            };
-            let request = ProduceRequest {
-                acks: -1,
-                timeout_ms: 30_000,
-                topic_data: vec![topic],
-                ..ProduceRequest::default()
-            };
-            let answer = client.answer(&request, 7);
-            assert_eq!(answer.responses[0].partition_responses[0].error_code, 0, "record {number}");
+            assert_eq!(client.produce(TOPIC, 0, RawBatch::of(&[&value], 1_000_000 + number)), number);
         }
     }
 
     fn offset(&self, timestamp: i64) -> i64 {
-        let partition =
-            ListOffsetsPartition { timestamp, current_leader_epoch: -1, ..ListOffsetsPartition::default() };
-        let topic = ListOffsetsTopic {
-            name: TOPIC.into(),
-            partitions: vec![partition],
-            ..ListOffsetsTopic::default()
-        };
-        let request = ListOffsetsRequest {
-            replica_id: -1,
-            timeout_ms: 30_000,
-            topics: vec![topic],
-            ..ListOffsetsRequest::default()
-        };
-        self.connect().answer(&request, 11).topics[0].partitions[0].offset
+        Reader::new(TOPIC).offset(&mut self.broker.client(), timestamp)
     }
 
     /// Returns the numbers of all records in the topic.
@@ -123,21 +60,10 @@ impl Setting {
         read.lines().map(number).collect()
     }
 
-    fn store(&self) -> PathBuf {
-        self.dir.path().join("store")
-    }
-
     /// Counts the topic's remote objects.
     fn objects(&self) -> usize {
-        let objects = files_below(&self.store());
-        objects.iter().filter(|path| path.to_string_lossy().contains(TOPIC)).count()
+        self.store.files_of(TOPIC).len()
     }
-}
-
-fn files_below(dir: &Path) -> Vec<PathBuf> {
-    let Ok(entries) = fs::read_dir(dir) else { return Vec::new() };
-    let paths = entries.map(|entry| entry.unwrap().path());
-    paths.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
 }
 
 #[test]
@@ -151,14 +77,14 @@ fn a_topic_gets_remote_storage_again_when_nothing_is_left_of_before() {
     assert_eq!(setting.set("remote.log.delete.on.disable=true").code, Some(0));
 
     // Nothing can be deleted from remote storage while it is unavailable.
-    let away = Away::take(&setting.store());
+    let away = Outage::begin(setting.store.path());
     assert_eq!(setting.set("remote.storage.enable=false").code, Some(0));
     let start = setting.offset(EARLIEST);
     assert!(start > 50, "{start}");
     assert_eq!(setting.read(), (start..100).collect::<Vec<_>>());
     let refused = setting.set("remote.storage.enable=true");
     assert!(refused.stderr.contains("are still being deleted"), "{refused}");
-    away.bring_back();
+    away.end();
 
     until("it can be switched on again", || setting.set("remote.storage.enable=true").code == Some(0));
     setting.produce(100, 200);
@@ -173,7 +99,7 @@ fn a_deleted_topic_keeps_what_it_has_in_remote_storage_as_long_as_it_can_come_ba
     setting.produce(0, 100);
     until("old segments are in remote storage alone", || setting.offset(EARLIEST_LOCAL) > 50);
     setting.says(&["topic", "delete", TOPIC, "--yes"]);
-    // The broker checks for deleted topics ten times per second.
+    // The broker checks for deleted topics many times per second.
     setting.broker = setting.broker.stop_and_restart();
     setting.says(&["topic", "create", "other", "--set", "remote.storage.enable=true"]);
     assert!(setting.objects() > 0);
@@ -195,7 +121,7 @@ fn uploads_continue_while_the_store_refuses_a_deletion() {
         let name = path.file_name().unwrap().to_string_lossy();
         name.starts_with("00000000000000000000") && name.ends_with(".log")
     };
-    let locked = files_below(&setting.store()).into_iter().find(is_first_segment).unwrap();
+    let locked = files_below(setting.store.path()).into_iter().find(is_first_segment).unwrap();
     fs::remove_file(&locked).unwrap();
     fs::create_dir(&locked).unwrap();
     setting.says(&["topic", "trim", TOPIC, "--before", "20", "--yes"]);

@@ -5,20 +5,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
 
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
+use testkit::requests::{ConfigResource, EARLIEST_LOCAL, LATEST_TIERED, with_configs};
 use tests::cluster::Cluster;
-use tests::reader::{EARLIEST_LOCAL, LATEST_TIERED, Reader};
+use tests::reader::Reader;
 use tests::subject::unique;
-use tests::tiered::{BUSY, Folder, topic, with_configs};
+use tests::tiered::{RemoteStore, topic};
 use tests::tool::{Tool, signal};
 use tests::wait::until;
 
 const TOPIC: &str = "failing-over";
 const RECORDS: usize = 6_000;
 const KILLS: usize = 3;
-const GROUP_RESOURCE: i8 = 32;
 
 /// Settings for fast failover and for uploads that are in progress most of the time.
 const SETTINGS: &[&str] = &[
@@ -28,23 +25,20 @@ const SETTINGS: &[&str] = &[
     "group.initial.rebalance.delay.ms=0",
 ];
 
-fn start(folder: &Folder) -> Cluster {
-    let place = folder.setting();
-    let overrides: Vec<&str> = BUSY.iter().chain(SETTINGS).copied().chain([&*place]).collect();
-    Cluster::start(3, &overrides)
+fn start(folder: &RemoteStore) -> Cluster {
+    Cluster::start(3, &folder.settings(SETTINGS))
 }
 
 #[test]
 #[ignore = "tier 2: needs java, kcat, python"]
 fn every_acknowledged_record_is_read_though_leaders_die_while_they_copy() {
-    let folder = Folder::new();
+    let folder = RemoteStore::new();
     let mut cluster = start(&folder);
-    cluster.create(1, with_configs(topic(TOPIC, 3, 20_000), &[("min.insync.replicas", "2")]));
+    cluster.create_topic(with_configs(topic(TOPIC, 3, 20_000), &[("min.insync.replicas", "2")]));
     let acknowledged = produce_while_leaders_die(&mut cluster);
     assert_eq!(acknowledged.len(), RECORDS, "it retries until it is answered");
 
-    let leader = leader_of(&cluster, 1);
-    let (client, reader) = (&mut cluster.client(leader), Reader::new(TOPIC));
+    let (client, reader) = (&mut cluster.client(), Reader::new(TOPIC));
     let end = i64::try_from(RECORDS).unwrap();
     until("most of the topic is in remote storage alone", || reader.offset(client, EARLIEST_LOCAL) > end / 2);
     assert!(reader.offset(client, LATEST_TIERED) > end / 2);
@@ -106,19 +100,7 @@ fn offset_and_number(line: &str) -> (usize, usize) {
 /// Checks that a share group that starts at the beginning receives all these offsets.
 fn share(cluster: &Cluster, offsets: &BTreeSet<usize>) {
     let group = unique("sharers");
-    let config = AlterableConfig {
-        name: "share.auto.offset.reset".into(),
-        value: Some("earliest".into()),
-        ..AlterableConfig::default()
-    };
-    let resource = AlterConfigsResource {
-        resource_type: GROUP_RESOURCE,
-        resource_name: (&*group).into(),
-        configs: vec![config],
-        ..AlterConfigsResource::default()
-    };
-    let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
-    assert_eq!(cluster.client(1).answer(&request, 1).responses[0].error_code, 0);
+    cluster.client().set_configs(ConfigResource::Group, &group, &[("share.auto.offset.reset", "earliest")]);
 
     let mut member =
         Tool::java_member("ShareMember.java").args([&cluster.bootstrap(), &group, TOPIC]).spawn();
@@ -142,19 +124,16 @@ fn share(cluster: &Cluster, offsets: &BTreeSet<usize>) {
 #[test]
 #[ignore = "tier 2: needs go, kcat"]
 fn franz_go_moves_records_between_tiered_topics_in_transactions() {
-    let folder = Folder::new();
+    let folder = RemoteStore::new();
     let cluster = start(&folder);
     let bootstrap = cluster.bootstrap();
     // A segment holds only a few records.
-    ["input", "output"].into_iter().for_each(|name| cluster.create(1, topic(name, 3, 400)));
+    ["input", "output"].into_iter().for_each(|name| cluster.create_topic(topic(name, 3, 400)));
     let produce = |name: &str, lines: String| {
         let arguments = ["-b", &bootstrap, "-P", "-q", "-t", name, "-X", "acks=all"];
         Tool::new("kcat").args(arguments).stdin(lines).succeeds();
     };
-    let local = |name: &'static str| {
-        let leader = cluster.partitions(1, name)[0].leader_id;
-        Reader::new(name).offset(&mut cluster.client(leader), EARLIEST_LOCAL)
-    };
+    let local = |name| Reader::new(name).offset(&mut cluster.client(), EARLIEST_LOCAL);
     let lines = |from: usize, to: usize| -> String { (from..to).map(|n| format!("record {n}\n")).collect() };
     let mut produced = 0;
     until("old input is in remote storage alone", || {

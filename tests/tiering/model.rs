@@ -5,25 +5,26 @@
 //! only that one.
 
 use std::fmt::Debug;
-use std::time::Duration;
+use std::ops::RangeInclusive;
 
-use model::{Compression, ErrorCode, compress};
-use protocol::Records;
-use protocol::messages::create_topics::CreateTopicsRequest;
+use model::{Compression, compress};
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use testkit::{RawBatch, RawClient, RawRecord};
+use protocol::messages::produce::ProduceRequest;
+use testkit::requests::{self, EARLIEST, EARLIEST_LOCAL, LATEST, with_configs};
+use testkit::{Client, RawBatch, RawClient, RawRecord};
 use tests::broker_process::BrokerProcess;
 use tests::chance::Chance;
-use tests::reader::{EARLIEST, EARLIEST_LOCAL, LATEST, Reader, is_temporary};
-use tests::tiered::{BUSY, Folder, topic, with_configs};
+use tests::reader::Reader;
+use tests::tiered::{RemoteStore, topic};
 use tests::wait::until;
 
-use crate::coordinators::transactions::producer::{Client, Producer, TRANSACTIONAL};
+use crate::coordinators::transactions::producer::{ClientKind, Producer, TRANSACTIONAL};
 
 const TIERED: &str = "tiered";
 const FLAT: &str = "flat";
-const SEEDS: u64 = 20;
+/// Seeds of the first tier. The second tier continues up to [`SEEDS_TOTAL`].
+const SEEDS: u64 = 4;
+const SEEDS_TOTAL: u64 = 20;
 const STEPS: usize = 60;
 const SEGMENT_BYTES: u32 = 1_000;
 /// In the future, so that lookups never find transaction markers, whose timestamps differ between the topics.
@@ -38,6 +39,16 @@ fn a_tiered_log_reads_as_a_flat_one_whatever_happens() {
         Some(seed) => seed..=seed,
         None => 1..=number("OTTLA_TIERING_SEEDS").unwrap_or(SEEDS),
     };
+    check_seeds(seeds);
+}
+
+#[test]
+#[ignore = "tier 2: slow"]
+fn a_tiered_log_reads_as_a_flat_one_with_more_seeds() {
+    check_seeds(SEEDS + 1..=SEEDS_TOTAL);
+}
+
+fn check_seeds(seeds: RangeInclusive<u64>) {
     for seed in seeds {
         println!("OTTLA_TIERING_SEED={seed}");
         let mut logs = Logs::new(seed);
@@ -63,8 +74,10 @@ struct Logs {
     chance: Chance,
     // Declared first, so that the broker is dropped before the directory that it writes to.
     broker: Option<BrokerProcess>,
-    _folder: Folder,
-    client: RawClient,
+    _folder: RemoteStore,
+    client: Client,
+    /// For requests that name both topics.
+    connection: RawClient,
     transactions: Vec<Transactions>,
     /// The offset and size of each batch.
     batches: Vec<(i64, usize)>,
@@ -73,31 +86,25 @@ struct Logs {
 
 impl Logs {
     fn new(seed: u64) -> Self {
-        let folder = Folder::new();
-        let place = folder.setting();
-        let overrides: Vec<&str> = BUSY.iter().copied().chain([&*place]).collect();
-        let broker = BrokerProcess::start(&overrides);
-        let mut client = connect(&broker);
+        let folder = RemoteStore::new();
+        let broker = BrokerProcess::start(&folder.settings(&[]));
+        let mut client = broker.client();
         let any_time = [("message.timestamp.after.max.ms", "9223372036854775807")];
         let tiered = with_configs(topic(TIERED, 1, SEGMENT_BYTES), &any_time);
         let mut flat = with_configs(tiered.clone(), &[("remote.storage.enable", "false")]);
         flat.configs.retain(|it| it.name != "local.retention.bytes");
         flat.name = FLAT.into();
-        let request = CreateTopicsRequest {
-            topics: vec![tiered, flat],
-            timeout_ms: 60_000,
-            ..CreateTopicsRequest::default()
-        };
-        let created = client.answer(&request, 7);
-        assert!(created.topics.iter().all(|topic| topic.error_code == 0), "{created:?}");
+        client.create_topic(tiered);
+        client.create_topic(flat);
         let address = broker.address().to_string();
         let transactions = ["a", "b"].map(|id| {
-            let producer = Producer::start(&address, id, Client::Old);
+            let producer = Producer::start(&address, id, ClientKind::Old);
             Transactions { producer, sequence: 0, is_open: false }
         });
         let mut logs = Self {
             // Scramble the seed so that adjacent seeds do not start alike.
             chance: Chance(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1),
+            connection: broker.connect(),
             broker: Some(broker),
             _folder: folder,
             client,
@@ -140,23 +147,10 @@ impl Logs {
             codec => batch.compressed(codec as i16, |plain| compress(codec, None, plain).unwrap()),
         };
         let records = batch.encode();
-        let data = |name: &str| {
-            let records = Records::Bytes(records.clone());
-            let partition = PartitionProduceData { records, ..PartitionProduceData::default() };
-            TopicProduceData {
-                name: name.into(),
-                partition_data: vec![partition],
-                ..TopicProduceData::default()
-            }
-        };
-        let request = ProduceRequest {
-            transactional_id,
-            acks: -1,
-            timeout_ms: 60_000,
-            topic_data: vec![data(TIERED), data(FLAT)],
-            ..ProduceRequest::default()
-        };
-        let answer = self.client.answer(&request, 9);
+        let mut request =
+            ProduceRequest { transactional_id, ..requests::produce(TIERED, 0, records.clone()) };
+        request.topic_data.extend(requests::produce(FLAT, 0, records.clone()).topic_data);
+        let answer = self.connection.answer(&request, 9);
         let answers = answer.responses.iter().flat_map(|topic| &topic.partition_responses);
         let answers: Vec<(i16, i64)> = answers.map(|it| (it.error_code, it.base_offset)).collect();
         assert!(answers.len() == 2 && answers[0] == answers[1] && answers[0].0 == 0, "{answer:?}");
@@ -219,7 +213,7 @@ impl Logs {
             timeout_ms: 60_000,
             ..DeleteRecordsRequest::default()
         };
-        let answer = self.client.answer(&request, 2);
+        let answer = self.connection.answer(&request, 2);
         let answers = answer.topics.iter().flat_map(|topic| &topic.partitions);
         let answers: Vec<(i16, i64)> = answers.map(|it| (it.error_code, it.low_watermark)).collect();
         assert_eq!(answers, [(0, offset); 2]);
@@ -228,7 +222,7 @@ impl Logs {
     fn restart(&mut self) {
         let broker = self.broker.take().unwrap();
         let broker = if self.chance.is(60) { broker.kill_and_restart() } else { broker.stop_and_restart() };
-        self.client = connect(&broker);
+        self.connection = broker.connect();
         for transactions in &mut self.transactions {
             transactions.producer.connect_again(&broker.address().to_string());
         }
@@ -265,7 +259,7 @@ impl Logs {
     }
 
     /// Asserts that both topics give the same response, and returns it.
-    fn same<T: Debug + PartialEq>(&mut self, ask: impl Fn(&str, &mut RawClient) -> T) -> T {
+    fn same<T: Debug + PartialEq>(&mut self, ask: impl Fn(&str, &mut Client) -> T) -> T {
         let [tiered, flat] = [TIERED, FLAT].map(|topic| ask(topic, &mut self.client));
         assert!(tiered == flat, "tiered: {tiered:#?}\nflat: {flat:#?}");
         tiered
@@ -290,18 +284,13 @@ impl Logs {
         let last = if is_committed { stable } else { end };
         let to = last.min(from + 1 + self.chance.below(80).cast_signed());
         let compared = self.same(|topic, client| {
-            let reader = Reader { topic, is_committed, partition_max_bytes };
+            let reader = Reader { is_committed, partition_max_bytes, ..Reader::new(topic) };
             if (start..=end).contains(&from) {
                 let mut records = reader.read(client, from, to);
                 records.retain(|record| record.offset < to);
                 return Ok(records);
             }
-            let mut refused = ErrorCode::None;
-            until("the offset is refused", || {
-                refused = reader.fetch(client, from).expect_err("there is no such offset");
-                !is_temporary(refused)
-            });
-            Err(refused)
+            Err(reader.fetch(client, from).expect_err("there is no such offset"))
         });
         drop(compared);
     }
@@ -329,14 +318,10 @@ impl Logs {
         for (is_committed, to) in [(true, stable), (false, end)] {
             for partition_max_bytes in [300, 1_000_000] {
                 self.same(|topic, client| {
-                    Reader { topic, is_committed, partition_max_bytes }.read(client, start, to)
+                    Reader { is_committed, partition_max_bytes, ..Reader::new(topic) }.read(client, start, to)
                 });
             }
         }
         (0..10).for_each(|_| self.compare_times());
     }
-}
-
-fn connect(broker: &BrokerProcess) -> RawClient {
-    RawClient::connect(broker.address(), "tiering", Duration::from_secs(90)).unwrap()
 }

@@ -1,14 +1,11 @@
 //! Tiered storage on replicas that have deleted different records locally. The final leader must still serve
 //! them all.
 
-use std::iter;
-
-use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use testkit::RawBatch;
-use tests::cluster::{Cluster, placed_topic};
-use tests::reader::{EARLIEST, Reader};
-use tests::tiered::{BUSY, Folder, tiered};
+use testkit::requests::{EARLIEST, assigned_topic};
+use tests::cluster::Cluster;
+use tests::reader::Reader;
+use tests::tiered::{RemoteStore, tiered};
 use tests::wait::until;
 
 const TOPIC: &str = "replicated";
@@ -21,12 +18,6 @@ const SETTINGS: &[&str] = &[
     "broker.heartbeat.interval.ms=200",
     "auto.leader.rebalance.enable=false",
 ];
-
-/// Starts `brokers` brokers and a separate controller that stays up.
-fn start(brokers: usize, place: &str) -> Cluster {
-    let overrides: Vec<&str> = BUSY.iter().chain(SETTINGS).copied().chain(iter::once(place)).collect();
-    Cluster::start_apart(brokers, 1, &overrides)
-}
 
 /// Returns the leader according to broker `by`.
 fn leader_of(cluster: &Cluster, by: i32) -> i32 {
@@ -42,33 +33,19 @@ fn value(offset: i64) -> String {
     format!("{offset:0>100}")
 }
 
-/// Produces one record per batch with `acks=all`.
-fn produce(cluster: &Cluster, leader: i32, from: i64, to: i64) {
-    let mut client = cluster.client(leader);
+/// Produces one record per batch.
+fn produce(cluster: &Cluster, from: i64, to: i64) {
+    let mut client = cluster.client();
     for offset in from..to {
-        let records = Records::Bytes(RawBatch::of(&[&value(offset)], 1_000_000 + offset).encode());
-        let topic = TopicProduceData {
-            name: TOPIC.into(),
-            partition_data: vec![PartitionProduceData { records, ..PartitionProduceData::default() }],
-            ..TopicProduceData::default()
-        };
-        let request = ProduceRequest {
-            acks: -1,
-            timeout_ms: 30_000,
-            topic_data: vec![topic],
-            ..ProduceRequest::default()
-        };
-        let answer = client.answer(&request, 9);
-        let partition = &answer.responses[0].partition_responses[0];
-        assert_eq!((partition.error_code, partition.base_offset), (0, offset));
+        assert_eq!(client.produce(TOPIC, 0, RawBatch::of(&[&value(offset)], 1_000_000 + offset)), offset);
     }
 }
 
-/// Checks that this broker serves all records from offset 0 to `end`.
-fn read_all(cluster: &Cluster, leader: i32, end: i64) {
-    let (reader, client) = (Reader::new(TOPIC), &mut cluster.client(leader));
+/// Checks that the leader serves all records from offset 0 to `end`.
+fn read_all(cluster: &Cluster, end: i64) {
+    let (reader, client) = (Reader::new(TOPIC), &mut cluster.client());
     assert_eq!(reader.offset(client, EARLIEST), 0);
-    let values = reader.read(client, 0, end).into_iter().map(|seen| (seen.offset, seen.value.unwrap()));
+    let values = reader.read(client, 0, end).into_iter().map(|record| (record.offset, record.value.unwrap()));
     assert!(values.eq((0..end).map(|offset| (offset, value(offset).into()))));
 }
 
@@ -79,13 +56,14 @@ fn has_first(cluster: &Cluster, id: i32) -> bool {
 
 #[test]
 fn a_broker_that_was_away_while_the_others_let_go_of_their_records_has_all_when_it_is_left_alone() {
-    let folder = Folder::new();
-    let mut cluster = start(3, &folder.setting());
-    cluster.create(1, tiered(placed_topic(TOPIC, &[&[1, 2, 3]]), SEGMENT_BYTES));
-    until("all are in sync", || is_in_sync(&cluster, 1, TOPIC, 3) && leader_of(&cluster, 1) == 1);
-    produce(&cluster, 1, 0, 20);
+    let folder = RemoteStore::new();
+    // The separate controller stays up.
+    let mut cluster = Cluster::start_with_separate_roles(3, 1, &folder.settings(SETTINGS));
+    cluster.create_topic(tiered(assigned_topic(TOPIC, &[&[1, 2, 3]]), SEGMENT_BYTES));
+    until("all are in sync", || is_in_sync(&cluster, 1, TOPIC, 3));
+    produce(&cluster, 0, 20);
     cluster.stop(3);
-    produce(&cluster, 1, 20, 200);
+    produce(&cluster, 20, 200);
     until("the disks of the others have let go", || !has_first(&cluster, 1) && !has_first(&cluster, 2));
     assert!(has_first(&cluster, 3));
 
@@ -96,5 +74,5 @@ fn a_broker_that_was_away_while_the_others_let_go_of_their_records_has_all_when_
     cluster.stop(2);
     cluster.stop(1);
     until("it leads alone", || leader_of(&cluster, 3) == 3);
-    read_all(&cluster, 3, 200);
+    read_all(&cluster, 200);
 }

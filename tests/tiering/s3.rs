@@ -2,14 +2,12 @@
 //! never contacts a credential provider.
 
 use bytes::Bytes;
-use protocol::Records;
-use protocol::messages::delete_topics::DeleteTopicsRequest;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use testkit::{Moto, RawBatch, RawClient};
+use testkit::requests::{EARLIEST, EARLIEST_LOCAL};
+use testkit::{Client, Moto, RawBatch};
 use tests::cluster::Cluster;
-use tests::proxy::{ANYBODY, Link, Proxy};
-use tests::reader::{EARLIEST, EARLIEST_LOCAL, Reader, Seen};
-use tests::tiered::{BUSY, topic};
+use tests::proxy::{Link, Proxy, UNIDENTIFIED};
+use tests::reader::{Reader, Record};
+use tests::tiered::{FAST_TIERING, topic};
 use tests::wait::until;
 
 const TOPIC: &str = "years";
@@ -21,33 +19,19 @@ fn value(number: i64) -> String {
 }
 
 /// Two records a batch, each with its number in its value and its timestamp.
-fn produce(client: &mut RawClient, from: i64, to: i64) {
+fn produce(client: &mut Client, from: i64, to: i64) {
     for number in (from..to).step_by(2) {
         let batch = RawBatch::of(&[&value(number), &value(number + 1)], FIRST_TIMESTAMP + number);
-        let records = Records::Bytes(batch.encode());
-        let partition = PartitionProduceData { records, ..PartitionProduceData::default() };
-        let topic = TopicProduceData {
-            name: TOPIC.into(),
-            partition_data: vec![partition],
-            ..TopicProduceData::default()
-        };
-        let request = ProduceRequest {
-            acks: -1,
-            timeout_ms: 30_000,
-            topic_data: vec![topic],
-            ..ProduceRequest::default()
-        };
-        until("the partition has its leader", || {
-            client.answer(&request, 9).responses[0].partition_responses[0].error_code == 0
-        });
+        assert_eq!(client.produce(TOPIC, 0, batch), number);
     }
 }
 
-fn expected(from: i64, to: i64) -> Vec<Seen> {
-    let record = |number| Seen {
+fn expected(from: i64, to: i64) -> Vec<Record> {
+    let record = |number| Record {
         offset: number,
         timestamp: FIRST_TIMESTAMP + number,
         key: None,
+        header_values: Vec::new(),
         value: Some(Bytes::from(value(number))),
     };
     (from..to).map(record).collect()
@@ -64,10 +48,10 @@ fn a_topic_goes_to_an_s3_store_which_may_be_away_and_leaves_nothing_there_when_i
         "ottla.remote.storage=s3://logs/tier/mine?region=us-east-1&allow_http=true&endpoint=http://{}",
         proxy.address()
     );
-    let overrides: Vec<&str> = BUSY.iter().copied().chain([&*place]).collect();
+    let overrides: Vec<&str> = FAST_TIERING.iter().copied().chain([&*place]).collect();
     let cluster = Cluster::start_subject(1, &overrides, &CREDENTIALS, |_, _| {});
-    cluster.create(1, topic(TOPIC, 1, 1_000));
-    let (client, reader) = (&mut cluster.client(1), Reader::new(TOPIC));
+    cluster.create_topic(topic(TOPIC, 1, 1_000));
+    let (client, reader) = (&mut cluster.client(), Reader::new(TOPIC));
     let mut end = 0;
     until("old segments are in the store alone", || {
         produce(client, end, end + 20);
@@ -78,12 +62,12 @@ fn a_topic_goes_to_an_s3_store_which_may_be_away_and_leaves_nothing_there_when_i
     assert_eq!(reader.read(client, 0, end), expected(0, end));
     assert_eq!(reader.look_up(client, FIRST_TIMESTAMP + 77), (77, FIRST_TIMESTAMP + 77));
 
-    proxy.set(ANYBODY, Link { is_refused: true, ..Link::default() });
+    proxy.set(UNIDENTIFIED, Link { is_refused: true, ..Link::default() });
     let away = end;
     produce(client, away, away + 200);
     end += 200;
     assert_eq!(reader.read(client, away, end), expected(away, end), "what is on the disk alone is read");
-    proxy.mend();
+    proxy.restore();
     until("what came meanwhile is in the store alone", || {
         produce(client, end, end + 2);
         end += 2;
@@ -103,12 +87,7 @@ fn a_topic_goes_to_an_s3_store_which_may_be_away_and_leaves_nothing_there_when_i
         listed.split("<Key>").skip(1).map(|key| key.split('<').next().unwrap().to_owned()).collect::<Vec<_>>()
     };
     assert!(objects().iter().any(|key| key.starts_with(&format!("tier/mine/{TOPIC}-"))), "{:?}", objects());
-    let request = DeleteTopicsRequest {
-        topic_names: vec![TOPIC.into()],
-        timeout_ms: 30_000,
-        ..DeleteTopicsRequest::default()
-    };
-    assert_eq!(client.answer(&request, 5).responses[0].error_code, 0);
+    client.delete_topic(TOPIC);
     until("nothing is left but the marker", || objects() == ["tier/mine/ottla-cluster-id"]);
     assert!(!moto.request("GET", "/logs?uploads").unwrap().contains("<Upload>"), "no parts are left");
 }

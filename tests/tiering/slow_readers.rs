@@ -1,21 +1,16 @@
 //! Tiered storage: 100 slow consumers of old records use no more broker memory than a few.
 
 use std::fs;
-use std::time::Duration;
 
-use protocol::Records;
-use protocol::messages::create_topics::CreateTopicsRequest;
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::fetch::FetchRequest;
+use testkit::requests::{self, EARLIEST_LOCAL};
 use testkit::{RawBatch, RawClient, encode_request};
 use tests::broker_process::BrokerProcess;
-use tests::tiered::{BUSY, Folder, topic};
+use tests::reader::Reader;
+use tests::tiered::{RemoteStore, topic};
 use tests::wait::until;
 
 const TOPIC: &str = "years";
-const TIMEOUT: Duration = Duration::from_secs(60);
-const EARLIEST_LOCAL: i64 = -4;
 const READERS: i64 = 100;
 const VALUE_BYTES: usize = 900_000;
 /// Fetch size of each reader. Without a limit, they would hold 800 MiB of broker memory in total.
@@ -27,31 +22,6 @@ fn value(offset: i64) -> String {
     format!("record {offset:06} {}", "x".repeat(VALUE_BYTES))
 }
 
-fn produce(client: &mut RawClient, offset: i64) {
-    let records = Records::Bytes(RawBatch::of(&[&value(offset)], offset).encode());
-    let partition = PartitionProduceData { records, ..PartitionProduceData::default() };
-    let topic = TopicProduceData {
-        name: TOPIC.into(),
-        partition_data: vec![partition],
-        ..TopicProduceData::default()
-    };
-    let request =
-        ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data: vec![topic], ..ProduceRequest::default() };
-    assert_eq!(client.answer(&request, 7).responses[0].partition_responses[0].error_code, 0);
-}
-
-fn earliest_on_disk(client: &mut RawClient) -> i64 {
-    let partition = ListOffsetsPartition {
-        timestamp: EARLIEST_LOCAL,
-        current_leader_epoch: -1,
-        ..ListOffsetsPartition::default()
-    };
-    let topic =
-        ListOffsetsTopic { name: TOPIC.into(), partitions: vec![partition], ..ListOffsetsTopic::default() };
-    let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..ListOffsetsRequest::default() };
-    client.answer(&request, 11).topics[0].partitions[0].offset
-}
-
 fn resident_bytes(broker: &BrokerProcess) -> u64 {
     let status = fs::read_to_string(format!("/proc/{}/status", broker.pid())).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
@@ -59,37 +29,22 @@ fn resident_bytes(broker: &BrokerProcess) -> u64 {
 }
 
 /// A consumer that sends fetches and reads the responses only on demand.
-struct Reader {
+struct SlowReader {
     client: RawClient,
     offset: i64,
 }
 
-impl Reader {
+impl SlowReader {
     fn begin(broker: &BrokerProcess, offset: i64) -> Self {
-        let client = RawClient::connect(broker.address(), "slow", TIMEOUT).unwrap();
+        let client = broker.connect();
         let mut reader = Self { client, offset };
         reader.ask();
         reader
     }
 
     fn ask(&mut self) {
-        let partition = FetchPartition {
-            fetch_offset: self.offset,
-            partition_max_bytes: ASKED_BYTES,
-            current_leader_epoch: -1,
-            last_fetched_epoch: -1,
-            log_start_offset: -1,
-            ..FetchPartition::default()
-        };
-        let topic = FetchTopic { topic: TOPIC.into(), partitions: vec![partition], ..FetchTopic::default() };
-        let request = FetchRequest {
-            max_wait_ms: 500,
-            min_bytes: 1,
-            max_bytes: i32::MAX,
-            session_epoch: -1,
-            topics: vec![topic],
-            ..FetchRequest::default()
-        };
+        let request =
+            FetchRequest { max_wait_ms: 500, ..requests::fetch(TOPIC, 0, self.offset, ASKED_BYTES) };
         self.client.send(&encode_request(&request, 11, 1, "slow").unwrap()).unwrap();
     }
 
@@ -116,17 +71,20 @@ impl Reader {
 
 #[test]
 fn slow_readers_of_old_records_share_a_bounded_memory_and_all_get_theirs() {
-    let folder = Folder::new();
-    let broker = BrokerProcess::start(&[BUSY, &[&folder.setting()]].concat());
-    let mut client = RawClient::connect(broker.address(), "tiering", TIMEOUT).unwrap();
-    let topics = vec![topic(TOPIC, 1, 10 << 20)];
-    let request = CreateTopicsRequest { topics, timeout_ms: 30_000, ..CreateTopicsRequest::default() };
-    assert_eq!(client.answer(&request, 7).topics[0].error_code, 0);
-    (0..READERS + 30).for_each(|offset| produce(&mut client, offset));
-    until("old records are in remote storage alone", || earliest_on_disk(&mut client) > READERS + 8);
+    let folder = RemoteStore::new();
+    let broker = BrokerProcess::start(&folder.settings(&[]));
+    let mut client = broker.client();
+    client.create_topic(topic(TOPIC, 1, 10 << 20));
+    for offset in 0..READERS + 30 {
+        client.produce(TOPIC, 0, RawBatch::of(&[&value(offset)], offset));
+    }
+    until("old records are in remote storage alone", || {
+        Reader::new(TOPIC).offset(&mut client, EARLIEST_LOCAL) > READERS + 8
+    });
 
     let before = resident_bytes(&broker);
-    let mut readers: Vec<Reader> = (0..READERS).map(|offset| Reader::begin(&broker, offset)).collect();
+    let mut readers: Vec<SlowReader> =
+        (0..READERS).map(|offset| SlowReader::begin(&broker, offset)).collect();
     let (mut served, mut in_vain) = (0, 0);
     // Repeat until no further readers are served.
     while in_vain < 4 {

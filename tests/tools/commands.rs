@@ -15,14 +15,8 @@ mod undelete;
 
 use serde_json::Value;
 use tempfile::TempDir;
-use tests::broker_process::{BrokerProcess, binary};
+use tests::broker_process::BrokerProcess;
 use tests::tool::{Finished, Tool};
-
-/// Returns a command for the cluster at `brokers`, without a profile.
-fn command(brokers: &str, args: &[&str]) -> Tool {
-    let tool = Tool::new(binary()).args(args).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
-    tool.env("OTTLA_BROKERS", brokers)
-}
 
 /// A broker, and a home directory without profiles.
 struct Setting {
@@ -32,7 +26,9 @@ struct Setting {
 
 impl Setting {
     fn new(overrides: &[&str]) -> Self {
-        Self { broker: BrokerProcess::start(overrides), home: tempfile::tempdir().unwrap() }
+        // Otherwise the first member of each group waits three seconds for others.
+        let broker = BrokerProcess::start(&[&["group.initial.rebalance.delay.ms=0"], overrides].concat());
+        Self { broker, home: tempfile::tempdir().unwrap() }
     }
 
     fn address(&self) -> String {
@@ -40,9 +36,7 @@ impl Setting {
     }
 
     fn tool(&self, args: &[&str]) -> Tool {
-        let home = self.home.path().to_str().unwrap();
-        let tool = Tool::new(binary()).args(args).env("HOME", home).env("XDG_CONFIG_HOME", "");
-        tool.env("OTTLA_BROKERS", &self.address())
+        self.broker.ottla(args).env("HOME", self.home.path().to_str().unwrap())
     }
 
     /// Runs a command that must succeed and returns its stdout.

@@ -8,17 +8,9 @@ mod http;
 mod logins;
 mod proxy;
 
-use std::time::Duration;
-
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use serde_json::{Value, json};
-use testkit::RawClient;
 use tests::broker_process::{BrokerProcess, binary};
 use tests::tool::{Tool, kafka_home};
-use tests::wait;
 
 use http::Console;
 
@@ -46,40 +38,13 @@ fn start() -> (BrokerProcess, Console) {
     (broker, console)
 }
 
-/// Creates a group without members that has committed `offset` for `topic`.
-fn commit(broker: &BrokerProcess, group: &str, topic: &str, offset: i64) {
-    let partition =
-        OffsetCommitRequestPartition { committed_offset: offset, ..OffsetCommitRequestPartition::default() };
-    let topic = OffsetCommitRequestTopic {
-        name: topic.into(),
-        partitions: vec![partition],
-        ..OffsetCommitRequestTopic::default()
-    };
-    let request = OffsetCommitRequest {
-        group_id: group.into(),
-        generation_id_or_member_epoch: -1,
-        topics: vec![topic],
-        ..OffsetCommitRequest::default()
-    };
-    let mut client = RawClient::connect(broker.address(), "console-test", Duration::from_secs(30)).unwrap();
-    wait::until("the group has a coordinator that takes offsets", || {
-        // FindCoordinator triggers the creation of the offsets topic.
-        let wanted = FindCoordinatorRequest {
-            coordinator_keys: vec![group.into()],
-            ..FindCoordinatorRequest::default()
-        };
-        client.answer(&wanted, 6);
-        client.answer(&request, 9).topics[0].partitions[0].error_code == 0
-    });
-}
-
 #[test]
 #[ignore = "tier 2: needs java"]
 fn every_page_is_json_for_programs_and_its_command_runs_in_a_terminal() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders" }));
     console.post("/topics/orders/messages", &json!({ "key": "a", "value": "1" }));
-    commit(&broker, "billing", "orders", 0);
+    broker.client().commit_offset("billing", "orders", 0, 0);
     let of_topic = PAGES_OF_TOPIC.map(|page| format!("/topics/orders{page}"));
     let more = ["/groups/billing".to_owned()];
     let pages = PAGES.iter().map(ToString::to_string).chain(of_topic).chain(more);
@@ -178,7 +143,7 @@ fn offsets_are_reset_as_it_was_shown_and_only_then() {
     }
     let group = "<b>billing</b> & co/1";
     let path = "/groups/%3Cb%3Ebilling%3C%2Fb%3E%20%26%20co%2F1";
-    commit(&broker, group, "orders", 4);
+    broker.client().commit_offset(group, "orders", 0, 4);
     let shown = console.get(path);
     assert_eq!(
         (&shown["id"], &shown["lag"], shown["behind_ms"].is_i64()),

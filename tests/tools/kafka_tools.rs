@@ -34,7 +34,9 @@ use side::Side;
 /// Number of concurrent JVMs. The tools mostly wait.
 const WORKERS: usize = 2;
 
-/// Number of attempts for an `eventually` case, and the pause between them.
+/// Time that an `eventually` case has to reach its expected output.
+const EVENTUALLY_TIMEOUT: Duration = Duration::from_secs(60);
+/// Number of attempts to record an `eventually` case, and the pause between them.
 const TRIES: (usize, Duration) = (40, Duration::from_millis(250));
 
 /// Returns whether an environment variable is set and not empty.
@@ -215,15 +217,11 @@ fn keyed(file: &File) -> Vec<(&Case, (usize, String))> {
 
 /// Runs a case. An `eventually` case is repeated until its output is as expected.
 fn awaited(shell: &mut dyn Runner, side: &Side, case: &Case, expected: Option<&Seen>) -> Seen {
-    let mut seen = side.ask(shell, case);
-    for _ in 0..TRIES.0 {
-        if !case.is_eventual || expected == Some(&seen) {
-            break;
-        }
-        std::thread::sleep(TRIES.1);
-        seen = side.ask(shell, case);
-    }
-    seen
+    let attempt = || {
+        let seen = side.ask(shell, case);
+        if !case.is_eventual || expected == Some(&seen) { Ok(seen) } else { Err(seen) }
+    };
+    testkit::wait::poll(EVENTUALLY_TIMEOUT, attempt).unwrap_or_else(|seen| seen)
 }
 
 type Named<'a, T> = (&'a str, T);

@@ -1,6 +1,5 @@
 """What the tests of other clients need done first.
 
-admin.py BOOTSTRAP create TOPIC PARTITIONS [KEY=VALUE...]
 admin.py BOOTSTRAP produce TOPIC VALUE TIMESTAMP         one record to partition 0
 admin.py BOOTSTRAP commit GROUP TOPIC COUNT              commits offsets 1 to COUNT of partition 0, one after the other
 admin.py BOOTSTRAP committed GROUP TOPIC                 prints "PARTITION OFFSET" for each committed offset
@@ -20,16 +19,7 @@ from confluent_kafka import (
     Producer,
     TopicPartition,
 )
-from confluent_kafka.admin import AdminClient, NewTopic
-
-
-def create(bootstrap, name, partitions, *configs):
-    admin = AdminClient({"bootstrap.servers": bootstrap})
-    topic = NewTopic(name, num_partitions=int(partitions), replication_factor=1, config=dict(c.split("=", 1) for c in configs))
-    admin.create_topics([topic])[name].result(30)
-    # The broker may answer before a client's metadata shows the topic; the tests should not have to care.
-    while len(admin.list_topics(name, timeout=30).topics[name].partitions) != int(partitions):
-        pass
+from confluent_kafka.admin import AdminClient
 
 
 def commit(bootstrap, group, topic, count):
@@ -89,6 +79,6 @@ def transact(bootstrap, topic):
 
 bootstrap, action, *arguments = sys.argv[1:]
 actions: dict[str, Callable[..., None]] = {
-    "create": create, "produce": produce, "commit": commit, "committed": committed, "fill": fill, "transact": transact
+    "produce": produce, "commit": commit, "committed": committed, "fill": fill, "transact": transact
 }
 actions[action](bootstrap, *arguments)

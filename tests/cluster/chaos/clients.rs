@@ -10,7 +10,7 @@ use tests::cluster::Cluster;
 use tests::tool::{Tool, end};
 use tests::wait;
 
-use super::LOOKS;
+use super::RECOVERY_TIMEOUT;
 use crate::coordinators::transactions::history::{Found, History, Topics};
 
 /// A producer and its acknowledged records, as a map from offset to record number.
@@ -74,7 +74,7 @@ impl Readers {
     /// Checks that the group reads every record up to `end_offset` and commits that offset.
     pub(super) fn close(self, cluster: &Cluster, end_offset: usize) {
         let wanted = i64::try_from(end_offset).unwrap();
-        wait::within(LOOKS, "the group has read everything", || {
+        wait::within(RECOVERY_TIMEOUT, "the group has read everything", || {
             (0..wanted).all(|offset| self.read.lock().unwrap().contains(&offset))
         });
         self.members.into_iter().for_each(end);

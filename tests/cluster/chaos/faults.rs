@@ -6,10 +6,10 @@ use tests::certificates::Certificates;
 use tests::chance::Chance;
 use tests::cluster::Cluster;
 use tests::disk::{FailingSyncs, SmallDisk};
-use tests::proxy::{ANYBODY, Link};
+use tests::proxy::{Link, UNIDENTIFIED};
 use tests::wait;
 
-use super::{LOOKS, SETTINGS};
+use super::{RECOVERY_TIMEOUT, SETTINGS};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
@@ -101,11 +101,11 @@ impl Victims {
             Fault::Isolate | Fault::CutIn | Fault::CutOut => cut(cluster, fault, victim, chance),
             Fault::Slow => {
                 let slow = Link { delay_ms: 5 + chance.below(60), ..Link::default() };
-                for from in cluster.ids().chain([ANYBODY]) {
+                for from in cluster.ids().chain([UNIDENTIFIED]) {
                     cluster.ids().for_each(|to| cluster.set_link(from, to, slow));
                 }
                 chance.pause(500, 4_000);
-                cluster.mend_links();
+                cluster.restore_links();
             }
             Fault::FullDisk => return self.fill_disk(chance),
             Fault::FailSyncs => return self.fail_syncs(victim),
@@ -119,7 +119,7 @@ impl Victims {
         disk.fill();
         chance.pause(1_000, 4_000);
         disk.free();
-        assert!(!self.cluster.has_ended(ON_SMALL_DISK), "a full disk has ended a node");
+        assert!(!self.cluster.has_exited(ON_SMALL_DISK), "a full disk has ended a node");
         true
     }
 
@@ -128,7 +128,7 @@ impl Victims {
         let Some(syncs) = &self.syncs else { return false };
         syncs.set(victim, true);
         let cluster = &mut self.cluster;
-        wait::within(LOOKS, "the node whose syncs fail ends", || cluster.has_ended(victim));
+        wait::within(RECOVERY_TIMEOUT, "the node whose syncs fail ends", || cluster.has_exited(victim));
         syncs.set(victim, false);
         cluster.restart(victim);
         true
@@ -146,7 +146,7 @@ fn cut(cluster: &Cluster, fault: Fault, victim: i32, chance: &mut Chance) {
         }
     }
     // With TLS, the source of a connection cannot be identified.
-    cluster.set_link(ANYBODY, victim, cut);
+    cluster.set_link(UNIDENTIFIED, victim, cut);
     chance.pause(500, 5_000);
-    cluster.mend_links();
+    cluster.restore_links();
 }

@@ -3,38 +3,20 @@
 use std::collections::BTreeMap;
 
 use protocol::Records;
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use testkit::requests;
 use tests::cluster::Cluster;
 use tests::tool::Tool;
 use tests::wait;
 
-use super::LOOKS;
+use super::RECOVERY_TIMEOUT;
 
-/// A version that still uses topic names and lets consumers fetch from followers.
-const FETCH_VERSION: i16 = 12;
 const FETCH_BYTES: i32 = 4 << 20;
-
-fn fetch(cluster: &Cluster, from: i32, topic: &str, offset: i64) -> PartitionData {
-    let partition = FetchPartition {
-        fetch_offset: offset,
-        partition_max_bytes: FETCH_BYTES,
-        ..FetchPartition::default()
-    };
-    let topic = FetchTopic { topic: topic.into(), partitions: vec![partition], ..FetchTopic::default() };
-    let request = FetchRequest {
-        replica_id: -1,
-        max_bytes: FETCH_BYTES,
-        topics: vec![topic],
-        ..FetchRequest::default()
-    };
-    cluster.client(from).answer(&request, FETCH_VERSION).responses.remove(0).partitions.remove(0)
-}
 
 /// Returns all batches of a replica and their end offset.
 fn content(cluster: &Cluster, from: i32, topic: &str) -> (Vec<u8>, i64) {
     let (mut bytes, mut offset) = (Vec::new(), 0);
     loop {
-        let answer = fetch(cluster, from, topic, offset);
+        let answer = cluster.connect(from).fetch(&requests::fetch(topic, 0, offset, FETCH_BYTES));
         assert_eq!(answer.error_code, 0);
         let Records::Bytes(batches) = answer.records else { panic!("records") };
         let mut whole = 0;
@@ -54,7 +36,7 @@ fn content(cluster: &Cluster, from: i32, topic: &str) -> (Vec<u8>, i64) {
 /// without duplicates or reordering. Returns the number of records.
 pub(super) fn judge(cluster: &Cluster, topic: &str, acknowledged: &BTreeMap<usize, usize>) -> usize {
     let mut replicas = BTreeMap::new();
-    wait::within(LOOKS, "all replicas know that all is committed", || {
+    wait::within(RECOVERY_TIMEOUT, "all replicas know that all is committed", || {
         replicas = cluster.ids().map(|id| (id, content(cluster, id, topic))).collect();
         let first = &replicas[&1];
         replicas.values().all(|replica| replica.1 == first.1)

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::Value;
-use tests::broker_process::binary;
-use tests::cluster::{Cluster, placed_topic};
+use testkit::requests::assigned_topic;
+use tests::cluster::Cluster;
 use tests::disk::SmallDisk;
 use tests::fake_clock::FakeClocks;
-use tests::tool::Tool;
 use tests::wait;
 
 use super::ledger::{Ledger, TOPICS};
@@ -22,8 +21,6 @@ const SETTINGS: [&str; 7] = [
     "leader.imbalance.check.interval.seconds=2",
     "log.segment.bytes=1048576",
 ];
-/// Each poll runs a command, so this many take well over a minute.
-const POLLS: u32 = 1_500;
 
 /// The fields are in the order in which they must be dropped.
 pub(super) struct Site {
@@ -45,21 +42,16 @@ impl Site {
         let mount = |id, data_dir: &Path| disks.extend(SmallDisk::mount(data_dir).map(|disk| (id, disk)));
         let cluster = Cluster::start_subject(3, &SETTINGS, &environment, mount);
         for (topic, replicas) in TOPICS.iter().zip([[1, 2, 3], [2, 3, 1], [3, 1, 2]]) {
-            cluster.create(1, placed_topic(topic, &[&replicas]));
+            cluster.create_topic(assigned_topic(topic, &[&replicas]));
         }
         let site = Self { ledger: Ledger::open(&cluster.bootstrap()), disks, cluster, clocks };
         site.await_recovery();
         site
     }
 
-    pub(super) fn ottla(&self, arguments: &[&str]) -> Tool {
-        let tool = Tool::new(binary()).args(arguments).env("HOME", "/nonexistent").env("XDG_CONFIG_HOME", "");
-        tool.env("OTTLA_BROKERS", &self.cluster.bootstrap())
-    }
-
     /// Asserts that `cluster health` fails right now.
     pub(super) fn assert_unhealthy(&self) {
-        let finished = self.ottla(&["cluster", "health"]).run();
+        let finished = self.cluster.ottla(&["cluster", "health"]).run();
         assert_eq!(finished.code, Some(1), "{finished}");
     }
 
@@ -79,9 +71,9 @@ impl Site {
 
     pub(super) fn await_findings(&self, what: &str, is_expected: impl Fn(&[Value]) -> bool) {
         let mut last = String::new();
-        wait::within(POLLS, what, || {
+        wait::until(what, || {
             let answer: Value =
-                serde_json::from_str(&self.ottla(&["doctor", "-o", "json"]).run().stdout).unwrap();
+                serde_json::from_str(&self.cluster.ottla(&["doctor", "-o", "json"]).run().stdout).unwrap();
             let mut findings = answer["items"].as_array().cloned().unwrap_or_default();
             // Without disks of its own, the cluster shares the machine's, which may really be almost full.
             findings.retain(|finding| finding["check"] != "KafkaDiskFillsUp" || !self.disks.is_empty());

@@ -76,7 +76,7 @@ fn step_clock(site: &Site, node: i32, chance: &mut Chance) {
     site.clocks.set_offset(node, if chance.is(50) { seconds } else { -seconds });
     site.await_finding("KafkaClockSkew", &format!("broker {node}"));
     site.ledger.await_progress(40);
-    site.ottla(&["cluster", "health", "--wait", "60s"]).succeeds();
+    site.cluster.ottla(&["cluster", "health", "--wait", "60s"]).succeeds();
     site.clocks.set_offset(node, 0);
 }
 
@@ -92,7 +92,7 @@ fn fill_disk(site: &Site, node: i32) {
                 || recoveries() > before
         });
         site.ledger.await_progress(5);
-        let health = site.ottla(&["cluster", "health"]).run();
+        let health = site.cluster.ottla(&["cluster", "health"]).run();
         if health.code == Some(1) && health.stdout.contains(&format!("broker {node} is full")) {
             break;
         }
@@ -105,15 +105,15 @@ fn add_and_drain_broker(site: &mut Site, [node, second, third]: [i32; 3]) {
     let added = site.cluster.add_broker();
     let (id, replicas) = (added.to_string(), format!("{added},{second},{third}"));
     let topic = TOPICS[usize::try_from(node - 1).unwrap()];
-    site.ottla(&["partition", "move", topic, "--to", &replicas, "--wait", "--yes"]).succeeds();
+    site.cluster.ottla(&["partition", "move", topic, "--to", &replicas, "--wait", "--yes"]).succeeds();
     site.await_recovery();
-    let refused = site.ottla(&["broker", "forget", &id, "--yes"]).fails();
+    let refused = site.cluster.ottla(&["broker", "forget", &id, "--yes"]).fails();
     assert!(refused.stderr.contains("drain"), "{refused}");
-    site.ottla(&["broker", "drain", &id, "--wait", "--yes"]).succeeds();
+    site.cluster.ottla(&["broker", "drain", &id, "--wait", "--yes"]).succeeds();
     site.cluster.stop(added);
     site.await_finding("KafkaBrokerFenced", &format!("Broker {id} "));
     site.cluster.remove_last_broker();
-    site.ottla(&["broker", "forget", &id, "--yes"]).succeeds();
+    site.cluster.ottla(&["broker", "forget", &id, "--yes"]).succeeds();
 }
 
 fn back_up_and_restore(site: &mut Site, node: i32, chance: &mut Chance) {

@@ -9,7 +9,7 @@ use tests::wait::until;
 use super::TOPIC;
 use super::every_type::{TYPES, join_classic, join_modern, lines, start, wait_for_line};
 use super::member::Member;
-use crate::coordinators::transactions::producer::{Client, Producer};
+use crate::coordinators::transactions::producer::{ClientKind, Producer};
 
 const YEAR_S: i64 = 365 * 24 * 3600;
 
@@ -39,14 +39,14 @@ fn a_step_forward_evicts_nobody_and_expires_nothing() {
         "transaction.state.log.num.partitions=1",
     ];
     let cluster = start(600_000, &frequent_checks, clocks.environment());
-    let (address, mut client) = (cluster.address(1), cluster.client(1));
+    let (address, mut client) = (cluster.address(1), cluster.connect(1));
     let heartbeat = join_classic(address, "classic", 600_000);
     join_modern(address, "lives");
     let mut committer = Member::stranger(address, "offsets-only");
     assert_eq!(committer.commit(TOPIC, 42), ErrorCode::None);
-    let mut open = Producer::start(&cluster.bootstrap(), "open", Client::New);
+    let mut open = Producer::start(&cluster.bootstrap(), "open", ClientKind::New);
     open.add(TOPIC, 1);
-    let mut idle = Producer::start(&cluster.bootstrap(), "idle", Client::New);
+    let mut idle = Producer::start(&cluster.bootstrap(), "idle", ClientKind::New);
     idle.write(TOPIC, 0, &["committed"]).unwrap();
     assert_eq!(idle.end(true), 0);
     until("the transaction is complete", || idle.is_over());

@@ -2,9 +2,8 @@
 
 use model::ErrorCode;
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
-use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
+use testkit::requests::{self, CREATE_TOPICS_VERSION, topic};
 
 use super::TOPIC;
 use super::every_type::{TYPES, consumer_join, join_classic, join_modern, lines, start, wait_for_line};
@@ -35,7 +34,7 @@ fn joins_and_evictions_are_logged_for_every_group_type_and_not_again_after_a_res
 #[test]
 fn a_rebalance_names_its_cause_and_client_strings_are_escaped() {
     let cluster = start(600_000, &[], Vec::new());
-    let mut client = cluster.client(1);
+    let mut client = cluster.connect(1);
     let mut heartbeat = |request: ConsumerGroupHeartbeatRequest| {
         let response = client.answer(&request, 1);
         assert_eq!(ErrorCode::from_code(response.error_code), ErrorCode::None);
@@ -43,7 +42,7 @@ fn a_rebalance_names_its_cause_and_client_strings_are_escaped() {
     };
     heartbeat(consumer_join("m", TOPIC));
     let member_epoch = heartbeat(consumer_join("m", "later"));
-    cluster.client(1).create_topic("later", 1);
+    cluster.connect(1).create_topic("later", 1);
     heartbeat(ConsumerGroupHeartbeatRequest { member_epoch, ..consumer_join("m", "later") });
     heartbeat(ConsumerGroupHeartbeatRequest { member_epoch: -1, ..consumer_join("m", "later") });
     wait_for_line(&cluster, &[REBALANCE, "member left"]);
@@ -69,22 +68,14 @@ fn a_rebalance_names_its_cause_and_client_strings_are_escaped() {
 fn topics_are_logged_up_to_a_limit_and_the_rest_are_counted() {
     const CREATED: usize = 250;
     let mut cluster = start(600_000, &[], Vec::new());
-    let mut client = cluster.client(1);
+    let mut client = cluster.connect(1);
     let name = format!("topic=\"{TOPIC}\"");
     wait_for_line(&cluster, &["INFO", "topic created", &name, "partitions=1 replication_factor=1"]);
-    let delete =
-        DeleteTopicsRequest { topic_names: vec![TOPIC.into()], timeout_ms: 60_000, ..Default::default() };
-    assert_eq!(client.answer(&delete, 5).responses[0].error_code, 0);
+    cluster.client().delete_topic(TOPIC);
     wait_for_line(&cluster, &["INFO", "topic deleted", &name]);
 
-    let topic = |n| CreatableTopic {
-        name: format!("many-{n}").into(),
-        num_partitions: 1,
-        replication_factor: 1,
-        ..Default::default()
-    };
-    let topics = (0..CREATED).map(topic).collect();
-    let created = client.answer(&CreateTopicsRequest { topics, timeout_ms: 60_000, ..Default::default() }, 7);
+    let topics = (0..CREATED).map(|n| topic(&format!("many-{n}"), 1, 1));
+    let created = client.answer(&requests::create_topics(topics), CREATE_TOPICS_VERSION);
     assert!(created.topics.iter().all(|topic| topic.error_code == 0));
     cluster.stop(1);
     let logged = lines(&cluster, &["topic created", "topic=\"many-"]).len();

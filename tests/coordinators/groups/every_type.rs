@@ -9,11 +9,12 @@ use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol}
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use protocol::messages::streams_group_heartbeat::{StreamsGroupHeartbeatRequest, Subtopology, Topology};
 use protocol::messages::sync_group::SyncGroupRequest;
+use testkit::RawClient;
+use testkit::requests::topic;
 use tests::cluster::Cluster;
 use tests::wait::until;
 
 use super::TOPIC;
-use super::member::{Member, connect};
 
 pub(super) const TYPES: [&str; 4] = ["classic", "consumer", "share", "streams"];
 
@@ -36,14 +37,15 @@ pub(super) fn start(session_ms: i32, more: &[&str], environment: Vec<(String, St
         "offsets.topic.num.partitions=1",
     ]);
     let cluster = Cluster::start_with_environment(1, &settings, environment);
-    cluster.client(1).create_topic(TOPIC, 1);
-    Member::find_coordinators(cluster.address(1), &["any"]);
+    cluster.create_topic(topic(TOPIC, 1, 1));
+    cluster.client().await_group_coordinator("any");
     cluster
 }
 
 /// Joins a classic group as its only member, and returns a heartbeat request for it.
 pub(super) fn join_classic(address: SocketAddr, group: &str, session_ms: i32) -> HeartbeatRequest {
-    let mut client = connect(address);
+    // The member ID begins with the client ID.
+    let mut client = RawClient::open_as(address, "member");
     let join = JoinGroupRequest {
         group_id: group.into(),
         session_timeout_ms: session_ms,
@@ -67,7 +69,7 @@ pub(super) fn join_classic(address: SocketAddr, group: &str, session_ms: i32) ->
 
 /// Joins the groups `consumer`, `share` and `streams`, each of the type that it is named after.
 pub(super) fn join_modern(address: SocketAddr, member_id: &str) {
-    let mut client = connect(address);
+    let mut client = RawClient::open(address);
     assert_eq!(client.answer(&consumer_join(member_id, TOPIC), 1).error_code, 0);
     let share = ShareGroupHeartbeatRequest {
         group_id: "share".into(),

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use model::ErrorCode;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
-use testkit::RawClient;
+use testkit::{Client, RawClient};
 use tests::broker_process::BrokerProcess;
 use tests::oracle::Oracle;
 use tests::recorded::Recording;
 use tests::wait::until;
 
-use super::member::{Member, connect};
+use super::member::Member;
 
 const CONFIG: [&str; 6] = [
     "group.min.session.timeout.ms=1000",
@@ -41,9 +41,10 @@ fn groups_are_bounded_and_offsets_expire_as_with_apache_kafka() {
 /// Runs the scenario and returns one line per observation.
 fn story(address: SocketAddr) -> Vec<String> {
     for topic in ["kept", "gone"] {
-        connect(address).create_topic(topic, 1);
+        RawClient::open(address).create_topic(topic, 1);
     }
-    Member::find_coordinators(address, &["bounds", "delayed", "simple", "fleeting", "active"]);
+    // All groups share the one partition of the offsets topic.
+    Client::new(&address.to_string()).await_group_coordinator("any");
     let mut told = session_bounds(address);
     told.extend(first_members_wait_for_others_up_to_the_maximum(address));
     told.extend(offsets_of_simple_groups_expire(address));
@@ -53,12 +54,12 @@ fn story(address: SocketAddr) -> Vec<String> {
 
 fn session_bounds(address: SocketAddr) -> Vec<String> {
     let sessions = [-1, 0, 999, 1000, 60_000, 60_001, i32::MAX].into_iter();
-    let code = |session| join(&mut connect(address), 9, "bounds", session).0;
+    let code = |session| join(&mut RawClient::open(address), 9, "bounds", session).0;
     sessions.map(|session| format!("session of {session} ms: {:?}", code(session))).collect()
 }
 
 fn first_members_wait_for_others_up_to_the_maximum(address: SocketAddr) -> Vec<String> {
-    let joining = || std::thread::spawn(move || join(&mut connect(address), 3, "delayed", 30_000));
+    let joining = || std::thread::spawn(move || join(&mut RawClient::open(address), 3, "delayed", 30_000));
     let joined = [joining(), joining()].map(|joining| joining.join().expect("joined"));
     let mut told: Vec<String> = joined
         .iter()
@@ -68,7 +69,7 @@ fn first_members_wait_for_others_up_to_the_maximum(address: SocketAddr) -> Vec<S
         .collect();
     told.sort();
     for version in [3, 9] {
-        let (error, ..) = join(&mut connect(address), version, "delayed", 30_000);
+        let (error, ..) = join(&mut RawClient::open(address), version, "delayed", 30_000);
         told.push(format!("one too many, version {version}: {error:?}"));
     }
     told

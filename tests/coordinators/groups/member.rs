@@ -1,42 +1,21 @@
 //! A classic group member driven by individual requests.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use bytes::Bytes;
 use model::ErrorCode;
 use protocol::Str;
-use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use protocol::messages::describe_groups::DescribeGroupsRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::heartbeat::HeartbeatRequest;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::leave_group::LeaveGroupRequest;
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
+use protocol::messages::offset_commit::OffsetCommitRequest;
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 use testkit::RawClient;
+use testkit::requests;
 use tests::broker_process::BrokerProcess;
-use tests::wait::until;
-
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-pub(super) fn connect(address: SocketAddr) -> RawClient {
-    RawClient::connect(address, "member", TIMEOUT).expect("a connection")
-}
-
-pub(super) fn create_topic(broker: &BrokerProcess, name: &str) {
-    connect(broker.address()).create_topic(name, 1);
-}
-
-pub(super) fn delete_topic(broker: &BrokerProcess, name: &str) {
-    let topic = DeleteTopicState { name: Some(name.into()), ..DeleteTopicState::default() };
-    let request =
-        DeleteTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..DeleteTopicsRequest::default() };
-    assert_eq!(connect(broker.address()).answer(&request, 6).responses[0].error_code, 0);
-}
 
 #[derive(Debug)]
 pub(super) struct Member {
@@ -58,17 +37,6 @@ impl Member {
         let found = member.client.answer(&find, 3);
         assert_eq!(found.error_code, 0, "the first answer is the right one");
         member.joined(&Bytes::new())
-    }
-
-    /// Waits until the groups' coordinators are ready. The offsets topic is created on first use, not always
-    /// immediately, and each of its partitions loads separately.
-    pub(super) fn find_coordinators(address: SocketAddr, groups: &[&str]) {
-        for group in groups {
-            let mut stranger = Self::stranger(address, group);
-            let find = FindCoordinatorRequest { key: (*group).into(), ..FindCoordinatorRequest::default() };
-            until("a coordinator", || stranger.client.answer(&find, 3).error_code == 0);
-            until("it has loaded its groups", || stranger.fetch_error() == 0);
-        }
     }
 
     /// Joins as a consumer that subscribes to `topic`.
@@ -106,15 +74,12 @@ impl Member {
 
     /// Returns a client that inspects the group without joining.
     pub(super) fn stranger(address: SocketAddr, group: &str) -> Self {
-        Self { client: connect(address), group: group.into(), id: Str::default(), generation: -1 }
+        Self { client: RawClient::open(address), group: group.into(), id: Str::default(), generation: -1 }
     }
 
     pub(super) fn reconnect(&mut self, broker: &BrokerProcess) {
-        self.client = connect(broker.address());
-        // The group may still be loading.
-        while self.fetch_error() != 0 {
-            std::thread::sleep(Duration::from_millis(10));
-        }
+        broker.client().await_group_coordinator(&self.group);
+        self.client = broker.connect();
     }
 
     pub(super) fn sync(&mut self, assignment: &[u8]) -> (ErrorCode, Vec<u8>) {
@@ -145,39 +110,18 @@ impl Member {
     }
 
     pub(super) fn commit(&mut self, topic: &str, offset: i64) -> ErrorCode {
-        let partition = OffsetCommitRequestPartition { committed_offset: offset, ..Default::default() };
-        let topic = OffsetCommitRequestTopic {
-            name: topic.into(),
-            partitions: vec![partition],
-            ..OffsetCommitRequestTopic::default()
-        };
-        let request = OffsetCommitRequest {
-            group_id: self.group.clone(),
-            generation_id_or_member_epoch: self.generation,
-            member_id: self.id.clone(),
-            topics: vec![topic],
-            ..OffsetCommitRequest::default()
-        };
-        ErrorCode::from_code(self.client.answer(&request, 9).topics[0].partitions[0].error_code)
+        self.send_commit(requests::offset_commit(&self.group, topic, 0, offset), 9)
     }
 
     /// Commits an offset to be kept for `retention_ms`, or for the broker's default if that is −1.
     pub(super) fn commit_for(&mut self, topic: &str, offset: i64, retention_ms: i64) -> ErrorCode {
-        let partition = OffsetCommitRequestPartition { committed_offset: offset, ..Default::default() };
-        let topic = OffsetCommitRequestTopic {
-            name: topic.into(),
-            partitions: vec![partition],
-            ..OffsetCommitRequestTopic::default()
-        };
-        let request = OffsetCommitRequest {
-            group_id: self.group.clone(),
-            generation_id_or_member_epoch: self.generation,
-            member_id: self.id.clone(),
-            retention_time_ms: retention_ms,
-            topics: vec![topic],
-            ..OffsetCommitRequest::default()
-        };
-        ErrorCode::from_code(self.client.answer(&request, 2).topics[0].partitions[0].error_code)
+        let request = requests::offset_commit(&self.group, topic, 0, offset);
+        self.send_commit(OffsetCommitRequest { retention_time_ms: retention_ms, ..request }, 2)
+    }
+
+    fn send_commit(&mut self, mut request: OffsetCommitRequest, version: i16) -> ErrorCode {
+        (request.member_id, request.generation_id_or_member_epoch) = (self.id.clone(), self.generation);
+        ErrorCode::from_code(self.client.answer(&request, version).topics[0].partitions[0].error_code)
     }
 
     pub(super) fn leave(&mut self) -> ErrorCode {
@@ -196,25 +140,14 @@ impl Member {
             partition_indexes: vec![0],
             ..OffsetFetchRequestTopic::default()
         };
-        let fetched = self.fetch(vec![topic]);
-        assert_eq!(fetched.error_code, 0);
-        fetched.topics[0].partitions[0].committed_offset
-    }
-
-    fn fetch_error(&mut self) -> i16 {
-        self.fetch(Vec::new()).error_code
-    }
-
-    fn fetch(
-        &mut self,
-        topics: Vec<OffsetFetchRequestTopic>,
-    ) -> protocol::messages::offset_fetch::OffsetFetchResponse {
         let request = OffsetFetchRequest {
             group_id: self.group.clone(),
-            topics: Some(topics),
-            ..OffsetFetchRequest::default()
+            topics: Some(vec![topic]),
+            ..Default::default()
         };
-        self.client.answer(&request, 7)
+        let fetched = self.client.answer(&request, 7);
+        assert_eq!(fetched.error_code, 0);
+        fetched.topics[0].partitions[0].committed_offset
     }
 
     /// Returns the group's state from DescribeGroups.

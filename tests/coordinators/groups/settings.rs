@@ -1,16 +1,14 @@
 //! Settings of a group that has members.
 
-use std::time::Duration;
-
 use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use testkit::RawClient;
+use testkit::requests::{self, ConfigResource};
 use tests::broker_process::BrokerProcess;
-use tests::tool::Tool;
 use tests::wait::until;
 
+const KEY: &str = "consumer.heartbeat.interval.ms";
 const DEFAULT_MS: i32 = 5_000;
 const CHANGED_MS: i32 = 7_000;
 
@@ -23,10 +21,8 @@ struct Consumer {
 
 impl Consumer {
     fn join(broker: &BrokerProcess, group: &'static str) -> Self {
-        let mut client = RawClient::connect(broker.address(), "settings", Duration::from_secs(60)).unwrap();
-        let find = FindCoordinatorRequest { key: group.into(), ..FindCoordinatorRequest::default() };
-        until("there is a coordinator", || client.answer(&find, 3).error_code == 0);
-        let mut consumer = Self { client, group, epoch: 0 };
+        broker.client().await_group_coordinator(group);
+        let mut consumer = Self { client: broker.connect(), group, epoch: 0 };
         let joined = consumer.ask(ConsumerGroupHeartbeatRequest {
             rebalance_timeout_ms: 60_000,
             subscribed_topic_names: Some(vec!["any".into()]),
@@ -54,22 +50,13 @@ impl Consumer {
 }
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn a_new_heartbeat_interval_reaches_the_members_of_its_group() {
     let broker = BrokerProcess::start(&[]);
     let (mut changed, mut other) = (Consumer::join(&broker, "changed"), Consumer::join(&broker, "other"));
-    let alter = |change: [&str; 2]| {
-        let group = ["--alter", "--entity-type", "groups", "--entity-name", "changed"];
-        let address = broker.address().to_string();
-        Tool::kafka("kafka-configs")
-            .args(["--bootstrap-server", &address])
-            .args(group)
-            .args(change)
-            .succeeds();
-    };
-    alter(["--add-config", &format!("consumer.heartbeat.interval.ms={CHANGED_MS}")]);
+    broker.client().set_configs(ConfigResource::Group, "changed", &[(KEY, &CHANGED_MS.to_string())]);
     until("the member hears of it", || changed.interval_ms() == CHANGED_MS);
     assert_eq!(other.interval_ms(), DEFAULT_MS, "another group keeps what it has");
-    alter(["--delete-config", "consumer.heartbeat.interval.ms"]);
+    let delete = requests::delete_config(ConfigResource::Group, "changed", KEY);
+    assert_eq!(broker.connect().answer(&delete, 1).responses[0].error_code, 0);
     until("the member hears that it is as before", || changed.interval_ms() == DEFAULT_MS);
 }

@@ -1,24 +1,21 @@
 //! A client that sends a share coordinator the requests that brokers send.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use model::{ErrorCode, Uuid};
 use protocol::Str;
 use protocol::messages::delete_share_group_state::{self as delete, DeleteShareGroupStateRequest};
-use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::initialize_share_group_state::{
     self as initialize, InitializeShareGroupStateRequest,
 };
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::read_share_group_state::{self as read, ReadShareGroupStateRequest};
 use protocol::messages::read_share_group_state_summary::{
     self as summary, ReadShareGroupStateSummaryRequest,
 };
 use protocol::messages::write_share_group_state::{self as write, WriteShareGroupStateRequest};
 use testkit::RawClient;
+use testkit::requests::{self, METADATA_VERSION};
 
 const SHARE: i8 = 2;
 
@@ -28,7 +25,7 @@ pub(super) type Batch = (i64, i64, i8, i16);
 type Refused = (ErrorCode, String);
 
 /// A connection for one group and one topic.
-pub(super) struct Client {
+pub(super) struct StateClient {
     raw: RawClient,
     group_id: Str,
     topic_id: Uuid,
@@ -41,13 +38,10 @@ fn checked(code: i16, message: Option<&Str>) -> Result<(), Refused> {
     }
 }
 
-impl Client {
+impl StateClient {
     pub(super) fn connect(address: SocketAddr, group_id: &str, topic: &str) -> Self {
-        const METADATA_VERSION: i16 = 12;
-        let mut raw = RawClient::connect(address, "share-state", Duration::from_secs(90)).unwrap();
-        let topic = MetadataRequestTopic { name: Some(topic.into()), ..MetadataRequestTopic::default() };
-        let request = MetadataRequest { topics: Some(vec![topic]), ..MetadataRequest::default() };
-        let topic_id = raw.answer(&request, METADATA_VERSION).topics[0].topic_id;
+        let mut raw = RawClient::open(address);
+        let topic_id = raw.answer(&requests::metadata(topic), METADATA_VERSION).topics[0].topic_id;
         Self { raw, group_id: group_id.into(), topic_id }
     }
 
@@ -198,33 +192,5 @@ impl Client {
         let answer = self.raw.answer(&request, 0);
         let result = &answer.results[0].partitions[0];
         checked(result.error_code, result.error_message.as_ref())
-    }
-
-    pub(super) fn delete_topic(&mut self, name: &str) {
-        let request = DeleteTopicsRequest {
-            topic_names: vec![name.into()],
-            timeout_ms: 30_000,
-            ..DeleteTopicsRequest::default()
-        };
-        assert_eq!(self.raw.answer(&request, 5).responses[0].error_code, 0);
-    }
-
-    /// Returns the sum of a topic's log start offsets.
-    pub(super) fn log_starts(&mut self, topic: &str, partitions: i32) -> i64 {
-        const EARLIEST: i64 = -2;
-        let partition = |partition_index| ListOffsetsPartition {
-            partition_index,
-            timestamp: EARLIEST,
-            current_leader_epoch: -1,
-            ..ListOffsetsPartition::default()
-        };
-        let topic = ListOffsetsTopic {
-            name: topic.into(),
-            partitions: (0..partitions).map(partition).collect(),
-            ..ListOffsetsTopic::default()
-        };
-        let request =
-            ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..ListOffsetsRequest::default() };
-        self.raw.answer(&request, 5).topics[0].partitions.iter().map(|partition| partition.offset).sum()
     }
 }

@@ -4,12 +4,14 @@ use std::net::Shutdown;
 
 use model::Uuid;
 use protocol::messages::share_fetch::{AcknowledgementBatch, FetchPartition, FetchTopic, ShareFetchRequest};
-use testkit::{RawClient, encode_request};
-use tests::cluster::{Cluster, placed_topic};
+use testkit::requests::assigned_topic;
+use testkit::{RawBatch, RawClient, encode_request};
+use tests::cluster::Cluster;
+use tests::subject::KEEPS_OLD_RECORDS;
 use tests::wait::until;
 
-use super::client::Client;
-use super::dead_letters::{SOURCE, connect, produce};
+use super::client::StateClient;
+use super::dead_letters::SOURCE;
 
 const GROUP: &str = "workers";
 const VERSION: i16 = 2;
@@ -39,22 +41,21 @@ fn fetch(client: &mut RawClient, request: &ShareFetchRequest) -> (i64, i16) {
 #[test]
 fn a_record_that_was_never_sent_does_not_count_as_delivered() {
     let overrides = [
+        KEEPS_OLD_RECORDS,
         "share.coordinator.state.topic.num.partitions=1",
         "share.coordinator.write.timeout.ms=60000",
         "broker.session.timeout.ms=60000",
     ];
     let cluster = Cluster::start(3, &overrides);
-    until("three brokers", || cluster.ids().all(|id| cluster.live_brokers(id) == 3));
-    cluster.create(1, placed_topic(SOURCE, &[&[1]]));
-    until("all know the topic", || cluster.ids().all(|id| cluster.knows(id, SOURCE)));
-    produce(cluster.address(1), 0, &["a", "b"]);
-    let state = |id| Client::connect(cluster.address(id), GROUP, SOURCE);
+    cluster.create_topic(assigned_topic(SOURCE, &[&[1]]));
+    cluster.client().produce(SOURCE, 0, RawBatch::of(&["a", "b"], 1_000));
+    let state = |id| StateClient::connect(cluster.address(id), GROUP, SOURCE);
     until("a loaded coordinator", || {
         state(1).coordinator(0).is_ok_and(|id| state(id).initialize(0, 1, 0).is_ok())
     });
     let (topic_id, coordinator) = (state(1).topic_id(), state(1).coordinator(0).unwrap());
 
-    let (mut member, mut request) = (connect(cluster.address(1)), first_fetch(topic_id, "a"));
+    let (mut member, mut request) = (cluster.connect(1), first_fetch(topic_id, "a"));
     assert_eq!(fetch(&mut member, &request), (0, 1));
     // A paused follower of the state topic keeps the acknowledgement, and thus the response, waiting.
     let follower = if coordinator == 3 { 2 } else { 3 };
@@ -67,5 +68,5 @@ fn a_record_that_was_never_sent_does_not_count_as_delivered() {
     assert_eq!(member.receive().unwrap(), None);
     cluster.signal(follower, "CONT");
 
-    assert_eq!(fetch(&mut connect(cluster.address(1)), &first_fetch(topic_id, "b")), (1, 1));
+    assert_eq!(fetch(&mut cluster.connect(1), &first_fetch(topic_id, "b")), (1, 1));
 }

@@ -1,11 +1,10 @@
 //! Dead letters as `docs/queues.md` sets them up, and the metrics that report a broken setup.
 
-use tests::broker_process::{BrokerProcess, binary};
-use tests::tool::Tool;
+use tests::broker_process::BrokerProcess;
 use tests::wait::until;
 
 use super::member::{Member, REJECT};
-use super::{GROUP, TOPIC, broker, group_metric, ottla};
+use super::{GROUP, TOPIC, broker, group_metric};
 
 const WRITTEN: &str = "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total";
 const REQUESTS: &str = "kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total";
@@ -20,7 +19,7 @@ fn wait_for(broker: &BrokerProcess, metric: &str, value: f64) {
 
 /// Runs a command line that has no quoting.
 fn run(broker: &BrokerProcess, line: &str) -> String {
-    ottla(broker, &line.split_whitespace().skip(1).collect::<Vec<_>>())
+    broker.ottla(&line.split_whitespace().skip(1).collect::<Vec<_>>()).stdout()
 }
 
 #[test]
@@ -53,8 +52,7 @@ fn metrics_report_a_misconfigured_topic_and_every_dropped_letter() {
     assert_eq!(member.fetch(&[]), [(0, 3, 1)]);
     assert_eq!(member.acknowledge(&[(0, 1, REJECT)]), Ok(()));
     wait_for(&broker, DROPPED, 2.0);
-    let doctor =
-        Tool::new(binary()).args(["doctor", "-o", "json", "-b", &broker.address().to_string()]).fails();
+    let doctor = broker.ottla(&["doctor", "-o", "json"]).fails();
     for check in ["KafkaDeadLetterTopicMisconfigured", "KafkaDeadLettersDropped"] {
         assert!(doctor.stdout.contains(check), "{doctor}");
     }

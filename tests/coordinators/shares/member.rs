@@ -1,15 +1,7 @@
 //! A share group member driven by individual requests.
 
-use std::time::Duration;
-
 use model::{ErrorCode, Uuid};
 use protocol::Records;
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::messages::share_acknowledge::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch as ToAcknowledge, ShareAcknowledgeRequest,
 };
@@ -17,11 +9,11 @@ use protocol::messages::share_fetch::{
     AcknowledgementBatch, FetchPartition, FetchTopic, PartitionData, ShareFetchRequest,
 };
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
+use testkit::requests::{self, ConfigResource};
 use testkit::{RawBatch, RawClient, RawRecord};
 use tests::broker_process::BrokerProcess;
 use tests::wait::until;
 
-const TIMEOUT: Duration = Duration::from_secs(30);
 const VERSION: i16 = 2;
 
 pub(super) const ACCEPT: i8 = 1;
@@ -36,26 +28,9 @@ pub(super) type Acquired = (i64, i64, i16);
 
 /// Creates a topic with one partition and configures a group to read it from the start.
 pub(super) fn topic(broker: &BrokerProcess, name: &str, group: &str, configs: &[(&str, &str)]) -> Uuid {
-    let mut client = connect(broker);
-    client.create_topic(name, 1);
-    let all = configs.iter().chain(&[("share.auto.offset.reset", "earliest")]);
-    let configs = all.map(|(name, value)| AlterableConfig {
-        name: (*name).into(),
-        value: Some((*value).into()),
-        ..AlterableConfig::default()
-    });
-    let resource = AlterConfigsResource {
-        resource_type: 32,
-        resource_name: group.into(),
-        configs: configs.collect(),
-        ..AlterConfigsResource::default()
-    };
-    let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
-    let altered = client.answer(&request, 1);
-    assert_eq!(altered.responses[0].error_code, 0, "{altered:?}");
-    let asked = MetadataRequestTopic { name: Some(name.into()), ..MetadataRequestTopic::default() };
-    let request = MetadataRequest { topics: Some(vec![asked]), ..MetadataRequest::default() };
-    client.answer(&request, 12).topics[0].topic_id
+    let configs = [configs, &[("share.auto.offset.reset", "earliest")]].concat();
+    broker.client().set_configs(ConfigResource::Group, group, &configs);
+    broker.client().create_topic(requests::topic(name, 1, 1))
 }
 
 /// Produces one batch with a record for each letter of `keys`, keyed by that letter.
@@ -66,20 +41,7 @@ pub(super) fn produce(broker: &BrokerProcess, topic: &str, keys: &str) {
     for (record, value) in batch.records.iter_mut().zip(&values) {
         *record = RawRecord { key: Some(value.as_bytes().to_vec()), ..std::mem::take(record) };
     }
-    let records = Records::Bytes(batch.encode());
-    let topic = TopicProduceData {
-        name: topic.into(),
-        partition_data: vec![PartitionProduceData { records, ..PartitionProduceData::default() }],
-        ..TopicProduceData::default()
-    };
-    let request =
-        ProduceRequest { acks: -1, timeout_ms: 10_000, topic_data: vec![topic], ..ProduceRequest::default() };
-    let produced = connect(broker).answer(&request, 7);
-    assert_eq!(produced.responses[0].partition_responses[0].error_code, 0);
-}
-
-fn connect(broker: &BrokerProcess) -> RawClient {
-    RawClient::connect(broker.address(), "sharer", TIMEOUT).expect("a connection")
+    broker.client().produce(topic, 0, batch);
 }
 
 #[derive(Debug)]
@@ -102,8 +64,7 @@ impl Member {
             subscribed_topic_names: Some(vec![topic.0.into()]),
             ..ShareGroupHeartbeatRequest::default()
         };
-        let find = FindCoordinatorRequest { key: group.into(), ..FindCoordinatorRequest::default() };
-        assert_eq!(member.client.answer(&find, 3).error_code, 0);
+        broker.client().await_group_coordinator(group);
         until("the member has its partition", || {
             let response = member.client.answer(&heartbeat, 1);
             let is_joined = response.error_code == 0;
@@ -125,7 +86,7 @@ impl Member {
             ..ShareFetchRequest::default()
         };
         let (group, id) = (group.to_owned(), id.to_owned());
-        Self { client: connect(broker), group, id, topic_id, epoch: 0, request }
+        Self { client: broker.connect(), group, id, topic_id, epoch: 0, request }
     }
 
     /// Fetches, and returns the partition's data or the top-level error.

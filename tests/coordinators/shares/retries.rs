@@ -7,9 +7,9 @@ use tests::broker_process::BrokerProcess;
 use tests::wait::until;
 
 use super::member::{ACCEPT, Member, RELEASE, produce};
-use super::{GROUP, TOPIC, broker, group_metric, ottla};
+use super::{GROUP, RETRY_DELAY_MS, TOPIC, broker, configure_group, group_metric};
 
-const ONE_HOUR: (&str, &str) = ("ottla.share.retry.delay.ms", "3600000");
+const ONE_HOUR: (&str, &str) = (RETRY_DELAY_MS, "3600000");
 
 /// Disconnects the group's only member, waits until the broker has closed the share partition, and connects a new member.
 fn replace(broker: &BrokerProcess, member: Member, topic_id: Uuid) -> Member {
@@ -45,7 +45,7 @@ fn a_retry_delay_outlasts_the_last_member_and_the_broker() {
     produce(&broker, TOPIC, "z");
     assert_eq!(member.fetch(&[]), [(4, 4, 1)]);
 
-    ottla(&broker, &["config", "set", &format!("group:{GROUP}"), "ottla.share.retry.delay.ms=0"]);
+    configure_group(&broker, RETRY_DELAY_MS, "0");
     assert_eq!(member.fetch(&[]), [(0, 1, 2)]);
 }
 
@@ -53,7 +53,7 @@ fn a_retry_delay_outlasts_the_last_member_and_the_broker() {
 #[allow(clippy::disallowed_methods)]
 fn a_delay_is_counted_from_the_failure_and_ends_while_workers_keep_reconnecting() {
     let delay = Duration::from_secs(1);
-    let (broker, id) = broker(&[], &[("ottla.share.retry.delay.ms", "1000")], "x");
+    let (broker, id) = broker(&[], &[(RETRY_DELAY_MS, "1000")], "x");
     let mut member = Member::join(&broker, GROUP, "a", (TOPIC, id));
     assert_eq!(member.fetch(&[]), [(0, 0, 1)]);
     // Lets the delay that a new leader would apply pass. Load can only lengthen what is measured below.

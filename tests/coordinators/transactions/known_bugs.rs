@@ -1,21 +1,19 @@
 //! Regression tests for transaction bugs that Apache Kafka had. `docs/reliability.md` lists each bug with its
 //! tests, here and elsewhere.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use model::{BatchBuilder, Compression};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::records::transaction::transaction_log::{TransactionLogKey, TransactionLogValue};
-use protocol::{Encoder, Message, Records};
+use protocol::{Encoder, Message};
 use testkit::RawClient;
+use testkit::requests;
 use tests::broken_batches::NOW;
-use tests::subject::{Subject, unique};
-use tests::tool::Tool;
+use tests::reader::Reader;
+use tests::subject::{KEEPS_OLD_RECORDS, Subject, unique};
 use tests::wait::until;
 
 use super::markers::wire::Wire;
-use super::producer::{self, Client, Producer};
+use super::producer::{self, ClientKind, Producer};
 
 const INVALID_PRODUCER_EPOCH: i16 = 47;
 const INVALID_TXN_STATE: i16 = 48;
@@ -29,13 +27,13 @@ pub(super) fn ends(subject: &Subject, topic: &str) -> (i64, i64) {
 
 /// A batch that arrives after its transaction has ended would start a hanging transaction.
 #[test]
-#[ignore = "tier 2: needs python"]
 fn kafka_14402_a_late_batch_does_not_begin_a_transaction_that_hangs() {
-    let subject = Subject::start();
-    for (client, refusal) in [(Client::Old, INVALID_TXN_STATE), (Client::New, INVALID_PRODUCER_EPOCH)] {
+    let subject = Subject::start_with(&[KEEPS_OLD_RECORDS]);
+    for (client, refusal) in [(ClientKind::Old, INVALID_TXN_STATE), (ClientKind::New, INVALID_PRODUCER_EPOCH)]
+    {
         let topic = subject.create_topic("late", 1, &[]);
         let mut producer = Producer::start(&subject.bootstrap(), &unique("late"), client);
-        if client == Client::Old {
+        if client == ClientKind::Old {
             producer.add(&topic, 1);
         }
         assert_eq!(producer.write(&topic, 0, &["a"]), Ok(0));
@@ -46,10 +44,10 @@ fn kafka_14402_a_late_batch_does_not_begin_a_transaction_that_hangs() {
         assert_eq!(producer.write(&topic, 1, &["late"]), Err(refusal), "{client:?}");
         assert_eq!(ends(&subject, &topic), (2, 2), "nothing is open");
         producer.epoch = next;
-        if client == Client::Old {
+        if client == ClientKind::Old {
             producer.add(&topic, 1);
         }
-        let sequence = i32::from(client == Client::Old);
+        let sequence = i32::from(client == ClientKind::Old);
         assert_eq!(producer.write(&topic, sequence, &["b"]), Ok(2), "{client:?}");
         assert_eq!(producer.end(true), 0);
         until("the marker is there", || ends(&subject, &topic) == (4, 4));
@@ -58,11 +56,10 @@ fn kafka_14402_a_late_batch_does_not_begin_a_transaction_that_hangs() {
 
 /// A delayed EndTxn would commit half of the next transaction.
 #[test]
-#[ignore = "tier 2: needs python"]
 fn kip_890_a_late_end_does_not_end_the_next_transaction() {
-    let subject = Subject::start();
+    let subject = Subject::start_with(&[KEEPS_OLD_RECORDS]);
     let topic = subject.create_topic("late-end", 1, &[]);
-    let mut producer = Producer::start(&subject.bootstrap(), &unique("late-end"), Client::New);
+    let mut producer = Producer::start(&subject.bootstrap(), &unique("late-end"), ClientKind::New);
     for round in 0..2 {
         assert_eq!(producer.write(&topic, 0, &["a"]), Ok(round * 2));
         assert_eq!(producer.end(true), 0);
@@ -82,12 +79,11 @@ fn kip_890_a_late_end_does_not_end_the_next_transaction() {
 /// Epochs run out after 32,766 transactions. The producer continues with a new ID, and nothing is lost or
 /// duplicated.
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
 fn kafka_18660_a_producer_whose_epochs_run_out_goes_on() {
-    let mut subject = Subject::start_with(&["transaction.state.log.num.partitions=1"]);
+    let mut subject = Subject::start_with(&[KEEPS_OLD_RECORDS, "transaction.state.log.num.partitions=1"]);
     let (ids, topic) = ([unique("old"), unique("new")], subject.create_topic("epochs", 1, &[]));
     let bootstrap = subject.bootstrap();
-    let producers = ids.each_ref().map(|id| Producer::start(&bootstrap, id, Client::New));
+    let producers = ids.each_ref().map(|id| Producer::start(&bootstrap, id, ClientKind::New));
     for producer in &producers {
         set_epoch(&bootstrap, producer, 32_760);
     }
@@ -95,12 +91,12 @@ fn kafka_18660_a_producer_whose_epochs_run_out_goes_on() {
     subject.kill();
     let subject = subject.restart();
     let mut values = Vec::new();
-    for (transactional_id, kind) in ids.iter().zip([Client::Old, Client::New]) {
+    for (transactional_id, kind) in ids.iter().zip([ClientKind::Old, ClientKind::New]) {
         let mut producer = Producer::start(&subject.bootstrap(), transactional_id, kind);
         let first_id = producer.id;
         assert_eq!(producer.epoch, 32_761);
         for round in 0..10 {
-            if kind == Client::Old {
+            if kind == ClientKind::Old {
                 producer.add(&topic, 1);
             }
             let value = format!("{kind:?} {round}");
@@ -109,7 +105,7 @@ fn kafka_18660_a_producer_whose_epochs_run_out_goes_on() {
             if round % 3 != 2 {
                 values.push(value);
             }
-            if kind == Client::Old {
+            if kind == ClientKind::Old {
                 producer.init();
             }
         }
@@ -120,9 +116,7 @@ fn kafka_18660_a_producer_whose_epochs_run_out_goes_on() {
 }
 
 pub(super) fn committed(subject: &Subject, topic: &str) -> Vec<String> {
-    let read = ["-C", "-q", "-e", "-t", topic, "-o", "beginning", "-X", "check.crcs=true"];
-    let read = Tool::new("kcat").args(["-b", &subject.bootstrap()]).args(read);
-    read.args(["-X", "isolation.level=read_committed"]).stdout().lines().map(str::to_owned).collect()
+    Reader::new(topic).values(&mut subject.client())
 }
 
 /// Sets a producer's epoch by writing directly to `__transaction_state`, as an administrator may.
@@ -149,40 +143,29 @@ fn set_epoch(bootstrap: &str, producer: &Producer, epoch: i16) {
     let value: Bytes = encode(1, &|out| value.write(out, 1).unwrap());
     let mut batch = BatchBuilder::new();
     batch.push(NOW, Some(&key), Some(&value), &[]);
-    let data =
-        PartitionProduceData { records: Records::Bytes(batch.build()), ..PartitionProduceData::default() };
-    let topic = TopicProduceData {
-        name: "__transaction_state".into(),
-        partition_data: vec![data],
-        ..TopicProduceData::default()
-    };
-    let request =
-        ProduceRequest { acks: -1, timeout_ms: 60_000, topic_data: vec![topic], ..ProduceRequest::default() };
-    let client = RawClient::connect(bootstrap.parse().unwrap(), "__admin_client", Duration::from_secs(90));
-    let answer = client.unwrap().answer(&request, 9);
-    assert_eq!(answer.responses[0].partition_responses[0].error_code, 0, "{answer:?}");
+    let mut admin = RawClient::open_as(bootstrap.parse().unwrap(), "__admin_client");
+    admin.produce(&requests::produce("__transaction_state", 0, batch.build())).unwrap();
 }
 
 /// In Kafka, another request reused the buffer of a compressed batch that was awaiting the coordinator's
 /// verification.
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
 fn kafka_15653_compressed_batches_come_through_the_verification_whole() {
     const PARTITIONS: i32 = 4;
     const ROUNDS: usize = 15;
-    let subject = Subject::start();
+    let subject = Subject::start_with(&[KEEPS_OLD_RECORDS]);
     let topic = subject.create_topic("compressed", PARTITIONS as u32, &[]);
     let bootstrap = subject.bootstrap();
     let writers: Vec<_> = Compression::ALL
         .into_iter()
-        .flat_map(|codec| [(codec, Client::Old), (codec, Client::New)])
+        .flat_map(|codec| [(codec, ClientKind::Old), (codec, ClientKind::New)])
         .map(|(codec, kind)| {
             let (bootstrap, topic) = (bootstrap.clone(), topic.clone());
             std::thread::spawn(move || {
                 let mut producer = Producer::start(&bootstrap, &unique("compressing"), kind);
                 let mut sequence = 0;
                 for round in 0..ROUNDS {
-                    if kind == Client::Old {
+                    if kind == ClientKind::Old {
                         producer.add(&topic, PARTITIONS);
                     }
                     let value = format!("{codec} {kind:?} {round} {}", "x".repeat(500 + round));
@@ -193,19 +176,22 @@ fn kafka_15653_compressed_batches_come_through_the_verification_whole() {
                     });
                     assert!(written.iter().all(Result::is_ok), "{written:?}");
                     assert_eq!(producer.end(true), 0);
-                    sequence = if kind == Client::Old { sequence + 20 } else { 0 };
+                    sequence = if kind == ClientKind::Old { sequence + 20 } else { 0 };
                 }
             })
         })
         .collect();
     let count = writers.len() * ROUNDS * 20 * PARTITIONS as usize;
     writers.into_iter().for_each(|writer| writer.join().unwrap());
-    until("all markers are there", || committed(&subject, &topic).len() == count);
-    let whole = |line: &String| {
+    let reader = Reader::new(&topic);
+    let committed =
+        || (0..PARTITIONS).flat_map(|index| reader.partition(index).values(&mut subject.client()));
+    until("all markers are there", || committed().count() == count);
+    let whole = |line: String| {
         let round: usize = line.split(' ').nth(2).unwrap().parse().unwrap();
         line.ends_with(&"x".repeat(500 + round))
     };
-    assert!(committed(&subject, &topic).iter().all(whole));
+    assert!(committed().all(whole));
 }
 
 /// Every test named in the list of known bugs exists.

@@ -6,8 +6,10 @@ pub(super) mod wire;
 
 use std::path::Path;
 
+use testkit::Client;
+use testkit::requests;
 use tests::oracle::Oracle;
-use tests::subject::{Subject, unique};
+use tests::subject::{Subject, create_topic, unique};
 use tests::tool::Tool;
 use tests::wait::until;
 
@@ -17,7 +19,6 @@ use wire::{Marker, Wire};
 const UNVERIFIED: &str = "transaction.partition.verification.enable=false";
 
 #[test]
-#[ignore = "tier 2: needs python"]
 fn a_reader_of_committed_records_is_woken_by_the_marker_and_leaves_out_what_was_aborted() {
     let subject = Subject::start_with(&[UNVERIFIED]);
     // The markers are much newer than the records and would otherwise roll a new segment.
@@ -50,7 +51,6 @@ fn a_reader_of_committed_records_is_woken_by_the_marker_and_leaves_out_what_was_
 }
 
 #[test]
-#[ignore = "tier 2: needs python"]
 fn late_markers_and_zombies_are_refused() {
     const INVALID_PRODUCER_EPOCH: i16 = 47;
     const COORDINATOR_FENCED: i16 = 52;
@@ -77,16 +77,14 @@ fn late_markers_and_zombies_are_refused() {
 }
 
 #[test]
-#[ignore = "tier 2: needs python"]
 fn offsets_of_a_transaction_wait_for_its_marker_across_kills() {
     const UNSTABLE_OFFSET_COMMIT: i16 = 88;
     let mut subject = Subject::start_with(&[UNVERIFIED, "offsets.topic.num.partitions=1"]);
     let topic = subject.create_topic("offsets", 1, &[]);
     let group = unique("pending");
     let connect = |subject: &Subject| {
-        let mut wire = Wire::connect(&subject.bootstrap(), &topic);
-        until("a coordinator", || wire.has_coordinator(&group));
-        wire
+        subject.client().await_group_coordinator(&group);
+        Wire::connect(&subject.bootstrap(), &topic)
     };
     let mut wire = connect(&subject);
     let commit = |wire: &mut Wire, producer_id, offset| {
@@ -150,7 +148,7 @@ const CONFIGS: [&str; 2] = ["segment.bytes=1048576", "index.interval.bytes=0"];
 const ROUNDS: i32 = 30;
 
 fn create(bootstrap: &str) {
-    Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
+    create_topic(bootstrap, TOPIC, 1, &CONFIGS);
     // Produce one record, so that the partition directory exists and contains the topic ID.
     Tool::python("admin.py").args([bootstrap, "produce", TOPIC, "to be replaced", "1"]).succeeds();
 }
@@ -176,7 +174,7 @@ fn known(wire: &mut Wire) -> Known {
 
 /// Writes interleaved transactions of three producers, leaving the third producer's last one open.
 fn begin(bootstrap: &str) -> Known {
-    Tool::python("admin.py").args([bootstrap, "create", TOPIC, "1"]).args(CONFIGS).succeeds();
+    create_topic(bootstrap, TOPIC, 1, &CONFIGS);
     let mut wire = Wire::connect(bootstrap, TOPIC);
     let long = "x".repeat(60_000);
     for round in 0..ROUNDS {
@@ -201,7 +199,8 @@ fn begin(bootstrap: &str) -> Known {
 /// Checks that another broker has the same state, and ends the open transaction there.
 fn go_on(bootstrap: &str, written: &Known) {
     let mut wire = Wire::connect(bootstrap, TOPIC);
-    until("the partition has a leader", || wire.is_led());
+    // Waits until the partition is served.
+    Client::new(bootstrap).fetch(&requests::fetch(TOPIC, 0, 0, 1));
     assert_eq!(&known(&mut wire), written);
     let marker = Marker { coordinator_epoch: 1, ..Marker::abort(3, 0) };
     assert_eq!(wire.mark(marker), 0);

@@ -2,39 +2,32 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use tests::subject::{Subject, unique};
-use tests::tool::Tool;
+use tests::subject::{KEEPS_OLD_RECORDS, Subject, unique};
 use tests::wait::until;
 
 use super::known_bugs::{committed, ends};
-use super::producer::{Client, Producer};
+use super::producer::{ClientKind, Producer};
 
 const INVALID_PRODUCER_EPOCH: i16 = 47;
 const INVALID_TXN_STATE: i16 = 48;
 const PRODUCER_FENCED: i16 = 90;
 
-fn delete(subject: &Subject, topic: &str) {
-    let delete = ["--bootstrap-server", &subject.bootstrap(), "--delete", "--topic", topic];
-    Tool::kafka("kafka-topics").args(delete).succeeds();
-}
-
 /// Markers for the deleted topic are skipped, the others are written, and the producer continues.
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
 fn a_transaction_ends_though_one_of_its_topics_is_deleted() {
-    let subject = Subject::start();
-    for client in [Client::Old, Client::New] {
+    let subject = Subject::start_with(&[KEEPS_OLD_RECORDS]);
+    for client in [ClientKind::Old, ClientKind::New] {
         let (gone, stays) = (subject.create_topic("gone", 3, &[]), subject.create_topic("stays", 1, &[]));
         let mut producer = Producer::start(&subject.bootstrap(), &unique("deleting"), client);
         for round in 0..2 {
             for topic in [&gone, &stays].into_iter().skip(round) {
-                if client == Client::Old {
+                if client == ClientKind::Old {
                     producer.add(topic, 1);
                 }
                 producer.write(topic, producer.next_sequence(topic), &["a"]).unwrap();
             }
             if round == 0 {
-                delete(&subject, &gone);
+                subject.client().delete_topic(&gone);
             }
             assert_eq!(producer.end(true), 0);
             let end = 2 * (round as i64 + 1);
@@ -47,15 +40,14 @@ fn a_transaction_ends_though_one_of_its_topics_is_deleted() {
 /// Two producers keep fencing each other. Every transaction must be atomic, and every acknowledged one must
 /// be present.
 #[test]
-#[ignore = "tier 2: needs kcat, python"]
 fn producers_that_share_an_id_fence_each_other_and_tear_nothing() {
     const TRANSACTIONS: usize = 40;
-    let subject = Subject::start();
+    let subject = Subject::start_with(&[KEEPS_OLD_RECORDS]);
     let (topic, id) = (subject.create_topic("shared", 1, &[]), unique("shared"));
     let ended = AtomicUsize::new(0);
     let run = |name: &str| {
         let mut acknowledged = Vec::new();
-        let mut producer = Producer::start(&subject.bootstrap(), &id, Client::New);
+        let mut producer = Producer::start(&subject.bootstrap(), &id, ClientKind::New);
         for number in 0.. {
             if ended.load(Ordering::Relaxed) >= TRANSACTIONS {
                 break;

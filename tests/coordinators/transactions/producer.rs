@@ -1,26 +1,23 @@
 //! A transactional producer that gives the test control over each request to a real coordinator.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use model::{Compression, compression::compress};
-use protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
+use model::{Compression, compress};
+use protocol::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxnTopic,
+};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
 use protocol::messages::end_txn::EndTxnRequest;
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{Records, UnknownTags};
-use testkit::{RawBatch, RawClient};
+use testkit::{Client, Coordinator, RawBatch, RawClient, Request};
 use tests::broken_batches::NOW;
 use tests::wait::until;
 
 pub(crate) const CONCURRENT_TRANSACTIONS: i16 = 51;
 /// The error that old clients receive instead.
 const NOT_ENOUGH_REPLICAS: i16 = 19;
-const NOT_COORDINATOR: i16 = 16;
-const COORDINATOR_NOT_AVAILABLE: i16 = 15;
-const COORDINATOR_LOAD_IN_PROGRESS: i16 = 14;
 /// The transactional bit in a batch's attributes.
 pub(crate) const TRANSACTIONAL: i16 = 0x10;
 /// Long enough that a slow test never times out a transaction.
@@ -28,7 +25,7 @@ const TRANSACTION_TIMEOUT_MS: i32 = 600_000;
 
 /// The client generation, as implied by its request versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Client {
+pub(crate) enum ClientKind {
     /// Adds partitions explicitly and keeps its epoch.
     Old,
     /// The broker adds partitions implicitly, and each transaction has its own epoch.
@@ -36,8 +33,11 @@ pub(crate) enum Client {
 }
 
 pub(crate) struct Producer {
-    client: RawClient,
-    kind: Client,
+    /// For requests to the coordinator.
+    client: Client,
+    /// For writes, whose first response is under test.
+    connection: RawClient,
+    kind: ClientKind,
     pub(crate) transactional_id: String,
     pub(crate) id: i64,
     pub(crate) epoch: i16,
@@ -46,24 +46,18 @@ pub(crate) struct Producer {
 }
 
 impl Producer {
-    pub(crate) fn start(bootstrap: &str, transactional_id: &str, kind: Client) -> Self {
+    pub(crate) fn start(bootstrap: &str, transactional_id: &str, kind: ClientKind) -> Self {
         let transactional_id = transactional_id.to_owned();
-        let (client, sequences) = (connect(bootstrap), BTreeMap::new());
-        let mut producer = Self { client, kind, transactional_id, id: -1, epoch: -1, sequences };
-        // The first FindCoordinator request creates the transaction state topic.
-        let find = FindCoordinatorRequest {
-            key: (&*producer.transactional_id).into(),
-            key_type: 1,
-            ..FindCoordinatorRequest::default()
-        };
-        until("a coordinator", || producer.client.answer(&find, 3).error_code == 0);
+        let (client, connection) = (Client::new(bootstrap), RawClient::open(bootstrap.parse().unwrap()));
+        let sequences = BTreeMap::new();
+        let mut producer = Self { client, connection, kind, transactional_id, id: -1, epoch: -1, sequences };
         producer.init();
         producer
     }
 
     /// Reconnects after a broker restart.
     pub(crate) fn connect_again(&mut self, bootstrap: &str) {
-        self.client = connect(bootstrap);
+        self.connection = RawClient::open(bootstrap.parse().unwrap());
     }
 
     /// Returns whether the last transaction is complete.
@@ -72,7 +66,7 @@ impl Producer {
             transactional_ids: vec![(&*self.transactional_id).into()],
             ..DescribeTransactionsRequest::default()
         };
-        let state = self.client.answer(&request, 0).transaction_states.remove(0);
+        let state = self.connection.answer(&request, 0).transaction_states.remove(0);
         state.error_code == 0 && state.transaction_state.starts_with("Complete")
     }
 
@@ -83,12 +77,9 @@ impl Producer {
             transaction_timeout_ms: TRANSACTION_TIMEOUT_MS,
             ..InitProducerIdRequest::default()
         };
-        until("a producer id", || {
-            let answer = self.client.answer(&request, 4);
-            (self.id, self.epoch) = (answer.producer_id, answer.producer_epoch);
-            assert!(answer.error_code == 0 || is_temporary(answer.error_code), "{answer:?}");
-            answer.error_code == 0
-        });
+        let response = self.call(&request, 4, |it| it.error_code);
+        assert_eq!(response.error_code, 0, "{response:?}");
+        (self.id, self.epoch) = (response.producer_id, response.producer_epoch);
     }
 
     /// Adds a topic's first `partitions` partitions to the transaction, waiting for the previous one to
@@ -106,14 +97,12 @@ impl Producer {
             v3_and_below_topics: vec![topic],
             ..AddPartitionsToTxnRequest::default()
         };
-        until("the partitions are added", || {
-            let answer = self.client.answer(&request, 3);
-            let results = answer.results_by_topic_v3_and_below.iter();
-            let codes: Vec<i16> =
-                results.flat_map(|it| &it.results_by_partition).map(|it| it.partition_error_code).collect();
-            assert!(codes.iter().all(|code| *code == 0 || is_temporary(*code)), "{codes:?}");
-            codes.iter().all(|code| *code == 0)
-        });
+        let first_error = |response: &AddPartitionsToTxnResponse| {
+            let results =
+                response.results_by_topic_v3_and_below.iter().flat_map(|it| &it.results_by_partition);
+            results.map(|it| it.partition_error_code).find(|code| *code != 0).unwrap_or(0)
+        };
+        assert_eq!(first_error(&self.call(&request, 3, first_error)), 0);
     }
 
     /// Writes the same batch to the first `partitions` partitions and returns each offset or error code.
@@ -147,7 +136,7 @@ impl Producer {
             topic_data: vec![topic],
             ..ProduceRequest::default()
         };
-        let answer = self.client.answer(&request, if self.kind == Client::Old { 9 } else { 12 });
+        let answer = self.connection.answer(&request, if self.kind == ClientKind::Old { 9 } else { 12 });
         let mut partitions = answer.responses[0].partition_responses.clone();
         partitions.sort_by_key(|partition| partition.index);
         let outcome = |code, offset| if code == 0 { Ok(offset) } else { Err(code) };
@@ -180,24 +169,25 @@ impl Producer {
             committed: is_commit,
             ..EndTxnRequest::default()
         };
-        let mut code = 0;
-        until("the transaction is decided", || {
-            let answer = self.client.answer(&request, if self.kind == Client::Old { 4 } else { 5 });
-            code = answer.error_code;
-            if code == 0 && self.kind == Client::New {
-                (self.id, self.epoch) = (answer.producer_id, answer.producer_epoch);
-            }
-            !is_temporary(code)
-        });
-        code
+        let version = if self.kind == ClientKind::Old { 4 } else { 5 };
+        let response = self.call(&request, version, |it| it.error_code);
+        if response.error_code == 0 && self.kind == ClientKind::New {
+            (self.id, self.epoch) = (response.producer_id, response.producer_epoch);
+        }
+        response.error_code
     }
-}
 
-fn connect(bootstrap: &str) -> RawClient {
-    RawClient::connect(bootstrap.parse().unwrap(), "by hand", Duration::from_secs(90)).unwrap()
-}
-
-fn is_temporary(code: i16) -> bool {
-    [CONCURRENT_TRANSACTIONS, NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS]
-        .contains(&code)
+    fn call<Q: Request>(
+        &mut self,
+        request: &Q,
+        version: i16,
+        error_code: impl Fn(&Q::Response) -> i16,
+    ) -> Q::Response {
+        self.client.call_coordinator(
+            Coordinator::Transaction(&self.transactional_id),
+            request,
+            version,
+            error_code,
+        )
+    }
 }

@@ -1,47 +1,54 @@
 //! A log whose compaction fails is reported and does not affect other logs.
 
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
+use testkit::requests::{ConfigResource, topic, with_configs};
+use testkit::{RawBatch, RawRecord};
+use tests::broken_batches::NOW;
 use tests::broker_process::BrokerProcess;
-use tests::tool::Tool;
+use tests::reader::Reader;
 use tests::wait::until;
 
-use super::traffic::{kcat, scrape};
+use super::traffic::scrape;
 
-const CONFIGS: [&str; 3] = ["cleanup.policy=compact", "segment.bytes=1048576", "min.cleanable.dirty.ratio=1"];
+const CONFIGS: [(&str, &str); 3] =
+    [("cleanup.policy", "compact"), ("segment.bytes", "1048576"), ("min.cleanable.dirty.ratio", "1")];
 
-fn read(broker: &BrokerProcess, topic: &str, offset: &str) -> usize {
-    let read = ["-C", "-q", "-e", "-t", topic, "-p", "0", "-o", offset, "-f", "%k\n"];
-    kcat(broker, &read).stdout().lines().count()
+/// Returns a batch of 100-byte values with 100 different keys.
+fn batch(numbers: Range<i64>) -> RawBatch {
+    let record = |number: i64| RawRecord {
+        key: Some((number % 100).to_string().into_bytes()),
+        value: Some(format!("{number:0>100}").into_bytes()),
+        ..RawRecord::default()
+    };
+    RawBatch { records: numbers.map(record).collect(), ..RawBatch::of(&[], NOW) }
 }
 
 #[test]
-#[ignore = "tier 2: needs java, kcat, python"]
 fn a_damaged_segment_is_reported_and_the_rest_goes_on() {
-    const RECORDS: usize = 40_000;
+    const RECORDS: i64 = 40_000;
     let mut broker = BrokerProcess::start(&["log.cleaner.backoff.ms=100"]);
-    let lines: String = (0..RECORDS).map(|n| format!("{}\t{n:0>100}\n", n % 100)).collect();
-    for topic in ["damaged", "whole"] {
-        let create = [&*broker.address().to_string(), "create", topic, "1"].map(str::to_owned);
-        Tool::python("admin.py").args(create).args(CONFIGS).succeeds();
-        kcat(&broker, &["-P", "-q", "-t", topic, "-p", "0", "-K", "\t"]).stdin(lines.clone()).succeeds();
+    let mut client = broker.client();
+    for name in ["damaged", "whole"] {
+        client.create_topic(with_configs(topic(name, 1, 1), &CONFIGS));
+        for first in (0..RECORDS).step_by(1_000) {
+            client.produce(name, 0, batch(first..first + 1_000));
+        }
     }
     broker.stop();
     let path = broker.data_dir().join("damaged-0/00000000000000000000.log");
     let segment = std::fs::File::options().write(true).open(path).unwrap();
     segment.write_all_at(b"?", 500_000).unwrap();
     let broker = broker.restart();
-    let bootstrap = broker.address().to_string();
-    for topic in ["damaged", "whole"] {
-        let alter = ["--bootstrap-server", &bootstrap, "--alter", "--entity-type", "topics", "--entity-name"];
-        let due = ["--add-config", "min.cleanable.dirty.ratio=0.01"];
-        Tool::kafka("kafka-configs").args(alter).arg(topic).args(due).succeeds();
+    for name in ["damaged", "whole"] {
+        client.set_configs(ConfigResource::Topic, name, &[("min.cleanable.dirty.ratio", "0.01")]);
     }
     // A new log's segment may exceed its size limit. The next record rolls it.
-    kcat(&broker, &["-P", "-q", "-t", "whole", "-p", "0", "-K", "\t"]).stdin("0\trecord\n").succeeds();
+    client.produce("whole", 0, batch(0..1));
     // Read the log, because idle logs are checked only once a minute.
-    assert_eq!(read(&broker, "damaged", &(RECORDS - 1).to_string()), 1);
-    until("one is compacted", || read(&broker, "whole", "beginning") < RECORDS / 2);
+    assert_eq!(Reader::new("damaged").read(&mut client, RECORDS - 1, RECORDS).len(), 1);
+    until("one is compacted", || Reader::new("whole").read_all(&mut client).len() < RECORDS as usize / 2);
     let dir = broker.data_dir().to_str().unwrap();
     let set_aside = |what: &str| {
         let name = format!("kafka_log_logcleanermanager_uncleanable_{what}");
@@ -51,6 +58,6 @@ fn a_damaged_segment_is_reported_and_the_rest_goes_on() {
     assert_eq!(set_aside("partitions_count"), 1.0);
     assert!(set_aside("bytes") > 2_000_000.0, "{}", set_aside("bytes"));
     // The log still accepts records and serves the undamaged ones.
-    kcat(&broker, &["-P", "-q", "-t", "damaged", "-p", "0", "-K", "\t"]).stdin("new\trecord\n").succeeds();
-    assert_eq!(read(&broker, "damaged", &(RECORDS - 1_000).to_string()), 1_001);
+    client.produce("damaged", 0, batch(0..1));
+    assert_eq!(Reader::new("damaged").read(&mut client, RECORDS - 1_000, RECORDS + 1).len(), 1_001);
 }

@@ -6,7 +6,7 @@ use protocol::ApiKey;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::get_telemetry_subscriptions::GetTelemetrySubscriptionsRequest;
 use protocol::messages::push_telemetry::PushTelemetryRequest;
-use testkit::RawClient;
+use testkit::requests::ConfigResource;
 use tests::broker_process::BrokerProcess;
 use tests::tool::{Tool, end};
 use tests::wait::until;
@@ -52,7 +52,7 @@ fn javas_clients_push_what_they_are_asked_for() {
 }
 
 fn is_offered_to(broker: &BrokerProcess, software: &str) -> bool {
-    let mut client = RawClient::connect(broker.address(), "asking", Duration::from_secs(60)).unwrap();
+    let mut client = broker.connect();
     let request = ApiVersionsRequest {
         client_software_name: software.into(),
         client_software_version: "2.5.0".into(),
@@ -88,25 +88,28 @@ fn clients_of_librdkafka_push_too() {
 }
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn a_client_that_pushes_too_much_too_often_or_what_nobody_wants_is_told() {
     let broker = BrokerProcess::start(&["telemetry.max.bytes=1000"]);
-    subscribe(&broker, "a");
-    let mut client = RawClient::connect(broker.address(), "pushing", Duration::from_secs(60)).unwrap();
+    let configure =
+        |configs: &[_]| broker.client().set_configs(ConfigResource::ClientMetrics, "all", configs);
+    configure(&[("metrics", "a"), ("interval.ms", "200000")]);
+    let mut client = broker.connect();
     let ask = GetTelemetrySubscriptionsRequest::default();
     let subscribed = client.answer(&ask, 0);
-    assert_eq!((subscribed.error_code, subscribed.push_interval_ms), (0, 1000));
+    assert_eq!((subscribed.error_code, subscribed.push_interval_ms), (0, 200_000));
     assert_eq!((subscribed.telemetry_max_bytes, subscribed.delta_temporality), (1000, false));
     let again = GetTelemetrySubscriptionsRequest { client_instance_id: subscribed.client_instance_id, ..ask };
     assert_eq!(client.answer(&again, 0).error_code, THROTTLED);
 
+    configure(&[("interval.ms", "100")]);
+    let subscribed = client.answer(&GetTelemetrySubscriptionsRequest::default(), 0);
     let push = PushTelemetryRequest {
         client_instance_id: subscribed.client_instance_id,
         subscription_id: subscribed.subscription_id,
         ..PushTelemetryRequest::default()
     };
     let mut push_after_interval = |push: PushTelemetryRequest| {
-        std::thread::sleep(Duration::from_millis(1100));
+        std::thread::sleep(Duration::from_millis(110));
         client.answer(&push, 0).error_code
     };
     assert_eq!(push_after_interval(push.clone()), 0, "a push without metrics");
@@ -117,6 +120,6 @@ fn a_client_that_pushes_too_much_too_often_or_what_nobody_wants_is_told() {
     assert_eq!(push_after_interval(swelling), TOO_LARGE);
     let unknown = PushTelemetryRequest { compression_type: 9, metrics: vec![0].into(), ..push.clone() };
     assert_eq!(push_after_interval(unknown), NO_SUCH_COMPRESSION);
-    subscribe(&broker, "b");
+    configure(&[("metrics", "b")]);
     assert_eq!(push_after_interval(push), UNKNOWN_SUBSCRIPTION);
 }

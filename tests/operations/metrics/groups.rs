@@ -1,19 +1,13 @@
 //! Group metrics compatible with `kafka_exporter`, and lag measured in time.
 
-use std::time::Duration;
-
-use protocol::Records;
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use testkit::{RawBatch, RawClient};
+use testkit::RawBatch;
+use testkit::requests::{assigned_topic, topic};
 use tests::broker_process::BrokerProcess;
-use tests::cluster::{Cluster, placed_topic};
+use tests::cluster::Cluster;
 use tests::ports::free_ports;
-use tests::tool::{Tool, end};
+use tests::subject::KEEPS_OLD_RECORDS;
+use tests::tool::end;
 use tests::wait::until;
 
 use super::http::get;
@@ -27,54 +21,14 @@ fn scrape(broker: &BrokerProcess) -> Samples {
     Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics").body)
 }
 
-fn produce(client: &mut RawClient, topic: &str, values: &[&str]) {
-    let data = PartitionProduceData {
-        index: 0,
-        records: Records::Bytes(RawBatch::of(values, LONG_AGO_MS).encode()),
-        ..PartitionProduceData::default()
-    };
-    let topic_data = vec![TopicProduceData {
-        name: topic.into(),
-        partition_data: vec![data],
-        ..TopicProduceData::default()
-    }];
-    let request = ProduceRequest { acks: -1, timeout_ms: 30_000, topic_data, ..ProduceRequest::default() };
-    assert_eq!(client.answer(&request, 9).responses[0].partition_responses[0].error_code, 0);
-}
-
-fn commit(client: &mut RawClient, group: &str, topic: &str, offset: i64) {
-    let find = FindCoordinatorRequest { key: group.into(), ..FindCoordinatorRequest::default() };
-    let partition = OffsetCommitRequestPartition {
-        partition_index: 0,
-        committed_offset: offset,
-        ..OffsetCommitRequestPartition::default()
-    };
-    let topics = vec![OffsetCommitRequestTopic {
-        name: topic.into(),
-        partitions: vec![partition],
-        ..OffsetCommitRequestTopic::default()
-    }];
-    let request = OffsetCommitRequest {
-        group_id: group.into(),
-        generation_id_or_member_epoch: -1,
-        topics,
-        ..OffsetCommitRequest::default()
-    };
-    // The first FindCoordinator request creates the offsets topic.
-    until("the offset is committed", || {
-        client.answer(&find, 2).error_code == 0
-            && client.answer(&request, 8).topics[0].partitions[0].error_code == 0
-    });
-}
-
 #[test]
 fn a_group_that_lags_is_told_in_records_and_in_seconds() {
-    let broker = BrokerProcess::start(&[]);
-    let mut client = RawClient::connect(broker.address(), "metrics-test", Duration::from_secs(60)).unwrap();
-    client.create_topic("orders", 1);
-    produce(&mut client, "orders", &["0", "1", "2", "3"]);
-    produce(&mut client, "orders", &["4", "5", "6"]);
-    commit(&mut client, "billing", "orders", 2);
+    let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS]);
+    let mut client = broker.client();
+    client.create_topic(topic("orders", 1, 1));
+    client.produce("orders", 0, RawBatch::of(&["0", "1", "2", "3"], LONG_AGO_MS));
+    client.produce("orders", 0, RawBatch::of(&["4", "5", "6"], LONG_AGO_MS));
+    client.commit_offset("billing", "orders", 0, 2);
 
     let partition = [("consumergroup", "billing"), ("topic", "orders"), ("partition", "0")];
     let topic = &partition[..2];
@@ -95,19 +49,17 @@ fn a_group_that_lags_is_told_in_records_and_in_seconds() {
     let lag = samples.value("ottla_group_lag_seconds", &partition);
     assert!((since - 10.0..since + 86_400.0).contains(&lag), "{lag} is about {since}");
 
-    commit(&mut client, "billing", "orders", 7);
+    client.commit_offset("billing", "orders", 0, 7);
     let samples = scrape(&broker);
     assert_eq!(samples.value("kafka_consumergroup_lag", &partition), 0.0);
     assert_eq!(samples.value("ottla_group_lag_seconds", &partition), 0.0);
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat"]
 fn members_of_a_group_are_counted_while_they_are_there() {
-    let broker = BrokerProcess::start(&[]);
-    let address = broker.address().to_string();
-    Tool::new("kcat").args(["-b", &address, "-P", "-t", "t", "-p", "0"]).stdin("x\n").succeeds();
-    let member = Tool::new("kcat").args(["-b", &address, "-q", "-G", "readers", "t"]).spawn();
+    let broker = BrokerProcess::start(&["group.initial.rebalance.delay.ms=0"]);
+    broker.client().create_topic(topic("t", 1, 1));
+    let member = broker.ottla(&["consume", "t", "--group", "readers", "--follow"]).spawn();
     let stable = "kafka_coordinator_group_groupmetadatamanager_numgroupsstable";
     until("the group is stable", || scrape(&broker).get(stable, &[]) == Some(1.0));
     let members = [("consumergroup", "readers")];
@@ -118,11 +70,11 @@ fn members_of_a_group_are_counted_while_they_are_there() {
 /// Member count and lag are reported as for a classic group.
 #[test]
 fn a_group_of_the_newer_protocol_is_told_by_type_and_state() {
-    let broker = BrokerProcess::start(&[]);
-    let mut client = RawClient::connect(broker.address(), "metrics-test", Duration::from_secs(60)).unwrap();
-    client.create_topic("orders", 1);
-    produce(&mut client, "orders", &["0", "1", "2", "3"]);
-    commit(&mut client, "billing", "orders", 1);
+    let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS]);
+    let mut client = broker.client();
+    client.create_topic(topic("orders", 1, 1));
+    client.produce("orders", 0, RawBatch::of(&["0", "1", "2", "3"], LONG_AGO_MS));
+    client.commit_offset("billing", "orders", 0, 1);
     let joins = ConsumerGroupHeartbeatRequest {
         group_id: "billing".into(),
         member_id: "one".into(),
@@ -131,7 +83,7 @@ fn a_group_of_the_newer_protocol_is_told_by_type_and_state() {
         topic_partitions: Some(Vec::new()),
         ..ConsumerGroupHeartbeatRequest::default()
     };
-    assert_eq!(client.answer(&joins, 1).error_code, 0);
+    assert_eq!(broker.connect().answer(&joins, 1).error_code, 0);
 
     const COORDINATOR: &str = "kafka_server_group_coordinator_metrics";
     let samples = scrape(&broker);
@@ -152,37 +104,34 @@ fn a_group_of_the_newer_protocol_is_told_by_type_and_state() {
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat"]
 fn a_trailing_transaction_marker_is_no_lag_in_time() {
-    let broker = BrokerProcess::start(&[]);
-    let address = broker.address().to_string();
-    let mut client = RawClient::connect(broker.address(), "metrics-test", Duration::from_secs(60)).unwrap();
-    client.create_topic("orders", 1);
-    let producer = ["-b", &address, "-P", "-t", "orders", "-X", "transactional.id=t"];
-    Tool::new("kcat").args(producer).stdin("x\n").succeeds();
-    commit(&mut client, "billing", "orders", 1);
+    let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS]);
+    let mut client = broker.client();
+    client.create_topic(topic("orders", 1, 1));
+    broker.ottla(&["produce", "orders", "--txn", "t", "--value", "x"]).succeeds();
+    client.commit_offset("billing", "orders", 0, 1);
     let partition = [("consumergroup", "billing"), ("topic", "orders"), ("partition", "0")];
     until("the marker is written", || {
         scrape(&broker).get("kafka_consumergroup_lag", &partition) == Some(1.0)
     });
     assert_eq!(scrape(&broker).value("ottla_group_lag_seconds", &partition), 0.0);
-    produce(&mut client, "orders", &["after the marker"]);
+    client.produce("orders", 0, RawBatch::of(&["after the marker"], LONG_AGO_MS));
     assert!(scrape(&broker).value("ottla_group_lag_seconds", &partition) > 0.0);
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat"]
 fn lag_is_reported_for_partitions_that_the_coordinator_has_no_replica_of() {
     let port = free_ports(1);
-    let mut cluster = Cluster::start_apart(2, 1, &["offsets.topic.replication.factor=1"]);
+    let mut cluster =
+        Cluster::start_with_separate_roles(2, 1, &[KEEPS_OLD_RECORDS, "offsets.topic.replication.factor=1"]);
     cluster.stop(1);
     cluster.set_override(&format!("ottla.metrics.listener=127.0.0.1:{port}"));
     cluster.restart(1);
-    cluster.create(1, placed_topic("__consumer_offsets", &[&[1]]));
-    cluster.create(2, placed_topic("orders", &[&[2]]));
-    let leader = cluster.address(2).to_string();
-    Tool::new("kcat").args(["-b", &leader, "-P", "-t", "orders"]).stdin("a\nb\nc\n").succeeds();
-    commit(&mut cluster.client(1), "billing", "orders", 1);
+    cluster.create_topic(assigned_topic("__consumer_offsets", &[&[1]]));
+    cluster.create_topic(assigned_topic("orders", &[&[2]]));
+    let mut client = cluster.client();
+    client.produce("orders", 0, RawBatch::of(&["a", "b", "c"], LONG_AGO_MS));
+    client.commit_offset("billing", "orders", 0, 1);
     let partition = [("consumergroup", "billing"), ("topic", "orders"), ("partition", "0")];
     until("the lag is reported in offsets and in time", || {
         let samples = Samples::parse(&get(([127, 0, 0, 1], port).into(), "/metrics").body);

@@ -2,6 +2,9 @@
 
 use std::net::SocketAddr;
 
+use protocol::messages::fetch::FetchRequest;
+use testkit::requests::{self, FETCH_VERSION, topic};
+use testkit::{RawBatch, RawClient, encode_request};
 use tests::broker_process::BrokerProcess;
 use tests::tool::{Tool, end};
 use tests::wait::until;
@@ -103,36 +106,48 @@ fn a_known_load_is_counted_exactly() {
     });
 }
 
+const CONNECTIONS: &str = "kafka_server_socket_server_metrics_connection_count";
 const PLAINTEXT: [(&str, &str); 1] = [("listener", "PLAINTEXT")];
 
 #[test]
-#[ignore = "tier 2: needs java, kcat"]
 fn sums_over_all_topics_do_not_fall_when_a_topic_is_deleted_and_counts_of_connections_do() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
-    kcat(&broker, &["-P", "-t", "doomed", "-p", "0"]).stdin(records(10)).succeeds();
-    let args = ["--bootstrap-server", &broker.address().to_string(), "--delete", "--topic", "doomed"];
-    Tool::kafka("kafka-topics").args(args).succeeds();
+    let mut client = broker.client();
+    client.create_topic(topic("doomed", 1, 1));
+    client.produce("doomed", 0, RawBatch::of(&["x"; 10], 0));
+    client.delete_topic("doomed");
+    drop(client);
     let samples = scrape(http);
     let name = "kafka_server_brokertopicmetrics_messagesin_total";
     assert_eq!(samples.value(name, &[]), 10.0);
     assert_eq!(samples.get(name, &[("topic", "doomed")]), None);
-    assert_eq!(samples.value("kafka_server_socket_server_metrics_connection_count", &PLAINTEXT), 0.0);
+    until("the connection is no longer counted", || scrape(http).value(CONNECTIONS, &PLAINTEXT) == 0.0);
 }
 
 #[test]
-#[ignore = "tier 2: needs kcat"]
 fn a_consumer_that_waits_is_seen_waiting() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
-    kcat(&broker, &["-P", "-t", "t", "-p", "0"]).stdin("x\n").succeeds();
-    let reader = kcat(&broker, &["-C", "-q", "-t", "t", "-p", "0", "-X", "fetch.wait.max.ms=10000"]).spawn();
-    let waiting = [("delayedOperation", "Fetch")];
-    let size = || scrape(http).value("kafka_server_delayedoperationpurgatory_purgatorysize", &waiting);
-    until("it waits", || size() == 1.0);
-    assert!(scrape(http).value("kafka_server_socket_server_metrics_connection_count", &PLAINTEXT) >= 1.0);
-    end(reader);
-    until("it is gone", || size() == 0.0);
+    broker.client().create_topic(topic("t", 1, 1));
+    let consumer = start_waiting_fetch(&broker, "t");
+    assert!(scrape(http).value(CONNECTIONS, &PLAINTEXT) >= 1.0);
+    drop(consumer);
+    until("the fetch is gone", || waiting_fetches(&broker) == 0.0);
+}
+
+/// Sends a fetch for an empty topic, and returns its connection once the broker reports the fetch as waiting.
+pub(crate) fn start_waiting_fetch(broker: &BrokerProcess, topic: &str) -> RawClient {
+    let request = FetchRequest { max_wait_ms: 600_000, ..requests::fetch(topic, 0, 0, 1) };
+    let mut consumer = broker.connect();
+    consumer.send(&encode_request(&request, FETCH_VERSION, 1, "waiting").unwrap()).unwrap();
+    until("the fetch waits", || waiting_fetches(broker) == 1.0);
+    consumer
+}
+
+fn waiting_fetches(broker: &BrokerProcess) -> f64 {
+    let samples = scrape(broker.metrics_address().unwrap());
+    samples.value("kafka_server_delayedoperationpurgatory_purgatorysize", &[("delayedOperation", "Fetch")])
 }
 
 /// Names and labels taken from other software, although they break Prometheus' conventions.
@@ -184,17 +199,13 @@ fn promtool_has_nothing_to_say_under_load_but_on_names_that_kafka_gives() {
 }
 
 #[test]
-#[ignore = "tier 2: needs java"]
 fn ten_thousand_partitions_are_told_without_opening_their_logs() {
     const PARTITIONS: usize = 10_000;
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();
     let before = scrape(http);
-    for topic in 0..10 {
-        let partitions = (PARTITIONS / 10).to_string();
-        let args = ["--create", "--topic", &format!("many-{topic}"), "--partitions", &partitions];
-        let bootstrap = broker.address().to_string();
-        Tool::kafka("kafka-topics").args(["--bootstrap-server", &bootstrap]).args(args).succeeds();
+    for number in 0..10 {
+        broker.client().create_topic(topic(&format!("many-{number}"), PARTITIONS as i32 / 10, 1));
     }
     let samples = scrape(http);
     assert_eq!(samples.value("kafka_server_replicamanager_partitioncount", &[]), 10_000.0);

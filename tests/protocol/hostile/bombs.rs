@@ -1,7 +1,9 @@
 //! Small requests that expand to large allocations: inflated counts and compression bombs.
 
-use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use std::io::{Read as _, Write as _};
+
+use protocol::messages::produce::ProduceRequest;
+use testkit::requests;
 use testkit::{Outcome, RawBatch};
 use tests::broken_batches::NOW;
 
@@ -64,11 +66,7 @@ pub(super) const ATTACKS: &[Attack] = &[
         let batch = RawBatch { records_count: Some(i32::MAX), ..RawBatch::of(&["a"], NOW) };
         is_refused(target, batch);
     }),
-    ("a gzip bomb", |target| {
-        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
-        zeros(&mut encoder);
-        bomb(target, 1, encoder.finish().expect("writing to memory"));
-    }),
+    ("a gzip bomb", |target| bomb(target, 1, gzip_zeros())),
     ("a snappy bomb", |target| {
         let block = snap::raw::Encoder::new().compress_vec(&vec![0; 64 << 20]).expect("compressed");
         bomb(target, 2, block);
@@ -98,6 +96,30 @@ pub(super) const ATTACKS: &[Attack] = &[
     }),
 ];
 
+/// Returns [`BOMB`] zero bytes as one gzip member. Repeats a flushed deflate block, because compressing them all takes many seconds.
+fn gzip_zeros() -> Vec<u8> {
+    const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
+    const EMPTY_FINAL_BLOCK: [u8; 2] = [3, 0];
+    let block = vec![0; 1 << 20];
+    let mut encoder = flate2::write::DeflateEncoder::new(Vec::new(), flate2::Compression::best());
+    encoder.write_all(&block).and_then(|()| encoder.flush()).expect("writing to memory");
+    let (mut block_crc, mut crc) = (flate2::Crc::new(), flate2::Crc::new());
+    block_crc.update(&block);
+    let mut member = HEADER.to_vec();
+    for _ in 0..BOMB / block.len() {
+        member.extend_from_slice(encoder.get_ref());
+        crc.combine(&block_crc);
+    }
+    member.extend(EMPTY_FINAL_BLOCK);
+    member.extend(crc.sum().to_le_bytes());
+    member.extend(crc.amount().to_le_bytes());
+    // The broker would also refuse a malformed stream, which would prove nothing.
+    flate2::read::GzDecoder::new(member.as_slice())
+        .read_exact(&mut vec![0; 3 << 20])
+        .expect("a valid stream");
+    member
+}
+
 fn zeros(encoder: &mut impl std::io::Write) {
     let block = vec![0; 1 << 20];
     (0..BOMB >> 20).for_each(|_| encoder.write_all(&block).expect("writing to memory"));
@@ -124,12 +146,5 @@ fn is_refused(target: &Target, batch: RawBatch) {
 
 /// Builds a request with one batch for the attacked topic.
 pub(super) fn produce(records: bytes::Bytes) -> ProduceRequest {
-    let partition =
-        PartitionProduceData { records: Records::Bytes(records), ..PartitionProduceData::default() };
-    let topic = TopicProduceData {
-        name: TOPIC.into(),
-        partition_data: vec![partition],
-        ..TopicProduceData::default()
-    };
-    ProduceRequest { acks: -1, timeout_ms: 5_000, topic_data: vec![topic], ..ProduceRequest::default() }
+    ProduceRequest { timeout_ms: 5_000, ..requests::produce(TOPIC, 0, records) }
 }

@@ -1,17 +1,15 @@
 //! Each invalid batch gets the same error as from Apache Kafka. `RECORD=1` records Kafka's responses again.
 
 use std::fmt::Write as _;
-use std::time::Duration;
 
 use model::ErrorCode;
-use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
-use testkit::{Outcome, RawClient};
+use testkit::requests::{self, with_configs};
+use testkit::{Client, Outcome, RawClient};
 use tests::broken_batches::broken_batches;
 use tests::oracle::Oracle;
 use tests::recorded::Recording;
 use tests::subject::Subject;
 
-use super::bombs::produce;
 use super::target::TOPIC;
 
 /// Topics that need different validation, each defined by one setting.
@@ -51,15 +49,13 @@ fn is_on_purpose(ours: &str, theirs: &str) -> bool {
 
 /// Returns the broker's response for each kind of topic and each batch, one per line.
 fn ask(address: std::net::SocketAddr) -> String {
-    let connect = || RawClient::connect(address, "broken", Duration::from_secs(60)).expect("a connection");
     let mut out = String::new();
     for (kind, name, value) in KINDS {
         let topic = format!("{TOPIC}-{}", kind.replace(' ', "-"));
-        create(&mut connect(), &topic, name, value);
+        Client::new(&address.to_string())
+            .create_topic(with_configs(requests::topic(&topic, 1, 1), &[(name, value)]));
         for (what, batch) in broken_batches() {
-            let mut request = produce(batch);
-            request.topic_data[0].name = topic.as_str().into();
-            let answer = match connect().ask(&request, 9) {
+            let answer = match RawClient::open(address).ask(&requests::produce(&topic, 0, batch), 9) {
                 Outcome::Answer(response) => {
                     let code = response.responses[0].partition_responses[0].error_code;
                     format!("{:?}", ErrorCode::from_code(code))
@@ -70,24 +66,4 @@ fn ask(address: std::net::SocketAddr) -> String {
         }
     }
     out
-}
-
-fn create(client: &mut RawClient, topic: &str, name: &str, value: &str) {
-    let config = CreatableTopicConfig {
-        name: name.into(),
-        value: Some(value.into()),
-        ..CreatableTopicConfig::default()
-    };
-    let topic = CreatableTopic {
-        name: topic.into(),
-        num_partitions: 1,
-        replication_factor: 1,
-        configs: vec![config],
-        ..CreatableTopic::default()
-    };
-    let request = CreateTopicsRequest { topics: vec![topic], ..CreateTopicsRequest::default() };
-    let outcome = client.ask(&request, 7);
-    assert!(matches!(&outcome, Outcome::Answer(answer) if answer.topics[0].error_code == 0), "{outcome:?}");
-    // The broker may learn of the topic a moment after the controller has it.
-    std::thread::sleep(Duration::from_millis(500));
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
+use protocol::messages::fetch::FetchRequest;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
+use testkit::requests;
 use testkit::{Outcome, RawBatch, encode_request};
 use tests::broken_batches::NOW;
 
@@ -99,8 +100,5 @@ fn ask_metadata(target: &Target) -> std::io::Result<Option<bytes::Bytes>> {
 }
 
 fn fetch(session_epoch: i32) -> FetchRequest {
-    let partition =
-        FetchPartition { fetch_offset: 0, partition_max_bytes: 1 << 20, ..FetchPartition::default() };
-    let topic = FetchTopic { topic: TOPIC.into(), partitions: vec![partition], ..FetchTopic::default() };
-    FetchRequest { session_epoch, topics: vec![topic], ..FetchRequest::default() }
+    FetchRequest { session_epoch, ..requests::fetch(TOPIC, 0, 0, 1 << 20) }
 }

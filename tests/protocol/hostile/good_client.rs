@@ -7,9 +7,9 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use protocol::Records;
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use testkit::{Outcome, RawBatch, RawClient};
+use protocol::messages::fetch::FetchRequest;
+use testkit::requests;
+use testkit::{RawBatch, RawClient};
 use tests::broken_batches::NOW;
 
 pub(super) const TOPIC: &str = "good";
@@ -55,7 +55,7 @@ impl GoodClient {
 /// Runs until stopped and returns the duration of each round.
 #[allow(clippy::disallowed_methods)]
 fn work(address: SocketAddr, stop: &AtomicBool) -> Vec<Duration> {
-    let mut client = RawClient::connect(address, "good", Duration::from_secs(30)).expect("a connection");
+    let mut client = RawClient::open_as(address, "good");
     let mut times = Vec::new();
     while !stop.load(Ordering::Relaxed) {
         let value = format!("round {}", times.len());
@@ -68,39 +68,11 @@ fn work(address: SocketAddr, stop: &AtomicBool) -> Vec<Duration> {
 }
 
 fn round(client: &mut RawClient, value: &str) {
-    let partition = PartitionProduceData {
-        records: Records::Bytes(RawBatch::of(&[value], NOW).encode()),
-        ..PartitionProduceData::default()
-    };
-    let topic = TopicProduceData {
-        name: TOPIC.into(),
-        partition_data: vec![partition],
-        ..TopicProduceData::default()
-    };
-    let request =
-        ProduceRequest { acks: -1, timeout_ms: 10_000, topic_data: vec![topic], ..ProduceRequest::default() };
-    let outcome = client.ask(&request, 9);
-    let Outcome::Answer(produced) = outcome else { panic!("{value}: {outcome:?}") };
-    let produced = &produced.responses[0].partition_responses[0];
-    assert_eq!(produced.error_code, 0, "{value}: {produced:?}");
-    let partition = FetchPartition {
-        fetch_offset: produced.base_offset,
-        partition_max_bytes: 1 << 20,
-        ..FetchPartition::default()
-    };
-    let topic = FetchTopic { topic: TOPIC.into(), partitions: vec![partition], ..FetchTopic::default() };
-    let request = FetchRequest {
-        max_wait_ms: 1000,
-        min_bytes: 1,
-        session_epoch: -1,
-        topics: vec![topic],
-        ..FetchRequest::default()
-    };
-    let outcome = client.ask(&request, 12);
-    let Outcome::Answer(fetched) = outcome else { panic!("{value}: {outcome:?}") };
-    let Records::Bytes(records) = &fetched.responses[0].partitions[0].records else {
-        panic!("{value}: nothing to read: {fetched:?}")
-    };
+    let offset =
+        client.produce(&requests::produce(TOPIC, 0, RawBatch::of(&[value], NOW).encode())).expect(value);
+    let fetched =
+        client.fetch(&FetchRequest { max_wait_ms: 1000, ..requests::fetch(TOPIC, 0, offset, 1 << 20) });
+    let Records::Bytes(records) = &fetched.records else { panic!("{value}: nothing to read: {fetched:?}") };
     let is_there = records.windows(value.len()).any(|window| window == value.as_bytes());
     assert!(is_there, "{value} is not in {records:?}");
 }

@@ -1,9 +1,10 @@
 //! Requests whose contents are wrong, absurd or random.
 
 use protocol::ApiKey;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+use testkit::requests::topic;
 use testkit::{Outcome, Request};
 
 use super::Attack;
@@ -28,22 +29,11 @@ pub(super) const ATTACKS: &[Attack] = &[
         });
     }),
     ("a topic with two billion partitions", |target| {
-        let topic = CreatableTopic {
-            name: "x".into(),
-            num_partitions: i32::MAX,
-            replication_factor: 1,
-            ..CreatableTopic::default()
-        };
+        let topic = topic("x", i32::MAX, 1);
         answers(target, &CreateTopicsRequest { topics: vec![topic], ..CreateTopicsRequest::default() }, 7);
     }),
     ("20,000 topics to check", |target| {
-        let topic = |n: usize| CreatableTopic {
-            name: format!("x{n}").as_str().into(),
-            num_partitions: 1,
-            replication_factor: 1,
-            ..CreatableTopic::default()
-        };
-        let topics = (0..20_000).map(topic).collect();
+        let topics = (0..20_000).map(|n| topic(&format!("x{n}"), 1, 1)).collect();
         let request = CreateTopicsRequest { topics, validate_only: true, ..CreateTopicsRequest::default() };
         drop(target.client().ask(&request, 7));
     }),

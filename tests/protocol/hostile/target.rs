@@ -4,8 +4,8 @@ use std::fs;
 use std::net::{Shutdown, SocketAddr};
 use std::time::Duration;
 
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use testkit::{Outcome, RawClient};
+use testkit::RawClient;
+use testkit::wait::poll;
 use tests::subject::{KEEPS_OLD_RECORDS, Subject};
 
 /// A broker that does not answer or close within this time is not going to.
@@ -21,22 +21,14 @@ pub(super) struct Target {
 
 impl Target {
     pub(super) fn start() -> Self {
-        let subject = Subject::start_with(&["num.partitions=1", KEEPS_OLD_RECORDS]);
+        // With the default backlog, a flood of connections stalls on SYN retransmissions instead of reaching the broker.
+        let subject =
+            Subject::start_with(&["socket.listen.backlog.size=4096", "num.partitions=1", KEEPS_OLD_RECORDS]);
         let address = subject.bootstrap().parse().expect("an address");
-        let target = Self { subject, address };
-        let named = |name: &str| MetadataRequestTopic { name: Some(name.into()), ..Default::default() };
-        let topics = Some([TOPIC, super::good_client::TOPIC].map(named).to_vec());
-        let request = MetadataRequest { topics, ..MetadataRequest::default() };
-        // The first request creates the topics.
-        for _ in 0..100 {
-            let outcome = target.client().ask(&request, 9);
-            let Outcome::Answer(response) = outcome else { panic!("{outcome:?}") };
-            if response.topics.iter().all(|topic| topic.error_code == 0) {
-                return target;
-            }
-            std::thread::sleep(Duration::from_millis(50));
+        for name in [TOPIC, super::good_client::TOPIC] {
+            subject.create_topic_named(name, 1, &[]);
         }
-        panic!("no topics");
+        Self { subject, address }
     }
 
     pub(super) fn address(&self) -> SocketAddr {
@@ -103,12 +95,9 @@ impl Target {
     pub(super) fn wait_for_open_files(&self, before: usize, wrong: &mut Vec<String>) {
         // A few files of the log may have been opened meanwhile.
         let limit = before + 16;
-        for _ in 0..100 {
-            if self.open_files() <= limit {
-                return;
-            }
-            std::thread::sleep(Duration::from_millis(100));
+        let check = || Some(self.open_files()).filter(|open| *open > limit).map_or(Ok(()), Err);
+        if let Err(open) = poll(TIMEOUT, check) {
+            wrong.push(format!("{open} descriptors are open, {before} before the attacks"));
         }
-        wrong.push(format!("{} descriptors are open, {before} before the attacks", self.open_files()));
     }
 }

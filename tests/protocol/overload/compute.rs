@@ -4,25 +4,19 @@ use std::io::ErrorKind;
 
 use protocol::header::decode_response;
 use protocol::messages::api_versions::ApiVersionsRequest;
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use protocol::messages::produce::ProduceRequest;
+use testkit::requests::{LATEST, assigned_topic, topic};
 use testkit::{RawBatch, RawClient, encode_request};
 use tests::broker_process::BrokerProcess;
-use tests::cluster::{Cluster, placed_topic, topic};
+use tests::cluster::Cluster;
+use tests::reader::Reader;
 use tests::subject::KEEPS_OLD_RECORDS;
 use tests::wait::until;
 
-use super::{MIB, PRODUCE_VERSION, TOPIC, batch, connect, error_code, produce};
+use super::{MIB, PRODUCE_VERSION, TOPIC, batch, produce};
 
 fn zstd(batch: RawBatch) -> RawBatch {
     batch.compressed(4, |plain| zstd::bulk::compress(plain, 1).unwrap())
-}
-
-fn log_end_offset(client: &mut RawClient, topic: &str) -> i64 {
-    let partition = ListOffsetsPartition { timestamp: -1, ..Default::default() };
-    let topic = ListOffsetsTopic { name: topic.into(), partitions: vec![partition], ..Default::default() };
-    let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..Default::default() };
-    client.answer(&request, 1).topics[0].partitions[0].offset
 }
 
 fn is_unanswered(client: &RawClient) -> bool {
@@ -36,29 +30,24 @@ fn slow_requests_hold_up_neither_clients_nor_the_quorum_nor_a_stop() {
     let mut cluster = Cluster::start(3, &[KEEPS_OLD_RECORDS]);
     let busy = cluster.active_controller();
     let other = cluster.ids().find(|id| *id != busy).unwrap();
-    cluster.create(busy, placed_topic(TOPIC, &[&[busy]]));
-    let small = |topic| produce(topic, [batch(1).encode()]);
-    let mut client = cluster.client(busy);
-    until("the partition has a leader", || error_code(&client.answer(&small(TOPIC), PRODUCE_VERSION)) == 0);
+    cluster.create_topic(assigned_topic(TOPIC, &[&[busy]]));
+    let mut client = cluster.client();
+    client.produce(TOPIC, 0, batch(1));
 
     let slow = produce(TOPIC, std::iter::repeat_n(zstd(batch(48 * MIB)).encode(), 5000));
     let frame = encode_request(&slow, PRODUCE_VERSION, 1, "slow").unwrap();
     let senders = (0..=std::thread::available_parallelism().unwrap().get().min(16)).map(|_| {
-        let mut sender = cluster.client(busy);
+        let mut sender = cluster.connect(busy);
         sender.send(&frame).unwrap();
         sender
     });
     let senders: Vec<RawClient> = senders.collect();
-    until("slow batches are being appended", || log_end_offset(&mut client, TOPIC) > 1);
+    until("slow batches are being appended", || Reader::new(TOPIC).offset(&mut client, LATEST) > 1);
 
-    assert_eq!(cluster.client(busy).answer(&ApiVersionsRequest::default(), 0).error_code, 0);
+    assert_eq!(cluster.connect(busy).answer(&ApiVersionsRequest::default(), 0).error_code, 0);
     // This is forwarded to the busy node, committed by the quorum, and replicated to all three nodes.
-    cluster.create(other, topic("replicated", 1, 3));
-    until("a replicated record is acknowledged", || {
-        cluster
-            .ids()
-            .any(|id| error_code(&cluster.client(id).answer(&small("replicated"), PRODUCE_VERSION)) == 0)
-    });
+    cluster.submit_topic(other, topic("replicated", 1, 3));
+    client.produce("replicated", 0, batch(1));
     assert_eq!(cluster.live_brokers(other), 3);
     assert!(senders.iter().all(is_unanswered));
 
@@ -69,7 +58,7 @@ fn slow_requests_hold_up_neither_clients_nor_the_quorum_nor_a_stop() {
 #[test]
 fn batches_keep_their_order_when_some_go_through_the_compute_pool() {
     let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS, "message.max.bytes=4000000"]);
-    let mut client = connect(broker.address());
+    let mut client = broker.connect();
     client.create_topic(TOPIC, 1);
     // Inline, decompressed in one step, in two steps, inline, and deferred for its size.
     let batches = [batch(10), zstd(batch(2 * MIB)), zstd(batch(9 * MIB)), zstd(batch(10)), batch(3 * MIB)];
@@ -90,6 +79,8 @@ fn batches_keep_their_order_when_some_go_through_the_compute_pool() {
     }
 
     // A producer with acks=0 may close its connection while its batches are still being validated.
-    connect(broker.address()).send(&frames(0, 10..14)).unwrap();
-    until("unacknowledged batches are appended", || log_end_offset(&mut client, TOPIC) == 14);
+    broker.connect().send(&frames(0, 10..14)).unwrap();
+    until("unacknowledged batches are appended", || {
+        Reader::new(TOPIC).offset(&mut broker.client(), LATEST) == 14
+    });
 }

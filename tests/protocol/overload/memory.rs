@@ -11,7 +11,7 @@ use tests::broker_process::BrokerProcess;
 use tests::subject::KEEPS_OLD_RECORDS;
 use tests::wait::until;
 
-use super::{MIB, PRODUCE_VERSION, TOPIC, batch, connect, error_code, produce};
+use super::{MIB, TOPIC, batch, produce};
 use crate::operations::metrics::http::get;
 use crate::operations::metrics::samples::Samples;
 
@@ -28,14 +28,13 @@ fn metric(broker: &BrokerProcess, name: &str) -> usize {
 }
 
 fn assert_produces(broker: &BrokerProcess, len: usize) {
-    let response = connect(broker.address()).answer(&produce(TOPIC, [batch(len).encode()]), PRODUCE_VERSION);
-    assert_eq!(error_code(&response), 0);
+    broker.connect().produce(&produce(TOPIC, [batch(len).encode()])).unwrap();
 }
 
 /// Opens `count` connections that each send all but the last byte of a frame, as far as the broker reads it.
 fn send_unfinished(broker: &BrokerProcess, count: usize, len: usize) -> Vec<RawClient> {
     let frame = [&(len as u32).to_be_bytes()[..], &vec![0; len - 1]].concat();
-    let clients: Vec<_> = (0..count).map(|_| connect(broker.address())).collect();
+    let clients: Vec<_> = (0..count).map(|_| broker.connect()).collect();
     std::thread::scope(|scope| {
         for client in &clients {
             client.stream().set_write_timeout(Some(Duration::from_millis(500))).unwrap();
@@ -49,7 +48,7 @@ fn send_unfinished(broker: &BrokerProcess, count: usize, len: usize) -> Vec<RawC
 fn unfinished_requests_stay_within_the_limit_and_lose_their_memory_to_real_ones() {
     let limits = ["socket.request.max.bytes=16777216", "queued.max.request.bytes=33554432"];
     let broker = BrokerProcess::start(&[&limits[..], &[KEEPS_OLD_RECORDS]].concat());
-    connect(broker.address()).create_topic(TOPIC, 1);
+    broker.connect().create_topic(TOPIC, 1);
     let before = metric(&broker, ANONYMOUS);
     let stalled = send_unfinished(&broker, 24, 16 * MIB);
     until("requests wait for memory", || metric(&broker, "ottla_memory_waiting_requests") > 0);
@@ -67,7 +66,7 @@ fn unfinished_requests_stay_within_the_limit_and_lose_their_memory_to_real_ones(
 fn the_default_budget_follows_the_memory_limit_of_the_process() {
     let broker = BrokerProcess::start_with_limit("--data=536870912", &[KEEPS_OLD_RECORDS]);
     assert_eq!(metric(&broker, "ottla_memory_budget_bytes"), 128 * MIB);
-    connect(broker.address()).create_topic(TOPIC, 1);
+    broker.connect().create_topic(TOPIC, 1);
     let _stalled = send_unfinished(&broker, 8, 99 * MIB);
     assert_produces(&broker, 900_000);
     assert!(metric(&broker, PEAK) < 128 * MIB);
@@ -76,7 +75,7 @@ fn the_default_budget_follows_the_memory_limit_of_the_process() {
 #[test]
 fn more_requests_than_fit_into_the_budget_all_succeed() {
     let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS, SMALLEST_BUDGET, "message.max.bytes=9000000"]);
-    connect(broker.address()).create_topic(TOPIC, 1);
+    broker.connect().create_topic(TOPIC, 1);
     std::thread::scope(|scope| {
         // The largest ones exceed the whole share of request frames.
         for len in [20_000, 900_000, 900_000, 2 * MIB, 6 * MIB].repeat(4) {
@@ -90,14 +89,14 @@ fn more_requests_than_fit_into_the_budget_all_succeed() {
 #[test]
 fn unread_responses_stay_within_the_budget_and_their_connections_are_closed() {
     let broker = BrokerProcess::start(&[SMALLEST_BUDGET]);
-    connect(broker.address()).create_topic(TOPIC, 5000);
+    broker.connect().create_topic(TOPIC, 5000);
     let all_topics = MetadataRequest { topics: None, ..Default::default() };
     // More responses than the kernel's socket buffers take.
     let requests = encode_request(&all_topics, 7, 1, "deaf").unwrap().repeat(200);
-    let mut deaf: Vec<_> = (0..16).map(|_| connect(broker.address())).collect();
+    let mut deaf: Vec<_> = (0..16).map(|_| broker.connect()).collect();
     deaf.iter_mut().for_each(|client| client.send(&requests).unwrap());
     until("a connection that does not read is closed", || metric(&broker, EVICTED) > 0);
-    assert_eq!(connect(broker.address()).answer(&all_topics, 7).topics[0].partitions.len(), 5000);
+    assert_eq!(broker.connect().answer(&all_topics, 7).topics[0].partitions.len(), 5000);
     assert!(metric(&broker, PEAK) <= 16 * MIB);
 }
 
@@ -110,7 +109,7 @@ fn fetch_sessions_over_unknown_partitions_leave_no_memory_behind() {
     let topic = FetchTopic { topic: "unknown".into(), partitions, ..Default::default() };
     let request = FetchRequest { session_epoch: 0, topics: vec![topic], ..Default::default() };
     for _ in 0..10 {
-        let response = connect(broker.address()).answer(&request, 11);
+        let response = broker.connect().answer(&request, 11);
         assert_eq!((response.session_id, response.responses[0].partitions.len()), (0, 30_000));
     }
     until("the memory is returned to the system", || metric(&broker, ANONYMOUS) < before + 16 * MIB);
@@ -127,7 +126,7 @@ fn a_request_whose_response_would_not_fit_into_the_budget_is_refused() {
         };
         let request =
             OffsetFetchRequest { group_id: "group".into(), topics: Some(vec![topic]), ..Default::default() };
-        connect(broker.address()).ask(&request, 5)
+        broker.connect().ask(&request, 5)
     };
     assert!(matches!(ask(60_000), Outcome::Closed));
     assert!(matches!(ask(6_000), Outcome::Answer(_)));

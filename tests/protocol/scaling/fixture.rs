@@ -10,7 +10,6 @@ use bytes::Bytes;
 use model::Uuid;
 use protocol::messages::allocate_producer_ids::AllocateProducerIdsRequest;
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
-
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
@@ -130,7 +129,7 @@ impl Fixture {
             SETTINGS.iter().copied().chain(jaas.iter().chain(&own).map(String::as_str)).collect();
         let metrics =
             [BROKER_ID, CONTROLLER_ID].map(|id| ([127, 0, 0, 1], ports + u16::try_from(id).unwrap()).into());
-        let cluster = Cluster::start_apart(1, 1, &settings);
+        let cluster = Cluster::start_with_separate_roles(1, 1, &settings);
         let addresses = [cluster.address(BROKER_ID), cluster.controller_address(CONTROLLER_ID)];
         let node = |id, address| Node { pid: cluster.pid(id), probe: authenticate(address, User::Allowed) };
         let meter = Meter {

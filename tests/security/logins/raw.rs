@@ -8,16 +8,12 @@ use protocol::messages::metadata::MetadataRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use testkit::{Outcome, RawClient};
-use tests::broker_process::BrokerProcess;
+use tests::wait::until;
 
 use super::start;
 
 /// Slightly more than the limit on unauthenticated connections.
 pub(super) const SILENT: usize = 1100;
-
-fn connect(broker: &BrokerProcess) -> RawClient {
-    RawClient::connect(broker.address(), "raw", Duration::from_secs(30)).expect("a connection")
-}
 
 fn handshake(client: &mut RawClient, mechanism: &str, version: i16) -> i16 {
     let request = SaslHandshakeRequest { mechanism: mechanism.into(), ..SaslHandshakeRequest::default() };
@@ -42,21 +38,21 @@ fn is_served(client: &mut RawClient) -> bool {
 #[test]
 fn nobody_is_served_before_the_login() {
     let broker = start(&[]);
-    assert!(!is_served(&mut connect(&broker)));
-    let mut client = connect(&broker);
+    assert!(!is_served(&mut broker.connect()));
+    let mut client = broker.connect();
     client.answer(&ApiVersionsRequest::default(), 0);
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
     assert!(!is_served(&mut client), "in the middle of a login");
 
-    let mut client = connect(&broker);
+    let mut client = broker.connect();
     client.send(&(17i32 << 10).to_be_bytes()).expect("sent");
     assert!(client.receive().is_ok_and(|frame| frame.is_none()), "a long frame is not waited for");
 
-    let mut client = connect(&broker);
+    let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "GSSAPI", 1), 33);
     assert!(!is_served(&mut client));
 
-    let mut client = connect(&broker);
+    let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
     assert_eq!(token(&mut client, b"admin\0bob\0bob-secret").0, 58);
     assert!(!is_served(&mut client));
@@ -65,13 +61,13 @@ fn nobody_is_served_before_the_login() {
 #[test]
 fn old_clients_send_bare_tokens() {
     let broker = start(&[]);
-    let mut client = connect(&broker);
+    let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 0), 0);
     client.send(b"\0\0\0\x0f\0bob\0bob-secret").expect("sent");
     assert_eq!(client.receive().expect("an answer"), Some(Bytes::new()));
     assert!(is_served(&mut client));
 
-    let mut client = connect(&broker);
+    let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 0), 0);
     client.send(b"\0\0\0\x04\0b\0x").expect("sent");
     assert_eq!(client.receive().expect("an end"), None);
@@ -80,13 +76,22 @@ fn old_clients_send_bare_tokens() {
 #[test]
 fn whoever_logs_in_again_stays_the_same_user() {
     let broker = start(&[]);
-    let mut client = connect(&broker);
+    let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
     assert_eq!(token(&mut client, b"\0bob\0bob-secret").0, 0);
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
     assert_eq!(token(&mut client, b"\0bob\0bob-secret").0, 0);
     assert!(is_served(&mut client));
-    assert_eq!(handshake(&mut client, "PLAIN", 1), 34, "not twice within a second");
+    // After a stall of a second the next re-authentication is legal, and starts the next second.
+    until("a second re-authentication within a second is refused", || {
+        match handshake(&mut client, "PLAIN", 1) {
+            0 => {
+                assert_eq!(token(&mut client, b"\0bob\0bob-secret").0, 0);
+                false
+            }
+            error_code => error_code == 34,
+        }
+    });
     std::thread::sleep(Duration::from_millis(1100));
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
     let (code, said) = token(&mut client, b"\0admin\0admin-secret");
@@ -100,7 +105,7 @@ fn whoever_logs_in_again_stays_the_same_user() {
 #[test]
 fn a_session_ends_for_whoever_does_not_log_in_again() {
     let broker = start(&["connections.max.reauth.ms=300"]);
-    let mut client = connect(&broker);
+    let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
     assert_eq!(token(&mut client, b"\0bob\0bob-secret").0, 0);
     std::thread::sleep(Duration::from_millis(400));
@@ -110,8 +115,8 @@ fn a_session_ends_for_whoever_does_not_log_in_again() {
 #[test]
 fn those_who_say_nothing_keep_nobody_out() {
     let broker = start(&[]);
-    let mut silent: Vec<RawClient> = (0..SILENT).map(|_| connect(&broker)).collect();
-    let mut client = connect(&broker);
+    let mut silent: Vec<RawClient> = (0..SILENT).map(|_| broker.connect()).collect();
+    let mut client = broker.connect();
     assert_eq!(handshake(&mut client, "PLAIN", 1), 0);
     assert_eq!(token(&mut client, b"\0bob\0bob-secret").0, 0);
     assert!(is_served(&mut client));

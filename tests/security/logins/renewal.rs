@@ -1,12 +1,9 @@
 //! Certificate rotation on a running broker, and its effect on clients.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
 use testkit::RawClient;
+use testkit::requests::{self, ConfigResource};
 use tests::broker_process::BrokerProcess;
 use tests::certificates::Certificates;
 use tests::ports::free_ports;
@@ -37,7 +34,9 @@ fn new_certificates_count_without_a_restart_and_wrong_ones_never() {
     let first = shown(broker.address());
     assert!(is_in_file(&keystore, &first));
     std::fs::write(&keystore, "-----BEGIN CERTIFICATE-----\n").expect("a file");
-    std::thread::sleep(Duration::from_secs(6));
+    wait::until("the file is rejected", || {
+        broker.log().iter().any(|line| line.contains("failed to reload TLS certificates"))
+    });
     assert_eq!(shown(broker.address()), first, "what is broken does not count");
     drop(certificates.issue("broker", "/CN=broker"));
     wait::until("the new certificate is shown", || is_in_file(&keystore, &shown(broker.address())));
@@ -45,19 +44,9 @@ fn new_certificates_count_without_a_restart_and_wrong_ones_never() {
 
 /// Changes the keystore as `kafka-configs.sh` does. Returns the error code and message.
 fn set_keystore(broker: SocketAddr, path: &str) -> (i16, String) {
-    let config = AlterableConfig {
-        name: "listener.name.ssl.ssl.keystore.location".into(),
-        value: Some(path.into()),
-        ..AlterableConfig::default()
-    };
-    let resources = vec![AlterConfigsResource {
-        resource_type: 4,
-        resource_name: "1".into(),
-        configs: vec![config],
-        ..AlterConfigsResource::default()
-    }];
-    let request = IncrementalAlterConfigsRequest { resources, ..IncrementalAlterConfigsRequest::default() };
-    let mut client = RawClient::connect(broker, "raw", Duration::from_secs(30)).expect("a connection");
+    let keystore = ("listener.name.ssl.ssl.keystore.location", path);
+    let request = requests::set_configs(ConfigResource::Broker, "1", &[keystore]);
+    let mut client = RawClient::open(broker);
     let answer = client.answer(&request, 1).responses.remove(0);
     (answer.error_code, answer.error_message.map(|text| text.to_string()).unwrap_or_default())
 }

@@ -1,7 +1,5 @@
 //! TLS with real clients: mutual authentication, all keystore formats and certificate rotation.
 
-use std::time::Duration;
-
 use protocol::messages::api_versions::ApiVersionsRequest;
 use testkit::RawClient;
 use tests::broker_process::BrokerProcess;
@@ -119,8 +117,7 @@ fn key_stores_have_any_format() {
 fn whoever_speaks_plain_kafka_to_tls_is_told_so() {
     let certificates = Certificates::new();
     let broker = start(&certificates.issue("broker", "/CN=broker"), &[]);
-    let mut client =
-        RawClient::connect(broker.address(), "raw", Duration::from_secs(30)).expect("a connection");
+    let mut client = broker.connect();
     assert_eq!(client.answer(&ApiVersionsRequest::default(), 0).error_code, 54, "SECURITY_DISABLED");
     assert!(client.receive().is_ok_and(|frame| frame.is_none()), "and the connection ends");
 }
@@ -167,8 +164,7 @@ fn those_who_never_finish_a_handshake_keep_nobody_out() {
     let certificates = Certificates::new();
     let broker = start(&certificates.issue("broker", "/CN=broker"), &[]);
     let begin = |number: usize| {
-        let mut client =
-            RawClient::connect(broker.address(), "raw", Duration::from_secs(30)).expect("a connection");
+        let mut client = broker.connect();
         // Half of them start a TLS handshake.
         if number.is_multiple_of(2) {
             client.send(&[22, 3, 1, 2, 0]).expect("sent");

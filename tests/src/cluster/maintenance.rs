@@ -34,8 +34,8 @@ impl Cluster {
         let [broker, controller, internal] = free_addresses(3)[..] else { panic!("three addresses") };
         let proxies = Proxies {
             internal,
-            of_internal: Proxy::start(internal),
-            of_controller: Proxy::start(controller),
+            internal_proxy: Proxy::start(internal),
+            controller_proxy: Proxy::start(controller),
         };
         self.nodes.push(Node { id, roles: BROKER, broker, controller, proxies: Some(proxies), child: None });
         self.restart(id);
@@ -67,8 +67,8 @@ impl Cluster {
         std::thread::sleep(stale);
         for node in &self.nodes {
             if let Some(proxies) = &node.proxies {
-                proxies.of_internal.lead_to(proxies.internal);
-                proxies.of_controller.lead_to(node.controller);
+                proxies.internal_proxy.set_target(proxies.internal);
+                proxies.controller_proxy.set_target(node.controller);
             }
         }
         for (id, ready) in ids.into_iter().zip(started) {

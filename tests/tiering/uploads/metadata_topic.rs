@@ -2,15 +2,14 @@
 
 use protocol::messages::alter_configs::{self, AlterConfigsRequest};
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
-use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
-use protocol::messages::delete_topics::DeleteTopicsRequest;
-use protocol::messages::incremental_alter_configs::{self, IncrementalAlterConfigsRequest};
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use protocol::messages::metadata::MetadataRequest;
 use testkit::RawClient;
+use testkit::requests::{self, ConfigResource, LATEST_TIERED, with_configs};
+use tests::tiered::RemoteStore;
 use tests::wait::until;
 
-use super::{LATEST_TIERED, TOPIC, connect, create, of_topic, offset, produce, start, store, tiered_topic};
+use super::{TOPIC, object_count, offset, produce, start, tiered_topic};
 
 const METADATA: &str = "__remote_log_metadata";
 const TOPIC_RESOURCE: i8 = 2;
@@ -43,19 +42,10 @@ fn said(message: Option<protocol::Str>) -> String {
 
 /// Sets one setting, or removes it if `value` is `None`.
 fn set(client: &mut RawClient, name: &str, value: Option<&str>) -> Answer {
-    let config = incremental_alter_configs::AlterableConfig {
-        name: name.into(),
-        config_operation: i8::from(value.is_none()),
-        value: value.map(Into::into),
-        ..Default::default()
+    let request = match value {
+        Some(value) => requests::set_configs(ConfigResource::Topic, METADATA, &[(name, value)]),
+        None => requests::delete_config(ConfigResource::Topic, METADATA, name),
     };
-    let resource = incremental_alter_configs::AlterConfigsResource {
-        resource_type: TOPIC_RESOURCE,
-        resource_name: METADATA.into(),
-        configs: vec![config],
-        ..Default::default()
-    };
-    let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
     let answer = client.answer(&request, 1).responses.remove(0);
     (answer.error_code, said(answer.error_message))
 }
@@ -79,42 +69,26 @@ fn replace(client: &mut RawClient, settings: &[(&str, &str)]) -> Answer {
 }
 
 fn delete(client: &mut RawClient, topic: &str) -> Answer {
-    let request = DeleteTopicsRequest {
-        topic_names: vec![topic.into()],
-        timeout_ms: 30_000,
-        ..DeleteTopicsRequest::default()
-    };
+    let request = requests::delete_topic(topic);
     let answer = client.answer(&request, 5).responses.remove(0);
     (answer.error_code, said(answer.error_message))
 }
 
 fn make(client: &mut RawClient, settings: &[(&str, &str)]) -> Answer {
-    let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
-        name: (*name).into(),
-        value: Some((*value).into()),
-        ..Default::default()
-    };
-    let topic = CreatableTopic {
-        name: METADATA.into(),
-        num_partitions: 1,
-        replication_factor: 1,
-        configs: settings.iter().map(config).collect(),
-        ..CreatableTopic::default()
-    };
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: 30_000, ..CreateTopicsRequest::default() };
+    let request = requests::create_topics([with_configs(requests::topic(METADATA, 1, 1), settings)]);
     let answer = client.answer(&request, 7).topics.remove(0);
     (answer.error_code, said(answer.error_message))
 }
 
 #[test]
 fn what_says_where_records_are_cannot_be_deleted_grown_or_made_to_forget() {
-    let (dir, overrides) = store();
-    let broker = start(&overrides, &[]);
-    let mut client = connect(&broker);
-    create(&mut client, tiered_topic(1));
-    produce(&mut client, 0, 50);
-    until("something is copied", || offset(&mut client, LATEST_TIERED) > 0);
+    let store = RemoteStore::new();
+    let broker = start(&store);
+    let mut producer = broker.client();
+    producer.create_topic(tiered_topic(1));
+    produce(&mut producer, 0, 50);
+    until("something is copied", || offset(&mut producer, LATEST_TIERED) > 0);
+    let mut client = broker.connect();
 
     let (error, message) = delete(&mut client, METADATA);
     assert!(error == POLICY_VIOLATION && message.contains(TOPIC), "{error}: {message}");
@@ -144,21 +118,16 @@ fn what_says_where_records_are_cannot_be_deleted_grown_or_made_to_forget() {
     assert_eq!(replace(&mut client, &RIGHT), (0, String::new()));
 
     assert_eq!(delete(&mut client, TOPIC).0, 0);
-    until("nothing is left of the topic", || of_topic(dir.path()) == 0);
+    until("nothing is left of the topic", || object_count(store.path()) == 0);
     until("nobody needs it any more", || delete(&mut client, METADATA).0 == 0);
 }
 
 #[test]
 fn a_client_makes_the_topic_as_a_broker_would_or_not_at_all() {
-    let (_dir, overrides) = store();
-    let broker = start(&overrides, &[]);
-    let mut client = connect(&broker);
-    let asked = MetadataRequestTopic { name: Some(METADATA.into()), ..MetadataRequestTopic::default() };
-    let request = MetadataRequest {
-        topics: Some(vec![asked]),
-        allow_auto_topic_creation: true,
-        ..MetadataRequest::default()
-    };
+    let store = RemoteStore::new();
+    let broker = start(&store);
+    let mut client = broker.connect();
+    let request = MetadataRequest { allow_auto_topic_creation: true, ..requests::metadata(METADATA) };
     assert_eq!(client.answer(&request, 9).topics[0].error_code, 3, "it is not made for who asks for it");
     assert_eq!(make(&mut client, &[]).0, INVALID_CONFIG);
     for wrong in WRONG {

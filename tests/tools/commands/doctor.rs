@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 use tests::cluster::Cluster;
-use tests::tool::end;
+use tests::tool::{Tool, end};
 use tests::wait::until;
 
-use super::{Setting, command};
+use super::Setting;
 
 fn doctor(brokers: &str) -> (Vec<Value>, Option<i32>) {
-    let finished = command(brokers, &["doctor", "-o", "json"]).run();
+    let finished = Tool::ottla(brokers, &["doctor", "-o", "json"]).run();
     let answer: Value = serde_json::from_str(&finished.stdout).unwrap_or_else(|_| panic!("{finished}"));
     let mut findings = answer["items"].as_array().unwrap().clone();
     // The test machine's disk may really be almost full.
@@ -31,7 +31,7 @@ fn await_finding(brokers: &str, check: &str) -> (Value, Option<i32>) {
 fn apply_remedy(brokers: &str, finding: &Value) {
     let line = finding["remedy"].as_str().unwrap().rsplit('`').nth(1).unwrap();
     let arguments: Vec<&str> = line.split(' ').skip(1).chain(["--yes"]).collect();
-    command(brokers, &arguments).succeeds();
+    Tool::ottla(brokers, &arguments).succeeds();
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn a_dead_broker_is_named_and_the_remedy_restores_writes() {
     let mut cluster =
         Cluster::start(3, &["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300"]);
     let brokers = cluster.address(1).to_string();
-    let ottla = |arguments: &[&str]| command(&brokers, arguments);
+    let ottla = |arguments: &[&str]| Tool::ottla(&brokers, arguments);
     ottla(&["topic", "create", "orders", "-r", "3", "--set", "min.insync.replicas=3"]).succeeds();
     ottla(&["cluster", "health", "--wait", "60s"]).succeeds();
     await_finding(&brokers, "KafkaMinIsrTooHigh");

@@ -54,7 +54,7 @@ fn a_group_is_moved_copied_and_deleted() {
 
 #[test]
 fn members_share_the_partitions_and_take_over_from_each_other() {
-    let setting = Setting::new(&["group.initial.rebalance.delay.ms=0"]);
+    let setting = Setting::new(&[]);
     setting.says(&["topic", "create", "orders", "-n", "4"]);
     let consume = ["consume", "orders", "--group", "billing", "--follow", "--from", "start"];
     let mut members = [setting.tool(&consume).spawn(), setting.tool(&consume).spawn()];

@@ -3,10 +3,10 @@
 use std::io::Write as _;
 
 use tests::cluster::Cluster;
-use tests::tool::{Finished, end, signal, signal_group};
+use tests::tool::{Finished, Tool, end, signal, signal_group};
 use tests::wait;
 
-use super::{Setting, command};
+use super::Setting;
 
 /// Returns a node with some data and an empty node.
 fn two() -> (Setting, Setting) {
@@ -167,8 +167,8 @@ fn an_import_goes_on_when_a_broker_there_is_killed() {
     let mut there = Cluster::start(3, &[]);
     let brokers = there.bootstrap();
     let here = Setting::new(&[]);
-    command(&brokers, &["topic", "create", "orders", "-n", "3", "-r", "3"]).succeeds();
-    let mut producer = command(&brokers, &["produce", "orders"]).spawn_with_input();
+    Tool::ottla(&brokers, &["topic", "create", "orders", "-n", "3", "-r", "3"]).succeeds();
+    let mut producer = Tool::ottla(&brokers, &["produce", "orders"]).spawn_with_input();
     let mut input = producer.stdin.take().unwrap();
     let mut write = |numbers: std::ops::Range<u32>| {
         let lines: String = numbers.map(|number| format!("{number}\n")).collect();
@@ -178,7 +178,7 @@ fn an_import_goes_on_when_a_broker_there_is_killed() {
     let mut follower = here.tool(&["import", "--from", &brokers, "--follow"]).spawn();
     let count = || here.tool(&["consume", "orders", "-f", "%o\\n"]).run().stdout.lines().count();
     wait::until("some records are here", || count() > 0);
-    command(&brokers, &["consume", "orders", "--group", "billing", "-n", "1000"]).succeeds();
+    Tool::ottla(&brokers, &["consume", "orders", "--group", "billing", "-n", "1000"]).succeeds();
 
     let leader = there.partitions(1, "orders")[0].leader_id;
     there.kill(leader);
@@ -189,7 +189,7 @@ fn an_import_goes_on_when_a_broker_there_is_killed() {
     signal(&follower, "INT");
     assert!(follower.wait().unwrap().success());
     let records = |brokers: &str| {
-        let said = command(brokers, &["consume", "orders", "-o", "json"]).stdout();
+        let said = Tool::ottla(brokers, &["consume", "orders", "-o", "json"]).stdout();
         let mut lines: Vec<String> = said.lines().map(str::to_owned).collect();
         lines.sort();
         lines

@@ -123,9 +123,7 @@ fn who_reads_and_who_writes_goes_on_when_the_broker_is_back() {
 fn who_reads_and_who_writes_follows_the_leader_to_another_broker() {
     let mut cluster = Cluster::start(3, &[]);
     let bootstrap = cluster.bootstrap();
-    let ottla = |args: &[&str]| {
-        Tool::new(binary()).args(args).env("OTTLA_BROKERS", &bootstrap).env("HOME", "/no/home")
-    };
+    let ottla = |args: &[&str]| Tool::ottla(&bootstrap, args);
     ottla(&["topic", "create", "t", "--partitions", "1", "--replicas", "3"]).succeeds();
     ottla(&["partition", "move", "t:0", "--to", "2,3", "--yes", "--wait"]).succeeds();
     let partition = || {

@@ -1,9 +1,10 @@
 //! Restoring a topic that was deleted by mistake.
 
 use tests::cluster::Cluster;
+use tests::tool::Tool;
 use tests::wait::until;
 
-use super::{Setting, command};
+use super::Setting;
 
 const READ: [&str; 4] = ["consume", "orders", "-o", "json"];
 
@@ -71,7 +72,7 @@ fn what_cannot_come_back_is_refused_with_the_reason() {
 fn in_a_cluster_every_replica_finds_its_files_under_another_controller_too() {
     let mut cluster = Cluster::start(3, &["default.replication.factor=3"]);
     let says = |cluster: &Cluster, args: &[&str], input: &str| {
-        command(&cluster.bootstrap(), args).stdin(input).stdout()
+        Tool::ottla(&cluster.bootstrap(), args).stdin(input).stdout()
     };
     for (topic, partitions, replicas) in [("orders", "9", "3"), ("single", "3", "1")] {
         says(&cluster, &["topic", "create", topic, "-n", partitions, "-r", replicas], "");

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use serde_json::json;
 use tests::browser::Browser;
 
-use super::{PAGES, PAGES_OF_TOPIC, SCRIPT, commit, start};
+use super::{PAGES, PAGES_OF_TOPIC, SCRIPT, start};
 
 pub(super) const SIZES: [(&str, u32, u32); 2] = [("narrow", 400, 800), ("wide", 1400, 900)];
 pub(super) const DRAWN: &str = "document.querySelector('footer #as-of')?.textContent";
@@ -23,7 +23,7 @@ fn every_page_is_drawn_without_a_complaint_and_runs_nobodys_text() {
         console.post("/topics/orders/messages", &draft);
     }
     console.post("/topics/orders/messages", &json!({ "key": SCRIPT, "value": "bell\u{7} \u{202e}turned" }));
-    commit(&broker, SCRIPT, "orders", 1);
+    broker.client().commit_offset(SCRIPT, "orders", 0, 1);
     let pictures = std::env::var_os("OTTLA_PICTURES").map(PathBuf::from);
     let mut browser = Browser::start();
     let group = "/groups/%3Cscript%3Edocument.title%3D'run'%3C%2Fscript%3E".to_owned();

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tests::browser::Browser;
 
 use super::browser::{DRAWN, SIZES};
-use super::{commit, start};
+use super::start;
 
 const MINUTES: i64 = 24 * 60;
 /// Number of points that the console downsamples to in a list.
@@ -37,7 +37,7 @@ fn the_lag_of_a_day_is_a_curve_with_its_peak_its_times_and_its_gap() {
     let (broker, console) = start();
     console.post("/topics", &json!({ "name": "orders" }));
     console.post("/topics/orders/messages", &json!({ "value": "1" }));
-    commit(&broker, "billing", "orders", 0);
+    broker.client().commit_offset("billing", "orders", 0, 0);
     let now = console.get("/groups/billing")["curve"][0][0].as_i64().expect("a first point");
     let all = day(now / 60_000);
     let few: Vec<&Value> = all

@@ -68,8 +68,7 @@ fn disable_eligible_leader_replicas(address: std::net::SocketAddr) {
     const DELETE: i8 = 1;
     const BROKER: i8 = 4;
 
-    let mut client =
-        testkit::RawClient::connect(address, "tools", std::time::Duration::from_secs(60)).expect("connect");
+    let mut client = testkit::RawClient::open(address);
     let update = FeatureUpdateKey {
         feature: "eligible.leader.replicas.version".into(),
         max_version_level: 0,

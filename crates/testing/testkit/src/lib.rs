@@ -1,10 +1,14 @@
-//! Test support: a raw client that sends valid or invalid requests, a builder for valid or invalid record
-//! batches, and a mock S3 server.
+//! Test support: a retrying client, a raw client that sends valid or invalid requests, builders for requests and
+//! for valid or invalid record batches, and a mock S3 server.
 
+pub mod client;
 pub mod moto;
 pub mod raw_batch;
 pub mod raw_client;
+pub mod requests;
+pub mod wait;
 
+pub use client::{Client, Coordinator};
 pub use moto::Moto;
 pub use protocol::Request;
 pub use raw_batch::{RawBatch, RawRecord};

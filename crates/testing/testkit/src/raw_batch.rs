@@ -82,7 +82,7 @@ impl RawBatch {
     /// Encodes the records without the batch header.
     pub fn encode_records(&self) -> Vec<u8> {
         let mut out = Vec::new();
-        (0..).zip(&self.records).for_each(|(place, record)| record.encode(place, &mut out));
+        (0..).zip(&self.records).for_each(|(index, record)| record.encode(index, &mut out));
         out
     }
 
@@ -117,10 +117,10 @@ impl RawBatch {
 }
 
 impl RawRecord {
-    fn encode(&self, place: i32, out: &mut Vec<u8>) {
+    fn encode(&self, index: i32, out: &mut Vec<u8>) {
         let mut body = vec![0];
         varint(&mut body, self.timestamp_delta);
-        varint(&mut body, i64::from(self.offset_delta.unwrap_or(place)));
+        varint(&mut body, i64::from(self.offset_delta.unwrap_or(index)));
         blob(&mut body, self.key.as_deref());
         blob(&mut body, self.value.as_deref());
         varint(&mut body, i64::try_from(self.headers.len()).unwrap_or(i64::MAX));
@@ -153,6 +153,6 @@ fn blob(out: &mut Vec<u8>, bytes: Option<&[u8]>) {
     }
 }
 
-fn patch(out: &mut [u8], place: usize, with: &[u8]) {
-    out.iter_mut().skip(place).zip(with).for_each(|(byte, new)| *byte = *new);
+fn patch(out: &mut [u8], position: usize, with: &[u8]) {
+    out.iter_mut().skip(position).zip(with).for_each(|(byte, new)| *byte = *new);
 }

@@ -5,9 +5,14 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use bytes::Bytes;
+use model::ErrorCode;
 use protocol::header::end_frame;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::fetch::{FetchRequest, PartitionData};
+use protocol::messages::produce::ProduceRequest;
 use protocol::{ApiKey, Decoder, Encoder, Message, Request, RequestHeader, ResponseHeader, Str};
+
+use crate::client::DEADLINE;
+use crate::{Client, requests};
 
 /// The outcome of a request.
 #[derive(Debug)]
@@ -42,6 +47,21 @@ impl RawClient {
         Ok(Self { stream, correlation_id: 0, client_id: client_id.to_owned() })
     }
 
+    /// Connects with a default client ID and a timeout that a loaded machine meets.
+    ///
+    /// # Panics
+    /// When the broker does not accept the connection.
+    pub fn open(address: SocketAddr) -> Self {
+        Self::open_as(address, "test")
+    }
+
+    /// Like [`Self::open`], with this client ID.
+    #[expect(clippy::panic, reason = "fails the calling test")]
+    pub fn open_as(address: SocketAddr, client_id: &str) -> Self {
+        Self::connect(address, client_id, DEADLINE)
+            .unwrap_or_else(|error| panic!("failed to connect to {address}: {error}"))
+    }
+
     /// Sends a request and waits for its response.
     pub fn ask<Q: Request>(&mut self, request: &Q, version: i16) -> Outcome<Q::Response> {
         self.correlation_id += 1;
@@ -68,7 +88,7 @@ impl RawClient {
     ///
     /// # Panics
     /// On any other outcome.
-    #[expect(clippy::panic, reason = "only tests call it, and it fails them")]
+    #[expect(clippy::panic, reason = "fails the calling test")]
     pub fn answer<Q: Request>(&mut self, request: &Q, version: i16) -> Q::Response {
         match self.ask(request, version) {
             Outcome::Answer(response) => response,
@@ -76,22 +96,29 @@ impl RawClient {
         }
     }
 
-    /// Creates a topic with one replica.
-    ///
-    /// # Panics
-    /// When the broker refuses.
+    /// Shorthand for [`Client::create_topic`] with one replica. Uses a connection of its own to the same broker.
+    #[expect(clippy::expect_used, reason = "fails the calling test")]
     pub fn create_topic(&mut self, name: &str, partitions: i32) {
-        const VERSION: i16 = 7;
-        let topic = CreatableTopic {
-            name: name.into(),
-            num_partitions: partitions,
-            replication_factor: 1,
-            ..CreatableTopic::default()
-        };
-        let request =
-            CreateTopicsRequest { topics: vec![topic], timeout_ms: 30_000, ..CreateTopicsRequest::default() };
-        let created = self.answer(&request, VERSION);
-        assert_eq!(created.topics[0].error_code, 0, "{created:?}");
+        let address = self.stream.peer_addr().expect("an open connection");
+        Client::new(&address.to_string()).create_topic(requests::topic(name, partitions, 1));
+    }
+
+    /// Sends a produce request for one partition, once, and returns the base offset.
+    ///
+    /// # Errors
+    /// Returns the partition's error code.
+    pub fn produce(&mut self, request: &ProduceRequest) -> Result<i64, ErrorCode> {
+        let response = self.answer(request, requests::PRODUCE_VERSION);
+        let result = &response.responses[0].partition_responses[0];
+        match ErrorCode::from_code(result.error_code) {
+            ErrorCode::None => Ok(result.base_offset),
+            error => Err(error),
+        }
+    }
+
+    /// Sends a fetch for one partition, once, and returns that partition's part of the response.
+    pub fn fetch(&mut self, request: &FetchRequest) -> PartitionData {
+        self.answer(request, requests::FETCH_VERSION).responses.remove(0).partitions.remove(0)
     }
 
     /// Sends raw bytes, without adding a size prefix.

@@ -1,21 +1,19 @@
 //! Requests about one partition's transactions.
 
-use std::time::Duration;
-
-use model::Batches;
+use model::{Batches, ErrorCode};
 use protocol::Records;
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+use protocol::messages::fetch::FetchRequest;
+use protocol::messages::list_offsets::ListOffsetsRequest;
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::produce::ProduceRequest;
 use protocol::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
+use testkit::requests::{self, LATEST};
 use testkit::{RawBatch, RawClient};
 use tests::broken_batches::NOW;
 
@@ -61,9 +59,7 @@ pub(in crate::coordinators::transactions) struct Fetched {
 
 impl Wire {
     pub(in crate::coordinators::transactions) fn connect(bootstrap: &str, topic: &str) -> Self {
-        let address = bootstrap.parse().unwrap();
-        let client = RawClient::connect(address, "transactions", Duration::from_secs(90)).unwrap();
-        Self { client, topic: topic.to_owned() }
+        Self { client: RawClient::open(bootstrap.parse().unwrap()), topic: topic.to_owned() }
     }
 
     /// Produces a batch and returns its offset or the error code.
@@ -77,26 +73,10 @@ impl Wire {
         if let Some((id, epoch)) = producer {
             batch = RawBatch { attributes: TRANSACTIONAL, ..batch.by(id, epoch, sequence) };
         }
-        let data = PartitionProduceData {
-            index: 0,
-            records: Records::Bytes(batch.encode()),
-            ..PartitionProduceData::default()
-        };
-        let topic = TopicProduceData {
-            name: (&*self.topic).into(),
-            partition_data: vec![data],
-            ..TopicProduceData::default()
-        };
-        let request = ProduceRequest {
-            transactional_id: producer.map(|(id, _)| format!("by hand {id}").into()),
-            acks: -1,
-            timeout_ms: 60_000,
-            topic_data: vec![topic],
-            ..ProduceRequest::default()
-        };
-        let response = self.client.answer(&request, 9);
-        let partition = &response.responses[0].partition_responses[0];
-        if partition.error_code == 0 { Ok(partition.base_offset) } else { Err(partition.error_code) }
+        let transactional_id = producer.map(|(id, _)| format!("by hand {id}").into());
+        let request =
+            ProduceRequest { transactional_id, ..requests::produce(&self.topic, 0, batch.encode()) };
+        self.client.produce(&request).map_err(ErrorCode::code)
     }
 
     pub(in crate::coordinators::transactions) fn mark(&mut self, marker: Marker) -> i16 {
@@ -129,7 +109,8 @@ impl Wire {
         offset: i64,
         max_wait_ms: i32,
     ) -> Fetched {
-        let data = self.fetch_data(isolation_level, offset, max_wait_ms);
+        let request = requests::fetch(&self.topic, 0, offset, 1 << 20);
+        let data = self.client.fetch(&FetchRequest { max_wait_ms, isolation_level, ..request });
         assert_eq!(data.error_code, 0, "{data:?}");
         let Records::Bytes(bytes) = &data.records else { panic!("{data:?}") };
         let headers = Batches::new(bytes).map_while(Result::ok).map(|(header, _)| header);
@@ -144,32 +125,6 @@ impl Wire {
         }
     }
 
-    fn fetch_data(&mut self, isolation_level: i8, offset: i64, max_wait_ms: i32) -> PartitionData {
-        let partition = FetchPartition {
-            partition: 0,
-            current_leader_epoch: -1,
-            fetch_offset: offset,
-            last_fetched_epoch: -1,
-            log_start_offset: -1,
-            partition_max_bytes: 1 << 20,
-            ..FetchPartition::default()
-        };
-        let topic =
-            FetchTopic { topic: (&*self.topic).into(), partitions: vec![partition], ..FetchTopic::default() };
-        let request = FetchRequest {
-            replica_id: -1,
-            max_wait_ms,
-            min_bytes: 1,
-            max_bytes: 1 << 20,
-            isolation_level,
-            session_epoch: -1,
-            topics: vec![topic],
-            ..FetchRequest::default()
-        };
-        let mut response = self.client.answer(&request, 12);
-        response.responses.remove(0).partitions.remove(0)
-    }
-
     /// All transactions that were aborted before `end`.
     pub(in crate::coordinators::transactions) fn all_aborted(&mut self, end: i64) -> Vec<(i64, i64)> {
         let (mut next, mut found) = (0, Vec::new());
@@ -182,10 +137,6 @@ impl Wire {
         found.sort_unstable();
         found.dedup();
         found
-    }
-
-    pub(in crate::coordinators::transactions) fn is_led(&mut self) -> bool {
-        self.fetch_data(0, 0, 0).error_code == 0
     }
 
     /// Returns each producer's ID, epoch, last sequence, coordinator epoch and open transaction's first
@@ -211,28 +162,9 @@ impl Wire {
 
     /// Returns the end offset at this isolation level.
     pub(in crate::coordinators::transactions) fn latest(&mut self, isolation_level: i8) -> i64 {
-        let partition = ListOffsetsPartition {
-            current_leader_epoch: -1,
-            timestamp: -1,
-            ..ListOffsetsPartition::default()
-        };
-        let topic = ListOffsetsTopic {
-            name: (&*self.topic).into(),
-            partitions: vec![partition],
-            ..ListOffsetsTopic::default()
-        };
-        let request = ListOffsetsRequest {
-            replica_id: -1,
-            isolation_level,
-            topics: vec![topic],
-            ..ListOffsetsRequest::default()
-        };
+        let request =
+            ListOffsetsRequest { isolation_level, ..requests::list_offsets(&self.topic, &[0], LATEST) };
         self.client.answer(&request, 7).topics[0].partitions[0].offset
-    }
-
-    pub(in crate::coordinators::transactions) fn has_coordinator(&mut self, group: &str) -> bool {
-        let request = FindCoordinatorRequest { key: group.into(), ..FindCoordinatorRequest::default() };
-        self.client.answer(&request, 3).error_code == 0
     }
 
     /// Commits an offset of the topic's partition within a transaction.
