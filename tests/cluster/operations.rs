@@ -23,6 +23,7 @@ use steps::{OPERATIONS, Operation};
 const DEFAULT_SEED: u64 = 0x5eed;
 
 #[test]
+#[ignore = "tier 2: needs faketime, kcat, python, root"]
 #[allow(clippy::disallowed_methods)] // The time is only printed.
 fn routine_operations_lose_nothing_and_health_checks_tell_the_truth() {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());

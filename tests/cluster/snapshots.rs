@@ -63,6 +63,7 @@ fn log_bytes(cluster: &Cluster, node: i32) -> u64 {
 }
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn who_was_away_for_longer_than_the_log_reaches_back_catches_up() {
     let mut cluster = Cluster::start_with_separate_roles(2, 3, &SETTINGS);
     // Broker 2 is frozen below.

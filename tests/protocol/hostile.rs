@@ -27,6 +27,7 @@ const RESIDENT_MAX: u64 = 512 << 20;
 type Attack = (&'static str, fn(&Target));
 
 #[test]
+#[ignore = "tier 2: slow"]
 fn hostile_clients_do_no_harm() {
     let mut target = Target::start();
     let good = GoodClient::start(target.address());
