@@ -1,7 +1,8 @@
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::process::Command;
 
 use model::Offset;
+use parking_lot::Mutex;
 
 use super::process::Settings;
 use super::transactors::{TRANSACTED, Transactor};
@@ -67,6 +68,23 @@ fn run(seed: u64) -> Outcome {
         commits: world.committers.iter().map(|committer| committer.acknowledged).sum(),
         accepted: world.deliveries.accepted,
     }
+}
+
+/// Runs each seed once, and returns the outcomes in no particular order. No seed is started after one has failed.
+fn run_on_all_cores(seeds: impl Iterator<Item = u64> + Send) -> Vec<Outcome> {
+    let remaining = Mutex::new(Some(seeds));
+    let next = || remaining.lock().as_mut()?.next();
+    let work = || {
+        let outcomes =
+            catch_unwind(AssertUnwindSafe(|| std::iter::from_fn(next).map(run).collect::<Vec<_>>()));
+        outcomes.inspect_err(|_| *remaining.lock() = None)
+    };
+    std::thread::scope(|scope| {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let workers: Vec<_> = (0..cores).map(|_| scope.spawn(work)).collect();
+        let results = workers.into_iter().map(|worker| worker.join().flatten());
+        results.flat_map(|result| result.unwrap_or_else(|panic| resume_unwind(panic))).collect()
+    })
 }
 
 impl World {
@@ -167,18 +185,15 @@ fn clusters_keep_what_they_acknowledged() {
         println!("{:?}", run(seed));
         return;
     }
+    let (first, played) = (first_fresh(), number("SEEDS").unwrap_or(FRESH));
     let mut sum = Outcome::default();
-    let mut add = |seed| {
-        let outcome = run(seed);
+    for outcome in run_on_all_cores((0..SEEDS).chain(first..first + played)) {
         sum.acknowledged += outcome.acknowledged;
         sum.elections += outcome.elections;
         sum.transactions += outcome.transactions;
         sum.commits += outcome.commits;
         sum.accepted += outcome.accepted;
-    };
-    (0..SEEDS).for_each(&mut add);
-    let (first, played) = (first_fresh(), number("SEEDS").unwrap_or(FRESH));
-    (first..first + played).for_each(&mut add);
+    }
     println!(
         "{SEEDS} seeds, and {played} fresh ones from {first} on: {} batches acknowledged, {} transactions and {} offsets committed, {} records of a share group accepted, {} elections, nothing lost",
         sum.acknowledged, sum.transactions, sum.commits, sum.accepted, sum.elections
