@@ -13,6 +13,8 @@ mode=${1:-}
 case $mode in '' | --install | --missing) ;; *) echo "usage: tests/install.sh [--install | --missing]" >&2; exit 2 ;; esac
 
 cargo_tools=(cargo-deny=0.19.0 cargo-nextest=0.9.132)
+# For the two copies of librdkafka, which take five times as long to compile with its default flags.
+unoptimized='-O0 -g0'
 
 # REQUIREMENT:COMMAND:DEBIAN_PACKAGE. Tests name the requirements in `#[ignore = "tier 2: needs ..."]`. Debian's Go is too old.
 programs=(
@@ -88,7 +90,8 @@ install_node_clients() {
     # JOBS=1, because its build steps do not declare their dependencies (librdkafka itself uses all cores).
     prefix=$(dirname "$(dirname "$(readlink -f "$(command -v node)")")")
     [ ! -e "$prefix/include/node/node.h" ] || export npm_config_nodedir=$prefix
-    CKJS_LINKING=dynamic JOBS=1 npm rebuild --foreground-scripts @confluentinc/kafka-javascript > build.log 2>&1 || { tail -n 30 build.log >&2; exit 1; }
+    CFLAGS=$unoptimized CXXFLAGS=$unoptimized CKJS_LINKING=dynamic JOBS=1 \
+      npm rebuild --foreground-scripts @confluentinc/kafka-javascript > build.log 2>&1 || { tail -n 30 build.log >&2; exit 1; }
   )
   mv "$cache/node.making" "$cache/node"
 }
@@ -96,7 +99,7 @@ install_node_clients() {
 # Go and Cargo know themselves what is up to date.
 build_go_clients() { cd "$here/clients/members/go" && GOFLAGS=-mod=readonly go build -o "$cache/go/bin/" ./...; }
 build_rust_clients() {
-  CARGO_TARGET_DIR=$cache/rust cargo build -q --locked --manifest-path "$here/clients/members/rust/Cargo.toml"
+  CFLAGS=$unoptimized CARGO_TARGET_DIR=$cache/rust cargo build -q --locked --manifest-path "$here/clients/members/rust/Cargo.toml"
 }
 
 install_kafka() {
