@@ -34,7 +34,8 @@ fn the_state_of_a_share_group_outlives_kills_and_is_pruned() {
         "share.coordinator.snapshot.update.records.per.snapshot=3",
         "share.coordinator.state.topic.prune.interval.ms=100",
     ]);
-    let topic = subject.create_topic("shared", 1, &[]);
+    // A deleted topic keeps its state while it can be undeleted, by default for a minute.
+    let topic = subject.create_topic("shared", 1, &["file.delete.delay.ms=1"]);
     let connect =
         |subject: &Subject| StateClient::connect(subject.bootstrap().parse().unwrap(), "g:1", &topic);
     let mut client = connect(&subject);
