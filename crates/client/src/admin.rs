@@ -25,3 +25,6 @@ use super::ClientError;
 
 /// One result per item, paired with the item's name.
 pub type Answers<T> = Vec<(String, Result<T, ClientError>)>;
+
+/// One result per partition, paired with its topic and index.
+pub type PartitionAnswers<T> = Vec<((String, i32), Result<T, ClientError>)>;

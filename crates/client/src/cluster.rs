@@ -1,7 +1,9 @@
 //! A client's view of a cluster. Routes each request to the right broker.
 
+mod coordinators;
 mod node;
 mod question;
+mod topics;
 
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -12,7 +14,6 @@ use model::{BrokerId, ErrorCode, Uuid};
 use parking_lot::Mutex;
 use protocol::Request;
 use protocol::messages::api_versions::ApiVersionsResponse;
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use tokio::time::Instant;
 
 use super::metadata::{Metadata, Topic, Topics};
@@ -30,6 +31,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct Cluster {
     options: ClientOptions,
+    /// See [`Cluster::preferring_forwarding`].
+    prefers_forwarding: bool,
     state: Mutex<State>,
 }
 
@@ -78,7 +81,15 @@ impl Cluster {
         let bootstrap =
             options.bootstrap.iter().map(|(host, port)| Arc::new(Node::new(&options, host, *port)));
         let state = State { bootstrap: bootstrap.collect(), ..State::default() };
-        Self { options, state: Mutex::new(state) }
+        Self { options, prefers_forwarding: false, state: Mutex::new(state) }
+    }
+
+    /// Sends requests for the controller to the broker that is already connected, which forwards them. They then work
+    /// even if the advertised addresses are unreachable. A broker that does not forward answers `NOT_CONTROLLER`, and
+    /// the request goes to the controller.
+    #[must_use]
+    pub fn preferring_forwarding(self) -> Self {
+        Self { prefers_forwarding: true, ..self }
     }
 
     #[must_use]
@@ -223,6 +234,12 @@ impl Cluster {
         question: &mut dyn Question,
     ) -> Result<(), ClientError> {
         let deadline = Instant::now() + self.options.request_timeout;
+        if self.prefers_forwarding && target == Target::Controller {
+            self.ask_any(way, question).await?;
+            if !question.has_moved() {
+                return Ok(());
+            }
+        }
         let mut pause = PAUSE;
         loop {
             let node = match target {
@@ -324,182 +341,6 @@ impl Cluster {
         }
         self.metadata(Topics::None).await?;
         find().ok_or_else(|| ClientError::Invalid(format!("broker {id} is not in the cluster")))
-    }
-
-    /// Returns the coordinator of a group, transactional ID or share partition.
-    ///
-    /// # Errors
-    /// No coordinator is found within the request timeout.
-    pub async fn coordinator(&self, kind: CoordinatorKind, key: &str) -> Result<BrokerId, ClientError> {
-        let known = self.state.lock().coordinators.get(&(kind, key.to_owned())).copied();
-        if let Some(known) = known {
-            return Ok(known);
-        }
-        let deadline = Instant::now() + self.options.request_timeout;
-        let mut pause = PAUSE;
-        loop {
-            let (code, message, id) = self.find_coordinator(kind, key).await?;
-            let what = || format!("the coordinator of {key}");
-            match ClientError::check(code, message.as_deref(), what) {
-                Ok(()) => {
-                    self.state.lock().coordinators.insert((kind, key.to_owned()), id);
-                    return Ok(id);
-                }
-                Err(error)
-                    if error.code() != Some(ErrorCode::CoordinatorNotAvailable)
-                        || Instant::now() + pause > deadline =>
-                {
-                    return Err(error);
-                }
-                Err(_) => tokio::time::sleep(pause).await,
-            }
-            pause = (pause * 2).min(PAUSE_MAX);
-        }
-    }
-
-    async fn find_coordinator(
-        &self,
-        kind: CoordinatorKind,
-        key: &str,
-    ) -> Result<(i16, Option<String>, BrokerId), ClientError> {
-        let key_type = kind as i8;
-        let several = FindCoordinatorRequest {
-            key_type,
-            coordinator_keys: vec![key.into()],
-            ..FindCoordinatorRequest::default()
-        };
-        let text = |message: Option<protocol::Str>| message.map(|text| text.to_string());
-        match self.send_any(&several).await {
-            Ok(response) => {
-                let found = response.coordinators.into_iter().next();
-                let found = found.ok_or_else(|| ClientError::Invalid(format!("no answer for {key}")))?;
-                Ok((found.error_code, text(found.error_message), BrokerId(found.node_id)))
-            }
-            // Before Kafka 3.0.
-            Err(ClientError::UnsupportedVersion { .. }) => {
-                let one =
-                    FindCoordinatorRequest { key: key.into(), key_type, ..FindCoordinatorRequest::default() };
-                let found = self.send_any(&one).await?;
-                Ok((found.error_code, text(found.error_message), BrokerId(found.node_id)))
-            }
-            Err(error) => Err(error),
-        }
-    }
-
-    /// Returns a topic's metadata, from the cache if possible.
-    ///
-    /// # Errors
-    /// The topic does not exist, the client is not authorized to see it, or its id is not the [pinned](Self::pin_topic) one.
-    pub async fn topic(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
-        let topic = self.topic_by_name(name).await?;
-        let pinned = self.state.lock().pinned_ids.get(name).copied();
-        let Some(pinned) = pinned.filter(|pinned| *pinned != topic.id && !topic.id.is_zero()) else {
-            return Ok(topic);
-        };
-        let cluster = self.options.bootstrap.first().map(|(host, port)| format!(" at {host}:{port}"));
-        Err(ClientError::Refused {
-            code: ErrorCode::InconsistentTopicId,
-            message: Some(format!(
-                "it was deleted and recreated: its id was {pinned} and is now {}",
-                topic.id
-            )),
-            what: format!("topic {name}{}", cluster.unwrap_or_default()),
-        })
-    }
-
-    /// Binds `name` to a topic id. If the topic is deleted and recreated, looking it up fails with `INCONSISTENT_TOPIC_ID`, so readers and
-    /// writers do not continue with the new one. The first id stays; the zero id of a broker before Kafka 2.8 is ignored.
-    pub fn pin_topic(&self, name: &str, id: Uuid) {
-        if !id.is_zero() {
-            self.state.lock().pinned_ids.entry(name.to_owned()).or_insert(id);
-        }
-    }
-
-    async fn topic_by_name(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
-        if let Some(known) = self.state.lock().topics.get(name) {
-            return Ok(Arc::clone(known));
-        }
-        let metadata = self.metadata(Topics::Named(&[name])).await?;
-        let topic = metadata.topics.into_iter().next();
-        let topic = topic.ok_or_else(|| ClientError::Invalid(format!("no answer for topic {name}")))?;
-        ClientError::check(topic.error.code(), None, || format!("topic {name}"))?;
-        Ok(Arc::new(topic))
-    }
-
-    /// Waits up to the request timeout for a topic that is being created.
-    ///
-    /// # Errors
-    /// See [`Self::topic`].
-    pub async fn await_topic(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
-        let deadline = Instant::now() + self.options.request_timeout;
-        loop {
-            match self.topic(name).await {
-                Err(error)
-                    if matches!(
-                        error.code(),
-                        Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::LeaderNotAvailable)
-                    ) && Instant::now() < deadline =>
-                {
-                    tokio::time::sleep(PAUSE).await;
-                }
-                found => return found,
-            }
-        }
-    }
-
-    /// Waits up to the request timeout for a topic to have at least `count` partitions.
-    ///
-    /// # Errors
-    /// See [`Self::topic`].
-    pub async fn await_partitions(&self, name: &str, count: usize) -> Result<(), ClientError> {
-        let deadline = Instant::now() + self.options.request_timeout;
-        loop {
-            self.forget_topic(name);
-            if self.topic(name).await?.partitions.len() >= count || Instant::now() >= deadline {
-                return Ok(());
-            }
-            tokio::time::sleep(PAUSE).await;
-        }
-    }
-
-    /// Returns the partition's leader according to the cached metadata.
-    pub(crate) fn known_leader(&self, topic: &str, partition: i32) -> Option<BrokerId> {
-        let state = self.state.lock();
-        state.topics.get(topic)?.partitions.iter().find(|known| known.index == partition)?.leader
-    }
-
-    /// Drops a topic's cached metadata, so that the next use fetches it again.
-    pub fn forget_topic(&self, name: &str) {
-        self.state.lock().topics.remove(name);
-    }
-
-    /// Returns a partition's leader, waiting up to the request timeout for one to be elected.
-    ///
-    /// # Errors
-    /// There is no such partition, or it has no leader.
-    pub async fn leader(&self, topic: &str, partition: i32) -> Result<BrokerId, ClientError> {
-        let deadline = Instant::now() + self.options.request_timeout;
-        let mut pause = PAUSE;
-        loop {
-            let known = self.topic(topic).await?;
-            let found = known.partitions.iter().find(|known| known.index == partition);
-            let what = || format!("partition {topic}-{partition}");
-            let Some(found) = found else {
-                let code = ErrorCode::UnknownTopicOrPartition;
-                let message = Some(format!("the topic has {} partitions", known.partitions.len()));
-                return Err(ClientError::Refused { code, message, what: what() });
-            };
-            if let Some(leader) = found.leader {
-                return Ok(leader);
-            }
-            if Instant::now() + pause > deadline {
-                let code = ErrorCode::LeaderNotAvailable;
-                return Err(ClientError::Refused { code, message: None, what: what() });
-            }
-            self.forget_topic(topic);
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
-        }
     }
 
     /// Returns the API versions that `broker` supports, or those of any broker for `None`.

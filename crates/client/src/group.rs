@@ -1,4 +1,5 @@
-//! A consumer group member that uses the classic protocol. Reads its assigned partitions and commits offsets.
+//! Consumer group members, which read their assigned partitions and commit offsets. [`ConsumerGroupMember`] uses the
+//! protocol of KIP-848, and [`GroupConsumer`] the classic one:
 //!
 //! ```text
 //!          ┌── rebalance, or the member is unknown ──┐
@@ -8,7 +9,9 @@
 
 mod assignor;
 mod heartbeat;
+mod member;
 mod membership;
+mod starts;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,10 +22,12 @@ use model::ErrorCode;
 use tokio::time::Instant;
 
 use super::admin::groups;
-use super::admin::offsets::{self, OffsetSpec, Wanted};
+use super::admin::offsets::OffsetSpec;
 use super::{ClientError, Cluster, Reader, ReaderOptions, Record};
 use heartbeat::{Heartbeat, Standing};
+pub use member::ConsumerGroupMember;
 use membership::Membership;
+use starts::starts;
 
 #[derive(Clone, Debug)]
 pub struct GroupOptions {
@@ -255,7 +260,7 @@ impl GroupConsumer {
         let membership = Membership::join(&self.cluster, &self.options, &mut self.member_id).await?;
         let heartbeat = Heartbeat::start(Arc::clone(&self.cluster), &membership, &self.options);
         let mut reader = Reader::new(Arc::clone(&self.cluster), self.options.reader.clone());
-        let starts = self.starts(&membership.assigned).await?;
+        let starts = starts(&self.cluster, &self.options, &membership.assigned).await?;
         for ((topic, partition), offset) in &starts {
             reader.add(topic, *partition, *offset, None);
         }
@@ -267,33 +272,6 @@ impl GroupConsumer {
             done: Offsets::new(),
             committed: Offsets::new(),
         })
-    }
-
-    /// Returns the offset at which to resume each assigned partition.
-    async fn starts(&self, assigned: &[(String, i32)]) -> Result<Offsets, ClientError> {
-        let committed = groups::offsets(&self.cluster, &self.options.group).await?;
-        let committed: Offsets =
-            committed.into_iter().map(|found| ((found.topic, found.partition), found.offset)).collect();
-        let mut starts = Offsets::new();
-        let mut missing = Vec::new();
-        for key in assigned {
-            match (committed.get(key), self.options.start) {
-                (Some(offset), _) => _ = starts.insert(key.clone(), *offset),
-                (None, Some(spec)) => missing.push(Wanted::new(&key.0, key.1, spec)),
-                (None, None) => {
-                    let (topic, partition) = key;
-                    let group = &self.options.group;
-                    return Err(ClientError::Invalid(format!(
-                        "group {group} has no offset for {topic}-{partition}, and auto.offset.reset is none"
-                    )));
-                }
-            }
-        }
-        let is_committed = self.options.reader.committed_only;
-        for (wanted, offset) in offsets::starts(&self.cluster, &missing, is_committed).await? {
-            starts.insert((wanted.topic, wanted.partition), offset);
-        }
-        Ok(starts)
     }
 }
 

@@ -140,6 +140,8 @@ pub struct Producer {
 struct Shared {
     cluster: Arc<Cluster>,
     options: ProducerOptions,
+    /// How long a leader waits for its followers before it answers.
+    ack_timeout: Duration,
     queues: Mutex<Queues>,
     /// Notified when there are batches to send.
     work: Notify,
@@ -158,10 +160,18 @@ impl Producer {
     /// Does not connect yet.
     #[must_use]
     pub fn new(cluster: Arc<Cluster>, options: ProducerOptions) -> Self {
+        let ack_timeout = cluster.options().request_timeout;
+        Self::with_ack_timeout(cluster, options, ack_timeout)
+    }
+
+    /// Like [`Self::new`], but leaders wait for their followers up to `ack_timeout` instead of the request timeout.
+    #[must_use]
+    pub fn with_ack_timeout(cluster: Arc<Cluster>, options: ProducerOptions, ack_timeout: Duration) -> Self {
         let shared = Arc::new(Shared {
             identity: Identity::new(&options),
             cluster,
             options,
+            ack_timeout,
             queues: Mutex::default(),
             work: Notify::new(),
             settled: Notify::new(),

@@ -1,5 +1,6 @@
 //! Reads partitions from given offsets, without a group.
 
+mod aborted;
 mod batches;
 mod raw;
 
@@ -18,6 +19,7 @@ use super::admin::offsets::{self, OffsetSpec, Wanted};
 use super::cluster::{Cluster, Lane, Target, Way};
 use super::error::is_between_leaders;
 use super::{ClientError, Record};
+pub use aborted::AbortedTransactions;
 use batches::Fetched;
 pub use raw::RawBatches;
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use client::text::plural;
 use config::{BROKER, CONTROLLER, Config, DynamicBrokerConfigs, Value, keys};
 use controller::Survey;
 use metadata::{ConfigResourceKind, MetadataImage};
@@ -93,14 +94,14 @@ fn of_kafka(config: &Config, fs: &RealFs, lines: &mut Vec<String>, problems: &mu
 fn contents(survey: &Survey) -> Vec<String> {
     let image = &survey.image;
     let topics =
-        format!("{}, {}", count(image.topic_count(), "topic"), count(image.partition_count(), "partition"));
+        format!("{}, {}", plural(image.topic_count(), "topic"), plural(image.partition_count(), "partition"));
     let mut users: Vec<&str> = image.scram_credentials().map(|(user, ..)| user).collect();
     users.dedup();
     let security = [
-        count(users.len(), "user"),
-        count(image.acls().iter().count(), "ACL"),
-        count(image.client_quotas().count(), "client quota"),
-        count(image.delegation_tokens().count(), "delegation token"),
+        plural(users.len(), "user"),
+        plural(image.acls().iter().count(), "ACL"),
+        plural(image.client_quotas().count(), "client quota"),
+        plural(image.delegation_tokens().count(), "delegation token"),
     ];
     let version = format!("metadata.version {}", survey.metadata_version());
     [version, topics, security.join(", ")].into_iter().chain(ignored_settings(image)).collect()
@@ -116,10 +117,6 @@ fn ignored_settings(image: &MetadataImage) -> Option<String> {
         }
     }
     let ignored: Vec<String> =
-        ignored.into_iter().map(|(name, topics)| format!("{name} ({})", count(topics, "topic"))).collect();
+        ignored.into_iter().map(|(name, topics)| format!("{name} ({})", plural(topics, "topic"))).collect();
     (!ignored.is_empty()).then(|| format!("Kept, but without effect: {}", ignored.join(", ")))
-}
-
-fn count(number: usize, what: &str) -> String {
-    if number == 1 { format!("1 {what}") } else { format!("{number} {what}s") }
 }

@@ -1,6 +1,6 @@
 //! Configurations of topics, brokers, groups and client metrics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use model::BrokerId;
 use protocol::Request;
@@ -98,6 +98,23 @@ pub async fn describe(
     resources: &[Resource],
     with_documentation: bool,
 ) -> ConfigAnswers<Vec<DescribeConfigsResourceResult>> {
+    describe_with(cluster, resources, Details { synonyms: true, documentation: with_documentation }).await
+}
+
+/// The optional parts of a configuration's description.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Details {
+    /// The values that each key has in the other configuration layers.
+    pub synonyms: bool,
+    pub documentation: bool,
+}
+
+/// Like [`describe`], but requests only the given `details`.
+pub async fn describe_with(
+    cluster: &Cluster,
+    resources: &[Resource],
+    details: Details,
+) -> ConfigAnswers<Vec<DescribeConfigsResourceResult>> {
     let mut answers = Vec::with_capacity(resources.len());
     for (broker, resources) in by_broker(resources.iter()) {
         let resource = |resource: &&Resource| DescribeConfigsResource {
@@ -108,19 +125,18 @@ pub async fn describe(
         };
         let request = DescribeConfigsRequest {
             resources: resources.iter().map(resource).collect(),
-            include_synonyms: true,
-            include_documentation: with_documentation,
+            include_synonyms: details.synonyms,
+            include_documentation: details.documentation,
             ..DescribeConfigsRequest::default()
         };
         let response = send(cluster, broker, Target::Any, &request).await;
+        let results: Results<'_, _> = response.as_ref().map(|response| {
+            response.results.iter().map(|it| ((it.resource_type, &*it.resource_name), it)).collect()
+        });
         for resource in resources {
-            let is_it = |kind: i8, name: &str| kind == resource.kind as i8 && name == resource.name;
-            let answer = response.clone().and_then(|response| {
-                let found = response.results.into_iter().find(|r| is_it(r.resource_type, &r.resource_name));
-                let found = found
-                    .ok_or_else(|| ClientError::Invalid(format!("no answer for {}", resource.what())))?;
+            let answer = result_of(resource, &results).and_then(|found| {
                 ClientError::check(found.error_code, found.error_message.as_deref(), || resource.what())?;
-                Ok(found.configs)
+                Ok(found.configs.clone())
             });
             answers.push((resource.clone(), answer));
         }
@@ -142,7 +158,7 @@ pub async fn alter(
             value: value.as_deref().map(Into::into),
             ..AlterableConfig::default()
         };
-        let of_these = changes.iter().filter(|(resource, _)| resources.contains(&resource));
+        let of_these = changes.iter().filter(|(resource, _)| resource.broker() == broker);
         let resource = |(resource, changes): &(Resource, Vec<KeyChange>)| AlterConfigsResource {
             resource_type: resource.kind as i8,
             resource_name: resource.name.as_str().into(),
@@ -155,18 +171,26 @@ pub async fn alter(
             ..IncrementalAlterConfigsRequest::default()
         };
         let response = send(cluster, broker, Target::Controller, &request).await;
+        let results: Results<'_, _> = response.as_ref().map(|response| {
+            response.responses.iter().map(|it| ((it.resource_type, &*it.resource_name), it)).collect()
+        });
         for resource in resources {
-            let is_it = |kind: i8, name: &str| kind == resource.kind as i8 && name == resource.name;
-            let answer = response.clone().and_then(|response| {
-                let found = response.responses.into_iter().find(|r| is_it(r.resource_type, &r.resource_name));
-                let found = found
-                    .ok_or_else(|| ClientError::Invalid(format!("no answer for {}", resource.what())))?;
+            let answer = result_of(resource, &results).and_then(|found| {
                 ClientError::check(found.error_code, found.error_message.as_deref(), || resource.what())
             });
             answers.push((resource.clone(), answer));
         }
     }
     answers
+}
+
+/// The results in a response by resource type and name, or the reason why there is no response.
+type Results<'a, T> = Result<HashMap<(i8, &'a str), &'a T>, &'a ClientError>;
+
+fn result_of<'a, T>(resource: &'a Resource, results: &Results<'a, T>) -> Result<&'a T, ClientError> {
+    let results = results.as_ref().map_err(|error| (*error).clone())?;
+    let found = results.get(&(resource.kind as i8, resource.name.as_str())).copied();
+    found.ok_or_else(|| ClientError::Invalid(format!("no answer for {}", resource.what())))
 }
 
 fn by_broker<'a>(

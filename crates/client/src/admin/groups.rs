@@ -21,7 +21,9 @@ use super::{Answers, on_all_brokers};
 use crate::cluster::Target;
 use crate::{ClientError, Cluster, CoordinatorKind};
 
-pub use describe::{GroupDescription, GroupKind, GroupMember, describe};
+pub use describe::{
+    GroupDescription, GroupKind, GroupMember, RawDescription, decode_assignment, describe, describe_raw,
+};
 
 /// The last version that identifies topics by name.
 const NAMED_VERSION_MAX: i16 = 9;

@@ -4,7 +4,7 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
 
-use super::spread::AtLeaders as _;
+use super::spread::{AtLeaders as _, by_topic};
 use crate::{ClientError, Cluster};
 
 /// Selects an offset in a partition.
@@ -100,6 +100,21 @@ pub async fn starts(
     Ok(starts)
 }
 
+/// Builds a consumer's request from `(topic, partition, timestamp)` entries, for callers that choose the broker and
+/// retry on their own. See [`OffsetSpec::code`] for the special timestamps.
+pub fn request<'a>(lookups: impl IntoIterator<Item = (&'a str, i32, i64)>) -> ListOffsetsRequest {
+    let partitions = lookups.into_iter().map(|(topic, partition_index, timestamp)| {
+        (topic, ListOffsetsPartition { partition_index, timestamp, ..ListOffsetsPartition::default() })
+    });
+    let topic = |(name, partitions): (&str, _)| ListOffsetsTopic {
+        name: name.into(),
+        partitions,
+        ..ListOffsetsTopic::default()
+    };
+    let topics = by_topic(partitions).into_iter().map(topic).collect();
+    ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() }
+}
+
 struct Question {
     committed_only: bool,
 }
@@ -114,28 +129,11 @@ impl super::spread::AtLeaders for Question {
     }
 
     fn request(&self, items: &[&Wanted]) -> ListOffsetsRequest {
-        let mut topics: Vec<ListOffsetsTopic> = Vec::new();
-        for item in items {
-            let partition = ListOffsetsPartition {
-                partition_index: item.partition,
-                timestamp: item.spec.code(),
-                ..ListOffsetsPartition::default()
-            };
-            match topics.iter_mut().find(|topic| topic.name == *item.topic) {
-                Some(topic) => topic.partitions.push(partition),
-                None => topics.push(ListOffsetsTopic {
-                    name: item.topic.as_str().into(),
-                    partitions: vec![partition],
-                    ..ListOffsetsTopic::default()
-                }),
-            }
-        }
+        let lookups = items.iter().map(|item| (&*item.topic, item.partition, item.spec.code()));
         ListOffsetsRequest {
-            replica_id: -1,
             isolation_level: i8::from(self.committed_only),
-            topics,
             timeout_ms: 30_000,
-            ..ListOffsetsRequest::default()
+            ..request(lookups)
         }
     }
 

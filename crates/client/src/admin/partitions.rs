@@ -1,19 +1,28 @@
 //! Partition reassignment and leader election.
 
-use std::collections::BTreeMap;
-
 use model::ErrorCode;
-use protocol::Str;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
 use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use protocol::messages::list_partition_reassignments::{
-    ListPartitionReassignmentsRequest, OngoingTopicReassignment,
+    ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics, OngoingTopicReassignment,
 };
 
-use super::Answers;
+use super::spread::by_topic;
+use super::{Answers, PartitionAnswers};
 use crate::{ClientError, Cluster};
+
+/// The protocol's default for how long the controller may take.
+const TIMEOUT_MS: i32 = 60_000;
+
+/// Options of [`reassign_with`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReassignOptions {
+    pub allow_replication_factor_change: bool,
+    /// How long the controller may take.
+    pub timeout_ms: i32,
+}
 
 /// Reassigns partitions to the given replicas, of which the first is the preferred leader. `None` cancels an
 /// ongoing reassignment. Results are keyed by `topic-partition`.
@@ -24,31 +33,43 @@ pub async fn reassign(
     cluster: &Cluster,
     moves: &[(String, i32, Option<Vec<i32>>)],
 ) -> Result<Answers<()>, ClientError> {
-    let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
-    for (topic, partition_index, replicas) in moves {
-        topics.entry(topic).or_default().push(ReassignablePartition {
-            partition_index: *partition_index,
-            replicas: replicas.clone(),
-            ..ReassignablePartition::default()
-        });
-    }
-    let topic = |(name, partitions)| ReassignableTopic {
-        name: Str::from(name),
+    let options = ReassignOptions { allow_replication_factor_change: true, timeout_ms: TIMEOUT_MS };
+    let answers = reassign_with(cluster, moves, options).await?.into_iter();
+    Ok(answers.map(|((topic, index), answer)| (format!("{topic}-{index}"), answer)).collect())
+}
+
+/// Like [`reassign`], but with options.
+///
+/// # Errors
+/// The controller rejects the whole request.
+pub async fn reassign_with(
+    cluster: &Cluster,
+    moves: &[(String, i32, Option<Vec<i32>>)],
+    options: ReassignOptions,
+) -> Result<PartitionAnswers<()>, ClientError> {
+    let partitions = moves.iter().map(|(topic, index, replicas)| {
+        let (partition_index, replicas) = (*index, replicas.clone());
+        (&**topic, ReassignablePartition { partition_index, replicas, ..ReassignablePartition::default() })
+    });
+    let topic = |(name, partitions): (&str, _)| ReassignableTopic {
+        name: name.into(),
         partitions,
         ..ReassignableTopic::default()
     };
     let request = AlterPartitionReassignmentsRequest {
-        topics: topics.into_iter().map(topic).collect(),
+        timeout_ms: options.timeout_ms,
+        allow_replication_factor_change: options.allow_replication_factor_change,
+        topics: by_topic(partitions).into_iter().map(topic).collect(),
         ..AlterPartitionReassignmentsRequest::default()
     };
     let response = cluster.send_to_controller(&request).await?;
     ClientError::check(response.error_code, response.error_message.as_deref(), || "the moves".to_owned())?;
     let answers = response.responses.iter().flat_map(|topic| {
         topic.partitions.iter().map(|partition| {
-            let name = format!("{}-{}", topic.name, partition.partition_index);
-            let message = partition.error_message.as_deref();
-            let answer = ClientError::check(partition.error_code, message, || format!("move of {name}"));
-            (name, answer)
+            let (name, index) = (topic.name.to_string(), partition.partition_index);
+            let what = || format!("move of {name}-{index}");
+            let answer = ClientError::check(partition.error_code, partition.error_message.as_deref(), what);
+            ((name, index), answer)
         })
     });
     Ok(answers.collect())
@@ -59,8 +80,29 @@ pub async fn reassign(
 /// # Errors
 /// The controller rejects the request.
 pub async fn reassignments(cluster: &Cluster) -> Result<Vec<OngoingTopicReassignment>, ClientError> {
-    let request =
-        ListPartitionReassignmentsRequest { topics: None, ..ListPartitionReassignmentsRequest::default() };
+    reassignments_of(cluster, None, TIMEOUT_MS).await
+}
+
+/// Lists the ongoing reassignments of `partitions`, or of all partitions for `None`.
+///
+/// # Errors
+/// The controller rejects the request.
+pub async fn reassignments_of(
+    cluster: &Cluster,
+    partitions: Option<&[(String, i32)]>,
+    timeout_ms: i32,
+) -> Result<Vec<OngoingTopicReassignment>, ClientError> {
+    let topic = |(name, partition_indexes): (&str, _)| ListPartitionReassignmentsTopics {
+        name: name.into(),
+        partition_indexes,
+        ..ListPartitionReassignmentsTopics::default()
+    };
+    let topics = partitions.map(|partitions| indexes_by_topic(partitions).map(topic).collect());
+    let request = ListPartitionReassignmentsRequest {
+        topics,
+        timeout_ms,
+        ..ListPartitionReassignmentsRequest::default()
+    };
     let response = cluster.send_to_controller(&request).await?;
     ClientError::check(response.error_code, response.error_message.as_deref(), || "moves".to_owned())?;
     Ok(response.topics)
@@ -77,33 +119,48 @@ pub async fn elect(
     partitions: Option<&[(String, i32)]>,
     unclean: bool,
 ) -> Result<Answers<()>, ClientError> {
-    let wanted = partitions.map(|partitions| {
-        let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        partitions.iter().for_each(|(topic, index)| topics.entry(topic).or_default().push(*index));
-        let topic = |(name, partitions)| TopicPartitions {
-            topic: Str::from(name),
-            partitions,
-            ..TopicPartitions::default()
-        };
-        topics.into_iter().map(topic).collect()
+    let answers = elect_leaders(cluster, partitions, unclean, TIMEOUT_MS).await?.into_iter();
+    let answers = answers.map(|((topic, index), answer)| {
+        let is_done = answer.as_ref().err().and_then(ClientError::code) == Some(ErrorCode::ElectionNotNeeded);
+        (format!("{topic}-{index}"), if is_done { Ok(()) } else { answer })
     });
+    Ok(answers.collect())
+}
+
+/// Like [`elect`], but reports `ELECTION_NOT_NEEDED` for a partition that needs no election.
+///
+/// # Errors
+/// The controller rejects the whole request.
+pub async fn elect_leaders(
+    cluster: &Cluster,
+    partitions: Option<&[(String, i32)]>,
+    unclean: bool,
+    timeout_ms: i32,
+) -> Result<PartitionAnswers<()>, ClientError> {
+    let topic = |(name, partitions): (&str, _)| TopicPartitions {
+        topic: name.into(),
+        partitions,
+        ..TopicPartitions::default()
+    };
     let request = ElectLeadersRequest {
         election_type: i8::from(unclean),
-        topic_partitions: wanted,
+        topic_partitions: partitions.map(|partitions| indexes_by_topic(partitions).map(topic).collect()),
+        timeout_ms,
         ..ElectLeadersRequest::default()
     };
     let response = cluster.send_to_controller(&request).await?;
     ClientError::check(response.error_code, None, || "the election".to_owned())?;
     let answers = response.replica_election_results.iter().flat_map(|topic| {
         topic.partition_result.iter().map(|partition| {
-            let name = format!("{}-{}", topic.topic, partition.partition_id);
-            let is_done = partition.error_code == ErrorCode::ElectionNotNeeded.code();
-            let code = if is_done { 0 } else { partition.error_code };
-            let answer = ClientError::check(code, partition.error_message.as_deref(), || {
-                format!("election of {name}")
-            });
-            (name, answer)
+            let (name, index) = (topic.topic.to_string(), partition.partition_id);
+            let what = || format!("election of {name}-{index}");
+            let answer = ClientError::check(partition.error_code, partition.error_message.as_deref(), what);
+            ((name, index), answer)
         })
     });
     Ok(answers.collect())
+}
+
+fn indexes_by_topic(partitions: &[(String, i32)]) -> impl Iterator<Item = (&str, Vec<i32>)> {
+    by_topic(partitions.iter().map(|(topic, index)| (&**topic, *index))).into_iter()
 }

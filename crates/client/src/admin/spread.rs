@@ -26,6 +26,15 @@ pub async fn on_all_brokers<Q: Request>(
     Ok(join_all(asked).await)
 }
 
+/// Groups the entries of a request by their topic.
+pub(super) fn by_topic<'a, T>(entries: impl IntoIterator<Item = (&'a str, T)>) -> BTreeMap<&'a str, Vec<T>> {
+    let mut topics: BTreeMap<&str, Vec<T>> = BTreeMap::new();
+    for (topic, entry) in entries {
+        topics.entry(topic).or_default().push(entry);
+    }
+    topics
+}
+
 /// An operation that is sent to partition leaders. Defines how to build its request and read its response.
 pub(super) trait AtLeaders {
     type Item;

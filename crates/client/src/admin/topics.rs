@@ -14,7 +14,7 @@ use protocol::messages::delete_records::{
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 
 use super::Answers;
-use super::spread::AtLeaders as _;
+use super::spread::{AtLeaders as _, by_topic};
 use crate::{ClientError, Cluster};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -41,6 +41,20 @@ pub async fn create(
     topics: &[NewTopic],
     validate_only: bool,
 ) -> Result<Answers<CreatableTopicResult>, ClientError> {
+    let request = CreateTopicsRequest { validate_only, ..create_request(topics, timeout_ms(cluster)) };
+    let response = cluster.send_to_controller(&request).await?;
+    let answers = response.topics.into_iter().map(|topic| {
+        let name = topic.name.to_string();
+        let checked =
+            ClientError::check(topic.error_code, topic.error_message.as_deref(), || format!("topic {name}"));
+        (name, checked.map(|()| topic))
+    });
+    Ok(answers.collect())
+}
+
+/// Builds the request that [`create`] sends, for callers that route it on their own.
+#[must_use]
+pub fn create_request(topics: &[NewTopic], timeout_ms: i32) -> CreateTopicsRequest {
     let creatable = |topic: &NewTopic| {
         let assignment = |(partition_index, brokers): (i32, &Vec<i32>)| CreatableReplicaAssignment {
             partition_index,
@@ -61,20 +75,11 @@ pub async fn create(
             ..CreatableTopic::default()
         }
     };
-    let request = CreateTopicsRequest {
+    CreateTopicsRequest {
         topics: topics.iter().map(creatable).collect(),
-        timeout_ms: timeout_ms(cluster),
-        validate_only,
+        timeout_ms,
         ..CreateTopicsRequest::default()
-    };
-    let response = cluster.send_to_controller(&request).await?;
-    let answers = response.topics.into_iter().map(|topic| {
-        let name = topic.name.to_string();
-        let checked =
-            ClientError::check(topic.error_code, topic.error_message.as_deref(), || format!("topic {name}"));
-        (name, checked.map(|()| topic))
-    });
-    Ok(answers.collect())
+    }
 }
 
 /// # Errors
@@ -117,14 +122,41 @@ pub async fn add_partitions(
     topics: &[(String, i32, Vec<Vec<i32>>)],
     validate_only: bool,
 ) -> Result<Answers<()>, ClientError> {
+    let new = |(topic, count, assignments): &(String, i32, Vec<Vec<i32>>)| NewPartitions {
+        topic: topic.clone(),
+        count: *count,
+        assignments: (!assignments.is_empty()).then(|| assignments.clone()),
+    };
+    create_partitions(cluster, &topics.iter().map(new).collect::<Vec<_>>(), validate_only).await
+}
+
+/// Partitions to add to a topic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NewPartitions {
+    pub topic: String,
+    /// The new total number of partitions.
+    pub count: i32,
+    /// The replicas of each new partition. With `None`, the controller chooses them.
+    pub assignments: Option<Vec<Vec<i32>>>,
+}
+
+/// Like [`add_partitions`], but sends an empty list of assignments as it is, so that the controller rejects it.
+///
+/// # Errors
+/// The controller does not respond.
+pub async fn create_partitions(
+    cluster: &Cluster,
+    topics: &[NewPartitions],
+    validate_only: bool,
+) -> Result<Answers<()>, ClientError> {
     let assignment = |brokers: &Vec<i32>| CreatePartitionsAssignment {
         broker_ids: brokers.clone(),
         ..CreatePartitionsAssignment::default()
     };
-    let topic = |(name, count, assignments): &(String, i32, Vec<Vec<i32>>)| CreatePartitionsTopic {
-        name: name.as_str().into(),
-        count: *count,
-        assignments: Some(assignments).filter(|a| !a.is_empty()).map(|a| a.iter().map(assignment).collect()),
+    let topic = |new: &NewPartitions| CreatePartitionsTopic {
+        name: new.topic.as_str().into(),
+        count: new.count,
+        assignments: new.assignments.as_ref().map(|a| a.iter().map(assignment).collect()),
         ..CreatePartitionsTopic::default()
     };
     let request = CreatePartitionsRequest {
@@ -134,7 +166,7 @@ pub async fn add_partitions(
         ..CreatePartitionsRequest::default()
     };
     let response = cluster.send_to_controller(&request).await?;
-    topics.iter().for_each(|(name, ..)| cluster.forget_topic(name));
+    topics.iter().for_each(|new| cluster.forget_topic(&new.topic));
     let answers = response.results.into_iter().map(|topic| {
         let name = topic.name.to_string();
         let checked =
@@ -153,6 +185,23 @@ pub async fn delete_records(
     Deletion { timeout_ms: timeout_ms(cluster) }.ask(cluster, before).await
 }
 
+/// Builds a request from `(topic, partition, offset)` entries, for callers that choose the broker on their own.
+pub fn delete_records_request<'a>(
+    before: impl IntoIterator<Item = (&'a str, i32, i64)>,
+    timeout_ms: i32,
+) -> DeleteRecordsRequest {
+    let partitions = before.into_iter().map(|(topic, partition_index, offset)| {
+        (topic, DeleteRecordsPartition { partition_index, offset, ..DeleteRecordsPartition::default() })
+    });
+    let topic = |(name, partitions): (&str, _)| DeleteRecordsTopic {
+        name: name.into(),
+        partitions,
+        ..DeleteRecordsTopic::default()
+    };
+    let topics = by_topic(partitions).into_iter().map(topic).collect();
+    DeleteRecordsRequest { topics, timeout_ms, ..DeleteRecordsRequest::default() }
+}
+
 struct Deletion {
     timeout_ms: i32,
 }
@@ -167,23 +216,8 @@ impl super::spread::AtLeaders for Deletion {
     }
 
     fn request(&self, items: &[&Self::Item]) -> DeleteRecordsRequest {
-        let mut topics: Vec<DeleteRecordsTopic> = Vec::new();
-        for (name, partition_index, offset) in items {
-            let partition = DeleteRecordsPartition {
-                partition_index: *partition_index,
-                offset: *offset,
-                ..DeleteRecordsPartition::default()
-            };
-            match topics.iter_mut().find(|topic| topic.name == **name) {
-                Some(topic) => topic.partitions.push(partition),
-                None => topics.push(DeleteRecordsTopic {
-                    name: name.as_str().into(),
-                    partitions: vec![partition],
-                    ..DeleteRecordsTopic::default()
-                }),
-            }
-        }
-        DeleteRecordsRequest { topics, timeout_ms: self.timeout_ms, ..DeleteRecordsRequest::default() }
+        let before = items.iter().map(|(topic, partition, offset)| (&**topic, *partition, *offset));
+        delete_records_request(before, self.timeout_ms)
     }
 
     fn answer(response: &DeleteRecordsResponse, item: &Self::Item) -> Option<Result<i64, ClientError>> {

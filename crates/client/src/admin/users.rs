@@ -6,7 +6,7 @@ use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 use protocol::messages::describe_user_scram_credentials::{
-    DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResult,
+    DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResult, UserName,
 };
 use security::scram::ScramMechanism;
 
@@ -42,12 +42,25 @@ impl ScramCredential {
 /// # Errors
 /// The cluster rejects the request.
 pub async fn describe(cluster: &Cluster) -> Result<Vec<DescribeUserScramCredentialsResult>, ClientError> {
-    let request =
-        DescribeUserScramCredentialsRequest { users: None, ..DescribeUserScramCredentialsRequest::default() };
-    let response = cluster.send_to_controller(&request).await?;
-    if response.error_code == ErrorCode::ResourceNotFound.code() {
-        return Ok(Vec::new());
+    match describe_named(cluster, None).await {
+        Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => Ok(Vec::new()),
+        described => described,
     }
+}
+
+/// Describes the credentials of `users`, or of all users for `None`. Each result has an error code of its own.
+///
+/// # Errors
+/// The cluster rejects the request.
+pub async fn describe_named(
+    cluster: &Cluster,
+    users: Option<&[String]>,
+) -> Result<Vec<DescribeUserScramCredentialsResult>, ClientError> {
+    let name = |user: &String| UserName { name: user.as_str().into(), ..UserName::default() };
+    let users = users.map(|users| users.iter().map(name).collect());
+    let request =
+        DescribeUserScramCredentialsRequest { users, ..DescribeUserScramCredentialsRequest::default() };
+    let response = cluster.send_to_controller(&request).await?;
     ClientError::check(response.error_code, response.error_message.as_deref(), || "users".to_owned())?;
     Ok(response.results)
 }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest};
 use protocol::messages::delete_topics::{DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse};
-use protocol::messages::find_coordinator::FindCoordinatorResponse;
+use protocol::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
 use protocol::messages::list_offsets::{
     ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopicResponse,
 };

@@ -159,7 +159,7 @@ async fn request(shared: &Shared, batches: &mut [(Key, Batch)]) -> Result<Produc
             }),
         }
     }
-    let timeout_ms = i32::try_from(shared.cluster.options().request_timeout.as_millis()).unwrap_or(i32::MAX);
+    let timeout_ms = i32::try_from(shared.ack_timeout.as_millis()).unwrap_or(i32::MAX);
     Ok(ProduceRequest {
         transactional_id: transactional_id.map(Into::into),
         // Without a response, the sender could not tell when to send the next request.

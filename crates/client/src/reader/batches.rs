@@ -1,17 +1,14 @@
 //! Decodes fetched bytes into records. Pure: no I/O.
 
-use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use model::compression::DECOMPRESSED_BYTES_MAX;
-use model::{
-    BATCH_HEADER_LEN, BatchHeader, Batches, Compression, ControlRecordType, Records, TimestampType,
-    decompress,
-};
+use model::{BATCH_HEADER_LEN, BatchHeader, Batches, Compression, Records, TimestampType, decompress};
 use protocol::messages::fetch::AbortedTransaction;
 
+use super::aborted::AbortedTransactions;
 use crate::Record;
 
 /// The fetched data of one partition.
@@ -30,27 +27,18 @@ impl Fetched<'_> {
     ///
     /// # Errors
     /// Describes the data that could not be decoded.
-    pub(super) fn decode(mut self, out: &mut Vec<Record>) -> Result<i64, String> {
-        self.aborted.sort_by_key(|transaction| transaction.first_offset);
-        let mut aborted = VecDeque::from(std::mem::take(&mut self.aborted));
-        let mut aborting = BTreeSet::new();
+    pub(super) fn decode(self, out: &mut Vec<Record>) -> Result<i64, String> {
+        let mut aborted = AbortedTransactions::new(&self.aborted);
         let mut next = self.wanted.start;
         let bytes = self.bytes.clone();
         for batch in Batches::new(&bytes) {
             let (header, whole) = batch.map_err(|error| error.to_string())?;
-            while let Some(transaction) = aborted.pop_front_if(|t| t.first_offset <= header.last_offset().0) {
-                aborting.insert(transaction.producer_id);
-            }
+            let is_skipped = aborted.skips(&header, whole);
             if header.next_offset().0 <= self.wanted.start {
                 continue;
             }
             next = header.next_offset().0;
-            let is_aborted = header.attributes.is_transactional() && aborting.contains(&header.producer_id.0);
-            if header.attributes.is_control() {
-                if is_abort(&header, whole) {
-                    aborting.remove(&header.producer_id.0);
-                }
-            } else if !is_aborted {
+            if !is_skipped {
                 let at = || format!("the batch at offset {}", header.base_offset);
                 self.records(&header, &bytes.slice_ref(whole), out)
                     .map_err(|error| format!("{}: {error}", at()))?;
@@ -99,17 +87,9 @@ impl Fetched<'_> {
     }
 }
 
-/// Returns whether a control batch is an abort marker. Control batches are never compressed, and the type is
-/// the key's second field.
-fn is_abort(header: &BatchHeader, batch: &[u8]) -> bool {
-    let block = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
-    let record = Records::new(block, header.records_count).next().and_then(Result::ok);
-    record.is_some_and(|record| ControlRecordType::of_key(record.key) == Ok(ControlRecordType::Abort))
-}
-
 #[cfg(test)]
 mod tests {
-    use model::{BatchBuilder, Offset, ProducerEpoch, ProducerId};
+    use model::{BatchBuilder, ControlRecordType, Offset, ProducerEpoch, ProducerId};
 
     use super::*;
 

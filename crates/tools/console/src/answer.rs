@@ -56,6 +56,14 @@ impl Failure {
     pub(crate) fn into_response(self) -> Response {
         respond(self.status, &json!({ "error": self.said }))
     }
+
+    /// Converts a client error, with `what` as the subject if it is an error code from a broker.
+    pub(crate) fn about(what: &str, error: ClientError) -> Self {
+        match error {
+            ClientError::Refused { code, message, .. } => failed(code, message.as_deref(), what),
+            other => other.into(),
+        }
+    }
 }
 
 impl fmt::Display for Failure {

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use client::admin::offsets;
 use model::{BrokerId, ErrorCode};
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 
 use crate::answer::meaning;
 use crate::ask::{Missing, each};
@@ -17,8 +17,6 @@ pub(crate) type Place = (String, i32);
 pub(crate) const LATEST: i64 = -1;
 /// The special timestamp for the log start offset.
 pub(crate) const EARLIEST: i64 = -2;
-/// The replica ID of a consumer.
-const CONSUMER: i32 = -1;
 
 /// Returns each partition's first offset at or after `time`, or −1 if there is none.
 pub(crate) async fn find(
@@ -28,11 +26,11 @@ pub(crate) async fn find(
     time: i64,
     missing: &mut Missing,
 ) -> HashMap<Place, i64> {
-    let mut wanted: BTreeMap<BrokerId, BTreeMap<String, Vec<i32>>> = BTreeMap::new();
+    let mut wanted: BTreeMap<BrokerId, Vec<Place>> = BTreeMap::new();
     for (topic, partition) in places {
         match topology.leader(&topic, partition) {
             Some(leader) => {
-                wanted.entry(leader).or_default().entry(topic).or_default().push(partition);
+                wanted.entry(leader).or_default().push((topic, partition));
             }
             None if topology.topics.contains_key(&topic) => {
                 missing.add(format!("{topic}-{partition}"), "it has no leader now");
@@ -40,7 +38,9 @@ pub(crate) async fn find(
             None => {}
         }
     }
-    let requests = wanted.into_iter().map(|(leader, topics)| (leader, request(topics, time))).collect();
+    let request =
+        |places: &[Place]| offsets::request(places.iter().map(|(topic, index)| (&**topic, *index, time)));
+    let requests = wanted.iter().map(|(leader, places)| (*leader, request(places))).collect();
     let mut found = HashMap::new();
     for (_, response) in each(user, requests, missing).await {
         for topic in response.topics {
@@ -55,18 +55,4 @@ pub(crate) async fn find(
         }
     }
     found
-}
-
-fn request(topics: BTreeMap<String, Vec<i32>>, timestamp: i64) -> ListOffsetsRequest {
-    let partition = |partition_index| ListOffsetsPartition {
-        partition_index,
-        timestamp,
-        ..ListOffsetsPartition::default()
-    };
-    let topics = topics.into_iter().map(|(name, partitions)| ListOffsetsTopic {
-        name: name.into(),
-        partitions: partitions.into_iter().map(partition).collect(),
-        ..ListOffsetsTopic::default()
-    });
-    ListOffsetsRequest { replica_id: CONSUMER, topics: topics.collect(), ..ListOffsetsRequest::default() }
 }

@@ -4,13 +4,8 @@ mod filter;
 mod search;
 mod shown;
 
-use std::collections::BTreeSet;
-
-use client::{ClientError, Cluster};
-use model::{
-    BATCH_HEADER_LEN, BatchHeader, Batches, BrokerId, EndTxnMarker, ErrorCode, Record, Records as RecordsOf,
-    TransactionMarker, Uuid, decompress,
-};
+use client::{AbortedTransactions, ClientError, Cluster};
+use model::{BATCH_HEADER_LEN, Batches, BrokerId, ErrorCode, Record, Records as RecordsOf, Uuid, decompress};
 use protocol::Records;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 
@@ -107,11 +102,11 @@ pub(crate) async fn fetch_many(
 /// the next offset to fetch, which is `from` if there was nothing readable.
 pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&Seen<'_>)) -> i64 {
     let Records::Bytes(bytes) = &data.records else { return from };
-    let mut aborted = Aborted::new(data);
+    let mut aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());
     let (mut next, mut block) = (from, Vec::new());
     for batch in Batches::new(bytes) {
         let Ok((header, batch)) = batch else { break };
-        if aborted.covers(&header, batch) {
+        if aborted.skips(&header, batch) {
             next = next.max(header.next_offset().0);
             continue;
         }
@@ -136,40 +131,9 @@ pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&Seen<'
     next
 }
 
-/// Tracks the aborted transactions of a fetch response.
-struct Aborted {
-    /// First offset and producer ID of each transaction not yet reached, in descending order of offset.
-    ahead: Vec<(i64, i64)>,
-    producers: BTreeSet<i64>,
-}
-
-impl Aborted {
-    fn new(data: &PartitionData) -> Self {
-        let told = data.aborted_transactions.iter().flatten();
-        let mut ahead: Vec<(i64, i64)> = told.map(|known| (known.first_offset, known.producer_id)).collect();
-        ahead.sort_unstable_by(|a, b| b.cmp(a));
-        Self { ahead, producers: BTreeSet::new() }
-    }
-
-    /// Returns whether to skip the batch, because it is aborted or a control batch.
-    fn covers(&mut self, header: &BatchHeader, batch: &[u8]) -> bool {
-        while let Some((_, producer)) = self.ahead.pop_if(|(first, _)| *first <= header.last_offset().0) {
-            self.producers.insert(producer);
-        }
-        if header.attributes.is_control() {
-            let marker = EndTxnMarker::of_batch(header, batch).ok().flatten();
-            if marker.is_some_and(|marker| marker.marker == TransactionMarker::Abort) {
-                self.producers.remove(&header.producer_id.0);
-            }
-            return true;
-        }
-        header.attributes.is_transactional() && self.producers.contains(&header.producer_id.0)
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use model::{BatchBuilder, Offset, ProducerEpoch, ProducerId};
+    use model::{BatchBuilder, EndTxnMarker, Offset, ProducerEpoch, ProducerId, TransactionMarker};
     use protocol::messages::fetch::AbortedTransaction;
 
     use super::*;

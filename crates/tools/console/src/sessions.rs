@@ -6,9 +6,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use client::Topics;
 use config::Secret;
 use parking_lot::Mutex;
-use protocol::messages::metadata::MetadataRequest;
 use security::Mechanism;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
@@ -86,8 +86,7 @@ impl Sessions {
             let security = PeerSecurity { login: Some(Arc::new(login)), ..self.options.security.clone() };
             let user = User::new(&self.options, Some(name.to_owned()), security);
             // Request no topics, to keep the response small.
-            let request = MetadataRequest { topics: Some(Vec::new()), ..MetadataRequest::default() };
-            match user.cluster.send_any(&request).await {
+            match user.cluster.metadata(Topics::None).await {
                 Ok(_) => return Ok(self.begin(user, arrival)),
                 Err(error) => refusal = refused(*mechanism, &error.to_string()),
             }

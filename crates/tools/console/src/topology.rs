@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use model::{BrokerId, ErrorCode, Uuid};
-use protocol::messages::metadata::{
-    MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponsePartition,
-};
+use client::{Metadata, Topics};
+use model::{BrokerId, Uuid};
 
 use crate::answer::{Failure, refused};
 use crate::user::User;
@@ -36,45 +34,27 @@ pub(crate) struct Partition {
 impl Topology {
     /// Of all topics that the user may see.
     pub(crate) async fn of_all(user: &User) -> Result<Self, Failure> {
-        Self::asked(user, None).await
+        Ok(Self::new(user.cluster.metadata(Topics::All).await?))
     }
 
     /// Of one topic, which must exist. It is not created by being looked at.
     pub(crate) async fn of(user: &User, topic: &str) -> Result<Self, Failure> {
-        let named = MetadataRequestTopic { name: Some(topic.into()), ..MetadataRequestTopic::default() };
-        Self::asked(user, Some(vec![named])).await
-    }
-
-    async fn asked(user: &User, topics: Option<Vec<MetadataRequestTopic>>) -> Result<Self, Failure> {
-        let names_one = topics.is_some();
-        let request =
-            MetadataRequest { topics, allow_auto_topic_creation: false, ..MetadataRequest::default() };
-        let response = user.cluster.send_any(&request).await?;
-        if names_one {
-            for topic in &response.topics {
-                refused(topic.error_code, None, topic.name.as_deref().unwrap_or_default())?;
-            }
+        let metadata = user.cluster.metadata(Topics::Named(&[topic])).await?;
+        for topic in &metadata.topics {
+            refused(topic.error.code(), None, &topic.name)?;
         }
-        Ok(Self::from_response(response))
+        Ok(Self::new(metadata))
     }
 
-    pub(crate) fn from_response(response: MetadataResponse) -> Self {
-        let mut topology = Self {
-            brokers: response.brokers.iter().map(|broker| BrokerId(broker.node_id)).collect(),
-            ..Self::default()
-        };
-        topology.brokers.sort_unstable();
-        for topic in response.topics.into_iter().filter(|topic| topic.error_code == ErrorCode::None.code()) {
-            let name = topic.name.map(|name| name.to_string()).unwrap_or_default();
-            let partitions =
-                topic.partitions.into_iter().map(|known| (known.partition_index, Partition::of(known)));
-            let described = Topic {
-                id: topic.topic_id,
-                is_internal: topic.is_internal,
-                partitions: partitions.collect(),
-            };
-            topology.names.insert(topic.topic_id, name.clone());
-            topology.topics.insert(name, described);
+    fn new(metadata: Metadata) -> Self {
+        let brokers = metadata.brokers.iter().map(|broker| broker.id).collect();
+        let mut topology = Self { brokers, ..Self::default() };
+        for topic in metadata.topics.into_iter().filter(|topic| !topic.error.is_error()) {
+            let partitions = topic.partitions.into_iter().map(|known| (known.index, Partition::of(known)));
+            let described =
+                Topic { id: topic.id, is_internal: topic.is_internal, partitions: partitions.collect() };
+            topology.names.insert(topic.id, topic.name.to_string());
+            topology.topics.insert(topic.name.to_string(), described);
         }
         topology
     }
@@ -94,12 +74,9 @@ impl Topology {
 }
 
 impl Partition {
-    fn of(known: MetadataResponsePartition) -> Self {
-        Self {
-            leader: (known.leader_id >= 0).then_some(BrokerId(known.leader_id)),
-            replicas: known.replica_nodes,
-            isr: known.isr_nodes,
-        }
+    fn of(known: client::Partition) -> Self {
+        let ids = |brokers: Vec<BrokerId>| brokers.into_iter().map(|broker| broker.0).collect();
+        Self { leader: known.leader, replicas: ids(known.replicas), isr: ids(known.isr) }
     }
 
     pub(crate) fn is_under_replicated(&self) -> bool {

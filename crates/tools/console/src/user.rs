@@ -19,7 +19,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) struct User {
     /// `None` if no authentication is required.
     pub(crate) name: Option<String>,
-    pub(crate) cluster: Cluster,
+    pub(crate) cluster: Arc<Cluster>,
     /// Separate connections for requests to the active controller. While no controller is active these
     /// requests block, and on a shared connection they would hold up all later ones.
     pub(crate) controllers: Cluster,
@@ -33,7 +33,7 @@ impl User {
     pub(crate) fn new(options: &Arc<Options>, name: Option<String>, security: PeerSecurity) -> Self {
         Self {
             name,
-            cluster: cluster(options, &security),
+            cluster: Arc::new(cluster(options, &security).preferring_forwarding()),
             controllers: cluster(options, &security),
             history: History::default(),
             options: Arc::clone(options),

@@ -1,5 +1,5 @@
-//! The counterpart of Java's `Admin`. Routes requests to the right brokers, returns results by topic,
-//! partition or group, and reports errors as Java exceptions.
+//! The counterpart of Java's `Admin`, built on `client::admin`. Returns results in the shape that the tools print,
+//! and reports errors as Java exceptions.
 
 mod acls;
 mod configs;
@@ -56,6 +56,11 @@ impl Partition {
     pub(crate) fn new(topic: &str, index: i32) -> Self {
         Self { topic: topic.to_owned(), index }
     }
+
+    /// Returns the form in which `client` takes partitions.
+    fn pairs(partitions: &[Self]) -> Vec<(String, i32)> {
+        partitions.iter().map(|partition| (partition.topic.clone(), partition.index)).collect()
+    }
 }
 
 impl fmt::Display for Partition {
@@ -89,7 +94,7 @@ pub(super) fn by_topic<'a>(
 
 impl Admin {
     pub(crate) fn new(cluster: Cluster) -> Self {
-        Self { cluster, try_max: TRY_MAX }
+        Self { cluster: cluster.preferring_forwarding(), try_max: TRY_MAX }
     }
 
     /// Sets the time limit for retrying transient errors.
@@ -97,21 +102,13 @@ impl Admin {
         Self { try_max, ..self }
     }
 
-    pub(crate) fn cluster(&self) -> &Cluster {
-        &self.cluster
-    }
-
     /// Sends a request to any broker.
     async fn ask<Q: Request>(&self, request: &Q) -> Result<Q::Response, Throwable> {
-        self.cluster.send_any(request).await.map_err(|error| thrown(&error))
+        self.cluster.send_any(request).await.map_err(Throwable::from)
     }
 
     async fn ask_broker<Q: Request>(&self, id: i32, request: &Q) -> Result<Q::Response, Throwable> {
-        self.cluster.send_to(BrokerId(id), request).await.map_err(|error| thrown(&error))
-    }
-
-    async fn ask_controller<Q: Request>(&self, request: &Q) -> Result<Q::Response, Throwable> {
-        self.cluster.send_to_controller(request).await.map_err(|error| thrown(&error))
+        self.cluster.send_to(BrokerId(id), request).await.map_err(Throwable::from)
     }
 
     /// Returns the live brokers, sorted by ID.
@@ -132,9 +129,24 @@ impl Admin {
 
     /// Returns the API versions that a broker supports.
     pub(crate) async fn api_versions(&self, id: i32) -> Result<Vec<ApiVersion>, Throwable> {
-        let response = self.cluster.versions(Some(BrokerId(id))).await.map_err(|error| thrown(&error))?;
+        let response = self.cluster.versions(Some(BrokerId(id))).await?;
         check(response.error_code, None)?;
         Ok(response.api_keys)
+    }
+
+    /// Repeats `operation` while it fails with a transient error and the time limit allows.
+    async fn retrying<T>(
+        &self,
+        operation: impl AsyncFn() -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let deadline = self.deadline();
+        loop {
+            let outcome = operation().await;
+            let code = outcome.as_ref().err().and_then(ClientError::code).map_or(0, ErrorCode::code);
+            if !may_try_again(code, deadline).await {
+                return outcome;
+            }
+        }
     }
 
     /// Returns the retry deadline for an operation that starts now.
@@ -165,6 +177,17 @@ async fn may_try_again(code: i16, deadline: Instant) -> bool {
     true
 }
 
+/// Fails with the first error among `answers`.
+fn all_ok<K, T>(answers: Vec<(K, Result<T, ClientError>)>) -> Result<(), ClientError> {
+    answers.into_iter().try_for_each(|(_, answer)| answer.map(drop))
+}
+
+impl From<ClientError> for Throwable {
+    fn from(error: ClientError) -> Self {
+        thrown(&error)
+    }
+}
+
 /// Converts an error into the exception that Java's client would throw.
 pub(crate) fn thrown(error: &ClientError) -> Throwable {
     match error {
@@ -178,3 +201,6 @@ pub(crate) fn thrown(error: &ClientError) -> Throwable {
         _ => Throwable::of_error_code(ErrorCode::RequestTimedOut, Some(&error.to_string())),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,7 +2,6 @@
 
 mod consume;
 mod formatter;
-mod member;
 mod options;
 mod settings;
 mod source;

@@ -13,7 +13,6 @@
 mod acls;
 mod admin;
 mod broker_api_versions;
-mod clock;
 mod configs;
 mod connect;
 mod console;

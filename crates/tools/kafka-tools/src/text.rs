@@ -1,5 +1,7 @@
 //! Java-compatible text formatting and parsing.
 
+use std::collections::BTreeSet;
+
 use regex::Regex;
 
 use crate::throwable::Throwable;
@@ -33,14 +35,9 @@ pub(crate) fn integer(text: &str) -> Result<i32, Throwable> {
 }
 
 /// Returns the items that occur more than once.
-pub(crate) fn duplicates<T: PartialEq + Clone>(items: &[T]) -> Vec<T> {
-    let mut duplicates: Vec<T> = Vec::new();
-    for (place, item) in items.iter().enumerate() {
-        if items[..place].contains(item) && !duplicates.contains(item) {
-            duplicates.push(item.clone());
-        }
-    }
-    duplicates
+pub(crate) fn duplicates<T: Ord + Clone>(items: &[T]) -> Vec<T> {
+    let (mut seen, mut reported) = (BTreeSet::new(), BTreeSet::new());
+    items.iter().filter(|item| !seen.insert(*item) && reported.insert(*item)).cloned().collect()
 }
 
 /// Formats a number like `Double.toString`.

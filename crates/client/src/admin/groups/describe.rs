@@ -1,5 +1,6 @@
 //! Describes groups of both the classic and the consumer protocol.
 
+use bytes::Bytes;
 use futures_util::future::join_all;
 use model::{BrokerId, ErrorCode};
 use protocol::messages::consumer_group_describe::{
@@ -11,7 +12,7 @@ use protocol::records::data::consumer_protocol_subscription::ConsumerProtocolSub
 
 use super::super::Answers;
 use crate::consumer_protocol::without_version;
-use crate::{ClientError, Cluster, CoordinatorKind};
+use crate::{ClientError, Cluster, CoordinatorKind, Target};
 
 const CONSUMER_PROTOCOL: &str = "consumer";
 
@@ -56,32 +57,63 @@ pub async fn describe(cluster: &Cluster, groups: &[&str]) -> Answers<GroupDescri
 
 async fn one(cluster: &Cluster, group: &str) -> Result<GroupDescription, ClientError> {
     let kind = CoordinatorKind::Group;
+    match describe_raw(cluster, Target::Coordinator(kind, group), group).await? {
+        RawDescription::Consumer(found) => Ok(of_newer(found, cluster.coordinator(kind, group).await?)),
+        // Brokers before Kafka 4.0 report a missing group as `Dead`.
+        RawDescription::Classic(found) if found.group_state == "Dead" => Err(ClientError::Refused {
+            code: ErrorCode::GroupIdNotFound,
+            message: None,
+            what: format!("group {group}"),
+        }),
+        RawDescription::Classic(found) => Ok(of_classic(found, cluster.coordinator(kind, group).await?)),
+    }
+}
+
+/// A group's description with every field that the coordinator sent.
+#[derive(Clone, Debug)]
+pub enum RawDescription {
+    Classic(classic::DescribedGroup),
+    /// KIP-848.
+    Consumer(newer::DescribedGroup),
+}
+
+/// Describes a group with ConsumerGroupDescribe, and falls back to DescribeGroups for a classic group.
+///
+/// # Errors
+/// `coordinator` does not respond, or returns an error for the group.
+pub async fn describe_raw(
+    cluster: &Cluster,
+    coordinator: Target<'_>,
+    group: &str,
+) -> Result<RawDescription, ClientError> {
     let what = || format!("group {group}");
     let missing = || ClientError::Invalid(format!("no answer for group {group}"));
     let request = ConsumerGroupDescribeRequest {
         group_ids: vec![group.into()],
         ..ConsumerGroupDescribeRequest::default()
     };
-    match cluster.send_to_coordinator(kind, group, &request).await {
+    match cluster.send(coordinator, &request).await {
         Ok(ConsumerGroupDescribeResponse { groups, .. }) => {
             let found = groups.into_iter().next().ok_or_else(missing)?;
             if !super::is_other(found.error_code) {
                 ClientError::check(found.error_code, found.error_message.as_deref(), what)?;
-                return Ok(of_newer(found, cluster.coordinator(kind, group).await?));
+                return Ok(RawDescription::Consumer(found));
             }
         }
         Err(ClientError::UnsupportedVersion { .. }) => {}
         Err(error) => return Err(error),
     }
     let request = DescribeGroupsRequest { groups: vec![group.into()], ..DescribeGroupsRequest::default() };
-    let DescribeGroupsResponse { groups, .. } = cluster.send_to_coordinator(kind, group, &request).await?;
+    let DescribeGroupsResponse { groups, .. } = cluster.send(coordinator, &request).await?;
     let found = groups.into_iter().next().ok_or_else(missing)?;
     ClientError::check(found.error_code, found.error_message.as_deref(), what)?;
-    if found.group_state == "Dead" {
-        // Brokers before Kafka 4.0 report a missing group as `Dead`.
-        return Err(ClientError::Refused { code: ErrorCode::GroupIdNotFound, message: None, what: what() });
-    }
-    Ok(of_classic(found, cluster.coordinator(kind, group).await?))
+    Ok(RawDescription::Classic(found))
+}
+
+/// Decodes the assignment of a classic consumer. Returns `None` for the formats of other group protocols.
+#[must_use]
+pub fn decode_assignment(bytes: &Bytes) -> Option<ConsumerProtocolAssignment> {
+    without_version(bytes).ok()
 }
 
 fn of_newer(group: newer::DescribedGroup, coordinator: BrokerId) -> GroupDescription {
@@ -117,9 +149,7 @@ fn of_classic(group: classic::DescribedGroup, coordinator: BrokerId) -> GroupDes
         let subscription = Some(&member.member_metadata).filter(|_| is_consumer);
         let subscription: Option<ConsumerProtocolSubscription> =
             subscription.and_then(|bytes| without_version(bytes).ok());
-        let assignment = Some(&member.member_assignment).filter(|_| is_consumer);
-        let assignment: Option<ConsumerProtocolAssignment> =
-            assignment.and_then(|bytes| without_version(bytes).ok());
+        let assignment = Some(&member.member_assignment).filter(|_| is_consumer).and_then(decode_assignment);
         let assigned = assignment.into_iter().flat_map(|assignment| assignment.assigned_partitions);
         GroupMember {
             member_id: member.member_id.to_string(),

@@ -5,13 +5,14 @@ mod words;
 
 pub(crate) use change::{create, delete, preview_creation, preview_deletion};
 
+use client::admin::acls;
 use model::ErrorCode;
-use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResponse};
+use protocol::messages::describe_acls::{AclDescription, DescribeAclsRequest, DescribeAclsResource};
 use security::acl::{Permission, ResourceType};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::answer::{Failure, Page, refused};
+use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::user::User;
 
@@ -40,28 +41,23 @@ fn anywhere() -> String {
 }
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
-    let response = user.cluster.send_any(&DescribeAclsRequest::all()).await?;
     let command = user.command("kafka-acls.sh").with("--list");
-    if response.error_code == ErrorCode::SecurityDisabled.code() {
-        let body = json!({ "is_on": false, "acls": [] });
-        return Ok(Page::new(body, command, Missing::default()));
-    }
-    refused(response.error_code, response.error_message.as_deref(), "ACLs")?;
-    let body = json!({ "is_on": true, "acls": rules(&response), "operations": operations() });
+    let body = match acls::describe(&user.cluster, &DescribeAclsRequest::all()).await {
+        Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => {
+            json!({ "is_on": false, "acls": [] })
+        }
+        resources => json!({ "is_on": true, "acls": rules(&resources?), "operations": operations() }),
+    };
     Ok(Page::new(body, command, Missing::default()))
 }
 
-fn rules(response: &DescribeAclsResponse) -> Vec<Rule> {
-    let all =
-        response.resources.iter().flat_map(|resource| resource.acls.iter().map(move |acl| (resource, acl)));
+fn rules(resources: &[DescribeAclsResource]) -> Vec<Rule> {
+    let all = resources.iter().flat_map(|resource| resource.acls.iter().map(move |acl| (resource, acl)));
     let mut rows: Vec<_> = all.collect();
     rows.sort_by_key(|(resource, acl)| {
         (acl.principal.clone(), resource.resource_type, resource.resource_name.clone(), acl.operation)
     });
-    let rule = |(resource, acl): (
-        &protocol::messages::describe_acls::DescribeAclsResource,
-        &protocol::messages::describe_acls::AclDescription,
-    )| Rule {
+    let rule = |(resource, acl): (&DescribeAclsResource, &AclDescription)| Rule {
         principal: acl.principal.to_string(),
         host: acl.host.to_string(),
         may: acl.permission_type == Permission::Allow.code(),

@@ -1,12 +1,11 @@
 //! Configuration values and their sources.
 
+use client::admin::configs::{self, ResourceKind};
 use model::BrokerId;
-use protocol::messages::describe_configs::{
-    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsSynonym,
-};
+use protocol::messages::describe_configs::{DescribeConfigsResourceResult, DescribeConfigsSynonym};
 use serde_json::{Value, json};
 
-use crate::answer::{Failure, refused};
+use crate::answer::Failure;
 use crate::user::User;
 
 /// The resource whose configuration is shown.
@@ -18,30 +17,13 @@ pub(crate) enum Resource {
 
 /// Returns the resource's configuration as a list, with non-default values first.
 pub(crate) async fn configs(user: &User, resource: Resource) -> Result<Value, Failure> {
-    let (resource_type, resource_name) = match &resource {
-        Resource::Topic(name) => (2, name.clone()),
-        Resource::Broker(id) => (4, id.0.to_string()),
+    let resource = match resource {
+        Resource::Topic(name) => configs::Resource { kind: ResourceKind::Topic, name },
+        Resource::Broker(id) => configs::Resource { kind: ResourceKind::Broker, name: id.0.to_string() },
     };
-    let asked = DescribeConfigsResource {
-        resource_type,
-        resource_name: (&*resource_name).into(),
-        // `None` requests all keys.
-        configuration_keys: None,
-        ..DescribeConfigsResource::default()
-    };
-    let request = DescribeConfigsRequest {
-        resources: vec![asked],
-        include_synonyms: true,
-        include_documentation: true,
-        ..DescribeConfigsRequest::default()
-    };
-    let response = match resource {
-        Resource::Topic(_) => user.cluster.send_any(&request).await?,
-        Resource::Broker(id) => user.cluster.send_to(id, &request).await?,
-    };
-    let result = response.results.into_iter().next().unwrap_or_default();
-    refused(result.error_code, result.error_message.as_deref(), &resource_name)?;
-    let mut configs = result.configs;
+    let described = configs::describe(&user.cluster, &[resource], true).await.pop();
+    let Some((resource, described)) = described else { return Ok(json!([])) };
+    let mut configs = described.map_err(|error| Failure::about(&resource.name, error))?;
     configs.sort_by(|a, b| (is_default(a), &*a.name).cmp(&(is_default(b), &*b.name)));
     Ok(configs.iter().map(to_json).collect())
 }

@@ -1,7 +1,7 @@
 //! Creates a topic, with the cluster's default replication factor and, unless one is given, its default
 //! partition count.
 
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use client::admin::topics::{NewTopic, create_request};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -10,8 +10,6 @@ use crate::ask::Missing;
 use crate::user::User;
 
 const TIMEOUT_MS: i32 = 10_000;
-/// Selects the cluster's default.
-const DEFAULT: i32 = -1;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -21,15 +19,8 @@ pub(crate) struct Wish {
 }
 
 pub(crate) async fn create(user: &User, wish: &Wish) -> Result<Page, Failure> {
-    let topic = CreatableTopic {
-        name: (&*wish.name).into(),
-        num_partitions: wish.partitions.unwrap_or(DEFAULT),
-        replication_factor: -1,
-        ..CreatableTopic::default()
-    };
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, ..CreateTopicsRequest::default() };
-    let response = user.controllers.send_any(&request).await?;
+    let topic = NewTopic { name: wish.name.clone(), partitions: wish.partitions, ..NewTopic::default() };
+    let response = user.controllers.send_any(&create_request(&[topic], TIMEOUT_MS)).await?;
     let created = response.topics.into_iter().next().unwrap_or_default();
     refused(created.error_code, created.error_message.as_deref(), &wish.name)?;
     let body = json!({ "name": wish.name, "partitions": created.num_partitions, "replicas": created.replication_factor });

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use client::admin::groups::decode_assignment;
+use protocol::Str;
 use protocol::messages::consumer_group_describe::{self as consumer, ConsumerGroupDescribeRequest};
 use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroupMember};
 use protocol::messages::streams_group_describe::{self as streams, StreamsGroupDescribeRequest};
-use protocol::records::data::consumer_protocol_assignment::ConsumerProtocolAssignment;
-use protocol::{Decoder, Message as _, Str};
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page, refused};
@@ -177,17 +177,15 @@ fn streams_member(known: &streams::Member) -> Value {
 
 /// Decodes a classic consumer's assignment. Returns `None` for the formats that other group protocols use.
 fn assignment(bytes: &Bytes) -> Option<Value> {
-    let (version, _) = bytes.split_first_chunk::<2>()?;
-    let version = i16::from_be_bytes(*version).min(ConsumerProtocolAssignment::VERSION_MAX);
-    let read =
-        ConsumerProtocolAssignment::read(&mut Decoder::new(bytes.slice(size_of::<i16>()..)), version).ok()?;
+    let read = decode_assignment(bytes)?;
     let topics = read.assigned_partitions.iter();
     Some(topics.map(|topic| json!({ "topic": &*topic.topic, "partitions": topic.partitions })).collect())
 }
 
 #[cfg(test)]
 mod tests {
-    use protocol::records::data::consumer_protocol_assignment::TopicPartition;
+    use protocol::Message as _;
+    use protocol::records::data::consumer_protocol_assignment::{ConsumerProtocolAssignment, TopicPartition};
 
     use super::*;
 

@@ -1,22 +1,24 @@
 //! Produces a single record from a form.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use axum::http::StatusCode;
+use bytes::Bytes;
 use client::producer::partition_of;
 use client::text::shell_quote;
-use model::{BatchBuilder, ErrorCode};
-use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use client::{NewRecord, Producer, ProducerOptions};
+use model::ErrorCode;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::answer::{Failure, Page, refused};
+use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::topology::Topology;
 use crate::user::User;
 
-const TIMEOUT_MS: i32 = 10_000;
-/// `acks=all`: success means that all in-sync replicas have the record.
-const ALL: i16 = -1;
+/// How long the leader waits for the in-sync replicas.
+const ACK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A record as submitted by the form.
 #[derive(Debug, Deserialize)]
@@ -36,49 +38,39 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
     let count = topology.topics.get(topic).map_or(0, |topic| topic.partitions.len());
     let partition = draft.partition.unwrap_or_else(|| partition(draft.key.as_deref(), count, rand::random()));
     let place = format!("{topic}-{partition}");
-    let leader = topology.leader(topic, partition).ok_or_else(|| {
+    if topology.leader(topic, partition).is_none() {
         let said = if usize::try_from(partition).is_ok_and(|index| index < count) {
             "it has no leader now"
         } else {
             "there is no such partition"
         };
-        Failure::new(StatusCode::CONFLICT, format!("{place}: {said}"))
-    })?;
-    let mut batch = BatchBuilder::new();
-    let headers: Vec<(&str, Option<&[u8]>)> =
-        draft.headers.iter().map(|(name, value)| (&**name, value.as_ref().map(String::as_bytes))).collect();
-    batch.push(
-        user.now(),
-        draft.key.as_ref().map(String::as_bytes),
-        draft.value.as_ref().map(String::as_bytes),
-        &headers,
-    );
-    let data = PartitionProduceData {
-        index: partition,
-        records: Records::Bytes(batch.build()),
-        ..PartitionProduceData::default()
-    };
-    let data = TopicProduceData {
-        name: topic.into(),
-        topic_id: topology.id(topic),
-        partition_data: vec![data],
-        ..TopicProduceData::default()
-    };
-    let request = ProduceRequest {
-        acks: ALL,
-        timeout_ms: TIMEOUT_MS,
-        topic_data: vec![data],
-        ..ProduceRequest::default()
-    };
-    let response = user.cluster.send_to(leader, &request).await?;
-    let written =
-        response.responses.into_iter().flat_map(|topic| topic.partition_responses).next().unwrap_or_default();
-    if written.error_code == ErrorCode::NotEnoughReplicas.code() {
-        let said = format!("{place}: not written, too few replicas are in sync for min.insync.replicas");
-        return Err(Failure::new(StatusCode::CONFLICT, said));
+        return Err(Failure::new(StatusCode::CONFLICT, format!("{place}: {said}")));
     }
-    refused(written.error_code, written.error_message.as_deref(), &place)?;
-    let body = json!({ "topic": topic, "partition": partition, "offset": written.base_offset });
+    let bytes = |text: &Option<String>| text.clone().map(Bytes::from);
+    let record = NewRecord {
+        topic: topic.into(),
+        partition: Some(partition),
+        key: bytes(&draft.key),
+        value: bytes(&draft.value),
+        headers: draft.headers.iter().map(|(name, value)| (name.clone(), bytes(value))).collect(),
+        timestamp: Some(user.now()),
+    };
+    // One attempt with `acks=all`. After a failure, the user decides whether to send the record again.
+    let options = ProducerOptions {
+        acks: -1,
+        idempotent: false,
+        delivery_timeout: Duration::ZERO,
+        ..ProducerOptions::default()
+    };
+    let producer = Producer::with_ack_timeout(Arc::clone(&user.cluster), options, ACK_TIMEOUT);
+    let written = match producer.send(record).await?.await {
+        Err(error) if error.code() == Some(ErrorCode::NotEnoughReplicas) => {
+            let said = format!("{place}: not written, too few replicas are in sync for min.insync.replicas");
+            return Err(Failure::new(StatusCode::CONFLICT, said));
+        }
+        written => written.map_err(|error| Failure::about(&place, error))?,
+    };
+    let body = json!({ "topic": topic, "partition": partition, "offset": written.offset });
     Ok(Page::new(body, command(user, topic, draft), Missing::default()))
 }
 

@@ -1,18 +1,15 @@
 //! The quorum page: the active controller, the voters and observers, and their lag.
 
 use axum::http::StatusCode;
+use client::admin::quorum::describe;
 use model::ErrorCode;
-use protocol::messages::describe_quorum::{
-    DescribeQuorumRequest, Node, ReplicaState, RequestPartitionData, RequestTopicData, ResponsePartitionData,
-};
+use protocol::messages::describe_quorum::{Node, ReplicaState, ResponsePartitionData};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::answer::{Failure, Page, refused};
+use crate::answer::{Failure, Page};
 use crate::ask::{Missing, PATIENCE};
 use crate::user::User;
-
-const METADATA_TOPIC: &str = "__cluster_metadata";
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let (quorum, nodes) = quorum(user).await?;
@@ -22,18 +19,8 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
 }
 
 pub(crate) async fn quorum(user: &User) -> Result<(ResponsePartitionData, Vec<Node>), Failure> {
-    let topic = RequestTopicData {
-        topic_name: METADATA_TOPIC.into(),
-        partitions: vec![RequestPartitionData::default()],
-        ..RequestTopicData::default()
-    };
-    let request = DescribeQuorumRequest { topics: vec![topic], ..DescribeQuorumRequest::default() };
     let silent = |_| Failure::new(StatusCode::GATEWAY_TIMEOUT, "no controller is active, or none answers");
-    let response = timeout(PATIENCE, user.controllers.send_any(&request)).await.map_err(silent)??;
-    refused(response.error_code, response.error_message.as_deref(), "the quorum")?;
-    let partition = response.topics.into_iter().flat_map(|topic| topic.partitions).next().unwrap_or_default();
-    refused(partition.error_code, partition.error_message.as_deref(), "the quorum")?;
-    Ok((partition, response.nodes))
+    Ok(timeout(PATIENCE, describe(&user.controllers)).await.map_err(silent)??)
 }
 
 /// Returns a replica's lag in milliseconds, which is 0 for the leader. A replica that the current leader has

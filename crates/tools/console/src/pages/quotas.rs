@@ -1,11 +1,11 @@
 //! Quotas on byte rates, request time, controller mutations and connections.
 
 use client::admin::quotas as client_quotas;
-use protocol::messages::describe_client_quotas::{DescribeClientQuotasRequest, EntryData};
+use protocol::messages::describe_client_quotas::EntryData;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use crate::answer::{Failure, Page, refused};
+use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::user::User;
 
@@ -31,11 +31,8 @@ struct Part {
 }
 
 pub(crate) async fn quotas(user: &User) -> Result<Value, Failure> {
-    // A filter without components matches all quotas.
-    let response = user.cluster.send_any(&DescribeClientQuotasRequest::default()).await?;
-    refused(response.error_code, response.error_message.as_deref(), "quotas")?;
-    let quotas = response.entries.iter().flatten().map(|entry| json!(Quota::of(entry)));
-    let mut quotas: Vec<Value> = quotas.collect();
+    let entries = client_quotas::describe(&user.cluster).await?;
+    let mut quotas: Vec<Value> = entries.iter().map(|entry| json!(Quota::of(entry))).collect();
     quotas.sort_by_key(|quota| quota["for"].to_string());
     Ok(quotas.into())
 }

@@ -6,10 +6,10 @@ pub(crate) use change::{delete, preview_deletion, preview_password, set_password
 
 use std::collections::BTreeMap;
 
-use protocol::messages::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
+use client::admin::users::describe_named;
 use serde_json::{Value, json};
 
-use crate::answer::{Failure, Page, refused};
+use crate::answer::{Failure, Page};
 use crate::ask::Missing;
 use crate::pages::quotas::quotas;
 use crate::user::User;
@@ -25,13 +25,9 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
 }
 
 async fn users(user: &User) -> Result<Value, Failure> {
-    // `None` requests all users.
-    let request =
-        DescribeUserScramCredentialsRequest { users: None, ..DescribeUserScramCredentialsRequest::default() };
-    let response = user.cluster.send_any(&request).await?;
-    refused(response.error_code, response.error_message.as_deref(), "users")?;
+    let described = describe_named(&user.cluster, None).await?;
     let mut users = BTreeMap::new();
-    for found in &response.results {
+    for found in &described {
         let credentials = found.credential_infos.iter().map(|credential| {
             let mechanism = if credential.mechanism == 1 { "SCRAM-SHA-256" } else { "SCRAM-SHA-512" };
             json!({ "mechanism": mechanism, "iterations": credential.iterations })

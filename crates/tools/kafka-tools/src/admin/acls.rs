@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
-use protocol::messages::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
+use client::admin::acls;
+use protocol::messages::create_acls::AclCreation;
+use protocol::messages::delete_acls::DeleteAclsFilter;
 use protocol::messages::describe_acls::DescribeAclsRequest;
 use security::acl::{Operation, Permission, ResourceType};
 
 use super::Admin;
-use crate::throwable::{Throwable, check};
+use crate::throwable::Throwable;
 
 /// Matches everything, in filters.
 const ANY: i8 = 1;
@@ -88,10 +89,9 @@ impl Admin {
             request.resource_name_filter = Some(filter.name.as_str().into());
             request.pattern_type_filter = filter.kind.0;
         }
-        let response = self.ask(&request).await?;
-        check(response.error_code, response.error_message.as_deref())?;
+        let resources = acls::describe(&self.cluster, &request).await?;
         let mut acls = Acls::new();
-        for resource in response.resources {
+        for resource in resources {
             let Some(resource_type) = ResourceType::from_code(resource.resource_type) else { continue };
             let kind = PatternKind(resource.pattern_type);
             let pattern = Pattern { resource_type, name: resource.resource_name.to_string(), kind };
@@ -119,13 +119,8 @@ impl Admin {
             permission_type: entry.permission.code(),
             ..Default::default()
         };
-        let request =
-            CreateAclsRequest { creations: entries.iter().map(creation).collect(), ..Default::default() };
-        let response = self.ask(&request).await?;
-        response
-            .results
-            .iter()
-            .try_for_each(|result| check(result.error_code, result.error_message.as_deref()))
+        let results = acls::create(&self.cluster, entries.iter().map(creation).collect()).await?;
+        Ok(results.into_iter().collect::<Result<(), _>>()?)
     }
 
     /// Deletes `entries` from the patterns that match `filter`. An empty set deletes all their entries.
@@ -148,10 +143,7 @@ impl Admin {
             true => vec![filter(None)],
             false => entries.iter().map(|entry| filter(Some(entry))).collect(),
         };
-        let response = self.ask(&DeleteAclsRequest { filters, ..Default::default() }).await?;
-        for result in &response.filter_results {
-            check(result.error_code, result.error_message.as_deref())?;
-        }
+        acls::delete(&self.cluster, filters).await?;
         Ok(())
     }
 }

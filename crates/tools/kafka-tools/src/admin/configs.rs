@@ -2,46 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use protocol::messages::describe_configs::{
-    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
-};
-use protocol::messages::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
+use client::admin::configs::{self, Details};
+pub(crate) use client::admin::configs::{Resource, ResourceKind as ResourceType};
+use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use protocol::messages::list_config_resources::ListConfigResourcesRequest;
 
-use super::Admin;
+use super::{Admin, all_ok};
 use crate::throwable::{Throwable, check};
-
-/// The type of a configurable resource, with its protocol code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[repr(i8)]
-pub(crate) enum ResourceType {
-    Topic = 2,
-    Broker = 4,
-    BrokerLogger = 8,
-    ClientMetrics = 16,
-    Group = 32,
-}
-
-/// A configurable resource. An empty name means the defaults for all brokers.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Resource {
-    pub(crate) kind: ResourceType,
-    pub(crate) name: String,
-}
-
-impl Resource {
-    pub(crate) fn new(kind: ResourceType, name: &str) -> Self {
-        Self { kind, name: name.to_owned() }
-    }
-
-    /// Returns the broker that must handle requests for this resource, if any.
-    fn broker(&self) -> Option<i32> {
-        let is_of_broker = matches!(self.kind, ResourceType::Broker | ResourceType::BrokerLogger);
-        if is_of_broker { self.name.parse().ok() } else { None }
-    }
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct ConfigEntry {
@@ -86,55 +53,23 @@ impl Admin {
         resources: &[Resource],
         with_synonyms: bool,
     ) -> Result<BTreeMap<Resource, Vec<ConfigEntry>>, Throwable> {
-        let mut described = BTreeMap::new();
-        for (broker, resources) in by_broker(resources) {
-            let resource = |resource: &&Resource| DescribeConfigsResource {
-                resource_type: resource.kind as i8,
-                resource_name: resource.name.as_str().into(),
-                configuration_keys: None,
-                ..Default::default()
-            };
-            let request = DescribeConfigsRequest {
-                resources: resources.iter().map(resource).collect(),
-                include_synonyms: with_synonyms,
-                ..Default::default()
-            };
-            let response = match broker {
-                Some(id) => self.ask_broker(id, &request).await?,
-                None => self.ask(&request).await?,
-            };
-            for result in response.results {
-                check(result.error_code, result.error_message.as_deref())?;
-                let is_it = |resource: &&&Resource| {
-                    resource.kind as i8 == result.resource_type && resource.name == *result.resource_name
-                };
-                if let Some(resource) = resources.iter().find(is_it) {
-                    let entries = result.configs.into_iter().map(ConfigEntry::from).collect();
-                    described.insert((*resource).clone(), entries);
-                }
-            }
-        }
-        Ok(described)
+        let details = Details { synonyms: with_synonyms, documentation: false };
+        let described = configs::describe_with(&self.cluster, resources, details).await.into_iter();
+        described
+            .map(|(resource, entries)| Ok((resource, entries?.into_iter().map(ConfigEntry::from).collect())))
+            .collect()
     }
 
     /// Changes the given keys and leaves all others unchanged.
     pub(crate) async fn alter_configs(&self, changes: &[(Resource, Vec<Change>)]) -> Result<(), Throwable> {
-        let resources: Vec<Resource> = changes.iter().map(|(resource, _)| resource.clone()).collect();
-        for (broker, resources) in by_broker(&resources) {
-            let of_broker = changes.iter().filter(|(resource, _)| resources.contains(&resource));
-            let request = IncrementalAlterConfigsRequest {
-                resources: of_broker.map(|(resource, changes)| altered(resource, changes)).collect(),
-                ..Default::default()
-            };
-            let response = match broker {
-                Some(id) => self.ask_broker(id, &request).await?,
-                None => self.ask(&request).await?,
-            };
-            for result in &response.responses {
-                check(result.error_code, result.error_message.as_deref())?;
-            }
-        }
-        Ok(())
+        let key_change = |(name, value): &Change| {
+            let operation = if value.is_some() { configs::Change::Set } else { configs::Change::Delete };
+            (name.clone(), operation, value.clone())
+        };
+        let changes = changes
+            .iter()
+            .map(|(resource, changes)| (resource.clone(), changes.iter().map(key_change).collect()));
+        Ok(all_ok(configs::alter(&self.cluster, &changes.collect::<Vec<_>>(), false).await)?)
     }
 
     /// Returns the names of all resources of this type that have a configuration.
@@ -145,32 +80,6 @@ impl Admin {
         let of_kind =
             response.config_resources.iter().filter(|resource| resource.resource_type == kind as i8);
         Ok(of_kind.map(|resource| resource.resource_name.to_string()).collect())
-    }
-}
-
-fn by_broker(resources: &[Resource]) -> BTreeMap<Option<i32>, Vec<&Resource>> {
-    let mut by_broker: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for resource in resources {
-        by_broker.entry(resource.broker()).or_default().push(resource);
-    }
-    by_broker
-}
-
-const SET: i8 = 0;
-const DELETE: i8 = 1;
-
-fn altered(resource: &Resource, changes: &[Change]) -> AlterConfigsResource {
-    let config = |(name, value): &Change| AlterableConfig {
-        name: name.as_str().into(),
-        config_operation: if value.is_some() { SET } else { DELETE },
-        value: value.as_deref().map(Into::into),
-        ..Default::default()
-    };
-    AlterConfigsResource {
-        resource_type: resource.kind as i8,
-        resource_name: resource.name.as_str().into(),
-        configs: changes.iter().map(config).collect(),
-        ..Default::default()
     }
 }
 

@@ -2,21 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::{CoordinatorKind, Target};
-use model::ErrorCode;
+use client::admin::groups::{self, RawDescription, decode_assignment};
+use client::{ClientError, CoordinatorKind, Target};
+use model::{BrokerId, ErrorCode};
 use protocol::messages::consumer_group_describe::{
-    Assignment, ConsumerGroupDescribeRequest, DescribedGroup as ConsumerGroup, Member as ConsumerMember,
+    Assignment, DescribedGroup as ConsumerGroup, Member as ConsumerMember,
 };
-use protocol::messages::delete_groups::DeleteGroupsRequest;
-use protocol::messages::describe_groups::{
-    DescribeGroupsRequest, DescribedGroup as ClassicGroup, DescribedGroupMember,
-};
+use protocol::messages::describe_groups::{DescribedGroup as ClassicGroup, DescribedGroupMember};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::list_groups::ListGroupsRequest;
-use protocol::records::data::consumer_protocol_assignment::ConsumerProtocolAssignment;
-use protocol::{Decoder, Message, Request};
 
-use super::{Admin, Node, Partition, may_try_again};
+use super::{Admin, Node, Partition, all_ok, may_try_again};
 use crate::throwable::{Throwable, check};
 
 #[derive(Clone, Debug)]
@@ -56,8 +52,6 @@ pub(crate) struct Member {
 const CLASSIC: &str = "Classic";
 /// Group types as the tools print them. Brokers send them in lower case.
 const TYPES: [&str; 4] = [CLASSIC, "Consumer", "Share", "Streams"];
-/// The last version of OffsetFetch and OffsetCommit that identifies topics by name.
-const LAST_VERSION_WITH_NAMES: i16 = 9;
 const CONSUMER_PROTOCOL: &str = "consumer";
 
 impl Admin {
@@ -95,27 +89,6 @@ impl Admin {
         Ok(groups)
     }
 
-    /// Sends a request to the coordinator of a group.
-    pub(super) async fn ask_coordinator<Q: Request>(
-        &self,
-        group: &str,
-        request: &Q,
-    ) -> Result<Q::Response, Throwable> {
-        let sent = self.cluster().send_to_coordinator(CoordinatorKind::Group, group, request).await;
-        sent.map_err(|error| super::thrown(&error))
-    }
-
-    /// Like [`Self::ask_coordinator`], but in a version that identifies topics by name rather than by ID.
-    pub(super) async fn ask_coordinator_by_name<Q: Request>(
-        &self,
-        group: &str,
-        request: &Q,
-    ) -> Result<Q::Response, Throwable> {
-        let target = Target::Coordinator(CoordinatorKind::Group, group);
-        let sent = self.cluster().send_at_most(target, LAST_VERSION_WITH_NAMES, request).await;
-        sent.map_err(|error| super::thrown(&error))
-    }
-
     async fn coordinator(&self, group: &str) -> Result<Node, Throwable> {
         let request = FindCoordinatorRequest { coordinator_keys: vec![group.into()], ..Default::default() };
         let deadline = self.deadline();
@@ -140,37 +113,13 @@ impl Admin {
         let deadline = self.deadline();
         loop {
             let coordinator = self.coordinator(id).await?;
-            let (code, described) = self.describe_at(coordinator, id).await?;
-            if !may_try_again(code, deadline).await {
-                return described;
+            match groups::describe_raw(&self.cluster, Target::Broker(BrokerId(coordinator.id)), id).await {
+                Ok(RawDescription::Consumer(group)) => return Ok(of_consumers(group, coordinator)),
+                Ok(RawDescription::Classic(group)) => return classic(group, coordinator),
+                Err(error) if may_try_again(error.code().map_or(0, ErrorCode::code), deadline).await => {}
+                Err(error) => return Err(error.into()),
             }
         }
-    }
-
-    /// Tries ConsumerGroupDescribe first, then falls back to DescribeGroups for a classic group.
-    async fn describe_at(
-        &self,
-        coordinator: Node,
-        id: &str,
-    ) -> Result<(i16, Result<Group, Throwable>), Throwable> {
-        let request = ConsumerGroupDescribeRequest { group_ids: vec![id.into()], ..Default::default() };
-        match self.ask_broker(coordinator.id, &request).await {
-            Err(error) if error.is("UnsupportedVersionException") => {}
-            Err(error) => return Err(error),
-            Ok(response) => {
-                let group = response.groups.into_iter().next().unwrap_or_default();
-                let code = ErrorCode::from_code(group.error_code);
-                if !matches!(code, ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion) {
-                    let checked = check(group.error_code, group.error_message.as_deref());
-                    return Ok((group.error_code, checked.map(|()| of_consumers(group, coordinator))));
-                }
-            }
-        }
-        let request = DescribeGroupsRequest { groups: vec![id.into()], ..Default::default() };
-        let response = self.ask_broker(coordinator.id, &request).await?;
-        let group = response.groups.into_iter().next().unwrap_or_default();
-        let checked = check(group.error_code, group.error_message.as_deref());
-        Ok((group.error_code, checked.and_then(|()| classic(group, coordinator))))
     }
 
     /// Deletes groups and returns one result per group.
@@ -180,17 +129,17 @@ impl Admin {
     ) -> Result<BTreeMap<String, Result<(), Throwable>>, Throwable> {
         let mut deleted = BTreeMap::new();
         for id in ids {
-            let request =
-                DeleteGroupsRequest { groups_names: vec![id.as_str().into()], ..Default::default() };
-            let deadline = self.deadline();
-            let result = loop {
-                let response = self.ask_coordinator(id, &request).await?;
-                let result = response.results.into_iter().next().unwrap_or_default();
-                if !may_try_again(result.error_code, deadline).await {
-                    break result;
-                }
+            // Only an error code in the DeleteGroups response is a result. Other failures end the command.
+            self.cluster.coordinator(CoordinatorKind::Group, id).await?;
+            let result = match self
+                .retrying(async || all_ok(groups::delete(&self.cluster, &[id.as_str()]).await))
+                .await
+            {
+                Err(error @ ClientError::Refused { .. }) => Err(error.into()),
+                Err(error) => return Err(error.into()),
+                Ok(()) => Ok(()),
             };
-            deleted.insert(id.clone(), check(result.error_code, result.error_message.as_deref()));
+            deleted.insert(id.clone(), result);
         }
         Ok(deleted)
     }
@@ -258,10 +207,7 @@ fn classic(group: ClassicGroup, coordinator: Node) -> Result<Group, Throwable> {
 
 /// Decodes a classic member's assignment. An undecodable assignment counts as empty.
 fn assigned(bytes: &protocol::Bytes) -> BTreeSet<Partition> {
-    let Some((version, rest)) = bytes.split_first_chunk::<2>() else { return BTreeSet::new() };
-    let version = i16::from_be_bytes(*version).clamp(0, ConsumerProtocolAssignment::VERSION_MAX);
-    let mut input = Decoder::new(bytes.slice_ref(rest));
-    let assignment = ConsumerProtocolAssignment::read(&mut input, version).unwrap_or_default();
+    let assignment = decode_assignment(bytes).unwrap_or_default();
     let of_topic = assignment.assigned_partitions.iter();
     of_topic
         .flat_map(|topic| topic.partitions.iter().map(|index| Partition::new(&topic.topic, *index)))

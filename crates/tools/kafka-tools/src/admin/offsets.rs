@@ -2,19 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::admin::{groups, offsets, topics};
+use client::{ClientError, CoordinatorKind, Topics};
 use model::ErrorCode;
-use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
-use protocol::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
-use protocol::messages::metadata::MetadataRequestTopic;
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use protocol::messages::offset_delete::{
-    OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
-};
-use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
+use protocol::messages::list_offsets::ListOffsetsRequest;
 
-use super::{Admin, ByPartition, Partition, REQUEST_TIMEOUT_MS, by_topic, may_try_again};
+use super::{Admin, ByPartition, Partition, REQUEST_TIMEOUT_MS, all_ok, by_topic, may_try_again};
 use crate::throwable::{Throwable, check};
 
 /// A ListOffsets timestamp: either a time or one of Kafka's negative special values.
@@ -82,19 +75,8 @@ impl Admin {
         partitions: &[Partition],
         at: OffsetAt,
     ) -> Result<Vec<(Partition, i16, i64)>, Throwable> {
-        let partition =
-            |index| ListOffsetsPartition { partition_index: index, timestamp: at.0, ..Default::default() };
-        let topic = |(name, indexes): (&str, Vec<i32>)| ListOffsetsTopic {
-            name: name.into(),
-            partitions: indexes.into_iter().map(partition).collect(),
-            ..Default::default()
-        };
-        let request = ListOffsetsRequest {
-            replica_id: -1,
-            topics: by_topic(partitions).into_iter().map(topic).collect(),
-            timeout_ms: REQUEST_TIMEOUT_MS,
-            ..Default::default()
-        };
+        let lookups = partitions.iter().map(|it| (&*it.topic, it.index, at.0));
+        let request = ListOffsetsRequest { timeout_ms: REQUEST_TIMEOUT_MS, ..offsets::request(lookups) };
         let response = self.ask_broker(leader, &request).await?;
         let answers = response.topics.iter().flat_map(|topic| {
             let place = |index| Partition::new(&topic.name, index);
@@ -108,18 +90,13 @@ impl Admin {
         &self,
         partitions: &BTreeSet<Partition>,
     ) -> Result<BTreeMap<Result<i32, i16>, Vec<Partition>>, Throwable> {
-        let topic = |name: &str| MetadataRequestTopic { name: Some(name.into()), ..Default::default() };
-        let response = self.metadata(by_topic(partitions).into_keys().map(topic).collect()).await?;
+        let names: Vec<&str> = by_topic(partitions).into_keys().collect();
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
         let mut leaders = BTreeMap::new();
-        for topic in &response.topics {
+        for topic in self.cluster.metadata(Topics::Named(&names)).await?.topics {
             for partition in &topic.partitions {
-                let leader = match partition.leader_id {
-                    id if id >= 0 => Ok(id),
-                    _ => Err(ErrorCode::LeaderNotAvailable.code()),
-                };
-                let name = topic.name.as_deref().unwrap_or_default();
-                leaders.insert(Partition::new(name, partition.partition_index), leader);
+                let leader = partition.leader.map(|id| id.0).ok_or(ErrorCode::LeaderNotAvailable.code());
+                leaders.insert(Partition::new(&topic.name, partition.index), leader);
             }
         }
         let mut grouped: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -146,19 +123,9 @@ impl Admin {
                     continue;
                 }
             };
-            let partition = |topic: &str, index| DeleteRecordsPartition {
-                partition_index: index,
-                offset: before.get(&Partition::new(topic, index)).copied().unwrap_or(0),
-                ..Default::default()
-            };
-            let topic = |(name, indexes): (&str, Vec<i32>)| DeleteRecordsTopic {
-                name: name.into(),
-                partitions: indexes.into_iter().map(|index| partition(name, index)).collect(),
-                ..Default::default()
-            };
-            let topics = by_topic(&partitions).into_iter().map(topic).collect();
-            let request =
-                DeleteRecordsRequest { topics, timeout_ms: REQUEST_TIMEOUT_MS, ..Default::default() };
+            let entries =
+                partitions.iter().map(|it| (&*it.topic, it.index, before.get(it).copied().unwrap_or(0)));
+            let request = topics::delete_records_request(entries, REQUEST_TIMEOUT_MS);
             for topic in &self.ask_broker(leader, &request).await?.topics {
                 for result in &topic.partitions {
                     let place = Partition::new(&topic.name, result.partition_index);
@@ -171,37 +138,15 @@ impl Admin {
 
     /// Returns a group's committed offsets.
     pub(crate) async fn committed(&self, group: &str) -> Result<BTreeMap<Partition, Committed>, Throwable> {
-        let asked = OffsetFetchRequestGroup {
-            group_id: group.into(),
-            member_id: None,
-            member_epoch: -1,
-            topics: None,
-            ..Default::default()
-        };
-        let request = OffsetFetchRequest { groups: vec![asked], ..Default::default() };
-        let deadline = self.deadline();
-        let answer = loop {
-            let answer = self.ask_coordinator_by_name(group, &request).await?.groups.into_iter().next();
-            let answer = answer.unwrap_or_default();
-            if !may_try_again(answer.error_code, deadline).await {
-                break answer;
-            }
-        };
-        check(answer.error_code, None)?;
-        let mut committed = BTreeMap::new();
-        for topic in &answer.topics {
-            for partition in &topic.partitions {
-                check(partition.error_code, None)?;
-                if partition.committed_offset < 0 {
-                    continue;
-                }
-                let epoch = partition.committed_leader_epoch;
-                let leader_epoch = (epoch >= 0).then_some(epoch);
-                let one = Committed { offset: partition.committed_offset, leader_epoch };
-                committed.insert(Partition::new(&topic.name, partition.partition_index), one);
-            }
-        }
-        Ok(committed)
+        let found = self.retrying(async || groups::offsets(&self.cluster, group).await).await?;
+        let committed = found.into_iter().map(|it| {
+            let leader_epoch = (it.leader_epoch >= 0).then_some(it.leader_epoch);
+            (
+                Partition { topic: it.topic, index: it.partition },
+                Committed { offset: it.offset, leader_epoch },
+            )
+        });
+        Ok(committed.collect())
     }
 
     /// Commits offsets for a group without members.
@@ -210,34 +155,9 @@ impl Admin {
         group: &str,
         offsets: &BTreeMap<Partition, i64>,
     ) -> Result<(), Throwable> {
-        let topics = by_topic(offsets.keys());
-        let partition = |topic: &str, index| OffsetCommitRequestPartition {
-            partition_index: index,
-            committed_offset: offsets.get(&Partition::new(topic, index)).copied().unwrap_or(0),
-            committed_metadata: Some("".into()),
-            ..Default::default()
-        };
-        let topic = |(name, indexes): (&str, Vec<i32>)| OffsetCommitRequestTopic {
-            name: name.into(),
-            partitions: indexes.into_iter().map(|index| partition(name, index)).collect(),
-            ..Default::default()
-        };
-        let request = OffsetCommitRequest {
-            group_id: group.into(),
-            generation_id_or_member_epoch: -1,
-            topics: topics.into_iter().map(topic).collect(),
-            ..Default::default()
-        };
-        let deadline = self.deadline();
-        loop {
-            let response = self.ask_coordinator_by_name(group, &request).await?;
-            let mut codes =
-                response.topics.iter().flat_map(|topic| &topic.partitions).map(|one| one.error_code);
-            let code = codes.find(|code| *code != 0).unwrap_or(0);
-            if !may_try_again(code, deadline).await {
-                return check(code, None);
-            }
-        }
+        let offsets: Vec<_> =
+            offsets.iter().map(|(it, offset)| (it.topic.clone(), it.index, *offset)).collect();
+        Ok(self.retrying(async || all_ok(groups::commit(&self.cluster, group, &offsets).await?)).await?)
     }
 
     /// Deletes committed offsets. Returns the group-level error code and one code per partition.
@@ -246,29 +166,20 @@ impl Admin {
         group: &str,
         partitions: &[Partition],
     ) -> Result<(i16, BTreeMap<Partition, i16>), Throwable> {
-        let partition = |index| OffsetDeleteRequestPartition { partition_index: index, ..Default::default() };
-        let topic = |(name, indexes): (&str, Vec<i32>)| OffsetDeleteRequestTopic {
-            name: name.into(),
-            partitions: indexes.into_iter().map(partition).collect(),
-            ..Default::default()
-        };
-        let request = OffsetDeleteRequest {
-            group_id: group.into(),
-            topics: by_topic(partitions).into_iter().map(topic).collect(),
-            ..Default::default()
-        };
-        let deadline = self.deadline();
-        loop {
-            let response = self.ask_coordinator(group, &request).await?;
-            if may_try_again(response.error_code, deadline).await {
-                continue;
-            }
-            let codes = response.topics.iter().flat_map(|topic| {
-                let place = |index| Partition::new(&topic.name, index);
-                topic.partitions.iter().map(move |one| (place(one.partition_index), one.error_code))
-            });
-            return Ok((response.error_code, codes.collect()));
-        }
+        // A failed coordinator lookup is an exception, not a group-level error.
+        self.cluster.coordinator(CoordinatorKind::Group, group).await?;
+        let pairs = Partition::pairs(partitions);
+        let answers =
+            match self.retrying(async || groups::delete_offsets(&self.cluster, group, &pairs).await).await {
+                Err(ClientError::Refused { code, .. }) => return Ok((code.code(), BTreeMap::new())),
+                answers => answers?,
+            };
+        let answers: BTreeMap<String, _> = answers.into_iter().collect();
+        let codes = partitions.iter().filter_map(|partition| {
+            let code = answers.get(&partition.to_string())?.as_ref().err().and_then(ClientError::code);
+            Some((partition.clone(), code.map_or(0, ErrorCode::code)))
+        });
+        Ok((0, codes.collect()))
     }
 }
 

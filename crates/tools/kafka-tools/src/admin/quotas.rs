@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use protocol::messages::alter_client_quotas::{
-    AlterClientQuotasRequest, OpData, RequestEntityData, RequestEntryData,
-};
+use client::admin::quotas;
 use protocol::messages::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
 
 use super::Admin;
@@ -63,24 +61,7 @@ impl Admin {
         entity: &QuotaEntity,
         changes: &[(String, Option<f64>)],
     ) -> Result<(), Throwable> {
-        let part = |(kind, name): (&String, &Option<String>)| RequestEntityData {
-            entity_type: kind.as_str().into(),
-            entity_name: name.as_deref().map(Into::into),
-            ..Default::default()
-        };
-        let op = |(key, value): &(String, Option<f64>)| OpData {
-            key: key.as_str().into(),
-            value: value.unwrap_or(0.0),
-            remove: value.is_none(),
-            ..Default::default()
-        };
-        let entry = RequestEntryData {
-            entity: entity.iter().map(part).collect(),
-            ops: changes.iter().map(op).collect(),
-            ..Default::default()
-        };
-        let request = AlterClientQuotasRequest { entries: vec![entry], ..Default::default() };
-        let response = self.ask(&request).await?;
-        response.entries.iter().try_for_each(|entry| check(entry.error_code, entry.error_message.as_deref()))
+        let entity: quotas::Entity = entity.clone().into_iter().collect();
+        Ok(quotas::alter(&self.cluster, &entity, changes, false).await?)
     }
 }

@@ -2,16 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
-use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
-use protocol::messages::list_partition_reassignments::{
-    ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics,
-};
+use client::admin::partitions::{self, ReassignOptions};
 
-use super::{Admin, ByPartition, Partition, REQUEST_TIMEOUT_MS, by_topic};
-use crate::throwable::{Throwable, check};
+use super::{Admin, ByPartition, Partition, REQUEST_TIMEOUT_MS};
+use crate::throwable::Throwable;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reassignment {
@@ -26,21 +20,11 @@ impl Admin {
         &self,
         partitions: Option<&[Partition]>,
     ) -> Result<BTreeMap<Partition, Reassignment>, Throwable> {
-        let topic = |(name, partition_indexes): (&str, _)| ListPartitionReassignmentsTopics {
-            name: name.into(),
-            partition_indexes,
-            ..Default::default()
-        };
-        let topics = partitions.map(|partitions| by_topic(partitions).into_iter().map(topic).collect());
-        let request = ListPartitionReassignmentsRequest {
-            topics,
-            timeout_ms: REQUEST_TIMEOUT_MS,
-            ..Default::default()
-        };
-        let response = self.ask_controller(&request).await?;
-        check(response.error_code, response.error_message.as_deref())?;
+        let wanted = partitions.map(Partition::pairs);
         let mut found = BTreeMap::new();
-        for topic in response.topics {
+        for topic in
+            partitions::reassignments_of(&self.cluster, wanted.as_deref(), REQUEST_TIMEOUT_MS).await?
+        {
             for partition in topic.partitions {
                 let reassignment = Reassignment {
                     replicas: partition.replicas,
@@ -59,33 +43,16 @@ impl Admin {
         partitions: &BTreeMap<Partition, Option<Vec<i32>>>,
         allows_other_factor: bool,
     ) -> Result<BTreeMap<Partition, Throwable>, Throwable> {
-        let partition = |topic: &str, index| ReassignablePartition {
-            partition_index: index,
-            replicas: partitions.get(&Partition::new(topic, index)).cloned().flatten(),
-            ..Default::default()
-        };
-        let topic = |(name, indexes): (&str, Vec<i32>)| ReassignableTopic {
-            name: name.into(),
-            partitions: indexes.into_iter().map(|index| partition(name, index)).collect(),
-            ..Default::default()
-        };
-        let request = AlterPartitionReassignmentsRequest {
-            timeout_ms: REQUEST_TIMEOUT_MS,
+        let moves = partitions.iter().map(|(it, replicas)| (it.topic.clone(), it.index, replicas.clone()));
+        let options = ReassignOptions {
             allow_replication_factor_change: allows_other_factor,
-            topics: by_topic(partitions.keys()).into_iter().map(topic).collect(),
-            ..Default::default()
+            timeout_ms: REQUEST_TIMEOUT_MS,
         };
-        let response = self.ask_controller(&request).await?;
-        check(response.error_code, response.error_message.as_deref())?;
-        let mut refused = BTreeMap::new();
-        for topic in &response.responses {
-            for result in &topic.partitions {
-                if let Err(error) = check(result.error_code, result.error_message.as_deref()) {
-                    refused.insert(Partition::new(&topic.name, result.partition_index), error);
-                }
-            }
-        }
-        Ok(refused)
+        let answers = partitions::reassign_with(&self.cluster, &moves.collect::<Vec<_>>(), options).await?;
+        let refused = answers
+            .into_iter()
+            .filter_map(|((topic, index), answer)| Some((Partition { topic, index }, answer.err()?.into())));
+        Ok(refused.collect())
     }
 
     /// Elects leaders for `partitions`, or for all that need an election. Returns one result per partition.
@@ -94,27 +61,13 @@ impl Admin {
         is_unclean: bool,
         partitions: Option<&[Partition]>,
     ) -> Result<ByPartition<()>, Throwable> {
-        let topic = |(name, partitions): (&str, _)| TopicPartitions {
-            topic: name.into(),
-            partitions,
-            ..Default::default()
-        };
-        let request = ElectLeadersRequest {
-            election_type: i8::from(is_unclean),
-            topic_partitions: partitions
-                .map(|partitions| by_topic(partitions).into_iter().map(topic).collect()),
-            timeout_ms: REQUEST_TIMEOUT_MS,
-            ..Default::default()
-        };
-        let response = self.ask_controller(&request).await?;
-        check(response.error_code, None)?;
-        let mut elected = ByPartition::new();
-        for topic in &response.replica_election_results {
-            for result in &topic.partition_result {
-                let outcome = check(result.error_code, result.error_message.as_deref());
-                elected.insert(Partition::new(&topic.topic, result.partition_id), outcome);
-            }
-        }
-        Ok(elected)
+        let wanted = partitions.map(Partition::pairs);
+        let answers =
+            partitions::elect_leaders(&self.cluster, wanted.as_deref(), is_unclean, REQUEST_TIMEOUT_MS)
+                .await?;
+        let elected = answers
+            .into_iter()
+            .map(|((topic, index), answer)| (Partition { topic, index }, answer.map_err(Throwable::from)));
+        Ok(elected.collect())
     }
 }

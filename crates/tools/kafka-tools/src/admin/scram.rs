@@ -1,12 +1,9 @@
 //! SCRAM credentials.
 
-use protocol::messages::alter_user_scram_credentials::{
-    AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
-};
-use protocol::messages::describe_user_scram_credentials::{DescribeUserScramCredentialsRequest, UserName};
+use client::admin::users::{self, ScramCredential};
 use security::scram::ScramMechanism;
 
-use super::Admin;
+use super::{Admin, all_ok};
 use crate::throwable::{Throwable, check};
 
 /// A new password and its iteration count.
@@ -17,8 +14,6 @@ pub(crate) struct NewPassword {
     pub(crate) password: String,
 }
 
-const SALT_BYTES: usize = 24;
-
 /// The mechanism and iteration count of each of a user's credentials.
 pub(crate) type Passwords = Vec<(String, i32)>;
 
@@ -28,13 +23,8 @@ impl Admin {
         &self,
         users: &[String],
     ) -> Result<Vec<(String, Result<Passwords, Throwable>)>, Throwable> {
-        let name = |user: &String| UserName { name: user.as_str().into(), ..Default::default() };
-        let users = (!users.is_empty()).then(|| users.iter().map(name).collect());
-        let request = DescribeUserScramCredentialsRequest { users, ..Default::default() };
-        let response = self.ask(&request).await?;
-        check(response.error_code, response.error_message.as_deref())?;
         let mut passwords = Vec::new();
-        for result in response.results {
+        for result in users::describe_named(&self.cluster, (!users.is_empty()).then_some(users)).await? {
             let infos = result.credential_infos.iter().map(|info| {
                 let mechanism =
                     ScramMechanism::from_id(info.mechanism).map_or("UNKNOWN", ScramMechanism::name);
@@ -56,31 +46,10 @@ impl Admin {
         new: &[NewPassword],
         removed: &[ScramMechanism],
     ) -> Result<(), Throwable> {
-        let upsertion = |new: &NewPassword| {
-            let salt: [u8; SALT_BYTES] = rand::random();
-            ScramCredentialUpsertion {
-                name: user.into(),
-                mechanism: new.mechanism.id(),
-                iterations: new.iterations,
-                salt: salt.to_vec().into(),
-                salted_password: new.mechanism.salt_password(&new.password, &salt, new.iterations).into(),
-                ..Default::default()
-            }
-        };
-        let deletion = |mechanism: &ScramMechanism| ScramCredentialDeletion {
-            name: user.into(),
-            mechanism: mechanism.id(),
-            ..Default::default()
-        };
-        let request = AlterUserScramCredentialsRequest {
-            deletions: removed.iter().map(deletion).collect(),
-            upsertions: new.iter().map(upsertion).collect(),
-            ..Default::default()
-        };
-        let response = self.ask(&request).await?;
-        response
-            .results
-            .iter()
-            .try_for_each(|result| check(result.error_code, result.error_message.as_deref()))
+        let credential =
+            |new: &NewPassword| ScramCredential::new(user, new.mechanism, &new.password, new.iterations);
+        let set: Vec<_> = new.iter().map(credential).collect();
+        let deleted: Vec<_> = removed.iter().map(|mechanism| (user.to_owned(), *mechanism)).collect();
+        Ok(all_ok(users::alter(&self.cluster, &set, &deleted).await?)?)
     }
 }

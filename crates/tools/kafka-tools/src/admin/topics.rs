@@ -2,20 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use model::{ErrorCode, Uuid};
-use protocol::messages::create_partitions::{
-    CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
-};
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
-use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
+use client::admin::topics::{self, NewPartitions, NewTopic};
+use client::{Topic, Topics};
+use model::{BrokerId, ErrorCode, Uuid};
 use protocol::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponsePartition, RequestCursor, TopicRequest,
 };
-use protocol::messages::metadata::{
-    MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponsePartition, MetadataResponseTopic,
-};
+use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 
-use super::{Admin, REQUEST_TIMEOUT_MS};
+use super::{Admin, all_ok};
 use crate::throwable::{Throwable, check};
 
 /// Default limit on partitions per DescribeTopicPartitions response.
@@ -53,16 +48,12 @@ pub(crate) type Described = BTreeMap<String, Result<TopicInfo, Throwable>>;
 impl Admin {
     /// Lists all topics, sorted by name.
     pub(crate) async fn topics(&self) -> Result<Vec<TopicListing>, Throwable> {
-        let request =
-            MetadataRequest { topics: None, allow_auto_topic_creation: false, ..Default::default() };
-        let listing = |topic: MetadataResponseTopic| TopicListing {
-            name: topic.name.unwrap_or_default().to_string(),
-            id: topic.topic_id,
+        let listing = |topic: Topic| TopicListing {
+            name: topic.name.to_string(),
+            id: topic.id,
             is_internal: topic.is_internal,
         };
-        let mut topics: Vec<_> = self.ask(&request).await?.topics.into_iter().map(listing).collect();
-        topics.sort_by(|one, other| one.name.cmp(&other.name));
-        Ok(topics)
+        Ok(self.cluster.metadata(Topics::All).await?.topics.into_iter().map(listing).collect())
     }
 
     /// Describes the named topics, in pages of at most `limit` partitions.
@@ -116,86 +107,44 @@ impl Admin {
     }
 
     async fn describe_by_metadata(&self, names: &[String]) -> Result<Described, Throwable> {
-        let of_name =
-            |name: &String| MetadataRequestTopic { name: Some(name.as_str().into()), ..Default::default() };
-        let response = self.metadata(names.iter().map(of_name).collect()).await?;
-        Ok(response.topics.into_iter().map(described).collect())
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        Ok(self.cluster.metadata(Topics::Named(&names)).await?.topics.into_iter().map(described).collect())
     }
 
     /// Describes the topic with this ID.
     pub(crate) async fn topic_with_id(&self, id: Uuid) -> Result<TopicInfo, Throwable> {
         let of_id = MetadataRequestTopic { topic_id: id, name: None, ..Default::default() };
-        let topic = self.metadata(vec![of_id]).await?.topics.into_iter().next();
+        let request = MetadataRequest {
+            topics: Some(vec![of_id]),
+            allow_auto_topic_creation: false,
+            ..Default::default()
+        };
+        let topic = self.ask(&request).await?.topics.into_iter().next();
         topic.map_or_else(
             || Err(Throwable::of_error_code(ErrorCode::UnknownTopicId, None)),
-            |topic| described(topic).1,
+            |topic| described(topic.into()).1,
         )
     }
 
-    pub(super) async fn metadata(
-        &self,
-        topics: Vec<MetadataRequestTopic>,
-    ) -> Result<MetadataResponse, Throwable> {
-        let request =
-            MetadataRequest { topics: Some(topics), allow_auto_topic_creation: false, ..Default::default() };
-        self.ask(&request).await
+    pub(crate) async fn create_topic(&self, topic: NewTopic) -> Result<(), Throwable> {
+        Ok(all_ok(topics::create(&self.cluster, &[topic], false).await?)?)
     }
 
-    pub(crate) async fn create_topic(&self, topic: CreatableTopic) -> Result<(), Throwable> {
-        let request =
-            CreateTopicsRequest { topics: vec![topic], timeout_ms: REQUEST_TIMEOUT_MS, ..Default::default() };
-        let response = self.ask_controller(&request).await?;
-        response.topics.iter().try_for_each(|topic| check(topic.error_code, topic.error_message.as_deref()))
-    }
-
-    /// Adds partitions. Each entry holds a topic, its new partition count, and the replicas of the new
-    /// partitions unless the controller is to choose them.
-    pub(crate) async fn create_partitions(
-        &self,
-        topics: Vec<(String, i32, Option<NewReplicas>)>,
-    ) -> Result<(), Throwable> {
-        let assignment = |broker_ids| CreatePartitionsAssignment { broker_ids, ..Default::default() };
-        let topic = |(name, count, assignments): (String, i32, Option<NewReplicas>)| CreatePartitionsTopic {
-            name: name.into(),
-            count,
-            assignments: assignments.map(|replicas| replicas.into_iter().map(assignment).collect()),
-            ..Default::default()
-        };
-        let topics = topics.into_iter().map(topic).collect();
-        let request =
-            CreatePartitionsRequest { topics, timeout_ms: REQUEST_TIMEOUT_MS, ..Default::default() };
-        let response = self.ask_controller(&request).await?;
-        response
-            .results
-            .iter()
-            .try_for_each(|result| check(result.error_code, result.error_message.as_deref()))
+    pub(crate) async fn create_partitions(&self, topics: &[NewPartitions]) -> Result<(), Throwable> {
+        Ok(all_ok(topics::create_partitions(&self.cluster, topics, false).await?)?)
     }
 
     pub(crate) async fn delete_topics(&self, names: &[String]) -> Result<(), Throwable> {
-        let topic =
-            |name: &String| DeleteTopicState { name: Some(name.as_str().into()), ..Default::default() };
-        let request = DeleteTopicsRequest {
-            topics: names.iter().map(topic).collect(),
-            timeout_ms: REQUEST_TIMEOUT_MS,
-            ..Default::default()
-        };
-        let response = self.ask_controller(&request).await?;
-        response
-            .responses
-            .iter()
-            .try_for_each(|topic| check(topic.error_code, topic.error_message.as_deref()))
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        Ok(all_ok(topics::delete(&self.cluster, &names).await?)?)
     }
 }
 
-/// The brokers of each new partition.
-pub(crate) type NewReplicas = Vec<Vec<i32>>;
-
-fn described(topic: MetadataResponseTopic) -> (String, Result<TopicInfo, Throwable>) {
-    let name = topic.name.unwrap_or_default().to_string();
-    let mut partitions: Vec<_> = topic.partitions.into_iter().map(PartitionInfo::from).collect();
-    partitions.sort_by_key(|partition| partition.index);
-    let info = TopicInfo { name: name.clone(), id: topic.topic_id, partitions };
-    (name, check(topic.error_code, None).map(|()| info))
+fn described(topic: Topic) -> (String, Result<TopicInfo, Throwable>) {
+    let name = topic.name.to_string();
+    let partitions = topic.partitions.into_iter().map(PartitionInfo::from).collect();
+    let info = TopicInfo { name: name.clone(), id: topic.id, partitions };
+    (name, check(topic.error.code(), None).map(|()| info))
 }
 
 fn leader(id: i32) -> Option<i32> {
@@ -215,13 +164,14 @@ impl From<DescribeTopicPartitionsResponsePartition> for PartitionInfo {
     }
 }
 
-impl From<MetadataResponsePartition> for PartitionInfo {
-    fn from(partition: MetadataResponsePartition) -> Self {
+impl From<client::Partition> for PartitionInfo {
+    fn from(partition: client::Partition) -> Self {
+        let ids = |brokers: Vec<BrokerId>| brokers.into_iter().map(|broker| broker.0).collect();
         Self {
-            index: partition.partition_index,
-            leader: leader(partition.leader_id),
-            replicas: partition.replica_nodes,
-            isr: partition.isr_nodes,
+            index: partition.index,
+            leader: partition.leader.map(|broker| broker.0),
+            replicas: ids(partition.replicas),
+            isr: ids(partition.isr),
             elr: None,
             last_known_elr: None,
         }

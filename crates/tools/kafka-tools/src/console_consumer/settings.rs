@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use client::admin::offsets::OffsetSpec;
-use client::{Properties, ReaderOptions};
+use client::{Properties, ReaderOptions, now_ms};
 
-use crate::clock::now_ms;
 use crate::throwable::Throwable;
 use crate::time::duration;
 

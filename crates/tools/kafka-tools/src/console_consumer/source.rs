@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::{ClientError, Cluster, GroupConsumer, GroupOptions, Reader, Record, Subscription, Topics};
+use client::{
+    ClientError, Cluster, ConsumerGroupMember, GroupConsumer, GroupOptions, Reader, Record, Subscription,
+    Topics,
+};
 use model::ErrorCode;
 
-use super::member::Member;
 use super::settings::Settings;
 use super::{EARLIEST, LATEST};
 use crate::text::whole;
@@ -41,7 +43,7 @@ pub(super) struct Source {
 enum Kind {
     Partition(Box<OnePartition>),
     Classic(Box<GroupConsumer>),
-    Modern(Box<Member>),
+    Modern(Box<ConsumerGroupMember>),
 }
 
 impl Source {
@@ -119,7 +121,7 @@ fn group(cluster: &Arc<Cluster>, topics: Subscription, settings: Settings) -> Ki
     };
     let cluster = Arc::clone(cluster);
     match settings.is_modern {
-        true => Kind::Modern(Box::new(Member::new(cluster, options))),
+        true => Kind::Modern(Box::new(ConsumerGroupMember::new(cluster, options))),
         false => Kind::Classic(Box::new(GroupConsumer::new(cluster, options))),
     }
 }

@@ -1,6 +1,6 @@
 //! Creates topics, adds partitions to them, and deletes them.
 
-use protocol::messages::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig};
+use client::admin::topics::{NewPartitions, NewTopic};
 
 use super::{existing, opt};
 use crate::admin::Admin;
@@ -29,31 +29,20 @@ pub(super) async fn create(options: &Options, admin: &Admin, console: &mut Conso
     if partitions.is_some_and(|partitions| partitions < 1) {
         return Err(Throwable::illegal_argument("The partitions must be greater than 0"));
     }
-    let topic = CreatableTopic {
-        name: name.into(),
-        num_partitions: partitions.unwrap_or(-1),
-        replication_factor: factor.flatten().unwrap_or(-1),
-        assignments: (0..).zip(assignments).map(|(index, replicas)| assignment(index, replicas)).collect(),
-        configs,
-        ..Default::default()
-    };
+    let topic =
+        NewTopic { name: name.to_owned(), partitions, replicas: factor.flatten(), assignments, configs };
     match admin.create_topic(topic).await {
         Err(error) if error.is("TopicExistsException") && options.has(&opt::IF_NOT_EXISTS) => Ok(()),
         created => created.map(|()| console.say(format!("Created topic {name}."))),
     }
 }
 
-fn assignment(partition_index: i32, broker_ids: Vec<i32>) -> CreatableReplicaAssignment {
-    CreatableReplicaAssignment { partition_index, broker_ids, ..Default::default() }
-}
-
 /// Parses the `--config KEY=VALUE` options. Values must not be empty.
-fn configs(options: &Options) -> Result<Vec<CreatableTopicConfig>, Throwable> {
+fn configs(options: &Options) -> Result<Vec<(String, String)>, Throwable> {
     let config = |pair: &str| {
         let (name, value) =
             pair.split_once('=').filter(|(_, value)| !value.is_empty() && !value.contains('='))?;
-        let value = Some(value.trim().into());
-        Some(CreatableTopicConfig { name: name.trim().into(), value, ..Default::default() })
+        Some((name.trim().to_owned(), value.trim().to_owned()))
     };
     let configs = options.all(&opt::CONFIG)?.into_iter().map(config).collect::<Option<_>>();
     configs.ok_or_else(|| {
@@ -93,15 +82,15 @@ pub(super) async fn alter(options: &Options, admin: &Admin) -> Result<(), Throwa
     }
     let mut topics = Vec::new();
     if assignments.is_empty() {
-        topics.extend(names.into_iter().map(|name| (name, count, None)));
+        topics.extend(names.into_iter().map(|topic| NewPartitions { topic, count, assignments: None }));
     } else {
         // Skip the assignments of existing partitions.
         for topic in admin.topics_named(&names).await? {
             let new = assignments.iter().skip(topic.partitions.len()).cloned().collect();
-            topics.push((topic.name, count, Some(new)));
+            topics.push(NewPartitions { topic: topic.name, count, assignments: Some(new) });
         }
     }
-    admin.create_partitions(topics).await
+    admin.create_partitions(&topics).await
 }
 
 pub(super) async fn delete(options: &Options, admin: &Admin) -> Result<(), Throwable> {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use client::now_ms;
+
 use super::{csv, opt, say_error};
 use crate::admin::{Admin, OffsetAt, Partition};
-use crate::clock::now_ms;
 use crate::console::Console;
 use crate::consumer_groups::SCENARIOS;
 use crate::end::{Outcome, usage};

@@ -2,22 +2,23 @@
 //! assigns partitions.
 //!
 //! ```text
-//! coordinator ◀──ConsumerGroupHeartbeat──▶ heartbeat.rs ──News──▶ Member ──▶ Reader
+//! coordinator ◀──ConsumerGroupHeartbeat──▶ heartbeat.rs ──News──▶ member ──▶ Reader
 //!                                               ▲───────owned───────┘
 //! ```
 
 mod heartbeat;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::groups::{self, Committer};
-use client::admin::offsets::{self, Wanted};
-use client::{ClientError, Cluster, GroupOptions, Reader, Record, Subscription, Topics};
 use model::{ErrorCode, Uuid};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::starts::starts;
+use super::{GroupOptions, Offsets, Subscription};
+use crate::admin::groups::{self, Committer};
+use crate::{ClientError, Cluster, Reader, Record, Topics};
 use heartbeat::{Heartbeat, News};
 
 /// Backoff before retrying a commit with a stale epoch, or a failed offset lookup.
@@ -26,7 +27,9 @@ const COMMIT_TRIES: usize = 3;
 
 type Key = (String, i32);
 
-pub(super) struct Member {
+/// A member of a KIP-848 group. Call [`Self::close`] when done: a dropped member stays in the group until its session
+/// expires. The subscription is resolved once, on joining.
+pub struct ConsumerGroupMember {
     cluster: Arc<Cluster>,
     options: GroupOptions,
     reader: Reader,
@@ -34,39 +37,43 @@ pub(super) struct Member {
     names: HashMap<Uuid, String>,
     owned: BTreeSet<Key>,
     /// Offsets after the records returned to the caller.
-    given: BTreeMap<Key, i64>,
-    committed: BTreeMap<Key, i64>,
+    given: Offsets,
+    committed: Offsets,
     committed_at: Instant,
     heartbeat: Option<Heartbeat>,
 }
 
-impl std::fmt::Debug for Member {
+impl std::fmt::Debug for ConsumerGroupMember {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Member")
+        f.debug_struct("ConsumerGroupMember")
             .field("options", &self.options)
             .field("owned", &self.owned)
             .finish_non_exhaustive()
     }
 }
 
-impl Member {
+impl ConsumerGroupMember {
     /// Creates a member, which joins the group on the first call to [`Self::next`].
-    pub(super) fn new(cluster: Arc<Cluster>, options: GroupOptions) -> Self {
+    #[must_use]
+    pub fn new(cluster: Arc<Cluster>, options: GroupOptions) -> Self {
         Self {
             reader: Reader::new(Arc::clone(&cluster), options.reader.clone()),
             cluster,
             options,
             names: HashMap::new(),
             owned: BTreeSet::new(),
-            given: BTreeMap::new(),
-            committed: BTreeMap::new(),
+            given: Offsets::new(),
+            committed: Offsets::new(),
             committed_at: Instant::now(),
             heartbeat: None,
         }
     }
 
     /// Returns the next records, possibly none.
-    pub(super) async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
+    ///
+    /// # Errors
+    /// The group cannot be joined, or a partition cannot be read.
+    pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         if self.heartbeat.is_none() {
             self.names = self.topics().await?;
             self.heartbeat = Some(Heartbeat::start(&self.cluster, &self.options, self.names.values()));
@@ -93,7 +100,8 @@ impl Member {
         Ok(records)
     }
 
-    pub(super) fn give_back(&mut self, records: &[Record]) {
+    /// Excludes these records and all later ones of their partitions from commits, so that another consumer reads them.
+    pub fn give_back(&mut self, records: &[Record]) {
         for record in records {
             if let Some(given) = self.given.get_mut(&(record.topic.to_string(), record.partition)) {
                 *given = record.offset.min(*given);
@@ -102,7 +110,10 @@ impl Member {
     }
 
     /// Commits if auto-commit is enabled, and leaves the group.
-    pub(super) async fn close(mut self) -> Result<(), ClientError> {
+    ///
+    /// # Errors
+    /// Committing or leaving failed. At the latest, the member is removed when its session expires.
+    pub async fn close(mut self) -> Result<(), ClientError> {
         let committed = if self.options.commit_interval.is_some() { self.commit().await } else { Ok(()) };
         if let Some(heartbeat) = self.heartbeat {
             heartbeat.leave(&self.cluster, &self.options).await?;
@@ -169,31 +180,11 @@ impl Member {
     }
 
     /// Returns the offsets at which to start newly assigned partitions.
-    async fn starts(&self, added: &[Key]) -> Result<Vec<(Key, i64)>, ClientError> {
+    async fn starts(&self, added: &[Key]) -> Result<Offsets, ClientError> {
         if added.is_empty() {
-            return Ok(Vec::new());
+            return Ok(Offsets::new());
         }
-        let group = &self.options.group;
-        let committed = groups::offsets(&self.cluster, group).await?;
-        let committed: HashMap<Key, i64> =
-            committed.into_iter().map(|found| ((found.topic, found.partition), found.offset)).collect();
-        let mut starts = Vec::new();
-        let mut missing = Vec::new();
-        for key in added {
-            match (committed.get(key), self.options.start) {
-                (Some(offset), _) => starts.push((key.clone(), *offset)),
-                (None, Some(spec)) => missing.push(Wanted::new(&key.0, key.1, spec)),
-                (None, None) => {
-                    let (topic, index) = key;
-                    return Err(ClientError::Invalid(format!(
-                        "group {group} has no offset for {topic}-{index}, and auto.offset.reset is none"
-                    )));
-                }
-            }
-        }
-        let found = offsets::starts(&self.cluster, &missing, self.options.reader.committed_only).await?;
-        starts.extend(found.into_iter().map(|(wanted, offset)| ((wanted.topic, wanted.partition), offset)));
-        Ok(starts)
+        starts(&self.cluster, &self.options, added).await
     }
 
     async fn commit(&mut self) -> Result<(), ClientError> {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
-use client::{ClientError, Cluster, CoordinatorKind, GroupOptions};
 use model::{ErrorCode, Uuid};
 use protocol::Str;
 use protocol::messages::consumer_group_heartbeat::{
@@ -12,6 +11,9 @@ use protocol::messages::consumer_group_heartbeat::{
 };
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
+
+use crate::group::GroupOptions;
+use crate::{ClientError, Cluster, CoordinatorKind};
 
 /// Heartbeat interval until the coordinator supplies one.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -1,0 +1,128 @@
+//! The cache of topic metadata and partition leaders.
+
+use std::sync::Arc;
+
+use model::{BrokerId, ErrorCode, Uuid};
+use tokio::time::Instant;
+
+use super::{Cluster, PAUSE, PAUSE_MAX};
+use crate::ClientError;
+use crate::metadata::{Topic, Topics};
+
+impl Cluster {
+    /// Returns a topic's metadata, from the cache if possible.
+    ///
+    /// # Errors
+    /// The topic does not exist, the client is not authorized to see it, or its id is not the [pinned](Self::pin_topic) one.
+    pub async fn topic(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
+        let topic = self.topic_by_name(name).await?;
+        let pinned = self.state.lock().pinned_ids.get(name).copied();
+        let Some(pinned) = pinned.filter(|pinned| *pinned != topic.id && !topic.id.is_zero()) else {
+            return Ok(topic);
+        };
+        let cluster = self.options.bootstrap.first().map(|(host, port)| format!(" at {host}:{port}"));
+        Err(ClientError::Refused {
+            code: ErrorCode::InconsistentTopicId,
+            message: Some(format!(
+                "it was deleted and recreated: its id was {pinned} and is now {}",
+                topic.id
+            )),
+            what: format!("topic {name}{}", cluster.unwrap_or_default()),
+        })
+    }
+
+    /// Binds `name` to a topic id. If the topic is deleted and recreated, looking it up fails with `INCONSISTENT_TOPIC_ID`, so readers and
+    /// writers do not continue with the new one. The first id stays; the zero id of a broker before Kafka 2.8 is ignored.
+    pub fn pin_topic(&self, name: &str, id: Uuid) {
+        if !id.is_zero() {
+            self.state.lock().pinned_ids.entry(name.to_owned()).or_insert(id);
+        }
+    }
+
+    async fn topic_by_name(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
+        if let Some(known) = self.state.lock().topics.get(name) {
+            return Ok(Arc::clone(known));
+        }
+        let metadata = self.metadata(Topics::Named(&[name])).await?;
+        let topic = metadata.topics.into_iter().next();
+        let topic = topic.ok_or_else(|| ClientError::Invalid(format!("no answer for topic {name}")))?;
+        ClientError::check(topic.error.code(), None, || format!("topic {name}"))?;
+        Ok(Arc::new(topic))
+    }
+
+    /// Waits up to the request timeout for a topic that is being created.
+    ///
+    /// # Errors
+    /// See [`Self::topic`].
+    pub async fn await_topic(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
+        let deadline = Instant::now() + self.options.request_timeout;
+        loop {
+            match self.topic(name).await {
+                Err(error)
+                    if matches!(
+                        error.code(),
+                        Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::LeaderNotAvailable)
+                    ) && Instant::now() < deadline =>
+                {
+                    tokio::time::sleep(PAUSE).await;
+                }
+                found => return found,
+            }
+        }
+    }
+
+    /// Waits up to the request timeout for a topic to have at least `count` partitions.
+    ///
+    /// # Errors
+    /// See [`Self::topic`].
+    pub async fn await_partitions(&self, name: &str, count: usize) -> Result<(), ClientError> {
+        let deadline = Instant::now() + self.options.request_timeout;
+        loop {
+            self.forget_topic(name);
+            if self.topic(name).await?.partitions.len() >= count || Instant::now() >= deadline {
+                return Ok(());
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    /// Returns the partition's leader according to the cached metadata.
+    pub(crate) fn known_leader(&self, topic: &str, partition: i32) -> Option<BrokerId> {
+        let state = self.state.lock();
+        state.topics.get(topic)?.partitions.iter().find(|known| known.index == partition)?.leader
+    }
+
+    /// Drops a topic's cached metadata, so that the next use fetches it again.
+    pub fn forget_topic(&self, name: &str) {
+        self.state.lock().topics.remove(name);
+    }
+
+    /// Returns a partition's leader, waiting up to the request timeout for one to be elected.
+    ///
+    /// # Errors
+    /// There is no such partition, or it has no leader.
+    pub async fn leader(&self, topic: &str, partition: i32) -> Result<BrokerId, ClientError> {
+        let deadline = Instant::now() + self.options.request_timeout;
+        let mut pause = PAUSE;
+        loop {
+            let known = self.topic(topic).await?;
+            let found = known.partitions.iter().find(|known| known.index == partition);
+            let what = || format!("partition {topic}-{partition}");
+            let Some(found) = found else {
+                let code = ErrorCode::UnknownTopicOrPartition;
+                let message = Some(format!("the topic has {} partitions", known.partitions.len()));
+                return Err(ClientError::Refused { code, message, what: what() });
+            };
+            if let Some(leader) = found.leader {
+                return Ok(leader);
+            }
+            if Instant::now() + pause > deadline {
+                let code = ErrorCode::LeaderNotAvailable;
+                return Err(ClientError::Refused { code, message: None, what: what() });
+            }
+            self.forget_topic(topic);
+            tokio::time::sleep(pause).await;
+            pause = (pause * 2).min(PAUSE_MAX);
+        }
+    }
+}
