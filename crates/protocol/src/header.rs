@@ -8,7 +8,7 @@ use crate::wire::{Context, Decoder, Encoder, Error, Message, Result, Str, Unknow
 
 /// Version 2 is the first with tagged fields; the client id keeps its two-byte length in every version (KIP-511).
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(versions = "1-2", flexible = "2+")]
+#[kafka(versions = "1-2", flexible = "2+", inline)]
 pub struct RequestHeader {
     #[kafka(versions = "0+")]
     pub request_api_key: i16,
@@ -23,7 +23,7 @@ pub struct RequestHeader {
 
 /// Version 1 is the first with tagged fields.
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(versions = "0-1", flexible = "1+")]
+#[kafka(versions = "0-1", flexible = "1+", inline)]
 pub struct ResponseHeader {
     #[kafka(versions = "0+")]
     pub correlation_id: i32,

@@ -8,6 +8,7 @@ mod collections;
 mod decoder;
 mod encoder;
 mod primitives;
+pub(crate) mod shared;
 mod str;
 mod tags;
 

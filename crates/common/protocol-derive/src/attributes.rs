@@ -62,6 +62,7 @@ pub(crate) struct Attributes {
     pub(crate) api_key: Option<i16>,
     pub(crate) default: Option<Expr>,
     pub(crate) ignorable: bool,
+    pub(crate) inline: bool,
 }
 
 impl Attributes {
@@ -71,6 +72,10 @@ impl Attributes {
             attribute.parse_nested_meta(|meta| {
                 if meta.path.is_ident("ignorable") {
                     found.ignorable = true;
+                    return Ok(());
+                }
+                if meta.path.is_ident("inline") {
+                    found.inline = true;
                     return Ok(());
                 }
                 let value = meta.value()?;

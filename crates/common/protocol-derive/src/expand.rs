@@ -13,13 +13,15 @@ struct Field<'a> {
     versions: Versions,
     /// Versions of the enclosing struct.
     all: Versions,
+    /// Whether the enclosing struct is `#[kafka(inline)]`.
+    inline: bool,
 }
 
 pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
     let name = &input.ident;
     let attributes = Attributes::parse(&input.attrs)?;
     let all = attributes.versions.unwrap_or(Versions::ALL);
-    let fields = fields(input, all)?;
+    let fields = fields(input, all, attributes.inline)?;
     let defaults = fields.iter().map(|field| {
         let (name, default) = (field.name, field.default());
         quote!(#name: #default)
@@ -28,8 +30,7 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
     let decode = fields.iter().map(Field::decode);
     let names = fields.iter().map(|field| field.name);
     let error_codes = fields.iter().map(Field::visit_error_codes);
-    let tags = tags(&fields);
-    let (count, write, read) = (tags.count, tags.write, tags.read);
+    let Tags { encode: encode_tags, decode: decode_tags } = tags(&fields);
     let described = fields.iter().map(Field::describe);
     let message = message(name, &attributes);
     Ok(quote! {
@@ -40,26 +41,13 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
             #[allow(clippy::too_many_lines)]
             fn encode(&self, out: &mut crate::wire::Encoder, context: crate::wire::Context) -> crate::wire::Result<()> {
                 #(#encode)*
-                if context.flexible {
-                    #[allow(unused_mut)]
-                    let mut tags = self.unknown_tags.len();
-                    #(#count)*
-                    out.unsigned_varint(tags);
-                    #(#write)*
-                    self.unknown_tags.encode(out);
-                }
+                #encode_tags
                 Ok(())
             }
             #[allow(clippy::too_many_lines)]
             fn decode(input: &mut crate::wire::Decoder, context: crate::wire::Context) -> crate::wire::Result<Self> {
                 #(#decode)*
-                let mut unknown_tags = crate::wire::UnknownTags::default();
-                if context.flexible {
-                    input.tags(&mut unknown_tags, &mut |tag, input| {
-                        let _ = &input;
-                        match tag { #(#read)* _ => Ok(false) }
-                    })?;
-                }
+                #decode_tags
                 Ok(Self { #(#names,)* unknown_tags })
             }
             fn visit_error_codes(&self, seen: &mut impl FnMut(i16)) {
@@ -68,13 +56,15 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
             }
         }
         impl crate::schema::Describe for #name {
+            // Only tests and tools read schemas. An inline function is compiled only where it is called.
+            #[inline]
             fn fields() -> Vec<crate::schema::FieldSchema> { vec![#(#described),*] }
         }
         #message
     })
 }
 
-fn fields(input: &DeriveInput, all: Versions) -> syn::Result<Vec<Field<'_>>> {
+fn fields(input: &DeriveInput, all: Versions, inline: bool) -> syn::Result<Vec<Field<'_>>> {
     let Data::Struct(data) = &input.data else {
         return Err(Error::new_spanned(&input.ident, "Wire is for structs"));
     };
@@ -92,7 +82,7 @@ fn fields(input: &DeriveInput, all: Versions) -> syn::Result<Vec<Field<'_>>> {
         let attributes = Attributes::parse(&field.attrs)?;
         // A field that declares only tagged versions exists in exactly those, as in Kafka's generator.
         let versions = attributes.versions.or(attributes.tagged).unwrap_or(all);
-        fields.push(Field { name, kind: &field.ty, attributes, versions, all });
+        fields.push(Field { name, kind: &field.ty, attributes, versions, all, inline });
     }
     if unknown_tags {
         Ok(fields)
@@ -116,33 +106,55 @@ fn message(name: &Ident, attributes: &Attributes) -> TokenStream {
     }
 }
 
+/// The statements for a struct's tagged fields. `decode` binds `unknown_tags`.
 struct Tags {
-    count: Vec<TokenStream>,
-    write: Vec<TokenStream>,
-    read: Vec<TokenStream>,
+    encode: TokenStream,
+    decode: TokenStream,
 }
 
 fn tags(fields: &[Field<'_>]) -> Tags {
-    let mut tags = Tags { count: Vec::new(), write: Vec::new(), read: Vec::new() };
     let mut tagged: Vec<_> = fields.iter().filter_map(|field| Some((field.attributes.tag?, field))).collect();
+    if tagged.is_empty() {
+        return Tags {
+            encode: quote!(crate::wire::shared::encode_unknown_tags(&self.unknown_tags, out, context);),
+            decode: quote!(let unknown_tags = crate::wire::shared::decode_unknown_tags(input, context)?;),
+        };
+    }
     tagged.sort_by_key(|(tag, _)| *tag);
+    let (mut count, mut write, mut read) = (Vec::new(), Vec::new(), Vec::new());
     for (tag, field) in tagged {
         let (name, default) = (field.name, field.default());
         let here = field.attributes.tagged.unwrap_or(field.versions).test(field.all);
-        tags.count.push(quote!(if #here && self.#name != #default { tags += 1; }));
+        count.push(quote!(if #here && self.#name != #default { tags += 1; }));
         let (encode, decode) = if field.is_nullable_struct() {
             (quote!(encode_tagged_struct), quote!(decode_tagged_struct))
         } else {
             (quote!(Wire::encode), quote!(Wire::decode))
         };
-        tags.write.push(quote! {
+        write.push(quote! {
             if #here && self.#name != #default {
                 out.tag(#tag, &mut |out| crate::wire::#encode(&self.#name, out, context))?;
             }
         });
-        tags.read.push(quote!(#tag if #here => { #name = crate::wire::#decode(input, context)?; Ok(true) }));
+        read.push(quote!(#tag if #here => { #name = crate::wire::#decode(input, context)?; Ok(true) }));
     }
-    tags
+    Tags {
+        encode: quote! {
+            if context.flexible {
+                let mut tags = self.unknown_tags.len();
+                #(#count)*
+                out.unsigned_varint(tags);
+                #(#write)*
+                self.unknown_tags.encode(out);
+            }
+        },
+        decode: quote! {
+            let mut unknown_tags = crate::wire::UnknownTags::default();
+            if context.flexible {
+                input.tags(&mut unknown_tags, &mut |tag, input| match tag { #(#read)* _ => Ok(false) })?;
+            }
+        },
+    }
 }
 
 impl Field<'_> {
@@ -185,9 +197,15 @@ impl Field<'_> {
         }
     }
 
+    /// Returns the path whose `encode` and `decode` functions handle the field.
+    fn codec(&self) -> TokenStream {
+        if self.inline { quote!(crate::wire::Wire) } else { quote!(crate::wire::shared) }
+    }
+
     fn encode(&self) -> TokenStream {
         let (name, here, context) = (self.name, self.in_place(), self.context());
-        let write = quote!(crate::wire::Wire::encode(&self.#name, out, #context)?;);
+        let codec = self.codec();
+        let write = quote!(#codec::encode(&self.#name, out, #context)?;);
         let write =
             if name == "throttle_time_ms" { quote!(out.begin_throttle_time(); #write) } else { write };
         let write = match self.attributes.nullable {
@@ -220,16 +238,17 @@ impl Field<'_> {
 
     fn decode(&self) -> TokenStream {
         let (name, here, default, context) = (self.name, self.in_place(), self.default(), self.context());
+        let codec = self.codec();
         let read = match self.attributes.nullable {
             Some(nullable) if !nullable.covers(self.versions) => {
                 let may = nullable.test(self.all);
                 quote! {
-                    if #may { crate::wire::Wire::decode(input, #context)? } else {
+                    if #may { #codec::decode(input, #context)? } else {
                         crate::wire::NotNull::decode_not_null(input, #context)?
                     }
                 }
             }
-            _ => quote!(crate::wire::Wire::decode(input, #context)?),
+            _ => quote!(#codec::decode(input, #context)?),
         };
         let mutable = if self.attributes.tag.is_some() { quote!(mut) } else { TokenStream::new() };
         match here.to_string().as_str() {

@@ -14,6 +14,9 @@
 //!
 //! Field attributes are those of Kafka's message definitions: `versions`, `nullable`, `tagged`, `tag`, `default`,
 //! `ignorable`, `flexible`. Version ranges are `"3"`, `"3-5"`, `"3+"` and `"none"`.
+//!
+//! By default each field is a call to a function that all messages share, which keeps the generated code small.
+//! `#[kafka(inline)]` on a struct lets the compiler inline these calls. It is for Produce, Fetch and Metadata.
 
 mod attributes;
 mod expand;

@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::{Records, Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 1, versions = "4-18", flexible = "12+")]
+#[kafka(api_key = 1, versions = "4-18", flexible = "12+", inline)]
 pub struct FetchRequest {
     /// Lets a controller reject a node of another cluster before that node has registered.
     #[kafka(versions = "12+", nullable = "12+", tagged = "12+", tag = 0, ignorable)]
@@ -44,6 +44,7 @@ pub struct FetchRequest {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct ReplicaState {
     /// Broker ID of a follower; consumers send -1.
     #[kafka(versions = "15+", default = -1)]
@@ -55,6 +56,7 @@ pub struct ReplicaState {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct FetchTopic {
     #[kafka(versions = "0-12", ignorable)]
     pub topic: Str,
@@ -66,6 +68,7 @@ pub struct FetchTopic {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct ForgottenTopic {
     #[kafka(versions = "7-12", ignorable)]
     pub topic: Str,
@@ -77,6 +80,7 @@ pub struct ForgottenTopic {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct FetchPartition {
     #[kafka(versions = "0+")]
     pub partition: i32,
@@ -104,7 +108,7 @@ pub struct FetchPartition {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 1, versions = "4-18", flexible = "12+")]
+#[kafka(api_key = 1, versions = "4-18", flexible = "12+", inline)]
 pub struct FetchResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "1+", ignorable)]
@@ -124,6 +128,7 @@ pub struct FetchResponse {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct FetchableTopicResponse {
     #[kafka(versions = "0-12", ignorable)]
     pub topic: Str,
@@ -135,6 +140,7 @@ pub struct FetchableTopicResponse {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct NodeEndpoint {
     #[kafka(versions = "16+")]
     pub node_id: i32,
@@ -148,6 +154,7 @@ pub struct NodeEndpoint {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct PartitionData {
     #[kafka(versions = "0+")]
     pub partition_index: i32,
@@ -181,6 +188,7 @@ pub struct PartitionData {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct EpochEndOffset {
     #[kafka(versions = "12+", default = -1)]
     pub epoch: i32,
@@ -190,6 +198,7 @@ pub struct EpochEndOffset {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct LeaderIdAndEpoch {
     /// -1 if unknown.
     #[kafka(versions = "12+", default = -1)]
@@ -200,6 +209,7 @@ pub struct LeaderIdAndEpoch {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct SnapshotId {
     #[kafka(versions = "0+", default = -1)]
     pub end_offset: i64,
@@ -209,6 +219,7 @@ pub struct SnapshotId {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct AbortedTransaction {
     #[kafka(versions = "4+")]
     pub producer_id: i64,

@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 3, versions = "0-13", flexible = "9+")]
+#[kafka(api_key = 3, versions = "0-13", flexible = "9+", inline)]
 pub struct MetadataRequest {
     /// `None` selects all topics, as does an empty list in version 0.
     #[kafka(versions = "0+", nullable = "1+", default = Some(Default::default()))]
@@ -22,6 +22,7 @@ pub struct MetadataRequest {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct MetadataRequestTopic {
     #[kafka(versions = "10+", ignorable)]
     pub topic_id: Uuid,
@@ -31,7 +32,7 @@ pub struct MetadataRequestTopic {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 3, versions = "0-13", flexible = "9+")]
+#[kafka(api_key = 3, versions = "0-13", flexible = "9+", inline)]
 pub struct MetadataResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "3+", ignorable)]
@@ -53,6 +54,7 @@ pub struct MetadataResponse {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct MetadataResponseBroker {
     #[kafka(versions = "0+")]
     pub node_id: i32,
@@ -66,6 +68,7 @@ pub struct MetadataResponseBroker {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct MetadataResponseTopic {
     #[kafka(versions = "0+")]
     pub error_code: i16,
@@ -86,6 +89,7 @@ pub struct MetadataResponseTopic {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct MetadataResponsePartition {
     #[kafka(versions = "0+")]
     pub error_code: i16,

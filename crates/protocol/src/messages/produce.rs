@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::{Records, Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 0, versions = "3-13", flexible = "9+")]
+#[kafka(api_key = 0, versions = "3-13", flexible = "9+", inline)]
 pub struct ProduceRequest {
     /// `None` for a producer without transactions.
     #[kafka(versions = "3+", nullable = "3+")]
@@ -22,6 +22,7 @@ pub struct ProduceRequest {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct TopicProduceData {
     #[kafka(versions = "0-12", ignorable)]
     pub name: Str,
@@ -33,6 +34,7 @@ pub struct TopicProduceData {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct PartitionProduceData {
     #[kafka(versions = "0+")]
     pub index: i32,
@@ -42,7 +44,7 @@ pub struct PartitionProduceData {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 0, versions = "3-13", flexible = "9+")]
+#[kafka(api_key = 0, versions = "3-13", flexible = "9+", inline)]
 pub struct ProduceResponse {
     #[kafka(versions = "0+")]
     pub responses: Vec<TopicProduceResponse>,
@@ -57,6 +59,7 @@ pub struct ProduceResponse {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct TopicProduceResponse {
     #[kafka(versions = "0-12", ignorable)]
     pub name: Str,
@@ -68,6 +71,7 @@ pub struct TopicProduceResponse {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct NodeEndpoint {
     #[kafka(versions = "10+")]
     pub node_id: i32,
@@ -81,6 +85,7 @@ pub struct NodeEndpoint {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct PartitionProduceResponse {
     #[kafka(versions = "0+")]
     pub index: i32,
@@ -104,6 +109,7 @@ pub struct PartitionProduceResponse {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct BatchIndexAndErrorMessage {
     /// Index of the record within its batch.
     #[kafka(versions = "8+")]
@@ -114,6 +120,7 @@ pub struct BatchIndexAndErrorMessage {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
+#[kafka(inline)]
 pub struct LeaderIdAndEpoch {
     /// -1 if unknown.
     #[kafka(versions = "10+", default = -1)]
