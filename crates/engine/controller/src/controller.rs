@@ -1,5 +1,8 @@
 //! The active controller. It runs one command at a time, which turns the current image into records and then
 //! into the next image.
+//!
+//! Methods that drive the Raft node return a [`BoxFuture`]. The body of an `async fn` is compiled in every
+//! crate that awaits it, which here would include most of openraft.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -13,7 +16,7 @@ use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Uui
 use parking_lot::Mutex;
 use storage::fs::Fs;
 use timebase::{ClockSteps, Monotonic, Now};
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 use crate::ImagePublisher;
@@ -31,7 +34,7 @@ use crate::measured::Measured;
 use crate::node::Node;
 use crate::partition_change::image_with;
 use crate::published::Published;
-use crate::quorum::QuorumOptions;
+use crate::quorum::{BoxFuture, QuorumOptions};
 use crate::raft::{NodeOptions, RaftError, RaftNode, SnapshotOptions, voter_directory};
 
 /// A forward step of the wall clock shortens the time in which a deleted topic can be restored only after it has lasted this long,
@@ -90,6 +93,15 @@ pub struct Controller {
     pub measured: Measured,
 }
 
+/// One command's exclusive access to the metadata, from its decision to its commit.
+struct Turn {
+    permit: OwnedSemaphorePermit,
+    began: Instant,
+    term: LeaderEpoch,
+    /// The image that the command decides against.
+    image: Arc<MetadataImage>,
+}
+
 impl fmt::Debug for Controller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Controller").field("node", &self.node).finish_non_exhaustive()
@@ -103,7 +115,14 @@ impl Controller {
     ///
     /// # Errors
     /// The metadata log cannot be read or written, or no leader could be elected.
-    pub async fn start(
+    pub fn start(
+        options: ControllerOptions,
+        publisher: Arc<dyn ImagePublisher>,
+    ) -> BoxFuture<'static, Result<Arc<Self>, ControllerError>> {
+        Box::pin(Self::open(options, publisher))
+    }
+
+    async fn open(
         options: ControllerOptions,
         publisher: Arc<dyn ImagePublisher>,
     ) -> Result<Arc<Self>, ControllerError> {
@@ -209,34 +228,50 @@ impl Controller {
         asked: Instant,
         decide: impl FnOnce(&MetadataImage) -> Decision<T>,
     ) -> Result<T, ApiError> {
-        let turn = async {
-            let turn = Arc::clone(&self.one_at_a_time).acquire_owned().await;
-            turn.map_err(|_| ApiError::from(ErrorCode::NotController))
-        };
-        let turn = self.node.while_in_contact(turn).await?;
-        let began = Instant::now();
-        self.measured.waits.add(began - asked);
-        let term = self.node.term().map_err(not_done)?;
-        let image = self.published.image();
-        let Decision { records, answer } = decide(&image);
-        if records.is_empty() {
-            self.measured.works.add(began.elapsed());
-            return Ok(answer);
-        }
-        let decided = Instant::now();
-        let records: Arc<[MetadataRecord]> = self.bootstrap(&image).into_iter().chain(records).collect();
-        let (node, appending) = (self.node.clone(), Arc::clone(&records));
-        let appended = tokio::spawn(async move {
-            let appended = node.append(&appending, term).await;
-            drop(turn);
-            appended
-        });
-        let ended = |_| ApiError::new(ErrorCode::UnknownServerError, "The controller ended meanwhile.");
-        self.node.while_in_contact(async { appended.await.map_err(ended)?.map_err(not_done) }).await?;
-        self.measured.commits.add(decided.elapsed());
-        self.measured.works.add(began.elapsed());
-        self.measured.count_elections(&image, &records);
+        let turn = self.take_turn(asked).await?;
+        let Decision { records, answer } = decide(&turn.image);
+        self.commit(turn, records).await?;
         Ok(answer)
+    }
+
+    /// Waits until no other command is running.
+    fn take_turn(&self, asked: Instant) -> BoxFuture<'_, Result<Turn, ApiError>> {
+        Box::pin(async move {
+            let permit = async {
+                let permit = Arc::clone(&self.one_at_a_time).acquire_owned().await;
+                permit.map_err(|_| ApiError::from(ErrorCode::NotController))
+            };
+            let permit = self.node.while_in_contact(permit).await?;
+            let began = Instant::now();
+            self.measured.waits.add(began - asked);
+            let term = self.node.term().map_err(not_done)?;
+            Ok(Turn { permit, began, term, image: self.published.image() })
+        })
+    }
+
+    /// Commits the records that were decided during `turn`, and ends the turn.
+    fn commit(&self, turn: Turn, records: Vec<MetadataRecord>) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            let Turn { permit, began, term, image } = turn;
+            if records.is_empty() {
+                self.measured.works.add(began.elapsed());
+                return Ok(());
+            }
+            let decided = Instant::now();
+            let records: Arc<[MetadataRecord]> = self.bootstrap(&image).into_iter().chain(records).collect();
+            let (node, appending) = (self.node.clone(), Arc::clone(&records));
+            let appended = tokio::spawn(async move {
+                let appended = node.append(&appending, term).await;
+                drop(permit);
+                appended
+            });
+            let ended = |_| ApiError::new(ErrorCode::UnknownServerError, "The controller ended meanwhile.");
+            self.node.while_in_contact(async { appended.await.map_err(ended)?.map_err(not_done) }).await?;
+            self.measured.commits.add(decided.elapsed());
+            self.measured.works.add(began.elapsed());
+            self.measured.count_elections(&image, &records);
+            Ok(())
+        })
     }
 
     /// Runs a command whose size a client chooses, within the limits of [`crate::limits`].
@@ -415,12 +450,14 @@ impl Controller {
 
     /// Stops the quorum node and closes the metadata log. Another controller, if there is one, takes over
     /// immediately.
-    pub async fn shutdown(&self) {
-        self.resign().await;
-        let Some(node) = self.node.voter() else { return };
-        if let Err(error) = node.shutdown().await {
-            tracing::warn!(%error, "controller not stopped cleanly");
-        }
+    pub fn shutdown(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.resign().await;
+            let Some(node) = self.node.voter() else { return };
+            if let Err(error) = node.shutdown().await {
+                tracing::warn!(%error, "controller not stopped cleanly");
+            }
+        })
     }
 }
 

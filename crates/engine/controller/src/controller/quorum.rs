@@ -4,6 +4,7 @@ use model::{BrokerId, LeaderEpoch, Millis, Offset, Uuid};
 use protocol::quorum::{QuorumRequest, QuorumResponse};
 
 use super::Controller;
+use crate::quorum::BoxFuture;
 use crate::raft::{RaftNode, VoterProgress};
 
 /// The data that DescribeQuorum returns.
@@ -89,18 +90,20 @@ impl Controller {
     }
 
     /// Transfers leadership to another controller, if this one is active and there are others.
-    pub async fn resign(&self) {
-        if self.is_active()
-            && !self.is_alone()
-            && let Some(node) = self.node.voter()
-        {
-            node.resign().await;
-        }
+    pub fn resign(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if self.is_active()
+                && !self.is_alone()
+                && let Some(node) = self.node.voter()
+            {
+                node.resign().await;
+            }
+        })
     }
 
     /// Handles a request from another controller.
-    pub async fn handle_quorum_request(&self, request: QuorumRequest) -> QuorumResponse {
-        self.node.handle(request).await
+    pub fn handle_quorum_request(&self, request: QuorumRequest) -> BoxFuture<'_, QuorumResponse> {
+        Box::pin(self.node.handle(request))
     }
 
     /// Reports that the connection over which controller `id` replicated the metadata log to this node has

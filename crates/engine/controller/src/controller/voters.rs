@@ -8,6 +8,7 @@ use super::Controller;
 use crate::configured_voters::VoterMismatch;
 use crate::limits::check_node_lists;
 use crate::node::Node;
+use crate::quorum::BoxFuture;
 use crate::raft::RaftNode;
 use crate::voters::{Voter, kraft_version};
 
@@ -48,9 +49,11 @@ impl Controller {
     /// # Errors
     /// DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION with `kraft.version` 0; REQUEST_TIMED_OUT when it cannot be
     /// reached or does not catch up.
-    pub async fn add_voter(&self, new: Voter, timeout: Duration) -> Result<(), ApiError> {
-        check_node_lists(&[new.listeners.len()])?;
-        self.active()?.add_voter(new, timeout).await
+    pub fn add_voter(&self, new: Voter, timeout: Duration) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            check_node_lists(&[new.listeners.len()])?;
+            self.active()?.add_voter(new, timeout).await
+        })
     }
 
     /// Removes a voter. If it is this controller, another one takes over and the result is NOT_CONTROLLER;
@@ -58,25 +61,27 @@ impl Controller {
     ///
     /// # Errors
     /// VOTER_NOT_FOUND, also for the last voter; INVALID_REQUEST, UNSUPPORTED_VERSION, REQUEST_TIMED_OUT.
-    pub async fn remove_voter(&self, id: BrokerId, directory_id: Uuid) -> Result<(), ApiError> {
-        self.active()?.remove_voter(id, directory_id, CHANGE_MAX).await
+    pub fn remove_voter(&self, id: BrokerId, directory_id: Uuid) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move { self.active()?.remove_voter(id, directory_id, CHANGE_MAX).await })
     }
 
     /// Updates a voter's listeners. `supported` is the range of `kraft.version` that it supports.
     ///
     /// # Errors
     /// VOTER_NOT_FOUND, INVALID_REQUEST, UNSUPPORTED_VERSION, REQUEST_TIMED_OUT.
-    pub async fn update_voter(&self, changed: Voter, supported: (i16, i16)) -> Result<(), ApiError> {
-        check_node_lists(&[changed.listeners.len()])?;
-        self.active()?.update_voter(changed, supported, CHANGE_MAX).await
+    pub fn update_voter(&self, changed: Voter, supported: (i16, i16)) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            check_node_lists(&[changed.listeners.len()])?;
+            self.active()?.update_voter(changed, supported, CHANGE_MAX).await
+        })
     }
 
     /// Forgets a controller that is not a voter.
     ///
     /// # Errors
     /// INVALID_REQUEST for a voter, CONTROLLER_ID_NOT_REGISTERED, REQUEST_TIMED_OUT.
-    pub async fn unregister_controller(&self, id: BrokerId) -> Result<(), ApiError> {
-        self.active()?.unregister(id, CHANGE_MAX).await
+    pub fn unregister_controller(&self, id: BrokerId) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move { self.active()?.unregister(id, CHANGE_MAX).await })
     }
 
     /// Returns how this controller's `controller.quorum.voters` differs from the voters, if it does.
@@ -91,8 +96,8 @@ impl Controller {
         self.node.voter().map_or(0, |node| node.lost_entries)
     }
 
-    pub(super) async fn raise_kraft_version(&self) -> Result<(), ApiError> {
-        self.active()?.raise_kraft_version(CHANGE_MAX).await
+    pub(super) fn raise_kraft_version(&self) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move { self.active()?.raise_kraft_version(CHANGE_MAX).await })
     }
 
     fn active(&self) -> Result<&RaftNode, ApiError> {
