@@ -246,23 +246,30 @@ impl MetadataImage {
     /// # Panics
     /// When an invariant is violated.
     pub fn check(&self) {
-        assert_eq!(self.topics_by_name.size(), self.topics_by_id.size(), "as many names as ids");
+        assert_eq!(
+            self.topics_by_name.size(),
+            self.topics_by_id.size(),
+            "the name and id indexes have the same size"
+        );
         let mut partitions = 0;
         for (name, topic) in &self.topics_by_name {
-            assert_eq!(name, &topic.name, "a topic stands under its name");
+            assert_eq!(name, &topic.name, "a topic is indexed by its name");
             let by_id = self.topics_by_id.get(&topic.id);
-            assert!(by_id.is_some_and(|t| Arc::ptr_eq(t, topic)), "{name} stands under its id");
+            assert!(by_id.is_some_and(|t| Arc::ptr_eq(t, topic)), "{name} is indexed by its id");
             topic.partitions.iter().for_each(|partition| partition.check());
             partitions += topic.partitions.len();
         }
-        assert_eq!(partitions, self.partition_count, "partitions are counted");
+        assert_eq!(partitions, self.partition_count, "the partition count matches the topics");
         let mut deleted = self.deleted_topics.keys();
-        assert!(deleted.all(|id| !self.topics_by_id.contains_key(id)), "what is back is not deleted");
+        assert!(
+            deleted.all(|id| !self.topics_by_id.contains_key(id)),
+            "a restored topic is not listed as deleted"
+        );
         assert!(self.configs.values().all(|config| !config.is_empty()), "no empty config is kept");
         assert!(
             self.client_quotas.values().all(|values| !values.is_empty()),
             "no entity without quotas is kept"
         );
-        assert!(self.features.values().all(|level| *level > 0), "no feature is kept that is off");
+        assert!(self.features.values().all(|level| *level > 0), "no disabled feature is kept");
     }
 }

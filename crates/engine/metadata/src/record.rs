@@ -36,11 +36,11 @@ const FRAME_VERSION: u32 = 1;
 /// An error in encoding or decoding a metadata record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    #[error("frame version {0} is not {FRAME_VERSION}")]
+    #[error("unsupported frame version {0}, expected {FRAME_VERSION}")]
     FrameVersion(u32),
-    #[error("metadata record type {0} is not known to this version of the program")]
+    #[error("metadata record type {0} is not supported by this version of Ottla")]
     Type(u32),
-    #[error("{record} version {version} is not known to this version of the program")]
+    #[error("{record} version {version} is not supported by this version of Ottla")]
     Version { record: &'static str, version: u32 },
     #[error(transparent)]
     Wire(#[from] protocol::Error),

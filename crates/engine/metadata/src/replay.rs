@@ -32,9 +32,9 @@ use crate::record::MetadataRecord;
 pub enum ReplayError {
     #[error("no topic with id {0}")]
     UnknownTopic(Uuid),
-    #[error("topic {0} exists already")]
+    #[error("topic {0} already exists")]
     TopicExists(Arc<str>),
-    #[error("topic {topic} has {count} partitions, so that partition {partition} cannot follow")]
+    #[error("topic {topic} has {count} partitions, so partition {partition} cannot be the next one")]
     PartitionGap { topic: Arc<str>, partition: i32, count: usize },
     #[error("topic {topic} has no partition {partition}")]
     UnknownPartition { topic: Arc<str>, partition: i32 },
@@ -44,11 +44,11 @@ pub enum ReplayError {
     BrokerEpoch { id: BrokerId, registered: BrokerEpoch, epoch: BrokerEpoch },
     #[error("config resource type {0} does not exist")]
     ResourceType(i8),
-    #[error("ACL {0} is of a kind that this version of the program does not know")]
+    #[error("ACL {0} is of a kind that this version of Ottla does not support")]
     UnknownKindOfAcl(Uuid),
     #[error("no ACL with id {0}")]
     UnknownAcl(Uuid),
-    #[error("delegation token {0} is of somebody without a type")]
+    #[error("delegation token {0} has a principal without a type")]
     NoPrincipal(Arc<str>),
     #[error("records of type {0} are not supported yet")]
     NotSupported(&'static str),
