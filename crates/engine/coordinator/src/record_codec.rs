@@ -23,7 +23,7 @@ pub(crate) fn encode<M: Message>(number: i16, message: &M, version: i16) -> Byte
     let mut out = Encoder::default();
     out.put(&number.to_be_bytes());
     if let Err(error) = message.write(&mut out, version) {
-        unreachable!("{} cannot be encoded: {error}", M::NAME);
+        unreachable!("failed to encode {}: {error}", M::NAME);
     }
     out.into_bytes()
 }

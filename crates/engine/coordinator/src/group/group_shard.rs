@@ -155,7 +155,7 @@ impl GroupShard {
             group.check();
         }
         for (group_id, _) in self.offsets.groups() {
-            assert!(self.groups.contains_key(group_id), "offsets of {group_id}, which is not there");
+            assert!(self.groups.contains_key(group_id), "offsets of unknown group {group_id}");
         }
     }
 
@@ -236,7 +236,7 @@ impl GroupShard {
                         let mut effects = Vec::new();
                         let (config, timers) = (&self.config, &mut self.timers);
                         group.begin_after_downgrade(&mut Step { now, config, timers, effects: &mut effects });
-                        assert!(effects.is_empty(), "nobody waits in a group that is new");
+                        assert!(effects.is_empty(), "a new group has no pending requests");
                     }
                 }
             }

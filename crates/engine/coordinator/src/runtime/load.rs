@@ -34,9 +34,9 @@ pub struct Load<S: Shard> {
 
 #[derive(Debug, thiserror::Error)]
 enum LoadError {
-    #[error("the leadership is over")]
+    #[error("the broker is no longer the leader")]
     Overtaken,
-    #[error("the log cannot be read: {0}")]
+    #[error("failed to read the log: {0}")]
     Read(#[from] WriteError),
     #[error("at offset {offset}: {reason}")]
     Corrupt { offset: Offset, reason: String },
@@ -60,7 +60,7 @@ impl<S: Shard> Load<S> {
             Ok(loaded) => loaded,
             Err(LoadError::Overtaken) => return,
             Err(error) => {
-                tracing::error!(topic, partition, %error, "coordinator not loaded");
+                tracing::error!(topic, partition, %error, "failed to load the coordinator");
                 self.slot.load_failed(self.number);
                 return;
             }
@@ -94,7 +94,7 @@ impl<S: Shard> Load<S> {
                 if bytes.is_empty() {
                     break;
                 }
-                return Err(corrupt(from, "no whole batch can be read"));
+                return Err(corrupt(from, "failed to read a complete batch"));
             }
         }
         loaded.end = loaded.end.max(end);

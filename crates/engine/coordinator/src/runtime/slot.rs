@@ -229,11 +229,11 @@ impl<S: Shard> Active<S> {
                 Effect::Write(write) => {
                     let Err((error, tag)) = self.write(acting, own, write) else { continue };
                     failed_writes += 1;
-                    tracing::warn!(topic = acting.topic, %error, "coordinator records not written");
+                    tracing::warn!(topic = acting.topic, %error, "failed to write coordinator records");
                     if failed_writes <= FAILED_WRITES_MAX {
                         rest.push(self.shard.write_failed(acting.now, tag).into_iter());
                     } else {
-                        tracing::error!(topic = acting.topic, "a coordinator writes again and again in vain");
+                        tracing::error!(topic = acting.topic, "coordinator writes keep failing; giving up");
                     }
                 }
             }

@@ -13,7 +13,9 @@ impl ClassicGroup {
         self.check_counts();
         self.check_state();
         match &self.leader {
-            Some(leader) => assert!(self.members.contains_key(leader), "{id} is led by {leader}, no member"),
+            Some(leader) => {
+                assert!(self.members.contains_key(leader), "{id}: leader {leader} is not a member")
+            }
             None => assert!(self.members.is_empty(), "{id} has members and no leader"),
         }
         for (instance_id, member_id) in &self.static_members {
@@ -43,7 +45,7 @@ impl ClassicGroup {
         for protocol in self.members.values().flat_map(|member| &member.protocols) {
             *speakers.entry(Arc::clone(&protocol.name)).or_default() += 1;
         }
-        assert_eq!(self.speakers, speakers, "{id}: speakers of protocols");
+        assert_eq!(self.speakers, speakers, "{id}: wrong member counts per protocol");
         let has_common = self.speakers.values().any(|&count| count == self.members.len());
         assert!(self.members.is_empty() || has_common, "{id}: members without a protocol in common");
     }
@@ -53,26 +55,38 @@ impl ClassicGroup {
         assert_eq!(
             self.join_deadline.is_set(),
             self.state.is_preparing(),
-            "{id}: time to join in {:?}",
+            "{id}: join deadline does not match state {:?}",
             self.state
         );
         let owes = self.owed_syncs > 0;
-        assert_eq!(self.sync_deadline.is_set(), owes, "{id}: time to sync, {} owed", self.owed_syncs);
+        assert_eq!(
+            self.sync_deadline.is_set(),
+            owes,
+            "{id}: sync deadline does not match {} pending syncs",
+            self.owed_syncs
+        );
         match self.state {
             State::Empty => assert!(self.members.is_empty(), "{id} is Empty with members"),
             State::PreparingRebalance { .. } => assert!(!owes, "{id} waits for syncs before the generation"),
             State::CompletingRebalance | State::Stable => {
                 assert!(!self.members.is_empty(), "{id} is {:?} without members", self.state);
-                assert_eq!(self.awaiting_joins, 0, "{id}: joins wait in {:?}", self.state);
+                assert_eq!(self.awaiting_joins, 0, "{id}: pending joins in state {:?}", self.state);
                 let name = self.protocol_name.as_deref();
-                assert!(name.is_some_and(|name| self.is_candidate(name)), "{id}: not all speak {name:?}");
+                assert!(
+                    name.is_some_and(|name| self.is_candidate(name)),
+                    "{id}: not all members support protocol {name:?}"
+                );
             }
         }
         for (member_id, member) in &self.members {
             match member.waits_for {
                 Waiting::Nothing => assert!(member.session.is_set(), "{id}: {member_id} never expires"),
                 Waiting::Join(_) => {
-                    assert!(self.state.is_preparing(), "{id}: {member_id} waits in {:?}", self.state);
+                    assert!(
+                        self.state.is_preparing(),
+                        "{id}: {member_id} has a pending request in state {:?}",
+                        self.state
+                    );
                 }
                 Waiting::Sync(_) => {
                     assert_eq!(self.state, State::CompletingRebalance, "{id}: {member_id} waits");

@@ -234,13 +234,13 @@ impl Hard {
                 member.current.assigned.iter().chain(member.current.revoking.iter())
             {
                 let owner = self.owners.get(&(topic_id, partition));
-                assert_eq!(owner, Some(member_id), "{id}: {topic_id}-{partition} is at two members");
+                assert_eq!(owner, Some(member_id), "{id}: {topic_id}-{partition} is owned by two members");
                 assert!(epoch <= member.current.epoch.max(self.target.epoch), "{id}: {member_id} {epoch}");
                 owned += 1;
             }
             assert!(member.current.epoch <= self.target.epoch, "{id}: {member_id} is ahead of the group");
         }
-        assert_eq!(self.owners.size(), owned, "{id}: partitions of nobody");
+        assert_eq!(self.owners.size(), owned, "{id}: the owner index has partitions that no member owns");
         assert!(self.target.epoch <= self.epoch.epoch, "{id}: the target assignment is ahead of the group");
         let subscribed: usize = self.subscriptions.values().sum();
         assert_eq!(subscribed, self.members.size(), "{id}: subscriptions");
@@ -251,7 +251,10 @@ impl Hard {
             assert_eq!(known, Some(instance_id), "{id}: {instance_id} is not the instance id of {member_id}");
         }
         for member_id in self.target.member_ids() {
-            assert!(self.members.contains_key(member_id), "{id}: a target for {member_id}, no member");
+            assert!(
+                self.members.contains_key(member_id),
+                "{id}: target assignment for unknown member {member_id}"
+            );
         }
     }
 }

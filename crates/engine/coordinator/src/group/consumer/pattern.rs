@@ -50,7 +50,7 @@ pub(super) fn find(
             matching.map(|topic| Arc::clone(&topic.name)).collect()
         }
         Err(error) => {
-            tracing::error!(pattern, %error, "a pattern of a consumer group cannot be read");
+            tracing::error!(pattern, %error, "failed to compile a consumer group's subscription regex");
             BTreeSet::new()
         }
     };

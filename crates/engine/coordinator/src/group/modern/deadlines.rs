@@ -99,7 +99,7 @@ impl MemberDeadlines {
             assert!(self.has_session(member_id), "{id}: {member_id} never expires");
         }
         for (member_id, deadlines) in &self.members {
-            assert!(members.contains(member_id), "{id}: a deadline of {member_id}, no member");
+            assert!(members.contains(member_id), "{id}: deadline for unknown member {member_id}");
             deadlines.session.check();
             deadlines.rebalance.check();
         }

@@ -179,7 +179,10 @@ impl Hard {
         assert_eq!(subscribed, self.members.size(), "{id}: subscriptions");
         let mut readers = 0;
         for member_id in self.target.member_ids() {
-            assert!(self.members.contains_key(member_id), "{id}: a target for {member_id}, no member");
+            assert!(
+                self.members.contains_key(member_id),
+                "{id}: target assignment for unknown member {member_id}"
+            );
             let partitions = self.target.of(member_id).into_iter().flat_map(|partitions| partitions.values());
             readers += partitions.map(BTreeSet::len).sum::<usize>();
         }

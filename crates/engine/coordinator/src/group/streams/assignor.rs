@@ -161,7 +161,7 @@ impl Sticky {
         for (task, replicas) in left {
             for missing in (1..=replicas).rev() {
                 if !self.is_standby_at_least(&mut processes, &task) {
-                    tracing::debug!(?task, missing, "too few processes for the standby copies of a task");
+                    tracing::debug!(?task, missing, "too few processes for the standby replicas of a task");
                     break;
                 }
             }

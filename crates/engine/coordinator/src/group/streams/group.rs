@@ -200,24 +200,27 @@ impl Hard {
         for (member_id, member) in &self.members {
             let Current { epoch, assigned, revoking, .. } = &member.current;
             for task in active(&member.current) {
-                assert_eq!(self.owners.get(task), Some(member_id), "{id}: {task:?} is active at two members");
+                assert_eq!(self.owners.get(task), Some(member_id), "{id}: {task:?} is active on two members");
                 owned += 1;
             }
             for Held { active, standby, warmup } in [assigned, revoking] {
                 let is_copied = |task: &&Task| standby.contains(*task) || warmup.contains(*task);
                 assert_eq!(active.keys().find(is_copied), None, "{id}: {member_id} has a task twice");
-                assert!(standby.is_disjoint(warmup), "{id}: {member_id} has a copy twice");
+                assert!(standby.is_disjoint(warmup), "{id}: {member_id} has a standby or warm-up task twice");
             }
             assert!(*epoch <= self.target.epoch, "{id}: {member_id} is ahead of the group");
         }
-        assert_eq!(self.owners.size(), owned, "{id}: tasks of nobody");
+        assert_eq!(self.owners.size(), owned, "{id}: the owner index has tasks that no member owns");
         assert!(self.target.epoch <= self.epoch.epoch, "{id}: the target assignment is ahead of the group");
         for (instance_id, member_id) in &self.static_members {
             let known = self.members.get(member_id).and_then(|member| member.about.instance_id.as_ref());
             assert_eq!(known, Some(instance_id), "{id}: {instance_id} is not the instance id of {member_id}");
         }
         for member_id in self.target.members.keys() {
-            assert!(self.members.contains_key(member_id), "{id}: a target for {member_id}, no member");
+            assert!(
+                self.members.contains_key(member_id),
+                "{id}: target assignment for unknown member {member_id}"
+            );
         }
     }
 }

@@ -137,7 +137,10 @@ impl ModernGroup for StreamsGroup {
         self.hard.check();
         self.deadlines.check(self.hard.members().map(|(member_id, _)| member_id));
         let id = &self.hard.group_id;
-        assert!(self.soft.offsets.size() <= self.hard.member_count() + 1, "{id}: offsets of nobody");
+        assert!(
+            self.soft.offsets.size() <= self.hard.member_count() + 1,
+            "{id}: task offsets of an unknown member"
+        );
     }
 }
 

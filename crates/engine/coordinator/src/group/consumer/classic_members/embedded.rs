@@ -86,7 +86,7 @@ pub(in crate::group) fn encode_assignment(owned: &Owned, metadata: &Bytes, image
     let mut out = Encoder::default();
     out.put(&version.to_be_bytes());
     if let Err(error) = value.write(&mut out, version) {
-        unreachable!("an assignment cannot be encoded: {error}");
+        unreachable!("failed to encode an assignment: {error}");
     }
     out.into_bytes()
 }
