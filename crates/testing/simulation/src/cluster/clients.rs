@@ -142,7 +142,7 @@ impl World {
                 self.answer_producer(to, produced);
             }
             Err(error) => {
-                self.trace.note(self.now, format_args!("{node} does not append to {partition:?}: {error}"));
+                self.trace.note(self.now, format_args!("{node} failed to append to {partition:?}: {error}"));
                 self.answer_producer(to, Produced::Failed);
             }
         }
@@ -164,7 +164,7 @@ impl World {
         let first = self.streams[stream].unacked.front();
         let is_next = first.is_some_and(|first| (first.sequence, first.attempt) == (sequence, attempt));
         let leads = self.oracle.leads(self.nodes[node].id, key, epoch);
-        assert!(!is_next || !leads, "{key:?}: what was acknowledged before is not known: {error}");
+        assert!(!is_next || !leads, "{key:?}: previously acknowledged batches are unknown: {error}");
         Produced::OutOfOrder
     }
 

@@ -131,7 +131,7 @@ impl World {
             // overwrite a newer one.
             return;
         }
-        self.trace.note(self.now, format_args!("{node} is asked by group {client}, {number}: {request:?}"));
+        self.trace.note(self.now, format_args!("{node} receives from group {client}, {number}: {request:?}"));
         let process = self.process(node);
         let asked = process.groups.submit(partition, clocks(), request);
         let topic = process.replicas.topic(CONSUMER_OFFSETS);
@@ -186,7 +186,7 @@ impl World {
                 if found.error == ErrorCode::None {
                     let (known, sent) = (committer.known, committer.sent);
                     let shown = found.offset;
-                    assert!(known <= shown && shown <= sent, "{committer:?} is told {shown}");
+                    assert!(known <= shown && shown <= sent, "{committer:?} received {shown}");
                     (committer.known, committer.is_sure) = (shown, true);
                 }
             }

@@ -63,7 +63,7 @@ impl Deliveries {
             for offset in offsets(of.first_offset, of.last_offset) {
                 let delivery = self.records.entry((by.partition, offset)).or_default();
                 let is_wanted = delivery.done_in.is_none_or(|done| by.leader_epoch < done);
-                assert!(is_wanted, "{offset} is done with, and delivered by {by:?}: {delivery:?}");
+                assert!(is_wanted, "{offset} is complete, but was delivered by {by:?}: {delivery:?}");
                 let is_free = delivery.held.iter().all(|held| held.by != by || held.until <= now);
                 assert!(is_free, "{offset} goes to {client} at {now} by {by:?}: {delivery:?}");
                 delivery.held.retain(|held| held.by != by);
@@ -104,7 +104,7 @@ impl Deliveries {
                 }
                 assert!(
                     delivery.delivered_in <= Some(by.leader_epoch),
-                    "{offset} is done with in {by:?}, and was delivered later: {delivery:?}"
+                    "{offset} was completed in {by:?}, but was delivered later: {delivery:?}"
                 );
                 delivery.done_in = Some(by.leader_epoch);
                 self.accepted += usize::from(batch.state == DeliveryState::Acknowledged);

@@ -135,8 +135,9 @@ impl World {
                 partition.append_as_follower(epoch, records, offsets, clock()).map(drop)
             }
             Answer::Diverging { epoch: shared, end_offset } => {
-                let what =
-                    format_args!("{node} cuts {partition:?} for {epoch:?}: {shared:?} ends at {end_offset}");
+                let what = format_args!(
+                    "{node} truncates {partition:?} for {epoch:?}: {shared:?} ends at {end_offset}"
+                );
                 self.trace.note(now, what);
                 partition.truncate_as_follower(epoch, (shared, end_offset), clock())
             }
@@ -147,7 +148,8 @@ impl World {
             }
         };
         if let Err(error) = done {
-            self.trace.note(now, format_args!("{node} did not take {partition:?}: {error}"));
+            self.trace
+                .note(now, format_args!("{node} failed to append fetched batches to {partition:?}: {error}"));
             let process = self.process(node);
             if let Some(followed) = process.followed.get_mut(&key) {
                 followed.delayed_until = now + 50;

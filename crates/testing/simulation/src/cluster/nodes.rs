@@ -52,8 +52,8 @@ impl World {
                 }
             }
             Err(error) => {
-                self.trace.note(self.now, format_args!("{node} does not start: {error}"));
-                assert!(!self.is_calm, "without faults it starts: {error}");
+                self.trace.note(self.now, format_args!("{node} failed to start: {error}"));
+                assert!(!self.is_calm, "a node must start when there are no faults: {error}");
                 self.timer_after(500, place, Timer::Restart);
             }
         }

@@ -257,7 +257,7 @@ impl World {
                 let known = first.get_or_insert_with(|| log.clone());
                 let shared = known.len().min(log.len());
                 assert_eq!(known[..shared], log[..shared], "{name}: {id} has other committed records");
-                assert!(!is_calm || known.len() == log.len(), "{name}: {id} has not all");
+                assert!(!is_calm || known.len() == log.len(), "{name}: {id} is missing records");
             }
         }
     }

@@ -197,7 +197,7 @@ impl World {
             (Step::End { .. }, Ok(TxnResponse::EndTransaction(Err(error))))
                 if error != ErrorCode::ConcurrentTransactions =>
             {
-                let what = format_args!("{} ends no transaction: {error}", transactor.id);
+                let what = format_args!("{} failed to end a transaction: {error}", transactor.id);
                 self.trace.note(now, what);
                 transactor.begin_anew();
             }
@@ -380,6 +380,6 @@ pub(super) fn committed_in(process: &Process, id: &TopicPartition) -> Vec<u32> {
             }
         }
     }
-    assert!(open.is_empty(), "{id}: transactions without an end: {open:?}");
+    assert!(open.is_empty(), "{id}: unfinished transactions: {open:?}");
     committed
 }
