@@ -193,7 +193,7 @@ fn a_controller_formatted_to_join_never_founds_a_cluster() {
     let mut child = serve.spawn().unwrap();
     let mut log = BufReader::new(child.stderr.take().unwrap()).lines().map_while(Result::ok);
     let outcome = log.find(|line| {
-        line.contains("no controller has a quorum yet") || line.contains("Kafka Server started")
+        line.contains("found no metadata quorum to join") || line.contains("Kafka Server started")
     });
     end(child);
     assert!(outcome.as_ref().is_some_and(|line| line.contains("--standalone")), "{outcome:?}");

@@ -51,7 +51,7 @@ fn connections_that_reach_the_wrong_node_are_dropped() {
     cluster.redirect(moved, other);
     cluster.kill(moved);
     until("the quorum notices", || {
-        cluster.ids().any(|id| cluster.log(id).contains("the message is for controller"))
+        cluster.ids().any(|id| cluster.log(id).contains("the request is for controller"))
     });
     cluster.redirect(moved, moved);
     cluster.restart(moved);

@@ -27,7 +27,7 @@ const SETTINGS: [&str; 4] = [
 const TOPIC: i8 = 2;
 /// Each change adds over 1 KiB to the log, so that all of them span about ten snapshots.
 const CHANGES: i64 = 300;
-const LOADED: &str = "metadata snapshot of the active controller loaded";
+const LOADED: &str = "loaded a metadata snapshot from the active controller";
 
 fn set_retention(client: &mut RawClient, topic: &str, value: i64) {
     let request =

@@ -126,7 +126,7 @@ fn storage_info_finds_the_obstacles_of_a_broker_only_node() {
     assert!(said.contains("broker-only") && said.ends_with("The next start takes this over.\n"), "{said}");
 
     let other_node = info(&["node.id=2"]).fails();
-    assert!(other_node.stderr.contains("it belongs to node 1, and node.id is 2"), "{other_node}");
+    assert!(other_node.stderr.contains("it belongs to node 1, but node.id is 2"), "{other_node}");
 
     let tls = ["listeners=SSL://127.0.0.1:0", "ssl.keystore.type=PEM"];
     let keystore = format!("ssl.keystore.location={}", dir.path().join("meta.properties").display());

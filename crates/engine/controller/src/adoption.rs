@@ -138,7 +138,7 @@ impl FormerKafkaNode {
     /// Returns the obstacle if the directories belong to another node.
     fn other_node(&self, owner: BrokerId) -> Option<String> {
         (owner != self.node_id)
-            .then(|| format!("it belongs to node {owner}, and node.id is {}", self.node_id))
+            .then(|| format!("it belongs to node {owner}, but node.id is {}", self.node_id))
     }
 
     /// The second reading: the first has found nothing in the way.

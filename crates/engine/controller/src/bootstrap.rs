@@ -78,7 +78,7 @@ fn read(fs: &dyn Fs, path: &Path) -> io::Result<Option<Vec<MetadataRecord>>> {
         |reason: &dyn std::fmt::Display| io::Error::new(io::ErrorKind::InvalidData, reason.to_string());
     let length = file.len()?;
     if length > BYTES_MAX {
-        return Err(damaged(&"far too long"));
+        return Err(damaged(&"file is too large"));
     }
     let mut bytes = vec![0; usize::try_from(length).map_err(|error| damaged(&error))?];
     read_exact_at(&*file, &mut bytes, 0)?;
@@ -95,7 +95,7 @@ fn read(fs: &dyn Fs, path: &Path) -> io::Result<Option<Vec<MetadataRecord>>> {
             records.extend(MetadataRecord::decode_all(value.into()).map_err(|error| damaged(&error))?);
         }
     }
-    if batches.rest().is_empty() { Ok(Some(records)) } else { Err(damaged(&"cut short")) }
+    if batches.rest().is_empty() { Ok(Some(records)) } else { Err(damaged(&"file is truncated")) }
 }
 
 /// Keeps SCRAM credential records, and feature records capped at the level that this version supports.
@@ -109,7 +109,9 @@ fn possible(record: MetadataRecord, levels: FeatureLevels) -> Option<MetadataRec
     let (name, level) = (told.name.as_str(), told.feature_level);
     let possible = feature(name).map_or(0, |feature| level.min(feature.max_level(levels)));
     if possible < level {
-        tracing::info!("the cluster begins with {name}={possible}; {level}, as formatted, is not there yet");
+        tracing::info!(
+            "bootstrapping the cluster with {name}={possible}; the formatted level {level} is not supported yet"
+        );
     }
     (possible > 0).then(|| level_record(name, possible))
 }

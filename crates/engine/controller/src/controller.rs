@@ -265,7 +265,12 @@ impl Controller {
                 drop(permit);
                 appended
             });
-            let ended = |_| ApiError::new(ErrorCode::UnknownServerError, "The controller ended meanwhile.");
+            let ended = |_| {
+                ApiError::new(
+                    ErrorCode::UnknownServerError,
+                    "The controller stopped while handling the request.",
+                )
+            };
             self.node.while_in_contact(async { appended.await.map_err(ended)?.map_err(not_done) }).await?;
             self.measured.commits.add(decided.elapsed());
             self.measured.works.add(began.elapsed());
@@ -455,7 +460,7 @@ impl Controller {
             self.resign().await;
             let Some(node) = self.node.voter() else { return };
             if let Err(error) = node.shutdown().await {
-                tracing::warn!(%error, "controller not stopped cleanly");
+                tracing::warn!(%error, "failed to stop the controller cleanly");
             }
         })
     }
@@ -465,7 +470,7 @@ fn not_done(error: RaftError) -> ApiError {
     match error {
         RaftError::NotController => ErrorCode::NotController.into(),
         other => {
-            tracing::error!(error = %other, "metadata not committed");
+            tracing::error!(error = %other, "failed to commit metadata");
             ApiError::new(ErrorCode::UnknownServerError, other.to_string())
         }
     }

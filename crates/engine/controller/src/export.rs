@@ -48,16 +48,16 @@ pub struct MetadataExport {
 
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
-    #[error("{} is Apache Kafka's already", .0.display())]
+    #[error("{} is already in Apache Kafka's format", .0.display())]
     OfKafka(PathBuf),
     #[error(
-        "the metadata log ends in the middle of a change of the voters: start the controllers, wait until `ottla cluster` shows the \
-         voters that you want, and stop them"
+        "the metadata log ends during a voter change: start the controllers, wait until `ottla cluster` \
+         shows the voters that you want, and stop them"
     )]
     VotersChanging,
     #[error(
-        "topic {0} was deleted and is coming back, and its files are not found yet: start the nodes, wait until all its partitions \
-         have leaders, or delete it, and stop them"
+        "deleted topic {0} is being restored and its files have not been located yet: start the nodes, wait \
+         until all its partitions have leaders, or delete it, and stop them"
     )]
     ComingBack(Arc<str>),
     #[error(
@@ -68,8 +68,8 @@ pub enum ExportError {
     #[error("{}: {reason}", path.display())]
     Snapshot { path: PathBuf, reason: String },
     #[error(
-        "{} cannot be exchanged in one step on this file system, so that a crash in between would leave neither program's: name \
-         a directory to copy to",
+        "{} cannot be swapped atomically on this file system, so a crash could leave it unusable by both \
+         Ottla and Kafka: specify a directory to copy to",
         .0.display()
     )]
     NoExchange(PathBuf),
@@ -169,8 +169,8 @@ impl MetadataExport {
         let order = |id: SnapshotId| (id.epoch, id.end_offset);
         if order(foreign.id) < order(self.state.id) {
             return Err(refused(format!(
-                "it ends at offset {} of epoch {}, and this controller has metadata up to offset {} of epoch {}: take the snapshot \
-                 of this one for the others",
+                "it ends at offset {} of epoch {}, but this controller has metadata up to offset {} of epoch {}: use \
+                 this controller's snapshot for the others",
                 foreign.id.end_offset, foreign.id.epoch, self.state.id.end_offset, self.state.id.epoch
             )));
         }

@@ -155,7 +155,7 @@ impl Node {
             Self::Voter(node) => node.handle(request).await,
             Self::Observer(_) | Self::Simulated(_) => QuorumResponse {
                 error_code: ErrorCode::InvalidVoterKey.code(),
-                error_message: Some("This node is no controller.".into()),
+                error_message: Some("This node is not a controller.".into()),
                 ..QuorumResponse::default()
             },
         }

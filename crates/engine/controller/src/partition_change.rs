@@ -392,7 +392,7 @@ pub(crate) fn change_all(
 pub(crate) fn image_with(image: &MetadataImage, records: &[MetadataRecord]) -> MetadataImage {
     let mut with = image.clone();
     let applied = with.apply(records, image.offset());
-    assert!(applied.is_ok(), "own records fit: {:?}", applied.err());
+    assert!(applied.is_ok(), "the controller's own records must apply: {:?}", applied.err());
     with
 }
 

@@ -121,7 +121,7 @@ impl QuorumConnection for NoTransport {
         request: QuorumRequest,
         _: Duration,
     ) -> BoxFuture<'_, Result<QuorumResponse, QuorumUnreachable>> {
-        let error = QuorumUnreachable(format!("no way to controller {}", request.to_id));
+        let error = QuorumUnreachable(format!("no transport to reach controller {}", request.to_id));
         Box::pin(std::future::ready(Err(error)))
     }
 }

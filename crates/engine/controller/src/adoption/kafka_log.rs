@@ -95,7 +95,7 @@ impl<'a> KafkaLog<'a> {
             match damage {
                 Some(damage) if damage.is_followed || follower.is_some() => return Err(damage.error(&path)),
                 Some(Damage { position, reason, .. }) => {
-                    tracing::info!(path = %path.display(), position, %reason, "the log ends before a batch that is not whole");
+                    tracing::info!(path = %path.display(), position, %reason, "ignoring an incomplete batch at the end of the metadata log");
                 }
                 None => {}
             }
@@ -104,7 +104,7 @@ impl<'a> KafkaLog<'a> {
     }
 
     fn gap(&self, expected: Offset, found: Offset) -> io::Error {
-        damaged(self.dir, &format!("offset {expected} is missing, and what follows begins at {found}"))
+        damaged(self.dir, &format!("offset {expected} is missing; the next batch starts at {found}"))
     }
 
     fn batches(&self, path: &Path, take: &mut Take<'_>) -> io::Result<Option<Damage>> {

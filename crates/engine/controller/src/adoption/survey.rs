@@ -152,8 +152,8 @@ fn static_voters(
         let [configured, found] =
             [&ids, &of_log].map(|ids| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "));
         obstacles.push(format!(
-            "the controllers that voted in Kafka were {found}, and by the configuration they are {configured}: set \
-             controller.quorum.voters as it was"
+            "Kafka's voters were {found}, but the configuration lists {configured}: restore the previous value \
+             of controller.quorum.voters"
         ));
     }
     let is_alone = ids == [node.node_id];
@@ -173,8 +173,9 @@ fn obstacles_in(image: &MetadataImage, node: &FormerKafkaNode) -> Vec<String> {
         match known {
             Some((min, max)) if (min..=max).contains(&level) => {}
             Some((min, max)) => {
-                obstacles
-                    .push(format!("the cluster has {name}={level}, and this release has {min} to {max}"));
+                obstacles.push(format!(
+                    "the cluster has {name}={level}, but this release supports {min} to {max}"
+                ));
             }
             None => obstacles.push(format!(
                 "the cluster has the feature {name}={level}, which this release does not know"

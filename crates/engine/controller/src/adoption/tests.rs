@@ -206,7 +206,7 @@ fn what_cannot_be_taken_over_is_named_and_nothing_is_written() {
     let AdoptionError::Refused(obstacles) = adopt(&fs).unwrap_err() else { panic!() };
     for (obstacle, word) in obstacles.iter().zip([
         "belongs to node 2",
-        "voted in Kafka were 1, 2, 3",
+        "Kafka's voters were 1, 2, 3",
         "record type 99",
         "group.version=9",
         "new.feature=1",

@@ -47,10 +47,10 @@ impl Translation {
     pub(super) fn batch(&mut self, header: &BatchHeader, batch: &[u8]) -> io::Result<Vec<KafkaEntry>> {
         let records = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
         if !matches!(header.attributes.compression(), Ok(model::Compression::None)) {
-            return Err(invalid("a compressed batch in a metadata log"));
+            return Err(invalid("unexpected compressed batch in the metadata log"));
         }
         if header.last_offset_delta.checked_add(1) != Some(header.records_count) {
-            return Err(invalid(format!("a batch of {} records with gaps", header.records_count)));
+            return Err(invalid(format!("batch of {} records has offset gaps", header.records_count)));
         }
         let mut ready = Vec::new();
         let mut voters = BTreeMap::new();

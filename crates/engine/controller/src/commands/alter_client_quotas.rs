@@ -126,7 +126,7 @@ fn keys_of(alteration: &QuotaAlteration) -> Result<Keys, ApiError> {
     }
 }
 
-#[allow(clippy::cast_precision_loss, reason = "the bounds themselves are exact enough")]
+#[allow(clippy::cast_precision_loss, reason = "the bounds are precise enough as floats")]
 fn check_value(keys: Keys, key: &str, value: f64) -> Result<(), ApiError> {
     let Some((_, number)) = keys.iter().find(|(name, _)| *name == key) else {
         return refuse(format!("Invalid configuration key {key}"));

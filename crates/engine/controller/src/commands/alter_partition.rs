@@ -124,7 +124,7 @@ fn check<'a>(
     });
     match ineligible {
         Some((id, _)) => {
-            let message = format!("Broker {id} is fenced, is about to stop, or has started again.");
+            let message = format!("Broker {id} is fenced, is in controlled shutdown, or has restarted.");
             Err(ApiError::new(ErrorCode::IneligibleReplica, message))
         }
         None => Ok(partition),
@@ -143,7 +143,7 @@ fn check_directories(
     let min_isr = || rules.topic_rules(image, &topic.name).min_insync_replicas;
     match joining.find(|id| image.directory_bars_from_isr(partition, *id, min_isr())) {
         Some(id) => {
-            let message = format!("The log directory of broker {id} is full, or is not reported yet.");
+            let message = format!("The log directory of broker {id} is full or has not been reported yet.");
             Err(ApiError::new(ErrorCode::IneligibleReplica, message))
         }
         None => Ok(()),

@@ -23,8 +23,9 @@ pub(crate) fn decide(
 ) -> Decision<Result<CreatedTopic, ApiError>> {
     let refuse = |error| Decision { records: Vec::new(), answer: Err(error) };
     let Some(deleted) = image.deleted_topic(id).filter(|deleted| deleted.until > now) else {
-        let message =
-            format!("No deleted topic with id {id} can come back: its time (file.delete.delay.ms) is over.");
+        let message = format!(
+            "Cannot restore the deleted topic with id {id}: its grace period (file.delete.delay.ms) has expired."
+        );
         return refuse(ApiError::new(ErrorCode::UnknownTopicId, message));
     };
     if let Err(error) = TopicNames::new(image).check(&deleted.topic.name) {

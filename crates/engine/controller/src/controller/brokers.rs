@@ -120,7 +120,7 @@ impl Controller {
                 self.urgent_command(|image| controlled_shutdown::decide(image, rules, (id, epoch))).await?;
                 let image = self.image();
                 self.with_sessions(term, &image, |sessions| sessions.shutdown_started(id, image.offset()));
-                tracing::info!(broker = %id, "broker is about to stop, others lead its partitions");
+                tracing::info!(broker = %id, "broker entered controlled shutdown; its leaderships were handed over");
             }
         }
         let image = self.image();

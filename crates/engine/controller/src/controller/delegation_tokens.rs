@@ -48,10 +48,10 @@ impl Controller {
         loop {
             match self.command(|image| change_delegation_token::remove_expired(image, now)).await {
                 Ok(0) => return,
-                Ok(tokens) => tracing::info!(tokens, "delegation tokens have expired and are removed"),
+                Ok(tokens) => tracing::info!(tokens, "removed expired delegation tokens"),
                 Err(error) if error.code == ErrorCode::NotController => return,
                 Err(error) => {
-                    tracing::warn!(%error, "delegation tokens have expired, but could not be removed");
+                    tracing::warn!(%error, "failed to remove expired delegation tokens");
                     return;
                 }
             }

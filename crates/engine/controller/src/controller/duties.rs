@@ -58,7 +58,7 @@ impl Controller {
             }
             if unclean.has_come(interval) {
                 let elected = self.urgent_command(|image| elect_uncleanly::decide(image, self.rules())).await;
-                report("partitions were without a leader and have one now", elected);
+                report("elected leaders for leaderless partitions", elected);
             }
             if tokens.has_come(interval) {
                 self.remove_expired_delegation_tokens().await;
@@ -68,7 +68,7 @@ impl Controller {
                 let raised = self.urgent_command(|image| {
                     raise_internal_topics::decide(image, self.rules(), wanted, random)
                 });
-                report("partitions of internal topics get more replicas", raised.await);
+                report("adding replicas to partitions of internal topics", raised.await);
             }
         }
     }
@@ -76,7 +76,7 @@ impl Controller {
     /// Moves leadership back to preferred leaders that are in sync again.
     pub async fn balance_leaders(&self) {
         let balanced = self.urgent_command(|image| balance_leaders::decide(image, self.rules())).await;
-        report("partitions were given back to their preferred leaders", balanced);
+        report("moved leadership back to the preferred replicas", balanced);
     }
 
     /// Purges deleted topics whose grace period has expired. They can no longer be restored, and brokers
@@ -88,7 +88,7 @@ impl Controller {
             if let Err(error) = forgotten.as_ref().map(drop)
                 && error.code != ErrorCode::NotController
             {
-                tracing::warn!(%error, "deleted topics were not forgotten, their files stay");
+                tracing::warn!(%error, "failed to purge deleted topics; their files remain on disk");
             }
         }
     }
@@ -116,7 +116,7 @@ impl Controller {
             // Another controller has taken over, or the quorum has lost its majority.
             Err(error) if error.code == ErrorCode::NotController => {}
             Err(error) => {
-                tracing::warn!(brokers = ?ids, %error, "brokers are silent, but could not be fenced");
+                tracing::warn!(brokers = ?ids, %error, "failed to fence brokers whose sessions expired");
             }
         }
     }
@@ -127,7 +127,7 @@ fn report(what: &str, done: Result<usize, ApiError>) {
         Ok(0) => {}
         Ok(partitions) => tracing::info!(partitions, "{what}"),
         Err(error) if error.code == ErrorCode::NotController => {}
-        Err(error) => tracing::warn!(%error, "leaders were not elected"),
+        Err(error) => tracing::warn!(%error, "failed to elect leaders"),
     }
 }
 

@@ -129,7 +129,7 @@ impl Controller {
                 end_offset,
                 epoch,
                 bytes = position,
-                "metadata snapshot of the active controller loaded"
+                "loaded a metadata snapshot from the active controller"
             );
             if let Node::Observer(observer) = &self.node {
                 observer.learn(voters);

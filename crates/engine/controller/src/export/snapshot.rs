@@ -84,8 +84,9 @@ impl ForeignSnapshot {
     pub(super) fn read(fs: &dyn Fs, path: &Path) -> io::Result<Self> {
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         let id = parse_snapshot_name(name);
-        let id =
-            id.ok_or_else(|| damaged("its name must be <end offset>-<epoch>.checkpoint, as it was made"))?;
+        let id = id.ok_or_else(|| {
+            damaged("the file must keep its original name, <end offset>-<epoch>.checkpoint")
+        })?;
         let file = fs.open(path, Open::Read)?;
         let mut bytes = vec![0; usize::try_from(file.len()?).map_err(invalid)?];
         read_exact_at(&*file, &mut bytes, 0)?;
@@ -118,16 +119,14 @@ fn check(bytes: &[u8]) -> io::Result<()> {
                 ControlRecordType::KRaftVoters => {
                     let voters = VotersRecord::from_bytes(value, 0).map_err(invalid)?;
                     if voters.unknown_tags != UnknownTags::default() {
-                        return Err(damaged(
-                            "a snapshot of Ottla's, and not one that export-to-kafka has made",
-                        ));
+                        return Err(damaged("this is an Ottla snapshot, not one written by export-to-kafka"));
                     }
                 }
                 _ => {}
             }
         }
     }
-    if has_ended && batches.rest().is_empty() { Ok(()) } else { Err(damaged("it is cut short")) }
+    if has_ended && batches.rest().is_empty() { Ok(()) } else { Err(damaged("the snapshot is truncated")) }
 }
 
 fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {

@@ -68,7 +68,8 @@ impl AdoptedLog {
         let vote = (term > 0).then(|| Vote::new(term, ReplicaKey::default()));
         let state = State { vote, committed: Some(last), purged: Some(last) };
         QuorumState::open(&**fs, &dir)?.store(&**fs, state)?;
-        let id = SnapshotId::of(&last).ok_or_else(|| io::Error::other("offset or epoch of a snapshot"))?;
+        let id = SnapshotId::of(&last)
+            .ok_or_else(|| io::Error::other("snapshot offset or epoch is out of range"))?;
         SnapshotFiles::new(Arc::clone(fs), dir.clone()).store(id, &snapshot)?;
         let hint = OpenHint { recovery_point: None, log_start_offset: None, clean_shutdown: false };
         let partition = TopicPartition::new("__cluster_metadata", 0);

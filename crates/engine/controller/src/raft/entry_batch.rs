@@ -68,7 +68,7 @@ pub(super) fn decode(header: &BatchHeader, batch: &[u8]) -> io::Result<Entry> {
                 let value = record.value.ok_or_else(|| damaged("no value"))?;
                 EntryPayload::Membership(decode_members(Bytes::copy_from_slice(value))?)
             }
-            other => return Err(damaged(&format!("control record {other:?}"))),
+            other => return Err(damaged(&format!("unexpected control record {other:?}"))),
         }
     } else {
         EntryPayload::Normal(MetadataBatch::of(Bytes::copy_from_slice(records), header.records_count))
@@ -104,7 +104,7 @@ pub(crate) fn read_entries(batches: &[u8]) -> io::Result<Vec<CommittedEntry>> {
         };
         read.push(CommittedEntry { offset: header.base_offset, records, voters });
     }
-    if rest.rest().is_empty() { Ok(read) } else { Err(damaged("a batch is cut short")) }
+    if rest.rest().is_empty() { Ok(read) } else { Err(damaged("truncated batch")) }
 }
 
 /// Returns the id of the entry with this term and index.

@@ -7,5 +7,5 @@ pub(super) fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> 
 }
 
 pub(super) fn damaged(reason: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("not an entry of the metadata log: {reason}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("invalid metadata log entry: {reason}"))
 }

@@ -54,7 +54,7 @@ impl RaftNode {
             let info = info_of(&stranger);
             let added = node.raft.change_membership(ChangeMembers::AddNodes([(key, info)].into()), true);
             if let Err(error) = added.await {
-                tracing::debug!(%error, "controller {key} does not follow yet");
+                tracing::debug!(%error, "failed to add controller {key} as an observer");
                 return;
             }
             node.say_how_it_votes(key);
@@ -66,23 +66,21 @@ impl RaftNode {
         let is_listed = self.configured_voters().contains(&key.id);
         let (id, old) = (key.id, voters.iter().find(|voter| voter.id == key.id));
         if is_listed && (old.is_some() || kraft_version(&voters) == 0) {
-            tracing::info!(
-                "controller {key} follows the metadata log; it becomes a voter when it has caught up"
-            );
+            tracing::info!("controller {key} is an observer; it becomes a voter when it has caught up");
         } else if kraft_version(&voters) == 0 {
             tracing::warn!(
-                "controller {key} follows the metadata log and does not vote: add it to controller.quorum.voters on every \
+                "controller {key} is an observer and does not vote: add it to controller.quorum.voters on every \
                  controller"
             );
         } else if let Some(old) = old {
             tracing::warn!(
-                "controller {key} follows the metadata log and does not vote: the voter {id} has another directory, {}. If that \
-                 disk is lost, run `ottla cluster add-controller {id}`",
+                "controller {key} is an observer and does not vote: voter {id} has a different directory id, {}. If \
+                 that disk is lost, run `ottla cluster add-controller {id}`",
                 old.directory_id
             );
         } else {
             tracing::info!(
-                "controller {key} follows the metadata log; it votes once it is added with `ottla cluster add-controller`"
+                "controller {key} is an observer; make it a voter with `ottla cluster add-controller`"
             );
         }
     }
@@ -101,8 +99,12 @@ impl RaftNode {
             return;
         }
         match self.raft.change_membership(ChangeMembers::RemoveNodes(gone.clone()), true).await {
-            Ok(_) => tracing::info!(controllers = ?gone, "forgotten: they have not followed for long"),
-            Err(error) => tracing::debug!(%error, "silent controllers not forgotten"),
+            Ok(_) => {
+                tracing::info!(controllers = ?gone, "removed inactive observers from the metadata quorum")
+            }
+            Err(error) => {
+                tracing::debug!(%error, "failed to remove inactive observers from the metadata quorum")
+            }
         }
     }
 }

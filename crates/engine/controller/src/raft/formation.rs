@@ -72,7 +72,7 @@ impl RaftNode {
             match self.ask_round(is_initialized).await {
                 Round::Complete(voters) => self.found(voters).await,
                 Round::Refused(reason) if is_notice => {
-                    tracing::warn!("another controller refuses this one: {reason}");
+                    tracing::warn!("rejected by another controller: {reason}");
                 }
                 Round::Missing(missing) if is_notice => self.say_what_is_missing(is_initialized, &missing),
                 Round::Exists if is_notice => self.say_what_is_missing(true, &[]),
@@ -90,10 +90,10 @@ impl RaftNode {
 
     async fn found(&self, voters: BTreeMap<ReplicaKey, VoterInfo>) {
         let named: Vec<String> = voters.keys().map(ToString::to_string).collect();
-        tracing::info!(voters = named.join(","), "founding the metadata quorum");
+        tracing::info!(voters = named.join(","), "bootstrapping the metadata quorum");
         if let Err(error) = self.raft.initialize(voters).await {
             // Another voter was faster, and its first entries have already arrived.
-            tracing::debug!(%error, "quorum not founded by this node");
+            tracing::debug!(%error, "this node did not bootstrap the metadata quorum");
         }
     }
 
@@ -101,11 +101,11 @@ impl RaftNode {
         let missing = if missing.is_empty() { "none".to_owned() } else { missing.join(", ") };
         match &self.network.options.origin {
             QuorumOrigin::Voters(_) if !is_initialized => tracing::warn!(
-                "the quorum is founded when all of controller.quorum.voters answer; missing: {missing}"
+                "waiting for all of controller.quorum.voters to bootstrap the metadata quorum; missing: {missing}"
             ),
             QuorumOrigin::Elsewhere if !is_initialized => tracing::warn!(
-                "no controller has a quorum yet that this one could follow; unreachable controllers: {missing}. The first \
-                 controller of a new cluster is formatted with `ottla storage format --standalone`"
+                "found no metadata quorum to join; unreachable controllers: {missing}. Format the first controller \
+                 of a new cluster with `ottla storage format --standalone`"
             ),
             _ => tracing::warn!(
                 "no leader of the metadata quorum; unreachable controllers: {missing}. Start a majority of the voters on their \

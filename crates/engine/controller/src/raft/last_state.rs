@@ -89,7 +89,7 @@ impl LastState {
             }
         }
         let (Some(last), Some(members)) = (last, members) else { return Ok(None) };
-        let id = SnapshotId::of(&last).ok_or_else(|| damaged("an index out of bounds"))?;
+        let id = SnapshotId::of(&last).ok_or_else(|| damaged("log index is out of range"))?;
         let term = store.vote_term().unwrap_or(0).max(term(&last));
         let term = LeaderEpoch(i32::try_from(term).map_err(invalid)?);
         Ok(Some(Self::new(id, term, image, &members)))

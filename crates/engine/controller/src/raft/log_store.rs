@@ -95,7 +95,7 @@ impl LogStore {
         let now = (self.0.clock)();
         let mut log = self.0.log.lock();
         if log.log_end_offset() != Offset::ZERO {
-            return Err(io::Error::new(io::ErrorKind::AlreadyExists, "there is a metadata log already"));
+            return Err(io::Error::new(io::ErrorKind::AlreadyExists, "a metadata log already exists"));
         }
         log.append_as_follower(encode(entry, now)?, now).map(drop).map_err(failed)
     }
@@ -105,7 +105,7 @@ impl LogStore {
         let Some((jobs, thread)) = self.0.thread.lock().take() else { return Ok(()) };
         drop(jobs);
         if thread.join().is_err() {
-            return Err(io::Error::other("the thread of the metadata log panicked"));
+            return Err(io::Error::other("the metadata log thread panicked"));
         }
         elsewhere(|| self.0.log.lock().close_clean()).map_err(failed)
     }
@@ -137,13 +137,13 @@ impl LogStore {
                 return Err(failed(error));
             }
             if !has_waited {
-                tracing::error!(%error, "the metadata log waits until it can be written");
+                tracing::error!(%error, "failed to write to the metadata log; retrying");
             }
             has_waited = true;
             tokio::time::sleep(BETWEEN_WRITES).await;
         }
         if has_waited {
-            tracing::info!("the metadata log is written again");
+            tracing::info!("writes to the metadata log have resumed");
         }
         Ok(())
     }

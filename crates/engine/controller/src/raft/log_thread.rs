@@ -86,7 +86,7 @@ impl LogThread {
     /// After a failure never again: the system would say that all is well, and what it could not write may be gone.
     fn sync(&self) -> io::Result<()> {
         if self.has_failed.get() {
-            return Err(io::Error::other("the metadata log could not be synced before"));
+            return Err(io::Error::other("an earlier fsync of the metadata log failed"));
         }
         let synced = self.sync_files();
         self.has_failed.set(synced.is_err());

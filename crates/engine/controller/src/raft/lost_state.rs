@@ -19,7 +19,7 @@ pub(super) fn purged(fs: &dyn Fs, dir: &Path) -> io::Result<Option<LogId>> {
     let names = fs.read_dir(dir)?;
     let Some(first) = first_segment(&names).filter(|first| *first > Offset::ZERO) else { return Ok(None) };
     let oldest = snapshot_ids(&names).into_iter().find(|snapshot| snapshot.end_offset >= first);
-    tracing::warn!(dir = %dir.display(), %first, ?oldest, "quorum-state is missing: the log itself says where it begins");
+    tracing::warn!(dir = %dir.display(), %first, ?oldest, "quorum-state is missing; deriving the log start offset from the segments and snapshots");
     oldest.map(|snapshot| log_id(snapshot.epoch, snapshot.end_offset.0 - 1)).transpose()
 }
 

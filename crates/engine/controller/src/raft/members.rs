@@ -139,19 +139,23 @@ fn put_keys<'a>(out: &mut BytesMut, keys: impl Iterator<Item = &'a ReplicaKey>) 
 
 fn take_keys(rest: &mut &[u8]) -> io::Result<Vec<ReplicaKey>> {
     let count = usize::from(take_u16(rest)?);
-    let (keys, behind) =
-        rest.split_at_checked(count * REPLICA_KEY_BYTES).ok_or_else(|| damaged("membership is cut short"))?;
+    let (keys, behind) = rest
+        .split_at_checked(count * REPLICA_KEY_BYTES)
+        .ok_or_else(|| damaged("truncated membership record"))?;
     *rest = behind;
     let key = |bytes: &[u8]| {
         let (id, directory) = bytes.split_first_chunk::<4>()?;
         let directory_id = Uuid(*directory.first_chunk::<16>()?);
         Some(ReplicaKey { id: BrokerId(i32::from_be_bytes(*id)), directory_id })
     };
-    keys.chunks_exact(REPLICA_KEY_BYTES).map(|bytes| key(bytes).ok_or_else(|| damaged("key"))).collect()
+    keys.chunks_exact(REPLICA_KEY_BYTES)
+        .map(|bytes| key(bytes).ok_or_else(|| damaged("invalid replica key")))
+        .collect()
 }
 
 fn take_u16(rest: &mut &[u8]) -> io::Result<u16> {
-    let (bytes, behind) = rest.split_first_chunk::<2>().ok_or_else(|| damaged("membership is cut short"))?;
+    let (bytes, behind) =
+        rest.split_first_chunk::<2>().ok_or_else(|| damaged("truncated membership record"))?;
     *rest = behind;
     Ok(u16::from_be_bytes(*bytes))
 }

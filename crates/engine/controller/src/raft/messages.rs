@@ -121,7 +121,7 @@ impl OnWire for AppendEntriesResponse<Meta> {
             append_result::PARTIAL => Ok(Self::PartialSuccess(id_from_wire(&message.log_id)?)),
             append_result::CONFLICT => Ok(Self::Conflict),
             append_result::HIGHER_VOTE => Ok(Self::HigherVote(vote_from_wire(&message.vote)?)),
-            other => Err(invalid(io::Error::other(format!("result {other} of an append")))),
+            other => Err(invalid(io::Error::other(format!("unknown append result {other}")))),
         }
     }
 }

@@ -92,7 +92,7 @@ impl Peer {
     fn connection(&self) -> io::Result<Arc<dyn QuorumConnection>> {
         let place = self.place.clone().or_else(|| self.network.address(self.to));
         let place = place
-            .ok_or_else(|| io::Error::other(format!("it is not known where controller {} is", self.to.id)))?;
+            .ok_or_else(|| io::Error::other(format!("no known address for controller {}", self.to.id)))?;
         let mut open = self.open.lock();
         if let Some(open) = open.as_ref().filter(|open| open.place == place) {
             return Ok(Arc::clone(&open.connection));
@@ -166,7 +166,7 @@ impl Peer {
                 return Ok(answer);
             }
         }
-        Err(io::Error::other("a snapshot without an end"))
+        Err(io::Error::other("the snapshot has no final chunk"))
     }
 
     /// Asks whether the voter also considers the leader in the request gone, and would follow this node.
@@ -186,7 +186,7 @@ impl Peer {
     }
 }
 
-#[allow(clippy::needless_pass_by_value, reason = "it stands in map_err")]
+#[allow(clippy::needless_pass_by_value, reason = "passed to map_err")]
 fn unreachable(error: io::Error) -> RPCError<Meta> {
     RPCError::Unreachable(Unreachable::new(&error))
 }

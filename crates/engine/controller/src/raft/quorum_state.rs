@@ -131,7 +131,7 @@ impl QuorumState {
     pub(super) fn store_unsynced(&mut self, state: State) -> io::Result<()> {
         if self.has_failed {
             return Err(io::Error::other(
-                "quorum-state could not be synced; what it holds is known after a restart",
+                "an earlier fsync of quorum-state failed; its contents are unknown until the node restarts",
             ));
         }
         self.counter += 1;

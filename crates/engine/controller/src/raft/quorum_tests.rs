@@ -304,7 +304,7 @@ async fn who_is_added_must_be_where_it_is_said_to_be() {
     let _second = start(&world, &voter(2, 2, 2)).await;
     let wrong = first.add_voter(voter(2, 7, 2), DEADLINE).await;
     assert_eq!(code(&wrong), ErrorCode::InvalidRequest);
-    assert!(wrong.unwrap_err().message.unwrap().contains("as its meta.properties does"));
+    assert!(wrong.unwrap_err().message.unwrap().contains("use the ids from its meta.properties"));
     assert_eq!(code(&first.add_voter(voter(5, 5, 50), SHORT).await), ErrorCode::RequestTimedOut);
     assert_eq!(first.add_voter(voter(2, 2, 2), DEADLINE).await, Ok(()));
 }

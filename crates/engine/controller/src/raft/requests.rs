@@ -30,7 +30,7 @@ impl RaftNode {
         let mut response = match self.answer(request).await {
             Ok(body) => QuorumResponse { body, ..QuorumResponse::default() },
             Err(Refused(code, message)) => {
-                tracing::debug!(%message, "message of a controller refused");
+                tracing::debug!(%message, "rejected a quorum request");
                 QuorumResponse {
                     error_code: code.code(),
                     error_message: Some(message.into()),
@@ -98,12 +98,17 @@ impl RaftNode {
             kind::REPLACE_LEADER => {
                 let request = transfer_from_wire(body, from).map_err(malformed)?;
                 if !self.would_follow(&request).await {
-                    let message = format!("controller {from} is not to take the place of the leader");
+                    let message = format!("controller {from} may not replace the current leader");
                     return Err(Refused(ErrorCode::ElectionNotNeeded, message));
                 }
                 Ok(Bytes::new())
             }
-            other => return Err(Refused(ErrorCode::UnsupportedVersion, format!("message of kind {other}"))),
+            other => {
+                return Err(Refused(
+                    ErrorCode::UnsupportedVersion,
+                    format!("unknown quorum request kind {other}"),
+                ));
+            }
         };
         answered.map_err(failed)
     }
@@ -113,9 +118,9 @@ impl RaftNode {
         if *request.cluster_id != *own {
             let (from, other) = (request.from_id, &request.cluster_id);
             let message = format!(
-                "controller {from} belongs to cluster {other}, and this one to {own}: either it is told the address of a \
-                 controller of another cluster, in controller.quorum.voters or controller.quorum.bootstrap.servers, or \
-                 it was formatted with another cluster id; then format it anew, with --cluster-id {own}"
+                "controller {from} belongs to cluster {other}, and this one to {own}: either its \
+                 controller.quorum.voters or controller.quorum.bootstrap.servers points at another cluster, or it was \
+                 formatted with the wrong cluster id; in that case reformat it with --cluster-id {own}"
             );
             tracing::warn!("{message}");
             return Err(Refused(ErrorCode::InconsistentClusterId, message));
@@ -131,9 +136,9 @@ impl RaftNode {
         let is_anybody = request.kind == kind::HELLO && (meant.id == me.id || meant.id.0 < 0);
         if meant != me && !is_anybody {
             let message = format!(
-                "the message is for controller {meant}, and this one is {me}{}",
+                "the request is for controller {meant}, but this is controller {me}{}",
                 if meant.id == me.id {
-                    ": its directory is another one, so it is no voter until it is added"
+                    ": its directory id differs, so it is not a voter until it is added"
                 } else {
                     ""
                 }
@@ -145,8 +150,8 @@ impl RaftNode {
 
     fn same_id(&self, other: ReplicaKey, known: model::Uuid) -> Refused {
         let message = format!(
-            "two controllers run with node.id {}, one with directory {known} and one with {}: give the newer one an id of its \
-             own",
+            "two controllers run with node.id {}, one with directory {known} and one with {}: give the newer one \
+             a unique node.id",
             other.id, other.directory_id
         );
         tracing::warn!("{message}");
@@ -188,7 +193,7 @@ impl RaftNode {
     }
 }
 
-#[allow(clippy::needless_pass_by_value, reason = "it stands in map_err")]
+#[allow(clippy::needless_pass_by_value, reason = "passed to map_err")]
 fn malformed(error: io::Error) -> Refused {
     Refused(ErrorCode::InvalidRequest, error.to_string())
 }

@@ -229,7 +229,7 @@ impl RaftStateMachine<Meta> for StateMachine {
         let snapshot = Snapshot { meta: meta.clone(), snapshot };
         let id = self.files.store_in_background(&snapshot).await?;
         let (end_offset, epoch) = (id.end_offset.0, id.epoch.0);
-        tracing::info!(end_offset, epoch, "metadata snapshot of the active controller loaded");
+        tracing::info!(end_offset, epoch, "loaded a metadata snapshot from the active controller");
         self.addresses.learn(meta.last_membership.membership());
         self.published.replace(&snapshot.snapshot.image);
         self.applied.lock().restore(id, snapshot);

@@ -140,7 +140,10 @@ impl RaftNode {
         if key == self.key() {
             self.resign().await;
             return Err(if self.raft.is_leader() {
-                timed_out("No other voter has taken over from the leader that is to be removed".to_owned())
+                timed_out(
+                    "Timed out waiting for another voter to take over from the leader being removed"
+                        .to_owned(),
+                )
             } else {
                 ErrorCode::NotController.into()
             });
@@ -247,8 +250,8 @@ impl RaftNode {
             return Ok(());
         }
         let message = format!(
-            "The controller at {host}:{port} has node.id {} and directory id {}, so it is not {new}: name it as its \
-             meta.properties does",
+            "The controller at {host}:{port} has node.id {} and directory id {}, so it is not {new}: use the ids \
+             from its meta.properties",
             answer.id, answer.directory_id
         );
         Err(ApiError::new(ErrorCode::InvalidRequest, message))
@@ -290,7 +293,7 @@ impl RaftNode {
     ) -> Result<(), ApiError> {
         loop {
             let Ok(written) = tokio::time::timeout_at(deadline, change()).await else {
-                return Err(timed_out("The voters have not committed the change in time".to_owned()));
+                return Err(timed_out("Timed out waiting for the voters to commit the change".to_owned()));
             };
             match written {
                 Ok(_) => return Ok(()),

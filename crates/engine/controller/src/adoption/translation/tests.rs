@@ -84,8 +84,8 @@ fn a_record_that_is_not_known_is_named() {
     assert_eq!(
         unknown,
         [
-            ("NoOpRecord version 9 is not known to this version of the program", 1),
-            ("metadata record type 99 is not known to this version of the program", 2),
+            ("NoOpRecord version 9 is not supported by this version of Ottla", 1),
+            ("metadata record type 99 is not supported by this version of Ottla", 2),
         ]
     );
 }

@@ -116,7 +116,7 @@ async fn a_controller_takes_the_snapshot_of_another_unless_it_has_more_itself() 
     controller.shutdown().await;
     let mut ahead = read(&fs).unwrap().unwrap();
     let older = ahead.take_snapshot(Path::new(&snapshot)).unwrap_err();
-    assert!(older.to_string().contains("take the snapshot of this one"), "{older}");
+    assert!(older.to_string().contains("use this controller's snapshot"), "{older}");
 }
 
 #[tokio::test]
@@ -129,5 +129,5 @@ async fn a_topic_that_is_coming_back_is_not_left_to_kafka() {
     controller.undelete_topic(id, false).await.unwrap();
     controller.shutdown().await;
     let refused = read(&fs).unwrap_err();
-    assert!(refused.to_string().starts_with("topic kept was deleted and is coming back"), "{refused}");
+    assert!(refused.to_string().starts_with("deleted topic kept is being restored"), "{refused}");
 }

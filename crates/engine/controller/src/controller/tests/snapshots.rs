@@ -33,7 +33,7 @@ async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    panic!("waited in vain until {what}");
+    panic!("timed out waiting until {what}");
 }
 
 fn checkpoints(dir: &Path) -> Vec<PathBuf> {
@@ -145,7 +145,10 @@ async fn a_lost_snapshot_is_named_and_that_of_another_controller_takes_its_place
     }
     let options = options(Arc::new(RealFs::default()), dir.path());
     let error = Controller::start(options, Arc::new(Seen::default())).await.unwrap_err().to_string();
-    assert!(error.contains("the log begins at offset") && error.contains("it is cut short"), "{error}");
+    assert!(
+        error.contains("the log begins at offset") && error.contains("the snapshot is truncated"),
+        "{error}"
+    );
 
     // It is newer than everything in the log.
     let newer = checkpoints(other.path()).pop().unwrap();

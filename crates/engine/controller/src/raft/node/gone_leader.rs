@@ -65,7 +65,7 @@ impl RaftNode {
             for _ in 0..LOOKS {
                 let Some(leader) = self.suspected_leader() else { break };
                 if let Err(error) = self.maybe_replace(leader).await {
-                    tracing::debug!(%error, "no election yet");
+                    tracing::debug!(%error, "not starting an election yet");
                 }
                 tokio::time::sleep(BETWEEN_LOOKS).await;
             }
@@ -100,11 +100,11 @@ impl RaftNode {
         while followers < voters.len() / 2 {
             match answers.next().await {
                 Some(answer) => followers += usize::from(answer.is_ok()),
-                None => return Err(io::Error::other("too few voters find that the leader is gone")),
+                None => return Err(io::Error::other("too few voters confirm that the leader is down")),
             }
         }
         drop(answers);
-        tracing::info!(leader = %leader.leader_id.voted_for, "the active controller is gone: standing for election");
+        tracing::info!(leader = %leader.leader_id.voted_for, "the active controller is down; starting an election");
         let stood = self.raft.handle_transfer_leader(request).await.map_err(io::Error::other)?;
         stood.map_err(io::Error::other)
     }

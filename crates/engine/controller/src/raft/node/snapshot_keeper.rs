@@ -85,11 +85,11 @@ impl RaftNode {
                 has_failed = made.is_err();
                 match made {
                     Ok(()) => last = now,
-                    Err(error) => tracing::warn!(%error, "no snapshot of the metadata could be made"),
+                    Err(error) => tracing::warn!(%error, "failed to write a metadata snapshot"),
                 }
             }
             if let Err(error) = self.remove_old_snapshots().await {
-                tracing::warn!(%error, "old metadata was not removed");
+                tracing::warn!(%error, "failed to remove old metadata snapshots and segments");
             }
         }
     }
@@ -138,7 +138,7 @@ impl RaftNode {
             }
             let removed = keeper.files.remove_before(self.log.start())?;
             let log_start_offset = self.log.start().0;
-            tracing::info!(log_start_offset, removed, "old metadata snapshots removed, and the log before");
+            tracing::info!(log_start_offset, removed, "removed old metadata snapshots and segments");
             if removed == 0 {
                 return Ok(());
             }

@@ -184,12 +184,15 @@ impl SnapshotReader {
     fn batch(&mut self, header: &BatchHeader, batch: &[u8]) -> io::Result<()> {
         if header.base_offset != self.next_offset || header.partition_leader_epoch != self.id.epoch {
             let found = (header.base_offset, header.partition_leader_epoch);
-            return Err(damaged(&format!("{found:?} instead of {:?}", (self.next_offset, self.id.epoch))));
+            return Err(damaged(&format!(
+                "batch has offset and epoch {found:?}, expected {:?}",
+                (self.next_offset, self.id.epoch)
+            )));
         }
         self.next_offset = header.next_offset();
         let is_first = self.header.is_none();
         if self.has_ended || is_first && !header.attributes.is_control() {
-            return Err(damaged("a batch before the header or behind the footer"));
+            return Err(damaged("batch before the header or after the footer"));
         }
         let records = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
         if header.attributes.is_control() {
@@ -231,7 +234,7 @@ impl SnapshotReader {
     /// `InvalidData` if bytes are missing.
     pub(in crate::raft) fn finish(mut self) -> io::Result<StateSnapshot> {
         if !self.has_ended || !self.rest.is_empty() {
-            return Err(damaged("it is cut short"));
+            return Err(damaged("the snapshot is truncated"));
         }
         let (time, last_membership) = self.header.ok_or_else(|| damaged("no header"))?;
         let last = Offset(self.id.end_offset.0 - 1);
@@ -256,7 +259,7 @@ impl SnapshotReader {
 fn voters_entry(place: &Bytes) -> io::Result<LogId> {
     let mut place = &place[..];
     if place.len() < 16 {
-        return Err(damaged("the entry of the voters"));
+        return Err(damaged("truncated log id in the voters record"));
     }
     let term = i32::try_from(place.get_u64()).map_err(invalid)?;
     log_id(LeaderEpoch(term), i64::try_from(place.get_u64()).map_err(invalid)?)

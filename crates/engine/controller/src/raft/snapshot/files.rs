@@ -84,7 +84,7 @@ impl SnapshotFiles {
         snapshot: &StateSnapshot,
     ) -> io::Result<SnapshotId> {
         let id = snapshot.meta.last_log_id.as_ref().and_then(SnapshotId::of);
-        let id = id.ok_or_else(|| io::Error::other("a snapshot of nothing"))?;
+        let id = id.ok_or_else(|| io::Error::other("the snapshot has no last log id"))?;
         let (files, snapshot) = (Arc::clone(self), snapshot.clone());
         let stored = tokio::task::spawn_blocking(may_wait(move || files.store(id, &snapshot))).await;
         stored.map_err(io::Error::other)?.map(|stored| stored.id)
@@ -132,20 +132,21 @@ impl SnapshotFiles {
             return Ok(None);
         }
         let mut message = format!(
-            "{}: the log begins at offset {log_start}, and there is no snapshot of what came before",
+            "{}: the log begins at offset {log_start}, and no snapshot covers the earlier offsets",
             self.dir.display()
         );
         for (id, error) in &unreadable {
             message += &format!("; {}: {error}", self.path(*id, SUFFIX).display());
         }
-        message += ". If another controller has a snapshot (*.checkpoint) that is as new, copy it here";
+        message +=
+            ". If another controller has a snapshot (*.checkpoint) that is at least as recent, copy it here";
         Err(io::Error::new(io::ErrorKind::InvalidData, message))
     }
 
     fn forget(&self, unreadable: &[(SnapshotId, io::Error)]) -> io::Result<()> {
         for (id, error) in unreadable {
             let path = self.path(*id, SUFFIX);
-            tracing::warn!(path = %path.display(), %error, "damaged metadata snapshot removed: the log has what was in it");
+            tracing::warn!(path = %path.display(), %error, "removing a corrupt metadata snapshot; the log still has its records");
             self.fs.remove_file(&path)?;
         }
         Ok(())

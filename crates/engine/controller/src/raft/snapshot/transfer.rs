@@ -28,8 +28,10 @@ pub(in crate::raft) fn pieces<'a>(
     vote: &'a Vote,
     snapshot: &'a StateSnapshot,
 ) -> io::Result<impl Iterator<Item = io::Result<Piece>> + Send + 'a> {
-    let last = snapshot.meta.last_log_id.ok_or_else(|| io::Error::other("a snapshot of nothing"))?;
-    let id = SnapshotId::of(&last).ok_or_else(|| io::Error::other("offset or epoch of a snapshot"))?;
+    let last =
+        snapshot.meta.last_log_id.ok_or_else(|| io::Error::other("the snapshot has no last log id"))?;
+    let id =
+        SnapshotId::of(&last).ok_or_else(|| io::Error::other("snapshot offset or epoch is out of range"))?;
     let mut batches = SnapshotBatches::new(id, snapshot)?.peekable();
     let mut position = 0;
     Ok(std::iter::from_fn(move || {
@@ -77,10 +79,10 @@ impl Incoming {
         piece: &wire::SnapshotRequest,
     ) -> io::Result<Option<StateSnapshot>> {
         let vote = vote_from_wire(&piece.vote)?;
-        let last = id_from_wire(&piece.last_log_id)?.ok_or_else(|| refused("of nothing"))?;
-        let id = SnapshotId::of(&last).ok_or_else(|| refused("offset or epoch"))?;
+        let last = id_from_wire(&piece.last_log_id)?.ok_or_else(|| refused("it has no last log id"))?;
+        let id = SnapshotId::of(&last).ok_or_else(|| refused("offset or epoch is out of range"))?;
         if i64::from(id.epoch.0) > piece.vote.term {
-            return Err(refused("it is newer than its sender"));
+            return Err(refused("its epoch is newer than the sender's"));
         }
         let mut slot = self.0.lock();
         if piece.position == 0 {
@@ -88,9 +90,9 @@ impl Incoming {
             *slot = Some(Arriving { vote, last, position: 0, reader });
         }
         // The partial snapshot is put back only if this chunk is accepted. Without the chunk it is useless.
-        let mut arriving = slot.take().ok_or_else(|| refused("its beginning is not here"))?;
+        let mut arriving = slot.take().ok_or_else(|| refused("the first chunk is missing"))?;
         if (arriving.vote, arriving.last, arriving.position) != (vote, last, piece.position) {
-            return Err(refused("another piece is expected"));
+            return Err(refused("it is out of sequence"));
         }
         arriving.reader.push(&piece.bytes)?;
         if piece.is_last {
@@ -103,5 +105,5 @@ impl Incoming {
 }
 
 fn refused(reason: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("piece of a snapshot refused: {reason}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("rejected snapshot chunk: {reason}"))
 }
