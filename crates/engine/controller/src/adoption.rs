@@ -141,7 +141,7 @@ impl FormerKafkaNode {
             .then(|| format!("it belongs to node {owner}, but node.id is {}", self.node_id))
     }
 
-    /// The second reading: the first has found nothing in the way.
+    /// Reads the log a second time and writes the adopted log, after the survey found no obstacles.
     fn write(&self, fs: &Arc<dyn Fs>, places: &Places, survey: &Survey) -> io::Result<()> {
         let log = KafkaLog::open(&**fs, &places.current)?;
         let mut translation = translation::Translation::default();

@@ -105,8 +105,8 @@ impl MetadataExport {
         if !Compatibility::of(&state.image).has_scram() && state.image.scram_credentials().next().is_some() {
             return Err(ExportError::ScramUnsupported);
         }
-        // Kafka's controllers have other directory ids than those that were made up when their logs were taken over, so that none could vote:
-        // who votes has to stand in the configuration again.
+        // Kafka's controllers do not have the directory ids that were generated at adoption, so none of them
+        // could vote. The voters must come from the configuration again.
         if state.voters.iter().any(has_static_directory) {
             state.voters.iter_mut().for_each(|voter| voter.kraft_version = 0);
         }
@@ -153,7 +153,7 @@ impl MetadataExport {
         (!groups.is_empty() && !self.compatibility().has_group_configs()).then(|| named(&groups))
     }
 
-    /// Whether the log itself says who votes; otherwise `controller.quorum.voters` must.
+    /// Returns whether the log lists the voters. Otherwise `controller.quorum.voters` must.
     #[must_use]
     pub fn has_voters_in_log(&self) -> bool {
         kraft_version(&self.state.voters) > 0

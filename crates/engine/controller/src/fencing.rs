@@ -67,7 +67,7 @@ struct Session {
 }
 
 impl Sessions {
-    /// The controller has just become active: who is registered has a session from now on.
+    /// Starts a session for every registered broker. Called when the controller becomes active.
     pub(crate) fn new(session_timeout_ms: i64, now: Monotonic, image: &MetadataImage) -> Self {
         let mut sessions = Self { session_timeout_ms, brokers: BTreeMap::new(), looked_at: now };
         for broker in image.brokers().filter(|broker| !broker.fenced) {

@@ -89,7 +89,7 @@ impl Node {
         }
     }
 
-    /// As [`RaftNode::failure`].
+    /// See [`RaftNode::failure`].
     pub(crate) fn failure(&self) -> Option<String> {
         match self {
             Self::Voter(node) => node.failure(),
@@ -111,7 +111,7 @@ impl Node {
         }
     }
 
-    /// As [`RaftNode::append`].
+    /// See [`RaftNode::append`].
     pub(crate) async fn append(
         &self,
         records: &[MetadataRecord],

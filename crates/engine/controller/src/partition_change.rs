@@ -179,7 +179,7 @@ impl<'a> PartitionChange<'a> {
         self.complete_move();
         self.track_eligible();
         if self.isr.is_empty() && !self.keeps_eligible && self.election != Election::Unclean {
-            // The last members stay, and may lead: nobody is known to have more.
+            // The last ISR members stay and may lead: no other replica is known to have more records.
             let stays = |id: &&BrokerId| self.replicas.contains(id) && self.disqualified != Some(**id);
             self.isr = self.before.isr.iter().filter(stays).copied().collect();
         }
@@ -369,7 +369,7 @@ pub(crate) fn is_searched(partition: &PartitionImage, id: BrokerId) -> bool {
     partition.directory(id) == Some(Uuid::DELETED_DIR)
 }
 
-/// The changes of all partitions that are meant.
+/// Applies `change` to every partition that matches the predicate, and returns the records.
 pub(crate) fn change_all(
     image: &MetadataImage,
     rules: &dyn ConfigRules,

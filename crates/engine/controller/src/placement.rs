@@ -80,7 +80,7 @@ pub(crate) fn check_not_cordoned<'a>(
     Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message))
 }
 
-/// One broker of each rack, and again.
+/// Orders the brokers round-robin by rack.
 fn alternating<'a>(brokers: impl Iterator<Item = &'a std::sync::Arc<BrokerImage>>) -> Vec<BrokerId> {
     let mut racks: BTreeMap<Option<&str>, Vec<BrokerId>> = BTreeMap::new();
     for broker in brokers {

@@ -23,7 +23,7 @@ pub struct VoterListener {
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub(crate) struct VoterInfo {
     pub(crate) listeners: Vec<VoterListener>,
-    /// As in [`Voter`].
+    /// See [`Voter`].
     pub(crate) kraft_version: i16,
 }
 

@@ -26,24 +26,24 @@ pub trait Shard: Send + 'static {
     /// Context attached to a write and returned to the shard if the write fails.
     type Tag: Send;
 
-    /// Decides what a request leads to. May change soft state only (who waits, timers); hard state waits for
-    /// [`Self::replay`]. Each ticket is answered exactly once, now or later.
+    /// Returns the effects of a request. May change only soft state (pending requests, timers); hard state
+    /// changes in [`Self::replay`]. Each ticket is answered exactly once, now or later.
     fn handle(&mut self, now: Now, ticket: Ticket, request: Self::Request) -> Effects<Self>;
 
     /// The only function that changes hard state. Called for each record once it is in the local log, in its order,
     /// by the leader and after a restart alike. A record that it does not know is skipped.
     fn replay(&mut self, now: Now, record: Replay<'_>);
 
-    /// Everything was replayed: timers start, with full timeouts.
+    /// Starts the timers with full timeouts, after the whole log was replayed.
     fn loaded(&mut self, now: Now) -> Effects<Self>;
 
-    /// Does what is due by `now`.
+    /// Fires the timers that are due by `now`.
     fn expire(&mut self, now: Now) -> Effects<Self>;
 
-    /// When [`Self::expire`] is to be called next. May be early, never late.
+    /// Returns when to call [`Self::expire`] next. May be early, never late.
     fn next_deadline(&self) -> Option<Monotonic>;
 
-    /// A write did not get into the log; its tickets were answered with the error by the runtime.
+    /// Handles a failed append. The runtime has already answered its tickets with the error.
     fn write_failed(&mut self, now: Now, tag: Self::Tag) -> Effects<Self>;
 }
 

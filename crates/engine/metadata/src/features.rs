@@ -1,5 +1,5 @@
-//! The features of the cluster (KIP-584) that this program knows: at which levels it can work, and what a new cluster
-//! begins with.
+//! The cluster features (KIP-584) that this version supports, with their level ranges and the initial levels
+//! of a new cluster.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use crate::image::{
 };
 use crate::metadata_version::MetadataVersion;
 
-/// Whether the voters of the metadata quorum can change (KIP-853). The quorum itself keeps its level, and not the image.
+/// The feature that lets the quorum's voters change (KIP-853). Its level is stored by the quorum, not in the
+/// image.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
 /// The levels of one feature.
@@ -19,15 +20,15 @@ pub struct Feature {
     pub name: &'static str,
     pub min_level: i16,
     pub max_final_level: i16,
-    /// The highest with `unstable.feature.versions.enable`, which is for tests.
+    /// The highest level with `unstable.feature.versions.enable`, which is for tests.
     pub max_unstable_level: i16,
-    /// The level of a new cluster, by that of its `metadata.version`; 0 for off.
+    /// The level of a new cluster, given its `metadata.version`; 0 means disabled.
     pub initial_level: fn(metadata_version: i16) -> i16,
-    /// The `metadata.version` without which it cannot be on.
+    /// The minimum `metadata.version` for enabling the feature.
     pub needs_metadata_version: i16,
 }
 
-/// Only what works here is listed: clients and tools take a feature for given.
+/// Lists only implemented features, because clients and tools rely on every advertised one.
 pub const FEATURES: &[Feature] = &[
     Feature {
         name: METADATA_VERSION,
@@ -87,7 +88,7 @@ pub const FEATURES: &[Feature] = &[
         // 4.0-IV1
         needs_metadata_version: 23,
     },
-    // 1 from the start where the quorum's log says where its voters are.
+    // Starts at 1 if the voters' addresses are in the quorum's log.
     Feature {
         name: KRAFT_VERSION,
         min_level: 0,
@@ -117,7 +118,7 @@ impl Feature {
     }
 }
 
-/// The levels of all features that this program can work at, as a broker registers them.
+/// Returns the supported level ranges of all features, as a broker registers them.
 #[must_use]
 pub fn supported_features(levels: FeatureLevels) -> Vec<FeatureRange> {
     let range = |feature: &Feature| FeatureRange {
@@ -128,14 +129,14 @@ pub fn supported_features(levels: FeatureLevels) -> Vec<FeatureRange> {
     FEATURES.iter().map(range).collect()
 }
 
-/// What a new cluster of this `metadata.version` begins with.
+/// Returns the initial feature levels of a new cluster with this `metadata.version`.
 #[must_use]
 pub fn initial_levels(metadata_version: MetadataVersion) -> Vec<(&'static str, i16)> {
     let level = |feature: &Feature| (feature.name, (feature.initial_level)(metadata_version.level));
     FEATURES.iter().map(level).filter(|(_, level)| *level > 0).collect()
 }
 
-/// The feature of that name.
+/// Looks up a feature by name.
 #[must_use]
 pub fn feature(name: &str) -> Option<&'static Feature> {
     FEATURES.iter().find(|feature| feature.name == name)

@@ -1,4 +1,4 @@
-//! The levels of `metadata.version`: Kafka's names for them, and between which there is a way back.
+//! The levels of `metadata.version`, their Kafka names, and the downgrades that are safe.
 
 /// One level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -6,7 +6,7 @@ pub struct MetadataVersion {
     pub level: i16,
     /// The release and its revision, such as `4.4-IV2`.
     pub name: &'static str,
-    /// It brought records that older programs cannot read.
+    /// Whether this level introduced records that older releases cannot read.
     changes_records: bool,
 }
 
@@ -14,7 +14,7 @@ const fn version(level: i16, name: &'static str, changes_records: bool) -> Metad
     MetadataVersion { level, name, changes_records }
 }
 
-/// Without gaps, the oldest first.
+/// All levels, oldest first and without gaps.
 const VERSIONS: &[MetadataVersion] = &[
     version(7, "3.3-IV3", true),
     version(8, "3.4-IV0", true),
@@ -51,22 +51,22 @@ impl MetadataVersion {
     pub(crate) const NEWEST: i16 = 33;
     /// The first level with cordoned log directories (KIP-1066), 4.3-IV0.
     pub const CORDONED_LOG_DIRS: i16 = 30;
-    /// The newest that tests may use.
+    /// The newest level that tests may use.
     pub(crate) const NEWEST_UNSTABLE: i16 = VERSIONS[VERSIONS.len() - 1].level;
 
-    /// The newest that is final.
+    /// Returns the newest stable level.
     #[must_use]
     pub const fn newest() -> Self {
         VERSIONS[(Self::NEWEST - Self::OLDEST) as usize]
     }
 
-    /// By its level.
+    /// Looks up a version by level.
     #[must_use]
     pub fn at(level: i16) -> Option<Self> {
         VERSIONS.iter().find(|version| version.level == level).copied()
     }
 
-    /// By its name, or the last one of a release (`4.3`, `4.3.1`).
+    /// Looks up a version by name. A release (`4.3`, `4.3.1`) selects its last level.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         let release = name.splitn(3, '.').take(2).collect::<Vec<_>>().join(".");

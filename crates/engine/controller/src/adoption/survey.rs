@@ -19,7 +19,8 @@ use crate::raft::AdoptedState;
 use crate::voters::{Voter, VoterListener};
 
 pub(crate) const REMOTE_STORAGE: &str = "remote.storage.enable";
-/// A quorum that has always stood in the log is in its first batch, behind LeaderChange and KRaftVersion.
+/// If the quorum was dynamic from the start, its voters are in the first batch, after LeaderChange and
+/// KRaftVersion.
 const FIRST_VOTERS_MAX: Offset = Offset(2);
 /// Until a snapshot contains the voters, a controller may have to roll back to the previous voter set, which
 /// was never in the log.

@@ -98,7 +98,7 @@ impl Translation {
                 R::ZkMigrationState(state) => {
                     self.is_migrating_from_zookeeper = ZK_MIGRATING.contains(&state.zk_migration_state);
                 }
-                // Which controllers there are is known from the quorum itself; nothing follows from the others.
+                // The quorum itself knows its controllers, and no-ops change nothing.
                 R::RegisterController(_) | R::NoOp(_) => {}
                 other => self.transaction.as_mut().unwrap_or(ready).push(with_directories(other)),
             }

@@ -36,7 +36,7 @@ pub(crate) fn decide(
         let is_suspect = partition.replicas.len() > 1
             && partition.elr.contains(&id)
             && was_missing(image, id, *assignment);
-        // A partition without a leader waited for a directory that works.
+        // A leaderless partition may have been waiting for a working directory.
         if !is_lost && !is_suspect && partition.leader.is_some() {
             return None;
         }
@@ -79,7 +79,7 @@ fn drop_reopened_from_elr(
         .build()
 }
 
-/// Whether the broker was looking for the log of a deleted topic that comes back.
+/// Returns whether the broker was searching for the log of a deleted topic that is being restored.
 fn was_searched(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> bool {
     let topic = image.topic_by_id(assignment.topic_id);
     let partition = topic.and_then(|topic| topic.partition(assignment.partition));

@@ -40,7 +40,7 @@ pub(crate) fn decide(
         let delay_ms = rules.topic_rules(image, &topic.name).file_delete_delay_ms;
         let until = (delay_ms > 0 && kept < KEPT_MAX).then(|| Millis(now.0.saturating_add(delay_ms)));
         kept += usize::from(until.is_some());
-        // First: what is configured is kept with the topic.
+        // This record comes first, so that the configuration is retained with the deleted topic.
         records.push(remove_topic(*id, until));
         records.extend(alter_configs::remove_all(image, &ConfigResource::topic(&*topic.name)));
         answer.push(Ok(()));

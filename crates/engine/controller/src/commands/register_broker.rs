@@ -96,7 +96,7 @@ fn pin_to_replaced_disk(image: &MetadataImage, broker: &BrokerRegistration) -> V
     records
 }
 
-/// What the old process of the broker leaves to the new one, or to others.
+/// Hands the leadership and ISR membership of the broker's old process to the new one, or to other replicas.
 fn hand_over<'a>(
     change: PartitionChange<'a>,
     broker: &BrokerRegistration,

@@ -21,7 +21,7 @@ pub struct DutyOptions {
     pub leader_imbalance_check_interval: Option<Duration>,
     /// `delegation.token.expiry.check.interval.ms`
     pub expired_tokens_check_interval: Duration,
-    /// Replicas that internal topics shall have, once there are brokers enough.
+    /// Target replication of the internal topics, applied once there are enough brokers.
     pub internal_topics: Vec<raise_internal_topics::InternalTopic>,
 }
 

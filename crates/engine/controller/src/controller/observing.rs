@@ -83,7 +83,7 @@ impl Controller {
         })
     }
 
-    /// Whether this node follows the quorum from outside.
+    /// Returns whether this node is an observer of the quorum.
     #[must_use]
     pub fn is_observer(&self) -> bool {
         matches!(self.node, Node::Observer(_))

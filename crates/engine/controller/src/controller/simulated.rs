@@ -27,7 +27,7 @@ impl Controller {
         let published = Arc::new(Published::new(MetadataImage::new(&*options.cluster_id), publisher));
         let voter =
             SimVoter { id: options.node_id, quorum: quorum.clone(), published: Arc::clone(&published) };
-        // There is no file to read, and so nothing that cannot be read.
+        // There is no bootstrap file, so reading it cannot fail.
         let mut first_records =
             first_records(&*options.fs, &options.metadata_log_dir, options.feature_levels)
                 .unwrap_or_default();

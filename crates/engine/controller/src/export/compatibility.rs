@@ -1,4 +1,4 @@
-//! Which releases of Apache Kafka can read a cluster's metadata, and what has to be left out for them.
+//! The Apache Kafka releases that can read a cluster's metadata, and the records to omit for them.
 
 use metadata::{
     ConfigResourceKind, METADATA_VERSION, MetadataImage, MetadataRecord, MetadataVersion, SHARE_VERSION,
@@ -17,7 +17,7 @@ const GROUP_CONFIGS_SINCE: Release = (4, 0);
 /// `metadata.version` 3.5-IV2.
 const SCRAM_SINCE: i16 = 11;
 
-/// What a cluster's feature levels demand of Apache Kafka.
+/// The requirements that a cluster's feature levels place on Apache Kafka.
 #[derive(Clone, Copy, Debug)]
 pub struct Compatibility {
     /// `None` if the node has never joined a cluster.

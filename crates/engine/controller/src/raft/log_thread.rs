@@ -35,7 +35,7 @@ pub(super) fn start(
     // job.
     let (sender, receiver) = channel();
     let thread = LogThread { fs, log, quorum_state, has_failed: Cell::new(false) };
-    // openraft counts what it finds here as durable: what a process wrote that died before its sync becomes so now.
+    // openraft treats the existing log as durable, so sync anything that a crashed process left unsynced.
     thread.sync()?;
     let handle =
         std::thread::Builder::new().name("metadata-log".to_owned()).spawn(move || thread.run(&receiver))?;
@@ -83,7 +83,7 @@ impl LogThread {
         }
     }
 
-    /// After a failure never again: the system would say that all is well, and what it could not write may be gone.
+    /// A failed sync is never retried: the kernel would report success although it may have dropped the data.
     fn sync(&self) -> io::Result<()> {
         if self.has_failed.get() {
             return Err(io::Error::other("an earlier fsync of the metadata log failed"));

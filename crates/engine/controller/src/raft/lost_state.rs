@@ -45,7 +45,7 @@ fn first_segment(names: &[String]) -> Option<Offset> {
     names.iter().filter_map(|name| name.strip_suffix(".log")?.parse().ok().map(Offset)).min()
 }
 
-/// A vote for nobody in the term of the log's last entry. The first term, 0, is one in which nobody votes.
+/// Returns a vote for no real candidate in the term of the log's last entry. Term 0 has no votes.
 pub(super) fn vote(last: Option<LeaderEpoch>) -> Option<Vote> {
     let term = u64::try_from(last?.0).ok().filter(|term| *term > 0)?;
     Some(Vote::new(term, ReplicaKey::default()))

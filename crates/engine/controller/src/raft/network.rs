@@ -35,7 +35,7 @@ const OPINION_TIMEOUT: Duration = Duration::from_millis(250);
 /// Empty tagged field of `QuorumRequest`: the sender has lost contact with the quorum. Its heartbeats do not show a working leader.
 pub(super) const ISOLATED_TAG: u32 = 20_101;
 
-/// Makes ways to controllers.
+/// Creates connections to other controllers.
 #[derive(Clone, Debug)]
 pub(super) struct Network {
     pub(super) me: ReplicaKey,

@@ -192,7 +192,7 @@ impl RaftNode {
         })
     }
 
-    /// Who this node is among the voters.
+    /// Returns this node's id and directory id.
     pub(super) fn key(&self) -> ReplicaKey {
         self.network.me
     }
@@ -377,7 +377,7 @@ fn config(fetch_timeout: Duration) -> Result<Config, RaftError> {
         enable_leader_restore: Some(false),
         // A follower that was restored from an older backup is sent the missing entries again.
         allow_log_reversion: Some(true),
-        // Both are decided by `snapshot::keeper`.
+        // `snapshot_keeper` decides when to snapshot and when to purge.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         api_channel_size: Some(CHANNEL_SIZE),

@@ -109,7 +109,7 @@ impl QuorumState {
         self.state
     }
 
-    /// Durable when it returns.
+    /// Stores the state and syncs it before returning.
     pub(super) fn store(&mut self, fs: &dyn Fs, state: State) -> io::Result<()> {
         self.store_unsynced(state)?;
         let synced = self.file.sync_data().and_then(|()| self.sync_dirs(fs));

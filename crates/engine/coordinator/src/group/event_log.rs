@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::events::{TARGET, shorten};
 
-/// Why a rebalance starts.
+/// The reason for a rebalance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reason {
     MemberJoined,
@@ -26,7 +26,7 @@ pub(super) enum Reason {
     GroupTooLarge,
 }
 
-/// Why a member is removed although it did not ask to leave.
+/// The reason for removing a member that did not ask to leave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Eviction {
     SessionTimeout,
@@ -73,7 +73,7 @@ impl Eviction {
     }
 }
 
-/// What triggered a rebalance.
+/// The trigger of a rebalance.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Cause<'a> {
     pub(super) reason: Reason,
@@ -136,7 +136,7 @@ impl GroupLog<'_> {
     }
 }
 
-/// What a record of a consumer, share or streams group means for the log.
+/// The effect of a consumer, share or streams group record, for logging.
 #[derive(Debug)]
 pub(super) enum Transition {
     Joined(Arc<str>),

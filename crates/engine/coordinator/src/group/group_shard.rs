@@ -46,7 +46,7 @@ pub struct GroupShard {
     pub(super) timers: Timers,
     rebalances: Arc<Rebalances>,
     pub(super) replay_log: ReplayLog,
-    /// When offsets are looked through next. None before the shard is loaded.
+    /// Time of the next scan for expired offsets. `None` until the shard is loaded.
     pub(super) offsets_expire_at: Option<Monotonic>,
     pub(super) clock_steps: Arc<ClockSteps>,
 }
@@ -91,7 +91,7 @@ impl GroupShard {
         Self { clock_steps, ..self }
     }
 
-    /// Lets `act` do something with a classic group, if there is one.
+    /// Calls `act` with the classic group, if it exists.
     pub(super) fn with_group<T>(
         &mut self,
         now: Now,
@@ -128,7 +128,7 @@ impl GroupShard {
         self.groups.iter().filter_map(|(group_id, group)| Some((group_id, group.modern()?)))
     }
 
-    /// What a group of a newer kind is asked within.
+    /// Returns the context for a request to a consumer, share or streams group.
     pub(super) fn context(&self, now: Now, group_id: &str) -> Context<'_> {
         let topics_version = self.modern(group_id).map(ModernGroup::topics_version);
         let has_new_topics = topics_version != Some(self.topics_version);
@@ -203,7 +203,7 @@ impl GroupShard {
         }
     }
 
-    /// The id as it is kept, to share. A group that is not there is made: one that only has offsets.
+    /// Returns the shared group id. If the group does not exist, creates an offsets-only group.
     pub(super) fn group_key(&mut self, now: Now, group_id: &str) -> Arc<str> {
         if let Some((group_id, _)) = self.groups.get_key_value(group_id) {
             return Arc::clone(group_id);
@@ -267,7 +267,7 @@ impl GroupShard {
         }
     }
 
-    /// A group whose members are assigned by the broker comes with its first record.
+    /// Replays a record of a consumer, share or streams group. The first record creates the group.
     fn replay_modern<G: Kind>(&mut self, now: Now, group_id: &str, change: &G::Change) {
         if self.groups.get_mut(group_id).and_then(G::within).is_none() {
             if change.is_tombstone() {
@@ -315,7 +315,7 @@ impl GroupShard {
         writes.into_iter().for_each(|records| step.write(records, Vec::new(), GroupTag::default()));
     }
 
-    /// What has offsets stays, as a group that only has offsets: so it would be found after a restart.
+    /// Removes a group. If it has offsets, an offsets-only group remains, as it would after a restart.
     fn remove_group(&mut self, now: Now, group_id: &str) {
         self.groups.remove(group_id);
         if self.offsets.has_any(group_id) {

@@ -67,7 +67,8 @@ impl Deadline {
         self.due = None;
     }
 
-    /// An entry came up. True: it is this deadline's, and it is due. If it is due later, it is armed again.
+    /// Returns whether the popped entry belongs to this deadline and is due. Re-arms a deadline that is due
+    /// later.
     pub(super) fn fires(&mut self, now: Monotonic, entry: &Entry, timers: &mut Timers) -> bool {
         if !self.is_armed_for(entry.at) {
             return false;

@@ -51,8 +51,8 @@ struct Loaded {
 }
 
 impl<S: Shard> Load<S> {
-    /// Blocks until the shard answers requests, or is found not to be wanted any more. After a failure, which is logged,
-    /// requests are answered as if this broker did not lead.
+    /// Blocks until the shard is loaded or the load is superseded. A failure is logged, and requests are then
+    /// answered as if this broker were not the leader.
     pub fn run(mut self, clock: &dyn Fn() -> Now) {
         let (topic, partition) = (self.runtime.topic, self.slot.partition);
         let started = clock();

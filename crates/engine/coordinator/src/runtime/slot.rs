@@ -167,7 +167,7 @@ impl<S: Shard> Slot<S> {
         matches!(self.state.lock().stage, Stage::Loading | Stage::Active(_))
     }
 
-    /// Does what is due; says when there is more.
+    /// Fires the due timers and returns the next deadline.
     pub(super) fn expire(&self, acting: Acting<'_>) -> Option<Monotonic> {
         let mut state = self.state.lock();
         let Stage::Active(active) = &mut state.stage else { return None };

@@ -24,10 +24,11 @@ impl Default for Alarm {
 }
 
 impl Alarm {
-    /// A shard has something due at `deadline`.
+    /// Makes the timer task wake up no later than `deadline`.
     pub(super) fn set(&self, deadline: Option<Monotonic>) {
         let Some(Monotonic(deadline)) = deadline else { return };
-        // Nearly always the task wakes earlier than that anyway: one read, and no line of memory is taken over.
+        // The task almost always wakes earlier anyway. Loading first avoids taking the cache line
+        // exclusively.
         if deadline < self.earliest.load(Ordering::Acquire)
             && deadline < self.earliest.fetch_min(deadline, Ordering::AcqRel)
         {
@@ -37,10 +38,10 @@ impl Alarm {
 }
 
 impl<S: Shard> Runtime<S> {
-    /// Does what is due by `now`; says when to call again, if nothing earlier comes up.
+    /// Fires the timers that are due by `now`, and returns the next deadline.
     pub fn expire(&self, now: Now) -> Option<Monotonic> {
-        // From here on every deadline that is set is an earlier one, and wakes the task: none is lost between a slot
-        // and the next.
+        // After this reset, any new deadline is earlier and wakes the task, so none is lost while the slots
+        // are scanned.
         self.alarm.earliest.store(i64::MAX, Ordering::Release);
         let acting = self.acting(now);
         let earliest = self.slots().into_iter().filter_map(|slot| slot.expire(acting)).min();
@@ -50,7 +51,7 @@ impl<S: Shard> Runtime<S> {
         earliest
     }
 
-    /// Calls the shards whenever something is due, for ever.
+    /// Fires the shards' timers as they become due. Never returns.
     pub async fn run_timers(&self, clock: impl Fn() -> Now) {
         loop {
             let changed = self.alarm.changed.notified();

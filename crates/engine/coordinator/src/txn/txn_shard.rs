@@ -54,7 +54,7 @@ impl TxnShard {
         self
     }
 
-    /// The id as it is kept, to share.
+    /// Returns the shared transactional id.
     pub(super) fn id(&self, transactional_id: &str) -> Arc<str> {
         match self.transactions.get_key_value(transactional_id) {
             Some((transactional_id, _)) => Arc::clone(transactional_id),

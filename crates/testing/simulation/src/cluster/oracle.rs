@@ -178,7 +178,7 @@ impl World {
         self.committed(key, batch);
     }
 
-    /// Records that a client was told that the batch is committed, and checks its replicas.
+    /// Records that a batch was acknowledged to a client, and checks its replicas.
     pub(super) fn committed(&mut self, key: PartitionKey, batch: Batch) {
         let (Some(partition), Some(name)) = (self.oracle.partition(key).cloned(), self.oracle.name(key))
         else {

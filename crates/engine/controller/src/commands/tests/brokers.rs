@@ -19,7 +19,7 @@ use crate::commands::{
 use crate::test_rules::TestRules;
 
 impl World {
-    /// Three brokers and the topic `name`, whose one partition is on these.
+    /// Creates three brokers and the topic `name`, with one partition on `replicas`.
     pub(super) fn of(name: &str, replicas: &[i32]) -> Self {
         let mut world = Self::with_brokers(&[None, None, None]);
         let replicas = replicas.iter().copied().map(BrokerId).collect();
@@ -28,7 +28,7 @@ impl World {
         world
     }
 
-    /// The same, in a cluster with the feature of KIP-966.
+    /// Like [`Self::of`], with eligible leader replicas (KIP-966) enabled.
     pub(super) fn with_elr(name: &str, replicas: &[i32]) -> Self {
         let mut world = Self::of(name, replicas);
         world.eligible_leader_replicas(1);
@@ -248,7 +248,7 @@ fn leadership_returns_to_who_is_preferred() {
 }
 
 impl World {
-    /// The leader has found these to be in sync.
+    /// Makes the leader report `isr` as in sync.
     pub(super) fn joins(&mut self, isr: &[i32]) {
         use crate::ConfigRules as _;
         let topic = self.image.topics().next().unwrap();

@@ -5,7 +5,7 @@ use storage::LogConfig;
 
 use super::SnapshotId;
 
-/// When snapshots of the metadata are made, and how much of its log is kept.
+/// Snapshot triggers and retention limits of the metadata log.
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotOptions {
     /// `metadata.log.max.record.bytes.between.snapshots`

@@ -27,7 +27,7 @@ impl Join {
         Cause { client_reason: self.request.reason.as_deref(), ..reason.by(member_id) }
     }
 
-    /// What the request says about the member.
+    /// Copies the request's member metadata into `member`.
     pub(super) fn update(&self, member: &mut Member) {
         member.protocols = copy_protocols(&self.request.protocols);
         member.rebalance_timeout_ms = self.rebalance_timeout_ms();

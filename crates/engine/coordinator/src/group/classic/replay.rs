@@ -50,7 +50,7 @@ impl ClassicGroup {
         }
         let is_incomplete = self.is_downgraded && !self.members.is_empty();
         if is_incomplete || self.members.len() > step.config.max_size {
-            // If the limit was lowered, the last ones to come back are the ones to go.
+            // If the size limit was lowered, the last members to rejoin are evicted.
             let reason = if is_incomplete { Reason::Downgraded } else { Reason::GroupTooLarge };
             self.prepare_rebalance(step, reason.into());
         }

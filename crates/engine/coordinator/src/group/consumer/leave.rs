@@ -70,7 +70,7 @@ impl Draft {
         member_ids.iter().for_each(|member_id| self.remove(member_id));
         self.next_epoch(context, &topics_before);
         if self.group.member_count() == 0 {
-            // Nobody is left to be assigned anything; whoever comes next does not wait for the assignment interval.
+            // The group is empty. The next member to join need not wait for the assignment interval.
             self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, Millis(0)))));
         }
     }

@@ -26,7 +26,7 @@ pub(in crate::group) struct ConsumerGroup {
 }
 
 impl ConsumerGroup {
-    /// As [`Self::expect`], unless the time runs already.
+    /// Starts the member's rebalance timeout unless it is already running.
     pub(in crate::group) fn expect_if_not(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
         if !self.deadlines.has_rebalance(member_id) {
             self.expect(member_id, now, timers);

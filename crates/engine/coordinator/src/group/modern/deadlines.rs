@@ -70,7 +70,7 @@ impl MemberDeadlines {
         self.members.remove(member_id);
     }
 
-    /// Whether the member of an entry of the timers is late. Its deadline is then no longer set.
+    /// Returns whether the timer entry's member has missed its deadline. If so, the deadline is cleared.
     pub(in crate::group) fn fires(&mut self, now: Monotonic, entry: &Entry, timers: &mut Timers) -> bool {
         let deadline = match &entry.timer {
             Timer::Session(member_id) => self.members.get_mut(member_id).map(|member| &mut member.session),

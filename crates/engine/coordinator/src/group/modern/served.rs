@@ -28,21 +28,21 @@ pub(in crate::group) trait ModernGroup: fmt::Debug + Send {
     /// Returns the `GroupShard::topics_version` at which the group last checked its topics.
     fn topics_version(&self) -> u64;
 
-    /// The shard was loaded: everybody gets a full session.
+    /// Gives every member a full session after the shard was loaded.
     fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers);
 
     fn deadlines(&self) -> &MemberDeadlines;
 
     fn deadlines_mut(&mut self) -> &mut MemberDeadlines;
 
-    /// A member showed that it lives: its session starts anew.
+    /// Restarts the session of a member that has shown it is alive.
     fn heard_of(&mut self, member_id: &str, within: (Now, &Cluster), timers: &mut Timers);
 
-    /// A member has its rebalance timeout to do what it has to. Not every kind asks for something.
+    /// Starts a member's rebalance timeout. Not every group type has one.
     fn expect(&mut self, _member_id: &str, _now: Now, _timers: &mut Timers) {}
 
-    /// An entry of the timers came up. True: its member has to go. It is given another session, as it may be that the record of
-    /// its end cannot be written now.
+    /// Handles a due timer entry, and returns whether its member must be evicted. The timeout is restarted,
+    /// because writing the member's removal may fail.
     fn has_to_go(&mut self, entry: &Entry, (now, cluster): (Now, &Cluster), timers: &mut Timers) -> bool {
         if !self.deadlines_mut().fires(now.monotonic, entry, timers) {
             return false;
@@ -76,10 +76,11 @@ pub(in crate::group) trait Replayed: ModernGroup + Sized {
     /// Returns what `change` means for the log, if anything. Call it before [`Self::apply`].
     fn transition(&self, change: &Self::Change) -> Option<Transition>;
 
-    /// Takes in what a record says.
+    /// Applies a record's change.
     fn apply(&mut self, change: &Self::Change);
 
-    /// A record is in the log of a broker that leads: new members get a session, and what they have to do a limit.
+    /// Sets timers for a record appended on the leader: a session for a new member, and a rebalance timeout
+    /// for a member that has to act.
     fn arm(&mut self, change: &Self::Change, within: (Now, &Cluster), timers: &mut Timers);
 }
 

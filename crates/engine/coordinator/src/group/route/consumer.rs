@@ -110,7 +110,7 @@ impl GroupShard {
         }
     }
 
-    /// A classic member finds a consumer or streams group in which nobody is: it goes, as if it had been deleted. The offsets stay.
+    /// Deletes an empty consumer or streams group so that a classic member can use its id. The offsets stay.
     pub(super) fn empty_group_gives_way(&mut self, now: Now, group_id: &str, effects: &mut Vec<GroupEffect>) {
         let Some(group) = self.modern(group_id) else { return };
         let tombstones = group.tombstones();

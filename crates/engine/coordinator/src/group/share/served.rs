@@ -22,7 +22,7 @@ pub(in crate::group) struct ShareGroup {
     deadlines: MemberDeadlines,
     /// The `GroupShard::topics_version` at which the group last checked its topics.
     pub(in crate::group) topics_version: u64,
-    /// Since when nothing was heard of the states that are being initialised.
+    /// Time of the last progress on the states that are being initialised.
     states_changed_at: Monotonic,
 }
 
@@ -83,7 +83,7 @@ impl ModernGroup for ShareGroup {
     }
 
     fn loaded(&mut self, now: Now, cluster: &Cluster, timers: &mut Timers) {
-        // Whoever was asked by the broker that led before may not be done yet.
+        // Initialisation requests from the previous leader may still be in progress.
         self.states_changed_at = now.monotonic;
         let members: Vec<Arc<str>> =
             self.hard.members().map(|(member_id, _)| Arc::clone(member_id)).collect();

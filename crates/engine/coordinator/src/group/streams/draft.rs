@@ -113,7 +113,7 @@ impl Draft {
         if self.group.epoch.epoch <= target.epoch {
             return None;
         }
-        // The time is that of whoever led the shard then: a clock that was ahead is not waited for.
+        // The timestamp may come from a previous leader. If its clock was ahead, do not wait for it.
         let since_ms = now.wall.0.saturating_sub(target.computed_at.0);
         if (0..i64::from(config.assignment_interval_ms)).contains(&since_ms) {
             return Some(Delay::AssignmentInterval);

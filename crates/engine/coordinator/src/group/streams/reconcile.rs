@@ -119,7 +119,7 @@ impl Steps {
                 to.others.are_active(task) || is_taken(task)
             }),
             standby: free(standby, &|task| has.standby.contains(task), &is_taken),
-            // A task that is active here is closed before a copy of it catches up.
+            // A task that is active on this member must be closed before it can warm up here.
             warmup: free(warmup, &|task| has.warmup.contains(task), &|task| {
                 has.active.contains_key(task) || is_taken(task)
             }),

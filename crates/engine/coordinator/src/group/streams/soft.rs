@@ -18,7 +18,7 @@ pub(in crate::group) struct Soft {
     pub(super) configured: Option<Arc<Configured>>,
     /// The first assignment waits for more members until then.
     pub(super) assigns_from: Option<Monotonic>,
-    /// Goes up whenever an endpoint has other partitions.
+    /// Incremented whenever the partitions of an endpoint change.
     pub(super) endpoint_epoch: i32,
     /// The member that requested an application shutdown.
     pub(super) shutdown_by: Option<Arc<str>>,

@@ -31,7 +31,7 @@ pub(super) enum Ask {
     /// One write that also completes all waiting requests.
     PutAndWake(&'static str),
     WaitUntil(Monotonic),
-    /// So many records in one write, each with a value of so many bytes.
+    /// One write: the number of records, and the size of each value in bytes.
     PutMany(usize, usize),
     /// A write whose failure leads to another write.
     PutAgain,

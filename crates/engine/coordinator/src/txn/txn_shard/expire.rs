@@ -24,11 +24,11 @@ pub(in crate::txn) struct Expiry {
     /// The same deadlines, by transactional id.
     deadlines: HashMap<Arc<str>, Monotonic>,
     pub(super) clock_steps: Arc<ClockSteps>,
-    /// When transactions that take too long are looked for next, at the earliest. None before the shard is loaded.
+    /// Earliest time of the next scan for timed-out transactions. `None` until the shard is loaded.
     timeout_check_at: Option<Monotonic>,
-    /// Likewise for ids that nobody uses.
+    /// Earliest time of the next scan for expired transactional ids.
     id_check_at: Option<Monotonic>,
-    /// Transactions that were ended because they took too long.
+    /// Number of transactions aborted because they timed out.
     pub(in crate::txn) timed_out: u64,
 }
 
@@ -84,7 +84,7 @@ impl TxnShard {
         let due = self.expiry.timeouts.iter().take_while(|(at, _)| *at <= now.monotonic);
         let due: Vec<Arc<str>> = due.map(|(_, transactional_id)| Arc::clone(transactional_id)).collect();
         for transactional_id in due {
-            // Without a producer id at hand it is tried again at the next check.
+            // If no producer id is available, the next check retries.
             if let Ok(effect) = self.fence(now.wall, &transactional_id, Vec::new()) {
                 tracing::info!(target: events::TARGET, transactional_id = events::shorten(&transactional_id), "transaction timed out; aborting it");
                 self.expiry.timed_out += 1;
@@ -111,7 +111,7 @@ impl TxnShard {
     }
 }
 
-/// The first time of the row after `now`.
+/// Returns the first time after `now` in the series that starts at `at` and repeats every `interval_ms`.
 fn following(at: Monotonic, interval_ms: i64, now: Monotonic) -> Monotonic {
     let interval_ms = interval_ms.max(1);
     let passed = now.0.saturating_sub(at.0).max(0) / interval_ms;
