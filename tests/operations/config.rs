@@ -254,5 +254,5 @@ fn a_directory_of_a_running_broker_is_refused() {
     let output = ottla(&["--data-dir", dir, "--override", "listeners=PLAINTEXT://127.0.0.1:0"], &[]);
     assert_eq!(output.status.code(), Some(1));
     let said = stderr(&output);
-    assert!(said.contains("is held by another process") && said.contains("--data-dir DIR"), "{said}");
+    assert!(said.contains("is locked by another process") && said.contains("--data-dir DIR"), "{said}");
 }

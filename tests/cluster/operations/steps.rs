@@ -83,7 +83,7 @@ fn step_clock(site: &Site, node: i32, chance: &mut Chance) {
 fn fill_disk(site: &Site, node: i32) {
     let disk = site.disks.get(&node).expect("mounting a small disk needs root");
     // The broker may free space by itself, for example by deleting a replica that has moved. Then the disk is filled again.
-    let recoveries = || site.cluster.log(node).matches("there is room").count();
+    let recoveries = || site.cluster.log(node).matches("accepting records again").count();
     loop {
         let before = recoveries();
         disk.fill();

@@ -103,7 +103,7 @@ fn parse_offsets(path: &Path, text: &str) -> Result<Offsets, TextFileError> {
     }
     let (line, count) = lines.next().ok_or_else(|| malformed(2, "expected the number of entries".into()))?;
     let count: usize =
-        count.trim().parse().map_err(|_| malformed(line, format!("`{count}` is not a number of entries")))?;
+        count.trim().parse().map_err(|_| malformed(line, format!("invalid entry count `{count}`")))?;
     let mut offsets = Offsets::new();
     let mut seen = 0;
     for (line, entry) in lines.filter(|(_, entry)| !entry.trim().is_empty()) {
@@ -113,7 +113,7 @@ fn parse_offsets(path: &Path, text: &str) -> Result<Offsets, TextFileError> {
         seen += 1;
     }
     if seen != count {
-        return Err(malformed(2, format!("{count} entries are announced, {seen} are there")));
+        return Err(malformed(2, format!("expected {count} entries, found {seen}")));
     }
     Ok(offsets)
 }
@@ -140,11 +140,13 @@ pub(crate) fn load_text(fs: &dyn Fs, path: &Path) -> Result<Option<String>, Text
         let read = file.read_at(&mut chunk, bytes.len() as u64).map_err(|e| TextFileError::io(path, e))?;
         let Some(piece) = chunk.get(..read).filter(|piece| !piece.is_empty()) else { break };
         if bytes.len() + read > TEXT_BYTES_MAX {
-            return Err(TextFileError::malformed(path, 0, "the file is far too long"));
+            return Err(TextFileError::malformed(path, 0, "the file is too large"));
         }
         bytes.extend_from_slice(piece);
     }
-    String::from_utf8(bytes).map(Some).map_err(|_| TextFileError::malformed(path, 0, "the file is not text"))
+    String::from_utf8(bytes)
+        .map(Some)
+        .map_err(|_| TextFileError::malformed(path, 0, "the file is not valid UTF-8"))
 }
 
 /// Atomically replaces the file at `path` with `text`: writes and syncs a temporary file, renames it, and
@@ -249,13 +251,13 @@ mod tests {
         let message = |text| parse_offsets(Path::new("/d/c"), text).unwrap_err().to_string();
         assert_eq!(message("1\n0\n"), "/d/c:1: unknown version `1`");
         assert_eq!(message("0\n"), "/d/c:2: expected the number of entries");
-        assert_eq!(message("0\nx\n"), "/d/c:2: `x` is not a number of entries");
+        assert_eq!(message("0\nx\n"), "/d/c:2: invalid entry count `x`");
         assert_eq!(message("0\n1\nt 0\n"), "/d/c:3: expected `topic partition offset`, found `t 0`");
         assert_eq!(message("0\n1\nt -1 5\n"), "/d/c:3: expected `topic partition offset`, found `t -1 5`");
-        assert_eq!(message("0\n2\nt 0 5\n"), "/d/c:2: 2 entries are announced, 1 are there");
+        assert_eq!(message("0\n2\nt 0 5\n"), "/d/c:2: expected 2 entries, found 1");
         assert_eq!(
             message("0\n99999999999999999999\n"),
-            "/d/c:2: `99999999999999999999` is not a number of entries"
+            "/d/c:2: invalid entry count `99999999999999999999`"
         );
     }
 }

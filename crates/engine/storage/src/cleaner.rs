@@ -44,7 +44,7 @@ pub trait Pace {
     fn now(&self) -> Millis;
     /// Returns the monotonic time, for delays.
     fn monotonic(&self) -> Monotonic;
-    /// So many bytes were read or written; may wait.
+    /// Reports bytes that were read or written. May block to throttle the cleaner.
     fn did_io(&self, bytes: u64);
     /// Returns whether the broker is shutting down.
     fn is_stopping(&self) -> bool;

@@ -138,7 +138,7 @@ impl LeaderEpochCache {
         if entries.len() == count {
             Ok(Self { entries })
         } else {
-            Err(malformed(2, "the number of entries is not what is announced"))
+            Err(malformed(2, "the number of entries does not match the declared count"))
         }
     }
 }

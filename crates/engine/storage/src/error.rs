@@ -16,9 +16,9 @@ pub enum StorageError {
     #[error("{}: {source}", path.display())]
     Io { path: PathBuf, source: io::Error },
     /// Data that was flushed, or fetched from the leader, is corrupt.
-    #[error("{} is damaged at position {position}: {reason}", path.display())]
+    #[error("{} is corrupt at position {position}: {reason}", path.display())]
     Corrupt { path: PathBuf, position: u64, reason: String },
-    #[error("{partition}: offset {offset} is not within {log_start_offset} to {log_end_offset}")]
+    #[error("{partition}: offset {offset} is out of range ({log_start_offset} to {log_end_offset})")]
     OffsetOutOfRange {
         partition: TopicPartition,
         offset: Offset,
@@ -28,7 +28,7 @@ pub enum StorageError {
     #[error(transparent)]
     TextFile(#[from] TextFileError),
     /// A change to the segments could not be completed. The log rejects appends until it is reopened.
-    #[error("{partition} failed earlier and takes no more appends")]
+    #[error("{partition} rejects appends because of an earlier failure")]
     Failed { partition: TopicPartition },
 }
 

@@ -169,7 +169,7 @@ impl Flusher {
             Ok(started) => *thread = Some(started),
             // The next request, or `resume`, tries again.
             Err(error) => {
-                tracing::warn!(log_dir = %self.shared.dir.display(), %error, "no thread can be started: flushes wait");
+                tracing::warn!(log_dir = %self.shared.dir.display(), %error, "failed to start the flush thread; flushes are delayed until it starts");
             }
         }
     }
@@ -328,8 +328,8 @@ impl Shared {
     fn take_offline(&self, error: &io::Error) {
         if !self.offline.swap(true, Ordering::AcqRel) {
             tracing::error!(log_dir = %self.dir.display(), %error, "log directory is offline");
-            // What the system failed to write it may have thrown away: the next start must look at every batch. If
-            // there is no such file it does so anyway.
+            // The kernel may have dropped the data that it failed to write, so the next startup must verify
+            // every batch. It does so whenever the boot marker is missing.
             drop(boot_marker::remove(&*self.fs, &self.dir));
         }
     }
@@ -338,7 +338,7 @@ impl Shared {
     fn fail(&self, targets: Vec<Arc<dyn FlushTarget>>, error: &io::Error) {
         for target in targets {
             if catch_unwind(AssertUnwindSafe(|| target.failed(error))).is_err() {
-                tracing::error!(log_dir = %self.dir.display(), "a log panicked when told that it is offline");
+                tracing::error!(log_dir = %self.dir.display(), "internal error: a log panicked while being taken offline");
             }
         }
     }

@@ -104,7 +104,7 @@ pub trait Fs: Send + Sync + Debug {
     fn file_identity(&self, _path: &Path) -> Option<String> {
         None
     }
-    /// Runs a round of flushes. For whoever wants to know how long that takes: storage reads no clock.
+    /// Runs a round of flushes. This hook lets the caller time it, since storage reads no clock.
     ///
     /// # Errors
     /// The error of `flush`, which is called once.
@@ -209,7 +209,7 @@ pub trait File: Send + Sync + Debug {
 /// Copies the range from `from` to `to` of `source` to position `at` in `copy`, which may be the same file.
 ///
 /// # Errors
-/// A part may have been copied. `UnexpectedEof` if `source` ends before `to`.
+/// The range may have been partially copied. `UnexpectedEof` if `source` ends before `to`.
 pub(crate) fn copy_range(
     source: &dyn File,
     (from, to): (u64, u64),

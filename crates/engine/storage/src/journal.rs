@@ -184,7 +184,7 @@ impl Journal {
             Err(error) if Fault::of(&error) == Fault::Broken => return Err(error),
             Err(error) => {
                 // A full disk is reported by the logs' own writes, not by their copies.
-                tracing::warn!(log_dir = %self.dir.display(), %error, "flush journal not written");
+                tracing::warn!(log_dir = %self.dir.display(), %error, "failed to write the flush journal");
                 written.journaled.clear();
             }
         }

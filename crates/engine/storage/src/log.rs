@@ -102,13 +102,13 @@ pub struct Log {
 }
 
 impl Log {
-    /// Opens what is in `dir`, or an empty log if there is no such directory. After an unclean stop, batches behind
-    /// the recovery point are checked, and the log ends before the first one that is not whole. A log that ends before its
-    /// recovery point opens too: the caller must check [`RecoveryReport::missing`].
+    /// Opens the log in `dir`, or an empty log if the directory does not exist. After an unclean shutdown,
+    /// batches past the recovery point are verified, and the log is truncated at the first invalid one. A log
+    /// that ends before its recovery point opens too: the caller must check [`RecoveryReport::missing`].
     ///
     /// # Errors
     /// `Corrupt` if a batch below the recovery point is damaged; `Io`.
-    #[expect(clippy::too_many_arguments, reason = "each is of another kind, and all are needed")]
+    #[expect(clippy::too_many_arguments, reason = "the arguments have distinct types, and all are required")]
     pub fn open(
         fs: Arc<dyn Fs>,
         dir: PathBuf,
@@ -274,14 +274,14 @@ impl Log {
         self.recovery_point
     }
 
-    /// Everything below is durable. Behind offsets that are missing that takes a checkpoint too, which a
-    /// [`ManagedLog`](crate::ManagedLog) sees to.
+    /// Returns the offset below which all records are durable. Records after an offset gap also need a
+    /// checkpoint, which [`ManagedLog`](crate::ManagedLog) writes.
     #[must_use]
     pub fn durable_end(&self) -> Offset {
         self.gaps.map_or(self.durable_end, |gaps| gaps.from.min(self.durable_end))
     }
 
-    /// Of the segments from the log's start on, without their indexes.
+    /// Returns the total size of the segments from the log start offset on, excluding indexes.
     #[must_use]
     pub fn size_bytes(&self) -> u64 {
         let Some(stored) = &self.stored else { return 0 };

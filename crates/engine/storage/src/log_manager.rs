@@ -87,7 +87,7 @@ pub trait Random: std::fmt::Debug {
 /// An error that makes the manager or one of its logs unusable.
 #[derive(Debug, thiserror::Error)]
 pub enum LogManagerError {
-    #[error("log directory {} is held by another process (its lock file is {})", dir.display(), dir.join(LOCK_FILE).display())]
+    #[error("log directory {} is locked by another process (lock file: {})", dir.display(), dir.join(LOCK_FILE).display())]
     Held { dir: PathBuf },
     #[error(
         "log directory {} was written by Apache Kafka, and its metadata log (__cluster_metadata-0) cannot be taken over: {reason}. Nothing was changed",
@@ -100,7 +100,7 @@ pub enum LogManagerError {
     Offline { dir: PathBuf },
     #[error("no log directory is online")]
     NoneOnline,
-    #[error("two directories for one partition: {} and {}; move the older away", first.display(), second.display())]
+    #[error("found two directories for one partition: {} and {}; move the older one out of the log directories", first.display(), second.display())]
     Twice { first: PathBuf, second: PathBuf },
     #[error("{} is not a topic partition of this broker", path.display())]
     Unknown { path: PathBuf },
@@ -112,7 +112,7 @@ pub enum LogManagerError {
     Log { partition: TopicPartition, source: StorageError },
     #[error("the log of in-sync replica {partition} ends at offset {}, but was flushed up to {}", missing.from, missing.to)]
     Short { partition: TopicPartition, missing: MissingRecords },
-    /// The log could not be opened, and will not be until somebody sees to its files.
+    /// The log could not be opened, and stays offline until an operator repairs its files.
     #[error("{reason}")]
     Unreadable { reason: String },
 }
@@ -193,7 +193,7 @@ impl LogManager {
     pub fn open(fs: Arc<dyn Fs>, options: LogManagerOptions<'_>) -> Result<Self, LogManagerError> {
         let disk = Arc::clone(&fs);
         let refuse = &mut |dir: &Path| match is_of_kafka(&*disk, dir) {
-            true => Err("that is for a start of the node to do".to_owned()),
+            true => Err("only starting the node converts it".to_owned()),
             false => Ok(()),
         };
         Self::open_and_take_over(fs, options, refuse)
@@ -203,7 +203,7 @@ impl LogManager {
     ///
     /// # Errors
     /// Same as [`Self::open`]; `OfKafka` if `take_over` fails.
-    #[expect(clippy::needless_pass_by_value, reason = "who opens a manager leaves the files to it")]
+    #[expect(clippy::needless_pass_by_value, reason = "the manager takes ownership of the file system")]
     pub fn open_and_take_over(
         fs: Arc<dyn Fs>,
         options: LogManagerOptions<'_>,
@@ -309,7 +309,7 @@ impl LogManager {
         self.logs.lock().contains_key(partition)
     }
 
-    /// Every partition that has a log, opened or not, in no order.
+    /// Returns every partition that has a log, open or not, in arbitrary order.
     #[must_use]
     pub fn partitions(&self) -> Vec<TopicPartition> {
         self.logs.lock().keys().cloned().collect()
@@ -352,7 +352,7 @@ impl LogManager {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 // The next startup finds the directory again.
                 Err(error) => {
-                    tracing::warn!(path = %path.display(), %error, "files of a deleted log stay behind");
+                    tracing::warn!(path = %path.display(), %error, "failed to remove the files of a deleted log");
                 }
             }
         }
@@ -442,11 +442,11 @@ impl LogManager {
         for (partition, entry) in entries.into_iter().filter(|(_, entry)| !entry.dir.is_offline()) {
             let clean = match &*entry.state.lock() {
                 State::Open(log) => log.close_clean().map_err(|error| error.to_string()),
-                State::Closed if !entry.dir.was_clean() => Err("it was never recovered".to_owned()),
+                State::Closed if !entry.dir.was_clean() => Err("the log was never recovered".to_owned()),
                 State::New | State::Closed | State::Gone => Ok(()),
             };
             if let Err(error) = clean {
-                tracing::warn!(topic = %partition.topic, partition = partition.partition, error, "log not closed cleanly");
+                tracing::warn!(topic = %partition.topic, partition = partition.partition, error, "failed to close a log cleanly");
                 unclean.push(Arc::clone(&entry.dir));
             }
         }
@@ -459,7 +459,7 @@ impl LogManager {
             let journal_gone =
                 journal::remove(&*self.fs, dir.path()).map_err(|error| TextFileError::io(dir.path(), error));
             if let Err(error) = journal_gone.and_then(|()| dir.mark_clean(&*self.fs, broker_epoch)) {
-                tracing::warn!(log_dir = %dir.path().display(), %error, "clean shutdown not marked");
+                tracing::warn!(log_dir = %dir.path().display(), %error, "failed to write the clean shutdown marker");
             }
         }
     }

@@ -22,7 +22,7 @@ pub(crate) fn rename_dir(fs: &dyn Fs, from: &Path, to: &Path) -> io::Result<()> 
         Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {}
         renamed => return renamed,
     }
-    tracing::info!(from = %from.display(), to = %to.display(), "directory copied, as it cannot be renamed");
+    tracing::info!(from = %from.display(), to = %to.display(), "copying a directory, because it cannot be renamed across file systems");
     let unfinished = with_suffix(to, UNFINISHED_SUFFIX);
     if fs.exists(&unfinished) {
         fs.remove_dir_all(&unfinished)?;

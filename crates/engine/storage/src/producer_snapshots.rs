@@ -51,7 +51,9 @@ pub(crate) fn load_snapshot(
         let path = location.path(*offset, SNAPSHOT_SUFFIX);
         match ProducerState::decode(&read_file(location, &path)?) {
             Ok(producers) => return Ok((*offset, producers)),
-            Err(error) => tracing::warn!(path = %path.display(), %error, "older snapshot taken"),
+            Err(error) => {
+                tracing::warn!(path = %path.display(), %error, "failed to load a producer snapshot; falling back to an older one")
+            }
         }
     }
     Ok((Offset::NONE, ProducerState::default()))

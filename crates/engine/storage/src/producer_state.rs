@@ -24,7 +24,8 @@ pub use snapshot::SnapshotError;
 pub use verification::VerificationGuard;
 use verification::Verifications;
 
-/// So many batches are remembered to tell a repeated one from a wrong one: as many as a producer has in flight.
+/// Number of batches kept per producer to detect duplicates. Equals a producer's maximum number of requests
+/// in flight.
 pub const BATCHES_MAX: usize = 5;
 const NO_SEQUENCE: i32 = -1;
 
@@ -217,7 +218,7 @@ impl ProducerState {
         };
         let (producer_id, current) = (marker.producer_id, entry.producer_epoch);
         check_epoch(marker, current)?;
-        // With no transaction open it is the same marker once more, which does no harm.
+        // With no transaction open, this is a harmless duplicate of the previous marker.
         let is_late = marker.producer_epoch == current && entry.current_txn_first_offset.is_some();
         if transaction_version >= 2 && is_late {
             return Err(ProducerError::InvalidProducerEpoch { producer_id, found: current, current });
@@ -317,8 +318,8 @@ impl ProducerState {
         self.first_undecided_offset().into_iter().chain(decided).min()
     }
 
-    /// Takes over from a state of the same log, which now ends at `end`, what a snapshot does not say: which decided
-    /// transactions may not be counted on yet.
+    /// Copies the decided but still unstable transactions, which snapshots omit, from an earlier state of the
+    /// same log. The log now ends at `end`.
     pub(crate) fn keep_decided_of(&mut self, earlier: &Self, end: Offset) {
         let kept = earlier.decided_transactions.iter().filter(|(_, marker)| **marker < end);
         self.decided_transactions.extend(kept);

@@ -238,7 +238,8 @@ impl<'a> HeaderScan<'a> {
         let header = BatchHeader::parse(self.header_bytes()?).map_err(|e| self.corrupt(e.to_string()))?;
         let next = position + header.size() as u64;
         if next > self.end {
-            return Err(self.corrupt(format!("a batch of {} bytes reaches behind the end", header.size())));
+            return Err(self
+                .corrupt(format!("a batch of {} bytes extends past the end of the segment", header.size())));
         }
         self.position = next;
         Ok(Some((position, header)))

@@ -17,7 +17,7 @@
 //! A copy of a running node mixes files of different ages, so neither its recovery point nor its indexes are trusted: see [`Origin`].
 //! A log that ends before its recovery point is recovered in the same way, and the report says what is missing (`short.rs`).
 //!
-//! What is taken out of the log is kept beside it, see `set_aside.rs`.
+//! Data that recovery removes from the log is quarantined next to it; see `set_aside.rs`.
 
 mod beginning;
 mod check;
@@ -169,7 +169,7 @@ fn recover(
     // A power loss may drop the directory entries of all segments and leave the producer snapshots.
     let lost_all = segments.is_empty() && !files.snapshots.is_empty();
     if lost_all || trust == Trust::Flushed && origin == Origin::Own && lost_its_beginning(&segments, hint) {
-        remove_all(location, &mut segments, &files, "what came before was never flushed, and is lost")?;
+        remove_all(location, &mut segments, &files, "the preceding records were never flushed and are lost")?;
     }
     let Some(first) = segments.first() else { return Ok(Loaded::empty(hint, RecoveryReport::default())) };
     // A copy keeps the producer snapshot and the leader epochs from before its first segment: its batches cannot restore them.
@@ -203,7 +203,12 @@ fn recover(
     recovery.report.log_end_offset = log_end_offset;
     if hint.log_start_offset > Some(log_end_offset) {
         // The offsets of deleted records must not be reused.
-        remove_all(location, &mut segments, &files, "the log begins behind it, says the checkpoint")?;
+        remove_all(
+            location,
+            &mut segments,
+            &files,
+            "the checkpointed log start offset is past the end of the segment",
+        )?;
         return Ok(Loaded::empty(hint, recovery.report));
     }
     let epochs = match epochs {

@@ -131,7 +131,7 @@ impl Reserve {
         match filled.as_ref().map_err(Fault::of) {
             Ok(()) => {
                 if self.refuses_records.swap(false, Ordering::Relaxed) {
-                    tracing::info!(%log_dir, "there is room: records are taken again");
+                    tracing::info!(%log_dir, "disk space is available; accepting records again");
                 }
             }
             Err(Fault::NoRoom) => self.refuse(Fault::NoRoom),
@@ -143,7 +143,7 @@ impl Reserve {
             Err(Fault::Broken) => return filled,
             Err(Fault::Process) => {}
             Err(Fault::Other) => {
-                tracing::warn!(%log_dir, error = ?filled, "no room can be kept for a full disk");
+                tracing::warn!(%log_dir, error = ?filled, "failed to reserve emergency disk space");
                 self.refuses_records.store(false, Ordering::Relaxed);
             }
         }
@@ -220,12 +220,12 @@ impl Reserve {
         }
         let log_dir = self.dir.display();
         if fault == Fault::ReadOnly {
-            tracing::error!(%log_dir, "the file system is read-only: records are refused until it is mounted for writing");
+            tracing::error!(%log_dir, "the file system is read-only: records are rejected until it is remounted read-write");
         } else {
             tracing::error!(
                 %log_dir,
-                "the disk is full: records are refused until there is room; delete topics, let them keep less \
-                 (retention.ms, retention.bytes), or make the disk larger"
+                "the disk is full: records are rejected until space is freed; delete topics, lower their retention \
+                 (retention.ms, retention.bytes), or enlarge the disk"
             );
         }
     }

@@ -66,7 +66,8 @@ impl<'a> BatchReader<'a> {
         let header = BatchHeader::parse(self.bytes(BATCH_HEADER_LEN)?);
         let header = header.map_err(|error| self.corrupt(error.to_string()))?;
         if self.position + header.size() as u64 > self.end {
-            return Err(self.corrupt(format!("a batch of {} bytes reaches behind the end", header.size())));
+            return Err(self
+                .corrupt(format!("a batch of {} bytes extends past the end of the segment", header.size())));
         }
         if let Err(error) = check_crc(self.bytes(header.size())?) {
             return Err(self.corrupt(error.to_string()));

@@ -314,7 +314,7 @@ fn empty_batch(header: &BatchHeader, out: &mut Vec<u8>) -> BatchHeader {
 /// Writes the header and the records to `out`, filling in the length and checksum.
 fn finish(header: BatchHeader, records: &[u8], out: &mut Vec<u8>) -> Result<BatchHeader, String> {
     let size = BATCH_HEADER_LEN + records.len();
-    let batch_length = i32::try_from(size - LOG_OVERHEAD).map_err(|_| "the batch grows too large")?;
+    let batch_length = i32::try_from(size - LOG_OVERHEAD).map_err(|_| "the rewritten batch is too large")?;
     let mut header = BatchHeader { batch_length, magic: MAGIC, ..header };
     out.clear();
     out.extend_from_slice(&header.encode());

@@ -82,7 +82,7 @@ pub struct LogCleaner {
 struct State {
     under_way: HashSet<TopicPartition>,
     set_aside: HashMap<TopicPartition, SetAside>,
-    /// Files of replaced segments, and when they may go.
+    /// Files of replaced segments, and when they may be deleted.
     doomed: Vec<(Monotonic, Vec<PathBuf>)>,
     report: CleanerReport,
 }
@@ -93,7 +93,7 @@ struct SetAside {
     topic_id: Uuid,
     dir: PathBuf,
     dirty_bytes: u64,
-    /// `None`: not before the next start.
+    /// `None` means no retry until the broker restarts.
     retry_at: Option<Monotonic>,
 }
 
@@ -134,20 +134,21 @@ impl LogCleaner {
         cleaned
     }
 
-    /// Removes files of replaced segments whose time has come.
+    /// Removes the files of replaced segments whose deletion delay has expired.
     pub fn remove_replaced_files(&self, now: Monotonic) {
         let due: Vec<_> = self.state.lock().doomed.extract_if(.., |(at, _)| *at <= now).collect();
         for path in due.into_iter().flat_map(|(_, paths)| paths) {
             match self.logs.fs().remove_file(&path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    tracing::warn!(path = %path.display(), %error, "replaced file stays behind");
+                    tracing::warn!(path = %path.display(), %error, "failed to delete a file that compaction replaced");
                 }
                 _ => {}
             }
         }
     }
 
-    /// The log with the largest dirty ratio of those whose compaction is due; one that is overdue needs no ratio.
+    /// Returns the log with the largest dirty ratio among those due for compaction. An overdue log needs no
+    /// minimum ratio.
     fn choose(&self, pace: &dyn Pace) -> Option<(Arc<ManagedLog>, Candidate)> {
         let (now, monotonic) = (pace.now(), pace.monotonic());
         let logs = self.logs.open_logs();
@@ -193,7 +194,7 @@ impl LogCleaner {
             Ok(candidate) => candidate.map(|candidate| (candidate, min_ratio)),
             Err(error) => {
                 let (topic, partition) = (&log.partition().topic, log.partition().partition);
-                tracing::warn!(%topic, partition, %error, "log not looked at by the cleaner");
+                tracing::warn!(%topic, partition, %error, "failed to check whether a log needs compaction");
                 None
             }
         }
@@ -241,17 +242,17 @@ impl LogCleaner {
         }
     }
 
-    /// A log that was changed or deleted meanwhile is looked at again; every other one is set aside, so that the rest goes
-    /// on.
+    /// Handles a failed run. A log that was changed or deleted meanwhile is checked again. Any other is
+    /// marked uncleanable, so that compaction of the remaining logs continues.
     fn failed(&self, log: &Arc<ManagedLog>, candidate: &Candidate, error: &CleanError, now: Monotonic) {
         let CleanError::Storage(storage) = error else { return };
         log.check_disk(storage);
         let is_full = storage.is_full_disk();
         let (topic, partition) = (&log.partition().topic, log.partition().partition);
         if is_full {
-            tracing::error!(%topic, partition, %error, "disk full, log not compacted for now");
+            tracing::error!(%topic, partition, %error, "failed to compact a log: the disk is full; will retry");
         } else {
-            tracing::error!(%topic, partition, %error, "log not compacted until the next start");
+            tracing::error!(%topic, partition, %error, "failed to compact a log; it will not be compacted until the broker restarts");
         }
         let aside = SetAside {
             topic_id: log.topic_id(),

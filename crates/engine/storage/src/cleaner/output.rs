@@ -101,6 +101,6 @@ impl<'a> Output<'a> {
 /// Deletes the output files. Any that cannot be deleted are removed at the next startup.
 pub(super) fn discard(segment: &Segment) {
     if let Err(error) = segment.remove() {
-        tracing::warn!(%error, "output of compaction stays behind");
+        tracing::warn!(%error, "failed to delete unused compaction output");
     }
 }

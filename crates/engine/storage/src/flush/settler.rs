@@ -90,7 +90,9 @@ impl Shared {
             let thread = thread::Builder::new().name("flush-settler".into()).stack_size(STACK_BYTES);
             match thread.spawn(move || shared.settle_all()) {
                 Ok(started) => queue.thread = Some(started),
-                Err(error) => tracing::warn!(%error, "logs are not settled: each flush syncs its own files"),
+                Err(error) => {
+                    tracing::warn!(%error, "failed to start the background sync thread; flushes sync each log's files instead of the journal")
+                }
             }
         }
     }

@@ -74,7 +74,7 @@ impl SyncPool {
             match thread.spawn(move || shared.help()) {
                 Ok(helper) => helpers.push(helper),
                 Err(error) => {
-                    tracing::warn!(%error, "fewer files than wished are flushed at a time");
+                    tracing::warn!(%error, "failed to start a flush thread; fsync parallelism is reduced");
                     return;
                 }
             }

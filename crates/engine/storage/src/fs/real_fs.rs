@@ -172,7 +172,7 @@ impl Fs for RealFs {
             drop(spare);
             match synced {
                 Err(error) if is_out_of_descriptors(&error) => {
-                    tracing::warn!(path = %path.display(), %error, "a sync waits for a descriptor");
+                    tracing::warn!(path = %path.display(), %error, "fsync is waiting for a free file descriptor");
                     self.cache.close_idle();
                     thread::sleep(BETWEEN_ATTEMPTS);
                 }

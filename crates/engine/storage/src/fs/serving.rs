@@ -126,7 +126,8 @@ fn lock_taken<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub(crate) fn refuse(call: &str) {
     assert!(
         !cfg!(debug_assertions) || !is_serving(),
-        "`{call}` may wait for the disk, but this thread serves connections: see storage::fs::serving::elsewhere"
+        "`{call}` may wait for the disk, but this thread serves connections: see \
+         storage::fs::serving::run_blocking"
     );
 }
 

@@ -85,7 +85,7 @@ impl Log {
     }
 
     /// Records that `preparation` has been run.
-    #[expect(clippy::needless_pass_by_value, reason = "it is of no use any more")]
+    #[expect(clippy::needless_pass_by_value, reason = "a preparation must not be reused")]
     pub fn prepared(&mut self, preparation: Preparation) {
         let Some(stored) = &mut self.stored else { return };
         let is_current = |(floor, _, _): &(Arc<Floor>, u64, u64)| Arc::ptr_eq(floor, &preparation.floor);

@@ -170,7 +170,7 @@ impl Log {
             }
             if Some(header.partition_leader_epoch) < epoch {
                 return Err(refuse(format!(
-                    "leader epoch {} after a later one",
+                    "leader epoch {} is older than that of the previous batch",
                     header.partition_leader_epoch
                 )));
             }

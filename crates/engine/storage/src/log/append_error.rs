@@ -15,7 +15,7 @@ pub enum AppendError {
     #[error("a batch of {bytes} bytes does not fit into a segment of {segment_bytes} bytes")]
     TooLargeForSegment { bytes: usize, segment_bytes: i32 },
     /// A copied batch must keep its offsets, but the log already has records there.
-    #[error("offset {base_offset} is taken: the log ends at {log_end_offset}")]
+    #[error("offset {base_offset} is already in use: the log ends at {log_end_offset}")]
     OffsetTaken { base_offset: Offset, log_end_offset: Offset },
 }
 

@@ -220,7 +220,7 @@ impl Log {
         for offset in offsets.filter(|offset| Some(*offset) != newest) {
             let path = self.location.path(offset, SNAPSHOT_SUFFIX);
             if let Err(error) = remove_if_exists(&*self.location.fs, &path) {
-                tracing::warn!(path = %path.display(), %error, "snapshot stays behind");
+                tracing::warn!(path = %path.display(), %error, "failed to delete an obsolete producer snapshot");
             }
         }
     }

@@ -25,11 +25,11 @@ const OFFSET_MAX: Offset = Offset(1 << 62);
 pub enum InvalidCopy {
     #[error(transparent)]
     Batch(#[from] BatchError),
-    #[error("a batch has the offsets {base} to {last}, and {before} came before it")]
+    #[error("invalid batch offsets {base} to {last} after offset {before}")]
     Offsets { base: Offset, last: Offset, before: Offset },
-    #[error("a batch for {offsets} offsets has {records} records")]
+    #[error("a batch that spans {offsets} offsets cannot hold {records} records")]
     Count { offsets: i64, records: i32 },
-    #[error("no log begins at offset {0}")]
+    #[error("invalid log start offset {0}")]
     LogStart(Offset),
 }
 

@@ -58,7 +58,7 @@ impl Log {
                 Ok(file) => files.push(file),
                 // An empty handle makes nothing durable, so waiting requests keep waiting.
                 Err(error) => {
-                    tracing::warn!(partition = %self.partition, %error, "log not flushed");
+                    tracing::warn!(partition = %self.partition, %error, "failed to flush a log");
                     return FlushHandle::nothing(Offset::NONE);
                 }
             }
@@ -73,9 +73,9 @@ impl Log {
         let (segment, position) = stored.durable_position?;
         let active = stored.active();
         let has_news = position < active.size && self.durable_end < self.log_end_offset;
-        // The round before took along what this one was asked for.
+        // The previous round already flushed everything that this one was asked for.
         let is_done = position == active.size && self.durable_end == self.log_end_offset;
-        // The checkpoint can hear of a gap only when the log's own files are synced.
+        // A gap can be checkpointed only after the log's own files are synced.
         let can_wait = stored.unsynced.can_wait() && self.gaps.is_none();
         if segment != active.base_offset || !(has_news || is_done) || !can_wait {
             return None;

@@ -11,7 +11,8 @@ impl Log {
         self.gaps.is_some()
     }
 
-    /// The recovery point that the checkpoint needs for all that is synced to be durable; `None` if it needs no other.
+    /// Returns the recovery point that must be checkpointed to make all synced records durable, or `None` if
+    /// no checkpoint is needed.
     pub(crate) fn checkpoint_for_gaps(&self) -> Option<Offset> {
         let gaps = self.gaps.filter(|gaps| gaps.from < self.recovery_point)?;
         Some(gaps.to.min(self.recovery_point))

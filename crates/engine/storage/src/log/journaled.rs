@@ -24,7 +24,7 @@ impl Log {
                 // The tail predates a truncation by a later leader, or the disk lost the records in between.
                 tracing::warn!(
                     partition = %self.partition, log_end_offset = %self.log_end_offset, from = %tail.from,
-                    "records in the flush journal do not follow the log"
+                    "ignoring records in the flush journal: they start past the log end offset"
                 );
                 continue;
             }

@@ -78,7 +78,7 @@ impl Log {
         };
         let Some(stored) = &mut self.stored else { return Ok(()) };
         if let Err(error) = stored.note_aborted(aborted) {
-            tracing::warn!(partition = %self.partition, %error, "an aborted transaction is put into its index later");
+            tracing::warn!(partition = %self.partition, %error, "failed to write an aborted transaction to the transaction index; will retry");
         }
         Ok(())
     }
@@ -114,7 +114,7 @@ impl Log {
             return;
         }
         if let Err(error) = elsewhere(|| self.maybe_store_snapshot()) {
-            tracing::warn!(partition = %self.partition, %error, "an older snapshot of the producers has to do");
+            tracing::warn!(partition = %self.partition, %error, "failed to write a producer snapshot; recovery will use an older one");
         }
     }
 

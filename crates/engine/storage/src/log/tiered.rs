@@ -184,7 +184,7 @@ impl Log {
                 partition = %self.partition,
                 local_log_start_offset = new_start.0,
                 segments = expired.segments(),
-                "segments are in remote storage alone"
+                "deleted the local copies of tiered segments"
             );
         }
         let is_rest = self.log_start_offset >= active && self.active_segment_has_records();

@@ -155,7 +155,7 @@ impl Log {
             match self.store_epochs() {
                 // Opening the log trims the old epochs again, and the next write stores the checkpoint.
                 Err(error) if error.fault().passes() => {
-                    tracing::debug!(partition = %self.partition, %error, "leader epochs stored later");
+                    tracing::debug!(partition = %self.partition, %error, "failed to write the leader epoch checkpoint; will retry");
                 }
                 stored => stored?,
             }

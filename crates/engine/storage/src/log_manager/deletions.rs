@@ -62,7 +62,7 @@ impl LogManager {
                 Ok(()) => self.deleted.lock().extend(renamed),
                 // The next startup removes or quarantines them.
                 Err(error) => {
-                    tracing::warn!(log_dir = %dir.display(), logs = renamed.len(), %error, "deleted logs stay behind");
+                    tracing::warn!(log_dir = %dir.display(), logs = renamed.len(), %error, "failed to sync a log directory; its deleted logs stay on disk until the next start");
                 }
             }
         }
@@ -83,7 +83,7 @@ impl LogManager {
         }
         let put_aside = self.set_aside(&deletion.entry, &mut state, partition, Uuid::ZERO, DELETE_SUFFIX);
         put_aside.unwrap_or_else(|error| {
-            tracing::warn!(%partition, %error, "deleted log stays behind");
+            tracing::warn!(%partition, %error, "failed to rename a log for deletion");
             None
         })
     }

@@ -42,7 +42,7 @@ pub(super) fn finish_moves(fs: &dyn Fs, dirs: &[&Path]) -> Result<(), LogManager
                 if fs.exists(&new) { remove_log_dir(fs, &path) } else { rename_dir(fs, &path, &new) }
             });
             finished.and_then(|()| fs.sync_dir(dir)).map_err(failed)?;
-            tracing::info!(%partition, log_dir = %dir.display(), "a move to this log directory is finished");
+            tracing::info!(%partition, log_dir = %dir.display(), "completed an interrupted move of a replica to this log directory");
         }
     }
     Ok(())

@@ -145,7 +145,10 @@ impl LogManager {
     fn future_path(&self, partition: &TopicPartition, to: &LogDir) -> Result<PathBuf, LogManagerError> {
         let name = dir_name(partition);
         if name.len() + 1 + 32 + FUTURE_SUFFIX.len() > FILE_NAME_BYTES_MAX {
-            let source = io::Error::new(io::ErrorKind::InvalidFilename, "no room for the suffix of a copy");
+            let source = io::Error::new(
+                io::ErrorKind::InvalidFilename,
+                "the directory name is too long for the suffix of a future log",
+            );
             return Err(LogManagerError::Io { path: to.path().join(name), source });
         }
         // Avoid a name whose `-delete` counterpart is still awaiting removal.
@@ -230,13 +233,13 @@ impl LogManager {
         let failed = |source| LogManagerError::Log { partition: future.partition.clone(), source };
         let found = load_topic_id(&*self.fs, &future.path.join(PARTITION_METADATA))?;
         let reason = match found.filter(|found| *found != topic_id) {
-            Some(found) => format!("it is of the topic {found}"),
+            Some(found) => format!("it belongs to topic id {found}"),
             None => match open() {
                 Ok(log) => return Ok(log),
                 Err(error) => error.to_string(),
             },
         };
-        tracing::warn!(path = %future.path.display(), reason, "copy of a log that moves is begun anew");
+        tracing::warn!(path = %future.path.display(), reason, "failed to reuse a future log; restarting the move between log directories");
         self.fs
             .remove_dir_all(&future.path)
             .and_then(|()| self.fs.create_dir_all(&future.path))
@@ -267,7 +270,7 @@ impl LogManager {
             Ok(true) => self.deleted.lock().push(path),
             Ok(false) => {}
             Err(error) => {
-                tracing::warn!(path = %future.path.display(), %error, "copy of a log stays behind");
+                tracing::warn!(path = %future.path.display(), %error, "failed to remove a future log");
             }
         }
     }
@@ -337,7 +340,7 @@ impl LogManager {
         if let Some(before) = before
             && let Err(error) = log.succeed(before)
         {
-            tracing::warn!(%partition, %error, "state of producers not stored");
+            tracing::warn!(%partition, %error, "failed to store the producer state of a moved log");
         }
         let high_watermark = current.high_watermark();
         let log = ManagedLog::new(log, partition.clone(), Arc::clone(&future.dir), high_watermark);
@@ -359,7 +362,10 @@ impl LogManager {
             (log.earliest_offset(), log.log_end_offset())
         };
         if copy.log_end_offset() != log_end_offset {
-            let reason = format!("the copy ends at {}, the log at {log_end_offset}", copy.log_end_offset());
+            let reason = format!(
+                "the future log ends at {}, but the current log ends at {log_end_offset}",
+                copy.log_end_offset()
+            );
             return Err(failed(StorageError::Corrupt { path: future.path.clone(), position: 0, reason }));
         }
         copy.close_clean().map_err(|error| {

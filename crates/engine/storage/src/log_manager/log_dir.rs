@@ -239,7 +239,7 @@ impl LogDir {
         };
         let load = |name| {
             load_offsets(&**fs, &path.join(name)).unwrap_or_else(|error| {
-                tracing::warn!(%error, "checkpoint not usable, taken as empty");
+                tracing::warn!(%error, "failed to read a checkpoint file; treating it as empty");
                 Offsets::new()
             })
         };
@@ -357,7 +357,7 @@ impl LogDir {
         self.provenance.store(fs, &self.path)
     }
 
-    /// Whether the system has been up since before the last run ended.
+    /// Returns whether the machine has not rebooted since the last run.
     pub(super) fn is_same_boot(&self) -> bool {
         self.is_same_boot
     }
@@ -370,7 +370,7 @@ impl LogDir {
         }
         if let Err(error) = boot_marker::store(fs, &self.path) {
             let path = self.path.join(BOOT_ID);
-            tracing::warn!(path = %path.display(), %error, "a crash will cost a longer recovery");
+            tracing::warn!(path = %path.display(), %error, "failed to record the boot id; recovery after a crash will take longer");
         }
     }
 

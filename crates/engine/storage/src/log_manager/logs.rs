@@ -37,7 +37,8 @@ impl LogManager {
     /// in `-stray`. Does not wait for other logs.
     ///
     /// # Errors
-    /// The log's directory is offline, or opening it fails; `Unreadable` also for a while after it did.
+    /// The log's directory is offline, or the log fails to open. `Unreadable` is also returned for a while
+    /// after a failure.
     #[expect(clippy::needless_pass_by_value, reason = "callers build a configuration for this call")]
     pub fn get_or_create(
         &self,
@@ -139,8 +140,8 @@ impl LogManager {
         opened
     }
 
-    /// Whether the files of a closed log are those of `topic_id`. Files without an id are from before there were
-    /// any, or of a log that crashed while it was made.
+    /// Returns whether the files of a closed log belong to `topic_id`. Files without an ID predate topic IDs,
+    /// or belong to a log whose creation was interrupted by a crash.
     pub(super) fn is_of(
         &self,
         dir: &LogDir,
@@ -151,7 +152,8 @@ impl LogManager {
         Ok(load_topic_id(&*self.fs, &path)?.is_none_or(|found| found == topic_id))
     }
 
-    /// Whether there is a log of this partition, and of this topic of its name.
+    /// Returns whether this partition has a log that belongs to `topic_id`, and not to another topic of the
+    /// same name.
     #[must_use]
     pub fn has_log_of(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
         let Some(dir) = self.dir_of(partition) else { return false };

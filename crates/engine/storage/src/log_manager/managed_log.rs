@@ -34,7 +34,7 @@ pub struct ManagedLog {
     checkpointed: Mutex<Option<(u64, LogOffsets)>>,
     /// The log end offset at the last call to `maintain`.
     end_at_last_look: AtomicI64,
-    /// Where the unflushed records began that `flush_if_overdue` saw, and when it saw them first.
+    /// The first unflushed offset that `flush_if_overdue` saw, and when it first saw it.
     unflushed: Mutex<Option<(Offset, Monotonic)>>,
 }
 
@@ -203,7 +203,7 @@ impl ManagedLog {
         let cut = log.cut_unused_padding();
         let tidied = gone.as_ref().and(caught_up.as_ref()).and(cut.as_ref());
         if let Err(error) = tidied.and(log.maybe_store_snapshot().as_ref().map(drop)) {
-            tracing::warn!(partition = %self.partition, %error, "log not tidied up");
+            tracing::warn!(partition = %self.partition, %error, "failed to run log maintenance");
         }
         let (wants_flush, recovery_point) = (log.wants_flush(), log.recovery_point());
         let has_copied = log.has_copied_segments();
@@ -228,7 +228,7 @@ impl ManagedLog {
         self.lock().is_ok_and(|log| log.config().flush_ms != i64::MAX)
     }
 
-    /// Has the log flushed if records have waited for it as long as `flush.ms` allows.
+    /// Requests a flush if records have been unflushed for `flush.ms`.
     pub(super) fn flush_if_overdue(self: &Arc<Self>, now: Monotonic) {
         let Ok(log) = self.lock() else { return };
         let flush_ms = log.config().flush_ms;

@@ -25,7 +25,7 @@ pub(super) struct OldFiles {
 struct Waiting {
     files: Vec<PathBuf>,
     delay_ms: i64,
-    /// `None` until the next look, from which the delay counts.
+    /// `None` until the next check, which starts the delay.
     due: Option<Monotonic>,
 }
 
@@ -49,8 +49,8 @@ impl LogManager {
         !self.old_files.waiting.lock().is_empty()
     }
 
-    /// Removes the files of deleted segments that have waited long enough. To be called every second or so. Returns how
-    /// many were removed.
+    /// Removes the files of deleted segments whose delay has expired, and returns their number. Call this
+    /// about once a second.
     pub fn remove_old_files(&self, now: Monotonic) -> usize {
         let due: Vec<Waiting> = {
             let mut waiting = self.old_files.waiting.lock();
@@ -65,7 +65,7 @@ impl LogManager {
                 Ok(()) => removed += 1,
                 // The next startup finds the file again.
                 Err(error) => {
-                    tracing::warn!(path = %path.display(), %error, "file of a deleted segment stays behind");
+                    tracing::warn!(path = %path.display(), %error, "failed to remove a file of a deleted segment");
                 }
             }
         }

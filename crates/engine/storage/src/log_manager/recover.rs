@@ -37,7 +37,7 @@ impl LogManager {
                     let work = move || self.recover_some(&logs, known, now, reports);
                     let started = thread::Builder::new().name("recovery".into()).spawn_scoped(scope, work);
                     if let Err(error) = started {
-                        tracing::warn!(%error, "fewer logs than wished are recovered at a time");
+                        tracing::warn!(%error, "failed to start a recovery thread; recovery parallelism is reduced");
                     }
                 }
             }
@@ -61,7 +61,7 @@ impl LogManager {
                 Err(LogManagerError::Unreadable { .. }) => {}
                 Err(error) => {
                     let (topic, partition) = (&partition.topic, partition.partition);
-                    tracing::error!(%topic, partition, %error, "log not recovered");
+                    tracing::error!(%topic, partition, %error, "failed to recover a log");
                 }
             }
         }

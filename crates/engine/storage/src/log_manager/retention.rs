@@ -123,13 +123,14 @@ impl LogManager {
         match self.get_or_create(partition, topic_id, config, now) {
             Ok(log) => Some(log),
             Err(error) => {
-                tracing::warn!(topic = %partition.topic, partition = partition.partition, %error, "old segments stay");
+                tracing::warn!(topic = %partition.topic, partition = partition.partition, %error, "failed to apply retention; expired segments are kept");
                 None
             }
         }
     }
 
-    /// Has the logs flushed whose records have waited as long as `flush.ms` allows. To be called every second or so.
+    /// Requests a flush of the logs with records that have been unflushed for `flush.ms`. Call this about
+    /// once a second.
     pub fn flush_overdue(&self, now: Monotonic) {
         use std::sync::atomic::Ordering::Relaxed;
         if self.has_flush_times.load(Relaxed) {
@@ -147,7 +148,7 @@ impl ManagedLog {
             Err(error) => {
                 drop(log);
                 self.check_disk(&error);
-                tracing::warn!(partition = %self.partition(), %error, "old segments stay");
+                tracing::warn!(partition = %self.partition(), %error, "failed to apply retention; expired segments are kept");
                 Expired::default()
             }
         }

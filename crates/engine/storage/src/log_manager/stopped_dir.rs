@@ -28,7 +28,7 @@ pub struct StoppedDir {
 pub enum StoppedDirError {
     #[error("log directory {} is in use: stop the node first", .0.display())]
     InUse(PathBuf),
-    #[error("log directory {} belongs to no node yet: it has no {META_PROPERTIES}", .0.display())]
+    #[error("log directory {} is not formatted: it has no {META_PROPERTIES}", .0.display())]
     NotFormatted(PathBuf),
     #[error("{}: {source}", path.display())]
     Io { path: PathBuf, source: io::Error },

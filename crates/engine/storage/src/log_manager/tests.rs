@@ -171,7 +171,7 @@ fn a_directory_in_use_is_refused_by_name() {
     };
     let first = open_real().unwrap();
     let message = open_real().unwrap_err().to_string();
-    assert!(message.contains("held by another process") && message.contains(LOCK_FILE), "{message}");
+    assert!(message.contains("locked by another process") && message.contains(LOCK_FILE), "{message}");
     drop(first);
     let again = open_real().unwrap();
     let lock = std::fs::File::open(dir.join(LOCK_FILE)).unwrap();

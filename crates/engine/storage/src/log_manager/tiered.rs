@@ -19,7 +19,7 @@ impl ManagedLog {
         while let Some(end) = self.lock().ok().and_then(|log| log.end_of_copied_segment()) {
             if let Err(error) = self.put_first_segment_aside(end, gone) {
                 self.check_disk(&error);
-                tracing::warn!(partition = %self.partition(), %error, "segment that is in remote storage stays on this disk");
+                tracing::warn!(partition = %self.partition(), %error, "failed to delete the local copy of a tiered segment");
                 return;
             }
         }

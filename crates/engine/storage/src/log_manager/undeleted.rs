@@ -81,7 +81,7 @@ impl LogManager {
             });
             self.deleted.lock().push(path);
             if let Err(error) = written {
-                tracing::debug!(%topic_id, %error, "not noted which partitions of a deleted topic were never written to");
+                tracing::debug!(%topic_id, %error, "failed to record which partitions of a deleted topic were never written to");
             }
         }
     }
@@ -146,7 +146,7 @@ impl LogManager {
             self.fs.open(&path, Open::CreateNew)?.write_at(&[IoSlice::new(note.as_bytes())], 0)
         });
         if let Err(error) = written {
-            tracing::debug!(path = %path.display(), %error, "a deleted log will be checked from its beginning if it comes back");
+            tracing::debug!(path = %path.display(), %error, "failed to record the state of a deleted log; it will be verified in full if the topic is restored");
         }
     }
 
@@ -237,7 +237,7 @@ impl LogManager {
         let found = match self.bring_back(partition, topic_id) {
             Ok(found) => found,
             Err(error) => {
-                tracing::warn!(%partition, %error, "log of a topic that comes back is not there yet");
+                tracing::warn!(%partition, %error, "failed to restore a log of a deleted topic; will retry");
                 return false;
             }
         };
@@ -245,7 +245,7 @@ impl LogManager {
             self.release_deleted(topic_id);
         }
         if !found {
-            tracing::error!(%partition, "the topic comes back, but there are no files of this log here any more");
+            tracing::error!(%partition, "failed to restore a log of a deleted topic: its files are no longer on this broker");
             self.placed.lock().push(Placed { partition: partition.clone(), topic_id, dir: Uuid::LOST_DIR });
         }
         found

@@ -50,7 +50,7 @@ pub(super) enum Search {
 impl Unreadable {
     /// See [`LogManager::comes_back`].
     pub(super) fn comes_back(&self, partitions: &[TopicPartition], topic_id: Uuid) {
-        let reason = "the files of the deleted topic are being looked for".to_owned();
+        let reason = "still searching for the files of the deleted topic".to_owned();
         let attempt = Attempt { topic_id, reason, wait_ms: 0, next: Millis(0), search: Some(Search::Due) };
         // Insert all under one lock: the topic's search counts as finished when none is due.
         self.0.lock().extend(partitions.iter().map(|partition| (partition.clone(), attempt.clone())));
@@ -125,7 +125,7 @@ impl LogManager {
         let error = match opened {
             Ok(opened) => {
                 if attempts.remove(partition).is_some() {
-                    tracing::info!(%partition, "log can be opened again");
+                    tracing::info!(%partition, "opened a log that previously failed to open");
                 }
                 return Ok(opened);
             }
@@ -135,7 +135,7 @@ impl LogManager {
         let before = attempts.get(partition).filter(|last| last.topic_id == topic_id);
         let wait_ms = before.map_or(0, |last| last.wait_ms * 2).clamp(WAIT_MIN_MS, WAIT_MAX_MS);
         if before.is_none_or(|last| last.reason.is_empty()) {
-            tracing::error!(%partition, %error, "log not opened, its replica is offline: {}", self.remedy(partition, &error));
+            tracing::error!(%partition, %error, "failed to open a log, so its replica is offline; {}", self.remedy(partition, &error));
             self.placed.lock().push(Placed { partition: partition.clone(), topic_id, dir: Uuid::LOST_DIR });
         }
         let reason = error.to_string();
@@ -152,13 +152,14 @@ impl LogManager {
         if io_error(error).is_some_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
             let user = platform::process::user_id();
             return format!(
-                "give its files to the user of this process, `chown -R {user} {}`",
+                "make the broker's user the owner of its files: `chown -R {user} {}`",
                 dir.display()
             );
         }
         format!(
-            "it refetches once another replica leads, if need be after `ottla partition elect --unclean`. Otherwise restore {} from a backup, or create the file {} and \
-             restart to keep only the intact prefix",
+            "the replica refetches its data once another replica leads, if necessary after `ottla partition \
+             elect --unclean`. Otherwise restore {} from a backup, or create the file {} and restart to keep only \
+             the intact prefix",
             dir.display(),
             dir.with_file_name(RESTORED).display()
         )

@@ -19,9 +19,9 @@ const ENTRY_LEN: usize = 46;
 /// A snapshot that cannot be used; the state is then rebuilt from the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SnapshotError {
-    #[error("producer snapshot is cut short or has bytes left")]
+    #[error("producer snapshot is truncated or has trailing bytes")]
     Length,
-    #[error("producer snapshot version {0} is not known")]
+    #[error("unknown producer snapshot version {0}")]
     Version(i16),
     #[error("producer snapshot has a wrong CRC")]
     Crc,

@@ -29,7 +29,7 @@ pub(super) fn remove_deleted(
 ) -> Result<(), StorageError> {
     while segments.get(1).is_some_and(|next| next.base_offset <= log_start_offset) {
         let segment = segments.remove(0);
-        tracing::info!(path = %segment.path().display(), %log_start_offset, "segment of deleted records removed");
+        tracing::info!(path = %segment.path().display(), %log_start_offset, "removing a segment below the log start offset");
         segment.remove()?;
     }
     Ok(())

@@ -71,7 +71,7 @@ impl Check<'_> {
             Err(Mismatch::Empty) if self.trust == Trust::Closed || self.is_behind_flushed() => {
                 return Ok(None);
             }
-            Err(Mismatch::Empty) => "there are zeros in place of a batch".to_owned(),
+            Err(Mismatch::Empty) => "found zeros instead of a batch".to_owned(),
             Err(Mismatch::NotABatch(reason)) => reason,
         };
         if self.trust == Trust::Closed || !self.is_behind_flushed() {
@@ -126,7 +126,7 @@ impl Check<'_> {
         }
         if header.next_offset() > self.trusted_below || self.is_last_written(&header, position)? {
             let Some(checked) = self.window.check_crc(self.file, self.path, position, header.size())? else {
-                return Ok(Err(Mismatch::NotABatch("the file is shorter than it says".into())));
+                return Ok(Err(Mismatch::NotABatch("the file is shorter than its reported size".into())));
             };
             if let Err(error) = checked {
                 return Ok(Err(Mismatch::NotABatch(error.to_string())));
@@ -140,7 +140,7 @@ impl Check<'_> {
     fn contradicts(&self, header: &BatchHeader, position: u64) -> Option<String> {
         let next = self.expected.unwrap_or(header.base_offset);
         if position + header.size() as u64 > self.file_len {
-            return Some("the batch reaches behind the end of the file".into());
+            return Some("the batch extends past the end of the file".into());
         }
         if header.base_offset < next || (header.base_offset > next && !self.gaps) {
             return Some(format!("base offset {}, expected {next}", header.base_offset));
@@ -152,8 +152,12 @@ impl Check<'_> {
         if header.next_offset() == Offset(i64::MAX) {
             return Some(format!("base offset {} is out of range", header.base_offset));
         }
-        (header.partition_leader_epoch < self.epoch)
-            .then(|| format!("leader epoch {} behind {}", header.partition_leader_epoch, self.epoch))
+        (header.partition_leader_epoch < self.epoch).then(|| {
+            format!(
+                "leader epoch {} is older than the preceding epoch {}",
+                header.partition_leader_epoch, self.epoch
+            )
+        })
     }
 }
 

@@ -17,7 +17,7 @@ pub(super) fn load_epochs(location: &LogLocation) -> Result<Option<LeaderEpochCa
         Ok(epochs) => Ok(epochs),
         Err(error @ TextFileError::Io { .. }) => Err(error.into()),
         Err(error) => {
-            tracing::warn!(%error, "leader epochs are read from the batches");
+            tracing::warn!(%error, "failed to parse the leader epoch checkpoint; rebuilding it from the log");
             Ok(None)
         }
     }

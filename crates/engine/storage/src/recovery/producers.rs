@@ -49,7 +49,9 @@ impl Recovery {
                     self.scanned.push(file);
                 }
                 // A full disk must not prevent the log from being served.
-                Err(error) if error.fault().passes() => tracing::warn!(%error, "an older snapshot has to do"),
+                Err(error) if error.fault().passes() => {
+                    tracing::warn!(%error, "failed to write a producer snapshot; recovery will use an older one")
+                }
                 Err(error) => return Err(error),
             }
         }

@@ -84,7 +84,7 @@ impl Recovery {
         index: usize,
         end: Offset,
     ) -> Result<(), StorageError> {
-        let reason = format!("the log ends at {end}: what follows there was never flushed, or is damaged");
+        let reason = format!("the log ends at {end}: later data was never flushed or is corrupt");
         // Remove the last segment first, so that a crash midway leaves no gap.
         while segments.len() > index.max(1) {
             let Some(last) = segments.pop() else { break };
@@ -125,7 +125,7 @@ impl Recovery {
             window: Window::default(),
             stopped_at: None,
         };
-        // Where the batch before ended, if it was looked at.
+        // The end offset of the previous batch, if it was read.
         let mut before = (position == 0).then_some(start);
         while let Some(header) = check.next(segment.size)? {
             if let Some(before) = before.filter(|_| self.trust == Trust::Flushed) {
@@ -174,12 +174,12 @@ impl Recovery {
         }
         let tail = (segment.size, file_len);
         if has_batch(file, &path, tail, end)? {
-            let reason = reason.unwrap_or_else(|| "there are zeros in place of a batch".to_owned());
+            let reason = reason.unwrap_or_else(|| "found zeros instead of a batch".to_owned());
             return set_tail_aside(&self.location, (file, &path), tail, end, &reason);
         }
         if let Some(reason) = reason {
             let (position, bytes) = (segment.size, file_len - segment.size);
-            tracing::warn!(path = %path.display(), position, bytes, reason, "torn end of a log cut off");
+            tracing::warn!(path = %path.display(), position, bytes, reason, "truncating a torn write at the end of a log");
         }
         Ok(())
     }

@@ -31,14 +31,14 @@ pub(super) fn set_aside(location: &LogLocation, segment: &Segment, reason: &str)
     let path = segment.path();
     let file = segment.file()?;
     if location.is_of_copy {
-        tracing::info!(path = %path.display(), bytes = segment.size, reason, "segment of a copy removed");
+        tracing::info!(path = %path.display(), bytes = segment.size, reason, "removing an unusable segment from a future log");
     } else if has_batch(&*file, &path, (0, segment.size), segment.base_offset)? {
         let kept_as = free_name(location, segment.base_offset);
         location.fs.rename(&path, &kept_as).map_err(|error| StorageError::io(&path, error))?;
         let (path, kept_as) = (path.display(), kept_as.display());
-        tracing::warn!(%path, %kept_as, bytes = segment.size, reason, "segment set aside");
+        tracing::warn!(%path, %kept_as, bytes = segment.size, reason, "quarantined a segment");
     } else {
-        tracing::info!(path = %path.display(), bytes = segment.size, reason, "segment without a record removed");
+        tracing::info!(path = %path.display(), bytes = segment.size, reason, "removing a segment that has no records");
     }
     segment.remove()
 }
@@ -64,7 +64,7 @@ pub(super) fn set_tail_aside(
         return Err(StorageError::io(&kept_as, error));
     }
     let (path, kept_as) = (path.display(), kept_as.display());
-    tracing::warn!(%path, position = from, bytes = to - from, %kept_as, reason, "damaged end of a log set aside");
+    tracing::warn!(%path, position = from, bytes = to - from, %kept_as, reason, "quarantined the corrupt tail of a log");
     Ok(())
 }
 

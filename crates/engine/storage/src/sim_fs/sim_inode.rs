@@ -69,7 +69,7 @@ impl SimInode {
         self.unsynced.retain(|change| matches!(change, Change::Resize { .. }));
     }
 
-    /// The file as a power cut could leave it; `dice` decides.
+    /// Returns a state in which a power loss could leave the file, chosen by `dice`.
     ///
     /// Every sector holds what it held after some number of the unsynced changes, so writes may be lost, torn or
     /// reordered. The length is that after some number of them; bytes cut off by a shrink that survived are zero

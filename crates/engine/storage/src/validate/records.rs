@@ -141,7 +141,7 @@ struct WrongRecords {
 
 impl WrongRecords {
     #[cold]
-    #[expect(clippy::needless_pass_by_value, reason = "a fault is made to be added")]
+    #[expect(clippy::needless_pass_by_value, reason = "a fault is only created to be added")]
     fn add(&mut self, index: i32, fault: Fault) {
         self.count += 1;
         self.is_timestamp |= matches!(fault, Fault::OutOfRange { .. } | Fault::TimestampType { .. });

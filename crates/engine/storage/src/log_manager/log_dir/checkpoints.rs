@@ -101,8 +101,8 @@ impl LogDir {
         self.checkpoints.lock().recovery_points.get(partition).copied()
     }
 
-    /// Whether the last run ended with this log closed. One that the checkpoint does not have, though it has others, was put
-    /// here since.
+    /// Returns whether the last run closed this log cleanly. A log that is missing from a non-empty
+    /// checkpoint was added to the directory afterwards.
     pub(in crate::log_manager) fn was_closed(&self, partition: &TopicPartition) -> bool {
         let checkpoints = self.checkpoints.lock();
         let points = &checkpoints.recovery_points;

@@ -72,7 +72,7 @@ impl LogDir {
     /// is transient.
     pub(in crate::log_manager) fn failed(&self, error: &StorageError) {
         if error.fault().passes() {
-            tracing::warn!(log_dir = %self.path().display(), %error, "not written, and tried again later");
+            tracing::warn!(log_dir = %self.path().display(), %error, "failed to write to a log directory; will retry");
         } else {
             self.take_offline(&io::Error::other(error.to_string()));
         }
