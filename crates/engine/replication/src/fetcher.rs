@@ -2,9 +2,9 @@
 //!
 //! ```text
 //!          ┌────────────────────────────── again ◀──────────────────────────────┐
-//! changed partitions ─▶ LeaderEndpoint::fetch ─▶ append / cut / begin anew ─▶ fsync, where that counts
+//! changed partitions ─▶ LeaderEndpoint::fetch ─▶ append, truncate, restart ─▶ fsync, where that counts
 //!                              │ error                    │ error
-//!                              ▼ all wait                 ▼ the partition waits, or is set aside
+//!                              ▼ all wait                 ▼ the partition waits, or is dropped
 //! ```
 //!
 //! The endpoint keeps a fetch session with the leader and receives only the partitions whose fetch position
@@ -293,11 +293,11 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         match error {
             // The error has already been logged where it was detected.
             error if error.passes() => {
-                tracing::debug!(partition = ?key, %error, "replica followed later");
+                tracing::debug!(partition = ?key, %error, "failed to replicate a partition; will retry");
                 self.delay(key);
             }
             PartitionError::Storage(error) if !error.is_disk_failure() => {
-                tracing::error!(partition = ?key, %error, "what the leader sent was not taken");
+                tracing::error!(partition = ?key, %error, "failed to append records fetched from the leader; will retry");
                 self.delay(key);
             }
             error => self.set_aside(key, error),
@@ -313,7 +313,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 | PartitionError::Deleted
         );
         if let Some(followed) = self.partitions.get(&key).filter(|_| !is_news) {
-            tracing::error!(partition = %followed.partition.id(), %error, "replica set aside");
+            tracing::error!(partition = %followed.partition.id(), %error, "failed to replicate a partition; stopped fetching it");
         }
         self.forget(key);
     }
@@ -372,7 +372,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             self.failures = 1;
             return;
         }
-        tracing::debug!(%error, "the leader was not reached");
+        tracing::debug!(%error, "failed to fetch from the leader");
         let wait = BACKOFF_MIN.saturating_mul(1 << self.failures.min(10)).min(self.backoff_max);
         self.failures = self.failures.saturating_add(1);
         tokio::select! {
@@ -440,7 +440,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                     self.delay(key);
                 }
                 Answer::Refused(reason) => {
-                    tracing::debug!(partition = %partition.id(), reason, "the leader refused");
+                    tracing::debug!(partition = %partition.id(), reason, "the leader rejected a fetch");
                     self.delay(key);
                 }
             }

@@ -50,9 +50,10 @@ pub fn truncation_offset(log: &impl Epochs, diverging: (LeaderEpoch, Offset)) ->
     }
     let (epoch, epoch_end) = log.end_offset_for_epoch(leader_epoch);
     let agreed = match epoch {
-        // All epochs here are older than the one that the leader names: nothing of them is in doubt yet.
+        // All local epochs are older than the leader's, so none of them is known to diverge yet.
         LeaderEpoch::NONE => leader_end,
-        // The follower does not have the leader's epoch: up to the end of the one before it may agree.
+        // The follower lacks the leader's epoch, so the logs can agree only up to the end of the previous
+        // one.
         epoch if epoch != leader_epoch => epoch_end,
         _ => epoch_end.min(leader_end),
     };
@@ -62,7 +63,7 @@ pub fn truncation_offset(log: &impl Epochs, diverging: (LeaderEpoch, Offset)) ->
 /// Returns the high watermark of a follower whose log ends at `log_end_offset`.
 #[must_use]
 pub fn high_watermark(known: Offset, of_leader: Offset, log_end_offset: Offset) -> Offset {
-    // A new leader may know less than the one before; what was committed stays so.
+    // A new leader may report a lower high watermark, but committed records stay committed.
     known.max(of_leader).min(log_end_offset)
 }
 

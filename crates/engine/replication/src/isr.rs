@@ -25,11 +25,12 @@ pub struct Follower {
     pub log_start_offset: Offset,
     /// The broker epoch in the follower's last fetch, or −1 if it sent none.
     pub broker_epoch: BrokerEpoch,
-    /// When it had everything that there was at that moment.
+    /// The last time at which the follower had all of the leader's records.
     caught_up_at: Monotonic,
-    /// The leader's end at a fetch, and when that was: once the follower has that much, it was caught up then.
+    /// The leader's log end offset at an earlier fetch, and its time. A follower that reaches the offset
+    /// counts as caught up at that time.
     mark: (Offset, Monotonic),
-    /// It is not in the ISR but about to be: the high watermark must not run away from it.
+    /// The follower is about to join the ISR, so the high watermark must wait for it.
     is_joining: bool,
 }
 
@@ -84,14 +85,14 @@ impl Follower {
             durable_end: Offset::NONE,
             log_start_offset: Offset::NONE,
             broker_epoch: BrokerEpoch(-1),
-            // Who was in sync gets the time that it needs to say so again.
+            // An in-sync follower gets the full lag time to fetch from the new leader.
             caught_up_at: if is_in_sync { now } else { Monotonic(i64::MIN / 2) },
             mark: (log_end_offset, now),
             is_joining: false,
         }
     }
 
-    /// How much of the log counts as replicated here.
+    /// Returns the offset up to which this follower counts as having replicated the log.
     #[must_use]
     pub fn counted(&self, counts_durable: bool) -> Offset {
         if counts_durable { self.log_end_offset.min(self.durable_end) } else { self.log_end_offset }
@@ -197,14 +198,14 @@ impl Isr {
         Some(ids.into_iter().map(|id| (id, epoch(id))).collect())
     }
 
-    /// Whether the replica counts for the high watermark.
+    /// Returns whether the replica counts for the high watermark.
     pub(crate) fn counts(&self, follower: &Follower) -> bool {
         follower.is_joining
             || self.proposal == Some(Proposal::Expand(follower.id))
             || self.committed.contains(&follower.id)
     }
 
-    /// Takes note of a fetch; `true` if it makes for a new proposal. Unknown replicas are ignored.
+    /// Records a fetch and returns whether it led to a new proposal. Unknown replicas are ignored.
     pub(crate) fn fetched(&mut self, fetch: FollowerFetch, leader: LeaderView) -> bool {
         let is_member = self.committed.contains(&fetch.id);
         let Some(follower) = self.followers.iter_mut().find(|follower| follower.id == fetch.id) else {
@@ -221,7 +222,7 @@ impl Isr {
         true
     }
 
-    /// Looks for members that lag; `true` if that makes for a new proposal.
+    /// Checks for lagging ISR members and returns whether that led to a new proposal.
     pub(crate) fn tick(&mut self, leader: LeaderView, now: Monotonic) -> bool {
         for follower in &mut self.followers {
             follower.is_joining &= follower.is_caught_up(leader, now);

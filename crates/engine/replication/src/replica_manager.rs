@@ -117,10 +117,10 @@ impl ReplicaManager {
         (of_topics.collect(), *self.deleted.lock())
     }
 
-    /// Takes over a whole image at the start. Logs that it does not know are set aside, their files kept. A partition whose
-    /// log was in a directory that does not work is offline: it must not begin anew in another. If all directories work and
-    /// its own is not among them, its disk was replaced: it refetches from the leader, or restarts empty if it is the only
-    /// replica. Returns as [`Self::apply`].
+    /// Loads a full metadata image at startup. Logs that are not in it are quarantined as strays. A replica
+    /// whose log was in a failed directory goes offline and must not be recreated in another. If all
+    /// directories are online and its own is not among them, its disk was replaced, and it refetches from the
+    /// leader; without a leader it waits for the operator. Returns the same as [`Self::apply`].
     pub fn load(&self, image: &MetadataImage) -> bool {
         self.update_throttled_rates();
         let has_deleted = self.delete_missed(image);
@@ -148,7 +148,7 @@ impl ReplicaManager {
     fn keep_as_stray(&self, stray: &TopicPartition) {
         match self.host.log_manager.set_aside_stray(stray) {
             Ok(()) => {
-                tracing::warn!(topic = %stray.topic, partition = stray.partition, "log of no known topic set aside");
+                tracing::warn!(topic = %stray.topic, partition = stray.partition, "quarantined a stray log that belongs to no known topic");
             }
             Err(LogManagerError::Unknown { .. }) => {}
             Err(error) => {
@@ -157,8 +157,9 @@ impl ReplicaManager {
         }
     }
 
-    /// Topics that may come back, and were deleted while this broker was away or just before it was killed: their logs are no
-    /// strays. Of a topic without any log here nobody knows whether it had some.
+    /// Deletes the logs of restorable topics that were deleted while this broker was down, or just before it
+    /// was killed. These logs are not strays. If a topic has no log here at all, it is unknown whether it
+    /// ever had one.
     fn delete_missed(&self, image: &MetadataImage) -> bool {
         let log_manager = &self.host.log_manager;
         let mut has_deleted = false;
@@ -190,7 +191,7 @@ impl ReplicaManager {
                 // The log was moved by hand, or its disk is back. Opening it reports its directory to the controller.
                 log_manager.was_unreadable(id, topic.id);
             } else if !all_online {
-                tracing::error!(topic = %topic.name, partition = id.partition, log_dir = %dir, "log is in a directory that is offline");
+                tracing::error!(topic = %topic.name, partition = id.partition, log_dir = %dir, "replica is offline because its log directory is offline");
                 partition.close_offline();
             } else if image.leader.is_none() {
                 // Even a sole replica must not restart empty by itself: an unmounted volume looks like a new disk.
@@ -213,7 +214,8 @@ impl ReplicaManager {
         partitions
     }
 
-    /// Follows a change of the metadata. Returns whether logs were deleted: `LogManager::finish_deletions` is to be called soon.
+    /// Applies a metadata change. Returns whether logs were deleted; if so, call
+    /// `LogManager::finish_deletions` soon.
     pub fn apply(&self, delta: &MetadataDelta) -> bool {
         let mut has_deleted = !delta.topics_deleted.is_empty();
         let disposal = if delta.is_from_snapshot { Disposal::KeepAsStray } else { Disposal::Delete };
@@ -268,7 +270,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Returns whether a replica of this broker went.
+    /// Returns whether a replica was removed from this broker.
     fn add(&self, image: &Arc<TopicImage>, disposal: Disposal) -> bool {
         let topic = self.topic_by_id(image.id).unwrap_or_else(|| self.insert(image));
         let existing = topic.partitions();
@@ -306,7 +308,7 @@ impl ReplicaManager {
                 self.keep_as_stray(partition);
                 continue;
             }
-            tracing::info!(%partition, "replica moved away, its log is deleted");
+            tracing::info!(%partition, "replica was reassigned to another broker; deleting its log");
             self.host.log_manager.delete_later(partition);
         }
         !gone.is_empty()

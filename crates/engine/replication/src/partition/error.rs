@@ -16,19 +16,19 @@ pub enum PartitionError {
     #[error("offset {offset} is outside of {log_start_offset}..={log_end_offset}")]
     OffsetOutOfRange { offset: Offset, log_start_offset: Offset, log_end_offset: Offset },
     /// Returned to a follower, which then restarts at the leader's local log start offset.
-    #[error("offset {offset} is in remote storage alone")]
+    #[error("offset {offset} is only in remote storage")]
     MovedToTieredStorage { offset: Offset },
-    #[error("the record is in remote storage, which this broker does not have")]
+    #[error("the record is in remote storage, which is not configured on this broker")]
     NoRemoteStorage,
-    #[error("the record in remote storage is damaged")]
+    #[error("the record in remote storage is corrupt")]
     DamagedInRemoteStorage,
-    #[error("the record is not in remote storage any more, or cannot be read there")]
+    #[error("the record is missing from remote storage or cannot be read")]
     MissingInRemoteStorage,
-    #[error("a new leader whose high watermark has not reached the start of its epoch does not know the end")]
+    #[error("the end offset is unknown until the new leader's high watermark reaches the start of its epoch")]
     EndUnknown,
     #[error("fewer replicas are in sync than min.insync.replicas")]
     NotEnoughReplicas,
-    #[error("written, but fewer replicas are in sync than min.insync.replicas")]
+    #[error("the records were written, but fewer replicas are in sync than min.insync.replicas")]
     NotEnoughReplicasAfterAppend,
     #[error("broker {0} has no replica of the partition")]
     NotReplica(BrokerId),

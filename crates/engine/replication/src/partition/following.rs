@@ -213,9 +213,9 @@ impl Partition {
         drop(log);
         let end = open.log.truncate_to(offset).map_err(|error| failed(&open.log, error))?;
         let high_watermark = open.high_watermark();
-        tracing::info!(partition = %self.id, %leader_epoch, from = %end_before, to = %end, "log cut: the leader has another history");
+        tracing::info!(partition = %self.id, %leader_epoch, from = %end_before, to = %end, "truncated a log that diverged from the leader's");
         if end < high_watermark {
-            tracing::warn!(partition = %self.id, %high_watermark, to = %end, "committed records were cut: an unclean leader was elected");
+            tracing::warn!(partition = %self.id, %high_watermark, to = %end, "truncated committed records after an unclean leader election");
         }
         limit(open, end);
         Ok(())
@@ -237,7 +237,7 @@ impl Partition {
         if log.log_end_offset() >= log_start_offset {
             return Ok(());
         }
-        tracing::info!(partition = %self.id, %log_start_offset, "log begun anew at the leader's start");
+        tracing::info!(partition = %self.id, %log_start_offset, "restarting a log at the leader's log start offset");
         let restarted = log.truncate_fully_and_start_at(log_start_offset, now);
         restarted.map_err(|error| failed(&open.log, error))?;
         drop(log);

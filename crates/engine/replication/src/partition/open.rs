@@ -57,8 +57,7 @@ impl OpenPartition {
 }
 
 impl Partition {
-    /// Follows the metadata: who leads, which replicas there are, and which are in sync. Older news than what is known
-    /// are nothing to follow.
+    /// Applies the partition's metadata: its leader, replicas and ISR. Stale metadata is ignored.
     pub fn follow(&self, image: &Arc<PartitionImage>) {
         let mut state = self.lock();
         let now = (self.host.monotonic_clock)();
@@ -88,7 +87,7 @@ impl Partition {
         self.carry_out(&mut state, effects);
     }
 
-    /// The leadership goes on, with another ISR or other replicas.
+    /// Applies a change of the ISR or the replicas while this broker remains the leader.
     fn replicas_changed(&self, state: &mut State, now: Monotonic) {
         let image = Arc::clone(&state.image);
         let replicas = (image.replicas.as_slice(), image.isr.as_slice(), image.partition_epoch);

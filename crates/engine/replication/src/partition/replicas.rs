@@ -116,7 +116,7 @@ impl Partition {
             match self.open_log(&state, now) {
                 Ok(open) => state.open = Some(open),
                 Err(error) => {
-                    tracing::warn!(partition = %self.id, %error, "log not opened");
+                    tracing::warn!(partition = %self.id, %error, "failed to open a log");
                     return;
                 }
             }

@@ -183,7 +183,7 @@ impl Partition {
         let open = self.open_mut(&mut state)?;
         let at = start.local_log_start_offset;
         let mut log = open.log.lock()?;
-        tracing::info!(partition = %self.id, offset = %at, from = %log.log_end_offset(), "log begun behind what is in remote storage");
+        tracing::info!(partition = %self.id, offset = %at, from = %log.log_end_offset(), "restarting a log at the leader's local log start offset; earlier records are in remote storage");
         let begun = log.begin_behind_remote_storage(start, now);
         drop(log);
         begun.map_err(|error| failed(&open.log, error))?;
