@@ -9,30 +9,32 @@ use url::Url;
 /// The reason an address is invalid, with the expected form.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
-    #[error("it is no URL ({0}): expected s3://bucket/prefix or file:///dir")]
+    #[error("not a valid URL ({0}): expected s3://bucket/prefix or file:///dir")]
     Url(String),
-    #[error("`{0}:` is no store that is known: expected s3://bucket/prefix or file:///dir")]
+    #[error("unsupported scheme `{0}:`: expected s3://bucket/prefix or file:///dir")]
     Scheme(String),
-    #[error("it has a user or a password: give credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")]
+    #[error(
+        "the URL must not contain a user name or password: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+    )]
     Credentials,
-    #[error("it names no bucket: expected s3://bucket/prefix")]
+    #[error("the URL has no bucket: expected s3://bucket/prefix")]
     Bucket,
-    #[error("`{0}` is no name for a prefix")]
+    #[error("invalid prefix `{0}`")]
     Prefix(String),
-    #[error("it names no folder of this machine: expected file:///dir, with three slashes")]
+    #[error("the URL is not a local directory: expected file:///dir, with three slashes")]
     Folder,
-    #[error("parameter `{name}` is not known: {known}")]
+    #[error("unknown parameter `{name}`: {known}")]
     Parameter { name: String, known: &'static str },
     #[error("parameter `{name}` is `{value}`: expected true or false")]
     Boolean { name: &'static str, value: String },
     #[error("parameter `endpoint` is `{0}`: expected http://host:port or https://host:port")]
     Endpoint(String),
-    #[error("parameter `endpoint` is not encrypted: add allow_http=true if that is meant")]
+    #[error("parameter `endpoint` is not encrypted: add allow_http=true if that is intended")]
     NotEncrypted,
 }
 
-const S3_PARAMETERS: &str = "region, endpoint, allow_http, virtual_hosted_style and read_only are";
-const FOLDER_PARAMETERS: &str = "a folder has none but read_only";
+const S3_PARAMETERS: &str = "expected region, endpoint, allow_http, virtual_hosted_style or read_only";
+const FOLDER_PARAMETERS: &str = "a file:// URL accepts only read_only";
 const READ_ONLY: &str = "read_only";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -163,13 +165,13 @@ mod tests {
         let refused = |text| Address::parse(text).unwrap_err().to_string();
         for (text, says) in [
             ("", "expected s3://bucket/prefix or file:///dir"),
-            ("gs://logs", "`gs:` is no store that is known"),
-            ("s3:///prefix", "names no bucket"),
+            ("gs://logs", "unsupported scheme `gs:`"),
+            ("s3:///prefix", "has no bucket"),
             ("file://dir", "three slashes"),
-            ("file:///dir?region=x", "a folder has none"),
-            ("s3://logs?regoin=x", "parameter `regoin` is not known: region, endpoint"),
+            ("file:///dir?region=x", "accepts only read_only"),
+            ("s3://logs?regoin=x", "unknown parameter `regoin`: expected region, endpoint"),
             ("file:///dir?read_only=1", "expected true or false"),
-            ("s3://logs?readonly=true", "parameter `readonly` is not known"),
+            ("s3://logs?readonly=true", "unknown parameter `readonly`"),
             ("s3://logs?allow_http=yes", "expected true or false"),
             ("s3://logs?endpoint=localhost", "expected http://host:port"),
             ("s3://logs?endpoint=http://localhost", "add allow_http=true"),

@@ -54,7 +54,7 @@ impl<V: Clone> Found<V> {
         let loaded = loading.wait_for(Option::is_some).await.ok().and_then(|loaded| loaded.clone());
         loaded.unwrap_or_else(|| {
             let (action, object) = ("read", "an object".to_owned());
-            Err(RemoteError::Unavailable { action, object, reason: "the program stops".into() })
+            Err(RemoteError::Unavailable { action, object, reason: "the process is shutting down".into() })
         })
     }
 }

@@ -8,39 +8,40 @@ use model::{Offset, Uuid};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RemoteError {
     /// The store is slow, unreachable, overloaded or full, or the connection was lost. Worth retrying later.
-    #[error("the object store did not {action} {object}: {reason}")]
+    #[error("failed to {action} {object} in the object store: {reason}")]
     Unavailable { action: &'static str, object: String, reason: String },
     /// The credentials, permissions or bucket are wrong.
     #[error(
-        "the object store refuses to {action} {object}: {reason}; check the bucket, the credentials and what they allow"
+        "the object store refuses to {action} {object}: {reason}; check the bucket, the credentials and \
+         their permissions"
     )]
     Refused { action: &'static str, object: String, reason: String },
-    #[error("the object store has no {object}")]
+    #[error("{object} is missing from the object store")]
     Missing { object: String },
     /// The stored or received data differs from the data that was uploaded.
-    #[error("{object} in the object store is damaged: {reason}")]
+    #[error("{object} in the object store is corrupt: {reason}")]
     Damaged { object: String, reason: String },
     /// The local segment file is unreadable or corrupt. Nothing was copied.
-    #[error("{object} was not copied, its local file is not usable: {reason}")]
+    #[error("failed to upload {object}: its local file is unreadable or corrupt: {reason}")]
     Local { object: String, reason: String },
     #[error(
-        "{address} belongs to cluster `{found}`, and this is cluster `{cluster_id}`: give each cluster a prefix of its own, \
-         or remove the object {marker} if the other cluster is gone for good"
+        "{address} belongs to cluster `{found}`, but this is cluster `{cluster_id}`: give each cluster its \
+         own prefix, or remove the object {marker} if the other cluster no longer exists"
     )]
     OtherCluster { address: String, marker: String, found: String, cluster_id: String },
     /// The location exists but has no store marker, because a directory is not mounted or the address is
     /// wrong.
     #[error(
-        "{address} has no object {marker}, so it is not the store that the segments are in: mount it, or correct the address; \
-         if the store was moved, copy all of its objects, that one too"
+        "{address} has no object {marker}, so it is not the store that holds the tiered segments: mount it, \
+         or correct the address; if the store was moved, copy all of its objects, including that one"
     )]
     NoStore { address: String, marker: String },
     #[error(
-        "{address} is the store {found}, and segments are in another one ({expected}): mount that one, or correct the address; all \
-         brokers need the same"
+        "{address} is store {found}, but the tiered segments are in a different store ({expected}): mount \
+         that store, or correct the address; all brokers must use the same store"
     )]
     OtherStore { address: String, found: Uuid, expected: String },
-    #[error("offset {offset} is not in the remote log, which has {start} to {end}")]
+    #[error("offset {offset} is outside the range of the remote log ({start} to {end})")]
     OffsetOutOfRange { offset: Offset, start: Offset, end: Offset },
 }
 
@@ -80,7 +81,7 @@ impl RemoteError {
             (PermissionDenied { .. } | Unauthenticated { .. } | InvalidPath { .. }, _)
             | (_, Some(300..=403 | 405 | 411 | 413 | 501)) => Self::Refused { action, object, reason },
             (_, Some(416)) => {
-                Self::Damaged { object, reason: "it is shorter than its metadata says".to_owned() }
+                Self::Damaged { object, reason: "the object is shorter than its metadata says".to_owned() }
             }
             _ => Self::Unavailable { action, object, reason },
         }
@@ -96,8 +97,8 @@ pub(crate) fn http_status(error: &object_store::Error) -> Option<u16> {
     error.to_string().split_once("status code: ")?.1.get(..3)?.parse().ok()
 }
 
-/// The library's text without the body of an answer, of which code and message are kept: an answer to a wrong signature
-/// repeats the request, and with it a session's token.
+/// Returns the library's error text with the response body reduced to its code and message. The response to a
+/// wrong signature echoes the request, including the session token.
 fn reason(text: &str) -> String {
     let mut kept = text.split('<').next().unwrap_or_default().trim_end().to_owned();
     for tag in ["Code", "Message"] {

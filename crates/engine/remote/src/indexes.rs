@@ -119,18 +119,18 @@ impl SegmentIndexes {
     /// # Errors
     /// A description of the defect in the bytes.
     pub(crate) fn decode(bytes: &Bytes) -> Result<Self, String> {
-        let (content, crc) = bytes.split_last_chunk().ok_or("it is too short")?;
+        let (content, crc) = bytes.split_last_chunk().ok_or("the object is too short")?;
         let (stored, found) = (u32::from_be_bytes(*crc), crc32c::crc32c(content));
         if stored != found {
-            return Err(format!("its checksum is {found:#010x} where {stored:#010x} is stored"));
+            return Err(format!("checksum mismatch: computed {found:#010x}, stored {stored:#010x}"));
         }
         let mut input = Input(content);
         if input.take()? != MAGIC {
-            return Err("it is not an object of this program".into());
+            return Err("not an Ottla index object".into());
         }
         let version = u16::from_be_bytes(input.take()?);
         if version != VERSION {
-            return Err(format!("its format has version {version}, this program knows {VERSION}"));
+            return Err(format!("unsupported format version {version}, expected {VERSION}"));
         }
         let segment_id = Uuid(input.take()?);
         let (start_offset, log_bytes) = (Offset(input.i64()?), u64::from_be_bytes(input.take()?));
@@ -156,7 +156,7 @@ impl SegmentIndexes {
             read.leader_epochs.push(EpochStart { epoch, start_offset: Offset(input.i64()?) });
         }
         if input.0.len() != snapshot {
-            return Err(format!("it ends with {} bytes where {snapshot} are announced", input.0.len()));
+            return Err(format!("the producer snapshot has {} bytes, expected {snapshot}", input.0.len()));
         }
         read.producer_snapshot = bytes.slice(content.len() - snapshot..content.len());
         Ok(read)
@@ -167,7 +167,7 @@ struct Input<'a>(&'a [u8]);
 
 impl Input<'_> {
     fn take<const N: usize>(&mut self) -> Result<[u8; N], String> {
-        let (taken, rest) = self.0.split_first_chunk().ok_or("it ends too early")?;
+        let (taken, rest) = self.0.split_first_chunk().ok_or("the object is truncated")?;
         self.0 = rest;
         Ok(*taken)
     }
@@ -232,7 +232,7 @@ mod tests {
         let end = bytes.len() - CRC_BYTES;
         let crc = crc32c::crc32c(&bytes[..end]);
         bytes[end..].copy_from_slice(&crc.to_be_bytes());
-        assert_eq!(SegmentIndexes::decode(&bytes.into()), Err("it ends too early".into()));
+        assert_eq!(SegmentIndexes::decode(&bytes.into()), Err("the object is truncated".into()));
     }
 
     #[test]

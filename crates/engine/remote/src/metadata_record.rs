@@ -63,13 +63,13 @@ pub enum PartitionDeleteState {
 /// A failure to decode or encode a record of `__remote_log_metadata`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    #[error("frame version {0} is not {FRAME_VERSION}")]
+    #[error("unsupported frame version {0}, expected {FRAME_VERSION}")]
     FrameVersion(u32),
-    #[error("type {0} is no record of remote segments that this program knows")]
+    #[error("unknown remote log metadata record type {0}")]
     Type(u32),
-    #[error("{record} version {version} is not known to this program")]
+    #[error("unsupported {record} version {version}")]
     Version { record: &'static str, version: u32 },
-    #[error("{field} of {value} is not possible")]
+    #[error("invalid {field}: {value}")]
     Value { field: &'static str, value: i64 },
     #[error(transparent)]
     Wire(#[from] protocol::Error),
@@ -145,7 +145,7 @@ fn segment_body(
     segment: &RemoteSegment,
 ) -> Result<RemoteLogSegmentMetadataRecord, RecordError> {
     let size = i32::try_from(segment.size_bytes)
-        .map_err(|_| RecordError::Value { field: "a segment's size", value: segment.size_bytes.into() })?;
+        .map_err(|_| RecordError::Value { field: "segment size", value: segment.size_bytes.into() })?;
     let epochs = segment.leader_epochs.iter().map(|it| segment_record::SegmentLeaderEpochEntry {
         leader_epoch: it.epoch.0,
         offset: it.start_offset.0,
@@ -181,10 +181,10 @@ fn segment_of(record: RemoteLogSegmentMetadataRecord) -> Result<RemoteMetadataRe
     let of = record.remote_log_segment_id.topic_id_partition;
     let (start_offset, last_offset) = (Offset(record.start_offset), Offset(record.end_offset));
     if start_offset < Offset::ZERO {
-        return Err(bad("a start offset", start_offset.0));
+        return Err(bad("start offset", start_offset.0));
     }
     if last_offset < start_offset || last_offset.0 == i64::MAX {
-        return Err(bad("an end offset", last_offset.0));
+        return Err(bad("end offset", last_offset.0));
     }
     let leader_epochs = record
         .segment_leader_epochs
@@ -193,10 +193,7 @@ fn segment_of(record: RemoteLogSegmentMetadataRecord) -> Result<RemoteMetadataRe
     let leader_epochs: Vec<_> = leader_epochs.collect();
     let ascends = |a: &EpochStart, b: &EpochStart| a.epoch < b.epoch && a.start_offset <= b.start_offset;
     if leader_epochs.is_empty() || !leader_epochs.is_sorted_by(ascends) {
-        return Err(bad(
-            "a list of leader epochs that does not ascend, the number",
-            leader_epochs.len() as i64,
-        ));
+        return Err(bad("leader epoch list (empty or not ascending), length", leader_epochs.len() as i64));
     }
     let segment = RemoteSegment {
         id: record.remote_log_segment_id.id,
@@ -204,7 +201,7 @@ fn segment_of(record: RemoteLogSegmentMetadataRecord) -> Result<RemoteMetadataRe
         last_offset,
         max_timestamp: record.max_timestamp_ms,
         size_bytes: u32::try_from(record.segment_size_in_bytes)
-            .map_err(|_| bad("a segment's size", record.segment_size_in_bytes.into()))?,
+            .map_err(|_| bad("segment size", record.segment_size_in_bytes.into()))?,
         leader_epochs,
         is_txn_index_empty: record.txn_index_empty,
         state: state(record.remote_log_segment_state)?,
@@ -234,7 +231,7 @@ fn delete_of(record: &RemotePartitionDeleteMetadataRecord) -> Result<RemoteMetad
         0 => PartitionDeleteState::Marked,
         1 => PartitionDeleteState::Started,
         2 => PartitionDeleteState::Finished,
-        other => return Err(RecordError::Value { field: "a state of deletion", value: other.into() }),
+        other => return Err(RecordError::Value { field: "deletion state", value: other.into() }),
     };
     let event = RemoteEvent::PartitionDelete {
         state,
@@ -247,7 +244,7 @@ fn delete_of(record: &RemotePartitionDeleteMetadataRecord) -> Result<RemoteMetad
 }
 
 fn state(id: i8) -> Result<SegmentState, RecordError> {
-    SegmentState::from_id(id).ok_or(RecordError::Value { field: "a segment's state", value: id.into() })
+    SegmentState::from_id(id).ok_or(RecordError::Value { field: "segment state", value: id.into() })
 }
 
 fn encode<R: Message>(body: &R) -> Result<Bytes, RecordError> {

@@ -88,7 +88,7 @@ impl Objects {
                 // machine's own disk.
                 if !path.is_dir() {
                     return Err(
-                        "there is no such folder: mount it, or create it on a disk that all brokers share"
+                        "the directory does not exist: mount it, or create it on a disk that all brokers share"
                             .into(),
                     );
                 }
@@ -154,13 +154,13 @@ impl Objects {
         if found.meta.size != size {
             return Err(RemoteError::damaged(
                 path,
-                format!("it has {} bytes, {size} were copied", found.meta.size),
+                format!("the object has {} bytes, but {size} were uploaded", found.meta.size),
             ));
         }
         if found.range != range {
             return Err(RemoteError::damaged(
                 path,
-                format!("bytes {:?} came, {range:?} were asked for", found.range),
+                format!("received bytes {:?}, but requested {range:?}", found.range),
             ));
         }
         body(path, found).await
@@ -170,7 +170,10 @@ impl Objects {
     pub(crate) async fn read_whole(&self, path: &Path, bytes_max: u64) -> Result<Bytes, RemoteError> {
         let found = self.store.get(path).await.map_err(|error| RemoteError::of("read", path, &error))?;
         if found.meta.size > bytes_max {
-            return Err(RemoteError::damaged(path, format!("it has {} bytes", found.meta.size)));
+            return Err(RemoteError::damaged(
+                path,
+                format!("the object is too large ({} bytes)", found.meta.size),
+            ));
         }
         body(path, found).await
     }
@@ -192,7 +195,7 @@ impl Objects {
             Err(object_store::Error::AlreadyExists { .. }) => Ok(false),
             // Older stores do not support conditional writes.
             Err(error) if is_not_implemented(&error) => self.write(path, bytes).await.map(|()| true),
-            // Nor does every file system know the hard link that it takes.
+            // Some file systems do not support the hard link that a conditional write needs.
             Err(_) if self.folder.is_some() => self.write(path, bytes).await.map(|()| true),
             Err(error) => Err(self.uploads.failed(path, &error)),
         }
@@ -246,7 +249,7 @@ impl Objects {
         if let Ok(Err(error)) = removed
             && error.kind() != io::ErrorKind::NotFound
         {
-            tracing::debug!(store = %self.address, %error, "unfinished objects may be left");
+            tracing::debug!(store = %self.address, %error, "failed to remove incomplete uploads");
         }
     }
 
@@ -355,7 +358,7 @@ async fn body(path: &Path, found: GetResult) -> Result<Bytes, RemoteError> {
     let short = |came: usize| RemoteError::Unavailable {
         action: "read",
         object: path.to_string(),
-        reason: format!("the answer ended after {came} of {len} bytes"),
+        reason: format!("the response ended after {came} of {len} bytes"),
     };
     let mut stream = match found.payload {
         GetResultPayload::Stream(stream) => stream,
@@ -368,7 +371,7 @@ async fn body(path: &Path, found: GetResult) -> Result<Bytes, RemoteError> {
     while let Some(part) = stream.next().await {
         let part = part.map_err(failed)?;
         if part.len() > len - all.len() {
-            return Err(RemoteError::damaged(path, format!("more than {len} bytes came")));
+            return Err(RemoteError::damaged(path, format!("received more than the expected {len} bytes")));
         }
         if part.len() == len {
             return Ok(part);

@@ -24,11 +24,11 @@ pub struct RemotePartition {
 /// leader that repeats a step after a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
-    #[error("segment {0} is not known, or deleted")]
+    #[error("segment {0} is unknown or deleted")]
     Unknown(Uuid),
-    #[error("segment {id} does not go from {from:?} to {to:?}")]
+    #[error("segment {id} cannot change state from {from:?} to {to:?}")]
     State { id: Uuid, from: SegmentState, to: SegmentState },
-    #[error("segment {0} is known already")]
+    #[error("segment {0} already exists")]
     Known(Uuid),
 }
 

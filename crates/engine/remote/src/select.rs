@@ -53,13 +53,22 @@ pub(crate) fn select(bytes: &[u8], left: u64, wanted: &Wanted) -> Result<Selecte
         };
         let size = header.size();
         if size > BATCH_BYTES_MAX || size as u64 > left - at as u64 {
-            return Err(format!("a batch at offset {} has {size} bytes", header.base_offset));
+            return Err(format!(
+                "the batch at offset {} has an invalid size of {size} bytes",
+                header.base_offset
+            ));
         }
         if header.base_offset < next_offset || header.last_offset_delta < 0 {
-            return Err(format!("a batch begins at offset {} behind {next_offset}", header.base_offset));
+            return Err(format!(
+                "the batch at offset {} has an invalid offset range; the next offset is {next_offset}",
+                header.base_offset
+            ));
         }
         if header.next_offset() > wanted.segment_end {
-            return Err(format!("a batch has offset {}, the segment does not", header.last_offset()));
+            return Err(format!(
+                "a batch ends at offset {}, past the end of the segment",
+                header.last_offset()
+            ));
         }
         if header.base_offset >= wanted.end {
             break;

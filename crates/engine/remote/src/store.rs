@@ -84,7 +84,7 @@ pub type Pace = Arc<dyn Fn(usize) -> Duration + Send + Sync>;
 /// An error in the store's configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
-    #[error("the address of the remote store: {0}")]
+    #[error("invalid remote storage address: {0}")]
     Address(#[from] AddressError),
     #[error("{address}: {reason}")]
     Store { address: String, reason: String },
@@ -174,7 +174,7 @@ impl StoreOptions {
 
 impl fmt::Debug for StoreOptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // An address that is refused may have a password in it.
+        // An invalid address may contain a password.
         let url = self.url.rsplit('@').next().and_then(|rest| rest.split('?').next());
         f.debug_struct("StoreOptions")
             .field("url", &url)
@@ -240,7 +240,7 @@ impl RemoteStore {
         self.inner.objects.is_read_only()
     }
 
-    /// Gives back the memory of what was not read since the last call. To be called from time to time.
+    /// Evicts cache entries that were not read since the last call. Call this periodically.
     pub fn trim(&self) {
         self.inner.chunks.trim();
         self.inner.indexes.trim();

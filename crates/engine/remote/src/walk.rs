@@ -87,11 +87,11 @@ impl SegmentWalk {
     fn begin_batch(&mut self, bytes: &[u8], position: u64) -> Result<(), String> {
         let header = BatchHeader::parse(bytes).map_err(|error| format!("at byte {position}, {error}"))?;
         if header.size() > BATCH_BYTES_MAX {
-            return Err(format!("at byte {position}, a batch has {} bytes", header.size()));
+            return Err(format!("at byte {position}, a batch is too large ({} bytes)", header.size()));
         }
         if header.base_offset < self.next_offset || header.next_offset() > self.end_offset {
             return Err(format!(
-                "at byte {position}, a batch has offsets {} to {}, expected are {} to {}",
+                "at byte {position}, a batch has offsets {} to {}, outside the expected range {} to {}",
                 header.base_offset,
                 header.last_offset(),
                 self.next_offset,
@@ -101,7 +101,10 @@ impl SegmentWalk {
         if self.entries.last().is_none_or(|last| position >= u64::from(last.position) + INTERVAL_BYTES) {
             let relative_offset = u32::try_from(header.base_offset.0 - self.start_offset.0);
             let (Ok(relative_offset), Ok(position)) = (relative_offset, u32::try_from(position)) else {
-                return Err(format!("at byte {position}, offset {} is too far on", header.base_offset));
+                return Err(format!(
+                    "at byte {position}, offset {} is too large for the index",
+                    header.base_offset
+                ));
             };
             let timestamp_before = self.max_timestamp;
             self.entries.push(IndexEntry { relative_offset, position, timestamp_before });
@@ -134,7 +137,7 @@ impl SegmentWalk {
             Batch::Header(header) if header.is_empty() && self.entries.is_empty() == self.is_empty => {
                 Ok(self.entries)
             }
-            _ => Err(format!("it ends within a batch, at byte {}", self.position)),
+            _ => Err(format!("the segment ends in the middle of a batch, at byte {}", self.position)),
         }
     }
 }
@@ -179,7 +182,7 @@ mod tests {
             let is_leader_epoch = (12..16).contains(&(at % (good.len() / 2)));
             assert_eq!(walk(&changed, 4_096).is_ok(), is_leader_epoch, "byte {at}");
         }
-        assert!(walk(&good[..good.len() - 1], 50).unwrap_err().contains("within a batch"));
+        assert!(walk(&good[..good.len() - 1], 50).unwrap_err().contains("in the middle of a batch"));
         assert!(walk(&[], 50).is_err());
         let behind = [good, batch(30, 1, 0, 100)].concat();
         assert!(walk(&behind, 50).unwrap_err().contains("offsets 30 to 30"), "of the next segment");

@@ -110,7 +110,11 @@ impl Inner {
         let is_its = indexes.segment_id == segment.id
             && indexes.start_offset == segment.start_offset
             && indexes.log_bytes == u64::from(segment.size_bytes);
-        if is_its { Ok(indexes) } else { Err(RemoteError::damaged(&path, "it is of another segment")) }
+        if is_its {
+            Ok(indexes)
+        } else {
+            Err(RemoteError::damaged(&path, "the index belongs to a different segment"))
+        }
     }
 }
 
@@ -139,7 +143,7 @@ impl Copying<'_> {
         if stored != self.size {
             return Err(RemoteError::damaged(
                 self.path,
-                format!("it has {stored} bytes, {} were sent", self.size),
+                format!("the object has {stored} bytes, but {} were sent", self.size),
             ));
         }
         Ok(entries)
@@ -224,7 +228,7 @@ impl Upload {
         if ended.is_err()
             && let Err(error) = uploads.send(path, 0, upload.abort()).await
         {
-            tracing::debug!(object = %path, %error, "parts of an object may be left in the store");
+            tracing::debug!(object = %path, %error, "failed to abort a multipart upload; its parts may remain in the store");
         }
         self.0 = None;
         ended

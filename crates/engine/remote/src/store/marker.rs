@@ -104,7 +104,8 @@ impl RemoteStore {
         };
         let content = String::from_utf8_lossy(&content);
         let value = |name| content.lines().find_map(|line| line.strip_prefix(name));
-        let found = value(CLUSTER_ID).ok_or_else(|| RemoteError::damaged(&path, "it names no cluster"))?;
+        let found =
+            value(CLUSTER_ID).ok_or_else(|| RemoteError::damaged(&path, "the marker has no cluster id"))?;
         if found != inner.cluster_id {
             return Err(RemoteError::OtherCluster {
                 address: inner.objects.address().to_owned(),
@@ -114,7 +115,7 @@ impl RemoteStore {
             });
         }
         let id = value(STORE_ID).and_then(|id| id.parse().ok());
-        id.ok_or_else(|| RemoteError::damaged(&path, "it has no id of the store"))
+        id.ok_or_else(|| RemoteError::damaged(&path, "the marker has no store id"))
     }
 
     fn other_store(&self, found: Uuid, expected: Option<Uuid>) -> RemoteError {

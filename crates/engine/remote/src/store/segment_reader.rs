@@ -66,7 +66,7 @@ impl<'a> SegmentReader<'a> {
     ) -> Result<Bytes, RemoteError> {
         let needed_end = position.saturating_add(needed.max(1) as u64);
         if needed_end > self.size {
-            return Err(RemoteError::damaged(&self.path, "it ends within a batch"));
+            return Err(RemoteError::damaged(&self.path, "the segment ends in the middle of a batch"));
         }
         let (first, last) = (position / CHUNK_BYTES, (needed_end - 1) / CHUNK_BYTES);
         let reads_on = !self.has_guessed && self.cached(first).is_some();

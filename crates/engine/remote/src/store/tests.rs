@@ -261,7 +261,7 @@ async fn a_folder_is_a_store_too() {
     let dir = tempfile::tempdir().unwrap();
     let url = format!("file://{}/tier", dir.path().display());
     let refused = RemoteStore::open(&StoreOptions::new(&url, "cluster")).unwrap_err();
-    assert!(refused.to_string().contains("no such folder"), "{refused}");
+    assert!(refused.to_string().contains("the directory does not exist"), "{refused}");
     std::fs::create_dir(dir.path().join("tier")).unwrap();
     let store = RemoteStore::open(&StoreOptions::new(&url, "cluster")).unwrap();
     store.mark(ID).await.unwrap();
