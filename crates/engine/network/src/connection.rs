@@ -175,7 +175,7 @@ pub async fn serve(
         }
         // A TLS attempt is logged separately, with advice on how to fix it.
         Err(reason @ (End::Refused(_) | End::Frame(_))) if !is_tls => {
-            warn!(client = %peer.ip().to_canonical(), %reason, "connection closed: a request was not understood");
+            warn!(client = %peer.ip().to_canonical(), %reason, "connection closed: invalid or unsupported request");
         }
         Err(reason) => debug!(%peer, %reason, "connection closed"),
     }
@@ -192,9 +192,9 @@ enum End {
     Refused(String),
     #[error("{0}")]
     Told(String),
-    #[error("a response is not to be sent")]
+    #[error("the request was handled by closing the connection without a response")]
     NoResponse,
-    #[error("silent for too long, or for longer than the others when there were too many")]
+    #[error("idle for too long, or the longest idle when the connection limit was reached")]
     Closed,
 }
 

@@ -79,7 +79,7 @@ pub async fn accept_loop(
         };
         if let Some(wait) = rates.refuse(peer.ip(), name, is_common) {
             let client = peer.ip().to_canonical();
-            warn!(%client, listener = &**name, "connection refused: connection_creation_rate of the address reached");
+            warn!(%client, listener = &**name, "connection refused: connection_creation_rate reached for this address");
             rates.close_after(wait, stream);
             continue;
         }
