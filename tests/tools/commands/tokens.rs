@@ -74,7 +74,7 @@ fn a_token_comes_from_a_file_or_from_the_identity_provider() {
 
     std::fs::write(dir.path().join("token"), "a.b.c").unwrap();
     let refused = list(&format!("sasl.oauthbearer.token.endpoint.url=file://{place}/token")).fails();
-    assert!(refused.stderr.contains("refuses the login"), "{refused}");
+    assert!(refused.stderr.contains("rejected the credentials"), "{refused}");
 }
 
 #[test]

@@ -61,7 +61,8 @@ impl BufferPool {
         PooledBuffer { bytes, pool: Arc::clone(self) }
     }
 
-    /// Frees the buffers of the sizes that were not used since the last call. To be called every few seconds.
+    /// Frees the buffers of the size classes that were not used since the last call. Call this every few
+    /// seconds.
     pub fn shrink(&self) {
         for class in self.classes.iter().filter(|class| !class.is_used.swap(false, Ordering::Relaxed)) {
             class.free.lock().clear();

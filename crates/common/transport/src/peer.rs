@@ -5,8 +5,8 @@
 //!        ◀── oneshot ── reader task, in the order of requests─────────────────────────────frame───┘
 //! ```
 //!
-//! A client has one connection, and a node answers the requests of a connection in order: what may wait for long (a
-//! fetch) or must not wait (a heartbeat) has a client of its own.
+//! A client has one connection, and a node answers the requests on a connection in order. Requests that may
+//! block for long (fetches) or must not be delayed (heartbeats) therefore need a client of their own.
 
 mod client;
 mod connection;
@@ -26,28 +26,29 @@ use std::time::Duration;
 
 use tokio::net::TcpStream;
 
-/// How long a host may take to accept or refuse a connection.
+/// Time allowed for a host to accept or refuse a connection.
 const LOOK_MAX: Duration = Duration::from_secs(1);
 
-/// Why there is no response.
+/// The reason a request got no response.
 #[derive(Debug, thiserror::Error)]
 pub enum PeerError {
     /// Nothing was sent.
     #[error("{address} cannot be reached: {reason}")]
     Unreachable { address: String, reason: String },
-    /// The request may have been carried out.
+    /// The node may have processed the request.
     #[error("the connection to {address} broke: {reason}")]
     Disconnected { address: String, reason: String },
-    /// The request may have been carried out.
-    #[error("{address} did not answer within {timeout:?}")]
+    /// The node may have processed the request.
+    #[error("{address} did not respond within {timeout:?}")]
     TimedOut { address: String, timeout: Duration },
-    #[error("{0} requests to {1} are waiting already")]
+    #[error("{0} requests to {1} are already in flight")]
     Busy(usize, String),
-    #[error("request not encoded, or response not understood: {0}")]
+    #[error("failed to encode the request or decode the response: {0}")]
     Protocol(#[from] protocol::Error),
 }
 
-/// Whether the host says that nobody listens there: the process is gone. One that does not answer may live.
+/// Returns whether the host refuses connections to the port, which means that the process is gone. After a
+/// timeout, it may still be alive.
 pub async fn is_refused(host: &str, port: u16) -> bool {
     let connected = tokio::time::timeout(LOOK_MAX, TcpStream::connect((host, port))).await;
     matches!(connected, Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused)

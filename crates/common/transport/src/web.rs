@@ -86,7 +86,7 @@ impl WebAddress {
         let answer = self.ask(Some(tls), &question).await?;
         match answer.is_ok() {
             true => Ok(answer.body),
-            false => Err(io::Error::other(format!("the server answers {}", answer.status))),
+            false => Err(io::Error::other(format!("the server responded with status {}", answer.status))),
         }
     }
 

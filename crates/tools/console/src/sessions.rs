@@ -140,7 +140,7 @@ impl Sessions {
 /// Converts a failed login into a response. A rejection is reworded, because its message is meant for a
 /// broker's log.
 fn refused(mechanism: Mechanism, said: &str) -> Failure {
-    if said.contains("refuses the login") {
+    if said.contains("rejected the credentials") {
         return Failure::new(StatusCode::UNAUTHORIZED, "the broker knows no such user with this password");
     }
     Failure::new(

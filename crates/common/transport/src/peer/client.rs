@@ -1,4 +1,4 @@
-//! The client of one node: opens its connection when it is needed, and again when it broke.
+//! A client for one node. It connects on demand and reconnects after a failure.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -17,27 +17,27 @@ use super::PeerError;
 use super::connection::{Connection, Patience};
 use super::options::PeerOptions;
 
-/// After a connection could not be opened, requests fail at once for this long; doubled with every failure.
+/// After a failed connection attempt, requests fail immediately for this long. Doubles with each failure.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_millis(500);
-/// Bytes of a frame's size, which stands before it.
+/// Length of the size field that precedes each frame.
 const FRAME_SIZE_LEN: usize = 4;
-/// How long opening a connection may take.
+/// Time limit for opening a connection, including TLS and SASL.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Makes a frame of a correlation id and the client's name.
+/// Encodes a request frame, given the correlation id and the client id.
 pub type Encode<'a> = dyn Fn(i32, &str) -> protocol::wire::Result<Bytes> + Sync + 'a;
 
-/// The frame of a response, without its size, once it is there.
+/// A future for a response frame, without its size field.
 pub type Exchanged<'a> = Pin<Box<dyn Future<Output = Result<Bytes, PeerError>> + Send + 'a>>;
 
-/// Requests to one node, over one connection. Dropping it closes the connection.
+/// Sends requests to one node over one connection. Dropping it closes the connection.
 #[derive(Debug)]
 pub struct PeerClient {
     options: PeerOptions,
     address: String,
     state: Mutex<State>,
-    /// Held while a connection is opened, so that one is.
+    /// Held while connecting, so that only one connection is opened.
     connecting: Semaphore,
     waiting: AtomicUsize,
     correlation_id: AtomicI32,
@@ -47,11 +47,11 @@ pub struct PeerClient {
 struct State {
     connection: Option<Arc<Connection>>,
     failures: u32,
-    /// Until then nothing is tried, for this reason.
+    /// The end of the backoff, and the error that requests fail with until then.
     backoff: Option<(Instant, String)>,
 }
 
-/// Counts a request as long as it waits.
+/// Counts a request as in flight until dropped.
 struct Waiting<'a>(&'a AtomicUsize);
 
 impl Drop for Waiting<'_> {
@@ -61,7 +61,7 @@ impl Drop for Waiting<'_> {
 }
 
 impl PeerClient {
-    /// Opens nothing yet.
+    /// Creates a client without connecting.
     #[must_use]
     pub fn new(options: PeerOptions) -> Self {
         Self {
@@ -84,15 +84,16 @@ impl PeerClient {
         &self.options
     }
 
-    /// Sends a request and waits for its response, as long as the options say.
+    /// Sends a request and waits up to `request_timeout` for its response.
     ///
     /// # Errors
-    /// The node cannot be reached, or gives no answer that can be read.
+    /// The node is unreachable, or sends no valid response.
     pub async fn send<Q: Request>(&self, version: i16, request: &Q) -> Result<Q::Response, PeerError> {
         self.send_within(self.options.request_timeout, version, request).await
     }
 
-    /// As [`Self::send`], but gives up with `None` when `interrupted` comes before anything of the response.
+    /// Like [`Self::send`], but returns `None` if `interrupted` resolves before any part of the response has
+    /// arrived.
     pub async fn send_until<Q: Request>(
         &self,
         interrupted: impl Future<Output = ()>,
@@ -108,16 +109,16 @@ impl PeerClient {
         }
     }
 
-    /// Whether a part of a response has come, and the rest is on its way.
+    /// Returns whether a response has been partially received.
     fn is_receiving(&self) -> bool {
         self.state.lock().connection.as_ref().is_some_and(|connection| connection.is_receiving())
     }
 
-    /// As [`Self::send`], with a time-out of its own, which begins anew with all that comes of a response. A node that does not
-    /// answer in time loses the connection, and with it all that waits on it: it answers in order.
+    /// Like [`Self::send`], with an explicit timeout that restarts whenever part of a response arrives. A
+    /// timeout closes the connection and fails all requests on it, because the node answers in order.
     ///
     /// # Errors
-    /// As [`Self::send`].
+    /// Same as [`Self::send`].
     pub async fn send_within<Q: Request>(
         &self,
         timeout: Duration,
@@ -130,8 +131,8 @@ impl PeerClient {
         Ok(decode_response::<Q>(frame, version)?)
     }
 
-    /// As [`Self::send_within`], of frames: `encode` makes one of a correlation id and the client's name. The future is in a box, so that all
-    /// requests share its code.
+    /// Like [`Self::send_within`], for raw frames. The future is boxed so that all request types share its
+    /// code.
     pub fn exchange<'a>(&'a self, timeout: Duration, encode: &'a Encode<'a>) -> Exchanged<'a> {
         Box::pin(self.exchange_frames(timeout, encode))
     }
@@ -147,7 +148,7 @@ impl PeerClient {
         let frame = encode(correlation_id, &self.options.client_id)?;
         let connection = match timeout_at(deadline, self.connection()).await {
             Ok(connection) => connection?,
-            Err(_) => return Err(self.unreachable("it did not accept the connection in time".to_owned())),
+            Err(_) => return Err(self.unreachable("timed out while connecting".to_owned())),
         };
         let patience = Patience { deadline, silence: timeout };
         if let Some(traffic) = &self.options.traffic {
@@ -179,7 +180,7 @@ impl PeerClient {
     pub fn reconnect(&self) {
         let old = self.state.lock().connection.take_if(|connection| connection.age() >= BACKOFF_MAX);
         if let Some(connection) = old {
-            connection.close("it has reached another node");
+            connection.close("connected to the wrong node");
         }
     }
 
@@ -187,7 +188,7 @@ impl PeerClient {
         PeerError::Unreachable { address: self.address.clone(), reason }
     }
 
-    /// The connection, if there is one that works, or why there is none now.
+    /// Returns the current connection if it is usable, or the last error during a backoff.
     fn current(&self) -> Result<Option<Arc<Connection>>, PeerError> {
         let mut state = self.state.lock();
         state.connection.take_if(|connection| connection.is_closed() || connection.retires());
@@ -201,11 +202,11 @@ impl PeerClient {
     }
 
     async fn open(&self) -> Result<Arc<Connection>, String> {
-        // What is needed from somebody else may take longer.
+        // Fetching a token from an identity provider is not subject to the connect timeout.
         self.options.security.prepare().await.map_err(|error| error.to_string())?;
         match tokio::time::timeout(CONNECT_TIMEOUT, Connection::open(&self.options)).await {
             Ok(opened) => opened.map_err(|error| error.to_string()),
-            Err(_) => Err("it did not accept the connection in time".to_owned()),
+            Err(_) => Err("timed out while connecting".to_owned()),
         }
     }
 
@@ -237,7 +238,7 @@ impl PeerClient {
 impl Drop for PeerClient {
     fn drop(&mut self) {
         if let Some(connection) = self.state.lock().connection.take() {
-            connection.close("the client is gone");
+            connection.close("the client was closed");
         }
     }
 }

@@ -1,4 +1,5 @@
-//! One connection to a node: whole frames out, one after the other, and responses to who waits for them, in the same order.
+//! One connection to a node. Request frames are written one at a time, and responses are matched to them in
+//! order.
 
 use std::collections::VecDeque;
 use std::io;
@@ -18,10 +19,10 @@ use super::verification::verify;
 use crate::frame::{FrameLens, FrameReader};
 use crate::stream::Stream;
 
-/// A response frame has at least its correlation id; the reader of frames asks for eight bytes, which every response has
-/// that a node sends to another.
+/// A response frame starts with its correlation id. The frame reader requires eight bytes, which every
+/// response between nodes has.
 const CORRELATION_ID_LEN: usize = 4;
-const SESSION_OVER: &str = "its session ends";
+const SESSION_OVER: &str = "the SASL session is about to expire";
 
 #[derive(Debug)]
 pub(super) struct Connection {
@@ -31,19 +32,19 @@ pub(super) struct Connection {
     waiting: Mutex<Waiting>,
     closed: CancellationToken,
     opened: Instant,
-    /// When the last bytes of a response came that is not whole yet, in milliseconds since `opened`; 0 for never.
+    /// Time at which part of a response last arrived, in milliseconds since `opened`; 0 if none has.
     received_ms: AtomicU64,
     is_receiving: AtomicBool,
-    /// From then on a new connection with a new login takes its place.
+    /// Time at which a newly authenticated connection replaces this one.
     retires_at: Option<Instant>,
     is_retired: AtomicBool,
 }
 
 #[derive(Debug, Default)]
 struct Waiting {
-    /// In the order in which they are answered. Whoever asked may be gone.
+    /// Requests in flight, oldest first. Their callers may have cancelled.
     requests: VecDeque<Sent>,
-    /// Why the connection is of no use any more.
+    /// The reason the connection was closed.
     closed: Option<String>,
 }
 
@@ -54,12 +55,12 @@ struct Sent {
     patience: Patience,
 }
 
-/// How long an answer is waited for.
+/// The time limits for one response.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Patience {
-    /// By then the node answers, or it does not.
+    /// The node must start responding by this time.
     pub(super) deadline: Instant,
-    /// How long it may be silent once it answers: a large response takes as long as it takes.
+    /// Maximum pause once the response has started. A large response has no overall limit.
     pub(super) silence: Duration,
 }
 
@@ -78,7 +79,7 @@ impl Connection {
             opened: Instant::now(),
             received_ms: AtomicU64::new(0),
             is_receiving: AtomicBool::new(false),
-            // Well before the other side ends it.
+            // Retire well before the peer ends the session.
             retires_at: session.map(|lasts| Instant::now() + lasts * 4 / 5),
             is_retired: AtomicBool::new(false),
         });
@@ -94,7 +95,8 @@ impl Connection {
         self.closed.is_cancelled()
     }
 
-    /// Whether the connection takes no new requests because its session ends soon. It is closed when those that wait are answered.
+    /// Returns whether the connection takes no new requests because its SASL session expires soon. It closes
+    /// once the requests in flight have been answered.
     pub(super) fn retires(&self) -> bool {
         let retires = self.retires_at.is_some_and(|at| at <= Instant::now());
         if retires
@@ -106,7 +108,7 @@ impl Connection {
         retires
     }
 
-    /// When it is known that the node does not answer, as it looks now.
+    /// Returns the time at which the request times out unless more data arrives.
     pub(super) fn deadline(&self, patience: Patience) -> Instant {
         let received = Duration::from_millis(self.received_ms.load(Ordering::Relaxed));
         let is_answering = !received.is_zero();
@@ -124,7 +126,7 @@ impl Connection {
         self.is_receiving.load(Ordering::Relaxed)
     }
 
-    /// Fails all that waits, now and later.
+    /// Fails all pending and future requests.
     pub(super) fn close(&self, reason: &str) {
         let mut waiting = self.waiting.lock();
         waiting.closed.get_or_insert_with(|| reason.to_owned());
@@ -132,7 +134,8 @@ impl Connection {
         self.closed.cancel();
     }
 
-    /// Sends a frame, and gives the response with this correlation id. The error is why the connection is closed.
+    /// Sends a frame and returns the response with this correlation id. The error is the reason the
+    /// connection closed.
     pub(super) async fn exchange(
         &self,
         correlation_id: i32,
@@ -142,15 +145,15 @@ impl Connection {
         let oldest = self.waiting.lock().requests.front().map(|sent| sent.patience);
         let is_stuck = oldest.is_some_and(|patience| self.deadline(patience) < Instant::now());
         if is_stuck {
-            self.close("an earlier request was not answered in time");
+            self.close("an earlier request timed out");
         }
         let (answer, answered) = oneshot::channel();
         self.write(&frame, Sent { correlation_id, answer, patience }).await?;
         answered.await.map_err(|_| self.waiting.lock().closed.clone().unwrap_or_default())
     }
 
-    /// A frame that is begun must be ended, or the next one would be read as a part of it: whoever goes away in between
-    /// takes the connection along.
+    /// Writes a whole frame. Cancelling this midway closes the connection, because the peer would read the
+    /// next frame as the rest of this one.
     async fn write(&self, frame: &[u8], sent: Sent) -> Result<(), String> {
         let turn = self.writing.acquire().await;
         let _turn = turn.map_err(|error| error.to_string())?;
@@ -178,7 +181,7 @@ impl Connection {
             };
             let frame = match frame {
                 Ok(Some(frame)) => frame,
-                Ok(None) => break "closed by the other side".to_owned(),
+                Ok(None) => break "closed by the peer".to_owned(),
                 Err(error) => break error.to_string(),
             };
             self.is_receiving.store(false, Ordering::Relaxed);
@@ -189,9 +192,9 @@ impl Connection {
                 (waiting.requests.pop_front(), waiting.requests.is_empty())
             };
             match asked {
-                // Whoever asked may have gone.
+                // The caller may have cancelled.
                 Some(sent) if sent.correlation_id == correlation_id => drop(sent.answer.send(frame)),
-                _ => break format!("a response to another request, {correlation_id}"),
+                _ => break format!("received a response with unexpected correlation id {correlation_id}"),
             }
             if is_last && self.is_retired.load(Ordering::Relaxed) {
                 break SESSION_OVER.to_owned();
@@ -218,7 +221,7 @@ impl CloseUnlessDone<'_> {
 impl Drop for CloseUnlessDone<'_> {
     fn drop(&mut self) {
         if !self.done {
-            self.connection.close("a request was given up while it was sent");
+            self.connection.close("a request was cancelled while it was being sent");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! How this node enters the listeners of others: within TLS, with a login, both or neither.
+//! Secures an outgoing connection with TLS, SASL, both or neither.
 
 use std::fmt;
 use std::io;
@@ -25,43 +25,45 @@ use crate::tls::{ClientTls, TlsStream};
 const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 2;
 const ANSWER_BYTES_MAX: usize = 16 << 10;
-const REFUSED: &str = "it refuses the login of this node";
+/// The console and the command line match on "rejected the credentials". The command line also matches on
+/// "during authentication" and "no token" in the errors below.
+const REFUSED: &str = "the peer rejected the credentials";
 
-/// What a listener of another node asks for.
+/// The TLS and SASL settings that another node's listener requires.
 #[derive(Clone, Debug, Default)]
 pub struct PeerSecurity {
     pub tls: Option<Arc<ClientTls>>,
     pub login: Option<Arc<PeerLogin>>,
-    /// Why there is no way in: said whenever one is tried.
+    /// If set, every connection attempt fails with this message.
     pub refusal: Option<Arc<str>>,
 }
 
-/// This node, or whoever uses this program, as a user.
+/// The SASL credentials of this node or of a client tool.
 #[derive(Debug)]
 pub enum PeerLogin {
-    /// By PLAIN or SCRAM.
+    /// PLAIN or SCRAM.
     Password { mechanism: Mechanism, user: String, password: Secret },
-    /// `hmac` in base64, as it was given with the token.
+    /// `hmac` is in base64, as issued with the token.
     DelegationToken { mechanism: ScramMechanism, id: String, hmac: Secret },
-    /// By OAUTHBEARER.
+    /// OAUTHBEARER.
     Bearer(BearerLogin),
 }
 
-/// A token of an identity provider, and what is said along with it.
+/// OAUTHBEARER credentials: tokens from an identity provider, and SASL extensions.
 #[derive(Debug)]
 pub struct BearerLogin {
     pub tokens: Arc<dyn TokenSource>,
-    /// Names and values that some clusters want to know.
+    /// SASL extensions (KIP-342) as names and values. Some clusters require them.
     pub extensions: Vec<(String, String)>,
 }
 
-/// Where tokens come from. Asked for each connection.
+/// A source of bearer tokens, called for each connection.
 pub trait TokenSource: fmt::Debug + Send + Sync {
-    /// One that is valid now, or why there is none.
+    /// Returns a token that is currently valid.
     fn token(&self) -> Pin<Box<dyn Future<Output = io::Result<Secret>> + Send + '_>>;
 }
 
-/// A connection that is ready for requests, what was read ahead, and how long its session lasts.
+/// A stream that is ready for requests, its reader with any buffered bytes, and the SASL session lifetime.
 pub(super) type Entered = (Stream, FrameReader, Option<Duration>);
 
 impl PeerLogin {
@@ -75,7 +77,7 @@ impl PeerLogin {
 }
 
 impl PeerSecurity {
-    /// Gets a token from wherever they come, if one is needed: it is kept there.
+    /// Prefetches a bearer token if one is needed. The token source caches it.
     pub(super) async fn prepare(&self) -> io::Result<()> {
         match self.login.as_deref() {
             Some(PeerLogin::Bearer(login)) => login.tokens.token().await.map(drop),
@@ -119,7 +121,10 @@ impl Entrance<'_> {
         let answer = self.ask(HANDSHAKE_VERSION, &request).await?;
         if answer.error_code != ErrorCode::None.code() {
             let known: Vec<&str> = answer.mechanisms.iter().map(|known| &**known).collect();
-            return Err(io::Error::other(format!("it does not take {name}, but {}", known.join(", "))));
+            return Err(io::Error::other(format!(
+                "the peer does not accept SASL mechanism {name}; it offers {}",
+                known.join(", ")
+            )));
         }
         let nonce = format!("{:032x}", rand::random::<u128>());
         match &**login {
@@ -135,7 +140,7 @@ impl Entrance<'_> {
             }
             PeerLogin::Bearer(login) => self.log_in_with_bearer(login).await,
             PeerLogin::Password { mechanism: Mechanism::OAuthBearer, .. } => {
-                Err(io::Error::other("this node has no token to log in with"))
+                Err(io::Error::other("no token is configured for OAUTHBEARER authentication"))
             }
         }
     }
@@ -151,7 +156,8 @@ impl Entrance<'_> {
         if answer.is_empty() {
             return Ok(session);
         }
-        // What is wrong with the token. The broker's refusal comes once this was taken note of.
+        // The response describes why the token is invalid. The broker fails the authentication once we
+        // acknowledge it.
         self.send_token(Bytes::from_static(b"\x01")).await?;
         Err(io::Error::other(format!("{REFUSED}: {}", String::from_utf8_lossy(&answer))))
     }
@@ -162,7 +168,7 @@ impl Entrance<'_> {
         password: &Secret,
     ) -> io::Result<Option<Duration>> {
         let (answer, _) = self.send_token(first.into()).await?;
-        // Thousands of hashes.
+        // The proof takes thousands of hash iterations, so compute it on the blocking pool.
         let password = password.clone();
         let proved = tokio::task::spawn_blocking(move || client.prove(&answer, &password.0)).await;
         let (last, expected) = proved.map_err(io::Error::other)?.map_err(io::Error::other)?;
@@ -188,7 +194,8 @@ impl Entrance<'_> {
         self.stream.write_all(&frame).await?;
         let answer = self.reader.next(&self.stream, FrameLens::up_to(ANSWER_BYTES_MAX), || {}).await;
         let answer = answer.map_err(io::Error::other)?;
-        let answer = answer.ok_or_else(|| io::Error::other("it closes the connection during the login"))?;
+        let answer =
+            answer.ok_or_else(|| io::Error::other("the peer closed the connection during authentication"))?;
         decode_response::<Q>(answer, version).map_err(io::Error::other)
     }
 }

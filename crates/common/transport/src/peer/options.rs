@@ -1,4 +1,4 @@
-//! Which node a client is for, and what is expected of it.
+//! Options for a connection to another node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,29 +8,29 @@ use model::BrokerId;
 use super::identity::PeerSecurity;
 use super::traffic::PeerTraffic;
 
-/// Which node, and what is expected of it.
+/// The address of a node, and the limits and security settings for connecting to it.
 #[derive(Clone, Debug)]
 pub struct PeerOptions {
     pub host: String,
     pub port: u16,
     /// The node that must answer at this address; `None` accepts any.
     pub expected: Option<ExpectedNode>,
-    /// What the node shows as client id in its log.
+    /// The client id in request headers, which appears in the node's log.
     pub client_id: String,
-    /// How long a node may be silent that was asked for something.
+    /// Maximum time without receiving data while a request is in flight.
     pub request_timeout: Duration,
-    /// Requests that may be waiting at once; more are refused.
+    /// Maximum number of requests in flight; further ones are rejected.
     pub in_flight_max: usize,
-    /// The largest response, in bytes.
+    /// Maximum response size in bytes.
     pub response_bytes_max: usize,
-    /// What the node's listener asks for.
+    /// The TLS and SASL settings for the node's listener.
     pub security: PeerSecurity,
-    /// Counts requests and responses, if somebody wants to know.
+    /// Optional counters for requests and responses.
     pub traffic: Option<Arc<PeerTraffic>>,
 }
 
 impl PeerOptions {
-    /// Of a node at this address, with what suits small requests.
+    /// Creates options for a node at this address, with defaults that suit small requests.
     #[must_use]
     pub fn new(host: &str, port: u16, client_id: &str) -> Self {
         Self {

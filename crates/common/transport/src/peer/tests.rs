@@ -1,4 +1,4 @@
-//! Against a node that answers Heartbeat requests by echoing what they ask for.
+//! Tests against a fake node that echoes the generation id of each Heartbeat request.
 
 use std::time::Duration;
 

@@ -49,7 +49,7 @@ pub(super) async fn verify(
     stream.write_all(&frame).await?;
     let response = reader.next(stream, FrameLens::up_to(RESPONSE_BYTES_MAX), || {}).await;
     let response = response.map_err(io::Error::other)?;
-    let response = response.ok_or_else(|| io::Error::other("closed by the other side"))?;
+    let response = response.ok_or_else(|| io::Error::other("closed by the peer"))?;
     let code = response.get(ERROR_CODE_POSITION..).and_then(<[u8]>::first_chunk::<2>);
     // Other errors come from a node that cannot check its identity, which is no reason to avoid it.
     if code.map(|code| i16::from_be_bytes(*code)) != Some(ErrorCode::RebootstrapRequired.code()) {
@@ -65,5 +65,5 @@ pub(super) async fn verify(
         "failed to connect to a node: its address leads to another node or cluster; if this persists, check DNS and \
          advertised.listeners"
     );
-    Err(io::Error::other(format!("it is not node {node_id} of cluster {cluster_id}")))
+    Err(io::Error::other(format!("the peer is not node {node_id} of cluster {cluster_id}")))
 }

@@ -16,7 +16,7 @@ use super::contents::Contents;
 
 pub(super) const MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 const HASH_LEN: usize = 20;
-const BROKEN: &str = "it is no whole JKS store";
+const BROKEN: &str = "it is not a valid JKS store";
 
 struct Input<'a>(&'a [u8]);
 

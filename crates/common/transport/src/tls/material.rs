@@ -79,7 +79,7 @@ pub(super) fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<O
     }
     let key = keys.pop().ok_or_else(|| lacks(store, "private key"))?;
     if !keys.is_empty() {
-        let reason = "there is more than one private key in it: keep the one of this node".to_owned();
+        let reason = "it contains more than one private key; keep only this node's key".to_owned();
         return Err(TlsError::Content { place: place(store), reason });
     }
     // The node's certificate is the one that contains the key's public half. The others may be trusted
@@ -107,14 +107,14 @@ fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>
         lists.map(|block| block.content.into()).collect()
     };
     if lists.is_empty() {
-        let reason = "there is no list of revoked certificates in it (X509 CRL)".to_owned();
+        let reason = "it contains no certificate revocation list (X509 CRL)".to_owned();
         return Err(TlsError::Content { place: place(), reason });
     }
     Ok(lists)
 }
 
 fn lacks(store: &Store, what: &str) -> TlsError {
-    TlsError::Content { place: place(store), reason: format!("there is no {what} in it") }
+    TlsError::Content { place: place(store), reason: format!("it contains no {what}") }
 }
 
 fn place(store: &Store) -> String {
@@ -155,9 +155,9 @@ fn open(store: &Store, key_password: Option<&Secret>) -> Result<Contents, TlsErr
 }
 
 fn read_pem(bytes: &[u8], key_password: &str) -> Result<Contents, &'static str> {
-    let text = decode_text(bytes).map_err(|_| "it is none of PEM, PKCS12 and JKS")?;
+    let text = decode_text(bytes).map_err(|_| "it is not in PEM, PKCS12 or JKS format")?;
     let mut contents = Contents::default();
-    for PemBlock { label, content: der } in PemBlock::all(&text).ok_or("it is no whole PEM text")? {
+    for PemBlock { label, content: der } in PemBlock::all(&text).ok_or("it is not valid PEM")? {
         match label.as_str() {
             "CERTIFICATE" | "TRUSTED CERTIFICATE" => contents.certificates.push(CertificateDer::from(der)),
             "PRIVATE KEY" => contents.keys.push(PrivateKeyDer::Pkcs8(der.into())),

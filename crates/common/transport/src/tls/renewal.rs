@@ -189,11 +189,11 @@ fn check_change(
     }
     let refuse = |reason: String| Err(TlsError::Settings { listener: config.listener.clone(), reason });
     if !after.valid.contains(&now_s) {
-        return refuse("the new certificate is not valid now".to_owned());
+        return refuse("the new certificate has expired or is not valid yet".to_owned());
     }
     if !config.allow_dn_changes && before.subject != after.subject {
         return refuse(format!(
-            "the new certificate is {}'s, the old one {}'s; ssl.allow.dn.changes=true allows it",
+            "the new certificate has subject {}, but the old one has {}; ssl.allow.dn.changes=true allows it",
             after.subject, before.subject
         ));
     }

@@ -30,7 +30,10 @@ fn provider(config: &TlsConfig) -> Result<Arc<CryptoProvider>, TlsError> {
                 known.iter().filter_map(|suite| suite.suite().as_str().map(java_name)).collect();
             return Err(TlsError::Settings {
                 listener: config.listener.clone(),
-                reason: format!("ssl.cipher.suites names none that is spoken here: {}", known.join(", ")),
+                reason: format!(
+                    "ssl.cipher.suites contains no supported cipher suite; supported: {}",
+                    known.join(", ")
+                ),
             });
         }
     }
@@ -72,7 +75,7 @@ pub(super) fn server_config(config: &TlsConfig, material: Material) -> Result<Ar
     };
     let (chain, key) = material.own.ok_or_else(|| wrong("there is no certificate".to_owned()))?;
     let made = builder.with_single_cert(chain, key);
-    Ok(Arc::new(made.map_err(|error| wrong(format!("certificate and key are of no use: {error}")))?))
+    Ok(Arc::new(made.map_err(|error| wrong(format!("invalid certificate or private key: {error}")))?))
 }
 
 pub(super) fn client_config(config: &TlsConfig, material: Material) -> Result<Arc<ClientConfig>, TlsError> {
@@ -93,7 +96,7 @@ pub(super) fn client_config(config: &TlsConfig, material: Material) -> Result<Ar
         Some((chain, key)) => builder.with_client_auth_cert(chain, key),
         None => Ok(builder.with_no_client_auth()),
     };
-    Ok(Arc::new(made.map_err(|error| wrong(format!("certificate and key are of no use: {error}")))?))
+    Ok(Arc::new(made.map_err(|error| wrong(format!("invalid certificate or private key: {error}")))?))
 }
 
 /// Loads the system's CA certificates. Like Java's default truststore, they apply when no truststore is

@@ -46,6 +46,11 @@ impl Failure {
     }
 }
 
+/// Recognizes the SASL errors of `transport::peer`.
+fn is_authentication_failure(reason: &str) -> bool {
+    reason.contains("rejected the credentials") || reason.contains("during authentication")
+}
+
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         let (code, hint) = match &error {
@@ -55,7 +60,7 @@ impl From<ClientError> for Failure {
                     "sasl.oauthbearer.token.endpoint.url says where tokens come from, and client.id and client.secret for whom",
                 ),
             ),
-            ClientError::Unreachable { reason, .. } if reason.contains("login") => (
+            ClientError::Unreachable { reason, .. } if is_authentication_failure(reason) => (
                 ErrorCode::SaslAuthenticationFailed.name(),
                 Some(
                     "sasl.mechanism, sasl.username and sasl.password say who it is: with -X, --config or a profile",
