@@ -215,7 +215,7 @@ mod tests {
             (&[("ssl.keystore.key", "secret")], "belong together"),
             (&[keystore, ("ssl.client.auth", "required")], "no authority is trusted"),
             (&[keystore, ("ssl.enabled.protocols", "TLSv1.1,TLSv1.2")], "TLSv1.1: it is not spoken"),
-            (&[keystore, ("ssl.principal.mapping.rules", "RULE:x")], "is no rule"),
+            (&[keystore, ("ssl.principal.mapping.rules", "RULE:x")], "is not a valid rule"),
             (&[keystore, ("ssl.engine.factory.class", "a.B")], "classes of your own"),
         ] {
             let error = tls(pairs).unwrap_err();

@@ -23,9 +23,9 @@ pub struct LoginModule {
 /// A JAAS syntax error. It never includes an option's value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JaasError {
-    #[error("it names no login module")]
+    #[error("the login module is missing")]
     Empty,
-    #[error("behind the module stands `required`")]
+    #[error("expected `required` after the login module")]
     Flag,
     #[error("option {0} has no value: write {0}=\"…\"")]
     Value(String),

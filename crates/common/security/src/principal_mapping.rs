@@ -48,10 +48,11 @@ enum Piece {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MappingError {
     #[error(
-        "{0} is no rule: write RULE:pattern/replacement/, with L or U behind it for small or capital letters, or DEFAULT"
+        "{0} is not a valid rule: expected DEFAULT or RULE:pattern/replacement/, optionally followed by L \
+         (lowercase) or U (uppercase)"
     )]
     Shape(String),
-    #[error("{0} is no pattern that is understood here (look-around and references back are not)")]
+    #[error("{0} is not a supported regular expression (look-around and backreferences are not supported)")]
     Pattern(String),
     #[error("the replacement {0} has a $ without a group")]
     Replacement(String),

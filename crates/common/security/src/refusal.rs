@@ -5,9 +5,9 @@ use crate::token::TokenFault;
 /// The reason why authentication failed. This text is for the log; clients receive less detail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum Refusal {
-    #[error("the message is not one of this mechanism")]
+    #[error("the message is malformed for this SASL mechanism")]
     Malformed,
-    #[error("no user is named")]
+    #[error("the user name is empty")]
     NoUser,
     #[error("the password is empty")]
     NoPassword,
@@ -17,13 +17,13 @@ pub enum Refusal {
     OtherMechanism,
     #[error("the password is wrong")]
     WrongPassword,
-    #[error("the user asks for the rights of another one")]
+    #[error("the authorization id differs from the user name")]
     AnotherIdentity,
-    #[error("the answer is to another challenge")]
+    #[error("the response does not match the server's challenge")]
     Nonce,
-    #[error("the token does not count: {0}")]
+    #[error("the token is invalid: {0}")]
     Token(TokenFault),
-    #[error("it is a delegation token, and delegation.token.secret.key is not set")]
+    #[error("the client sent a delegation token, but delegation.token.secret.key is not set")]
     DelegationTokensOff,
     #[error("there is no such delegation token, or it has expired")]
     UnknownDelegationToken,

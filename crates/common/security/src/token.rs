@@ -40,9 +40,9 @@ pub struct Signature<'a> {
 /// The reason why a token is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum TokenFault {
-    #[error("it is no signed token (JWT)")]
+    #[error("it is not a signed JWT")]
     Malformed,
-    #[error("it is signed in a way that is not accepted")]
+    #[error("its signature algorithm is not accepted")]
     Algorithm,
     #[error("it is signed with a key that the JWKS does not have")]
     UnknownKey,

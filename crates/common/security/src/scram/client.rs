@@ -19,13 +19,13 @@ pub struct ScramClient {
 /// A protocol or verification failure caused by the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ScramClientError {
-    #[error("its answer is no SCRAM message")]
+    #[error("the server's response is not a valid SCRAM message")]
     Malformed,
-    #[error("its nonce does not begin with the one that was sent")]
+    #[error("the server's nonce does not start with the client's nonce")]
     Nonce,
-    #[error("it asks for {0} iterations, which is not between {ITERATIONS_MIN} and {ITERATIONS_MAX}")]
+    #[error("the server requires {0} iterations, which is not between {ITERATIONS_MIN} and {ITERATIONS_MAX}")]
     Iterations(i32),
-    #[error("it does not know the password either")]
+    #[error("the server's signature is wrong, so it does not have this user's credential")]
     Impostor,
 }
 
