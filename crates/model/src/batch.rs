@@ -35,15 +35,15 @@ pub const CRC_FROM: usize = 21;
 /// An error in parsing or validating a record batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
-    #[error("the bytes end before the batch does")]
+    #[error("the batch is truncated")]
     Truncated,
-    #[error("a batch length of {0} is not possible")]
+    #[error("invalid batch length {0}")]
     Length(i32),
     #[error("record format {0} is not supported")]
     Magic(i8),
-    #[error("CRC is {found:#010x} where {stored:#010x} is stored")]
+    #[error("CRC mismatch: computed {found:#010x}, stored {stored:#010x}")]
     Crc { stored: u32, found: u32 },
-    #[error("compression codec {0} does not exist")]
+    #[error("unknown compression codec {0}")]
     Codec(i16),
 }
 

@@ -19,13 +19,13 @@ const VERSION: i16 = 0;
 /// An error in parsing a control record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ControlError {
-    #[error("the key of a control record is not one")]
+    #[error("invalid control record key")]
     Key,
-    #[error("the value of a transaction marker is not one")]
+    #[error("invalid transaction marker value")]
     Value,
-    #[error("a control record of type {0} where a transaction marker is expected")]
+    #[error("expected a transaction marker, found a control record of type {0}")]
     Type(i16),
-    #[error("a control batch without a record of its own")]
+    #[error("the control batch has no readable record")]
     NoRecord,
     #[error(transparent)]
     Record(#[from] RecordError),

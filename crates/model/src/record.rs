@@ -15,7 +15,7 @@ pub enum RecordError {
     Count(i32),
     #[error("record {index} of {count} is missing")]
     Missing { index: i32, count: i32 },
-    #[error("{bytes} bytes are left behind the last of {count} records")]
+    #[error("{bytes} trailing bytes after the last of {count} records")]
     BytesLeft { bytes: usize, count: i32 },
     #[error("record {index}: {field} cannot be read")]
     Field { index: i32, field: RecordField },

@@ -24,7 +24,7 @@ pub use tags::UnknownTags;
 pub enum Error {
     #[error("the message ends before its last field")]
     Truncated,
-    #[error("a length of {0} is not possible")]
+    #[error("invalid length {0}")]
     Length(i64),
     #[error("a string is not UTF-8")]
     Utf8,
@@ -34,7 +34,7 @@ pub enum Error {
     Varint,
     #[error("tag {0} is out of order or given twice")]
     TagOrder(u32),
-    #[error("tag {0} holds more or fewer bytes than its field")]
+    #[error("tag {0} has a size that does not match its field")]
     TagLength(u32),
     #[error(
         "the message would take more memory than {BUDGET_FACTOR} times its size, or than {BUDGET_MAX} bytes"

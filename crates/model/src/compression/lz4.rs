@@ -28,14 +28,14 @@ const RATIO_MAX: usize = 255;
 pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), CompressionError> {
     let mut input = Input { rest: input };
     decompress_frame(&mut input, output)?;
-    if input.rest.is_empty() { Ok(()) } else { Err(output.corrupt("bytes are left behind the frame")) }
+    if input.rest.is_empty() { Ok(()) } else { Err(output.corrupt("trailing bytes after the frame")) }
 }
 
 fn decompress_frame(input: &mut Input<'_>, output: &mut Output<'_>) -> Result<(), CompressionError> {
-    let cut_short = output.corrupt("the frame is cut short");
+    let cut_short = output.corrupt("the frame is truncated");
     let magic = input.take_u32().ok_or_else(|| cut_short.clone())?;
     if magic != MAGIC {
-        return Err(output.corrupt("no frame begins here"));
+        return Err(output.corrupt("invalid frame magic number"));
     }
     let descriptor = Descriptor::take(input).map_err(|reason| output.corrupt(reason))?;
     loop {
@@ -59,7 +59,7 @@ fn decompress_frame(input: &mut Input<'_>, output: &mut Output<'_>) -> Result<()
     }
     let content = &*output.bytes;
     if descriptor.content_bytes.is_some_and(|bytes| bytes != content.len() as u64) {
-        return Err(output.corrupt("the content has another size than the frame names"));
+        return Err(output.corrupt("the content size differs from the size in the frame header"));
     }
     if descriptor.has_content_checksum && input.take_u32() != Some(XxHash32::oneshot(0, content)) {
         return Err(output.corrupt("the checksum of the content is wrong"));
@@ -96,7 +96,7 @@ struct Descriptor {
 
 impl Descriptor {
     fn take(input: &mut Input<'_>) -> Result<Self, &'static str> {
-        const CUT_SHORT: &str = "the frame is cut short";
+        const CUT_SHORT: &str = "the frame is truncated";
         let start = input.rest;
         let &[flags, block_size] = input.take(2).and_then(|bytes| bytes.first_chunk()).ok_or(CUT_SHORT)?;
         if flags >> 6 != 1 || flags & 0b10 != 0 || block_size & 0x8f != 0 {

@@ -24,13 +24,13 @@ pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), Co
     while !rest.is_empty() {
         // A block cannot start with the magic bytes: read as its length, they would be negative.
         if rest.starts_with(&MAGIC) {
-            rest = rest.get(HEADER.len()..).ok_or_else(|| output.corrupt("the header is cut short"))?;
+            rest = rest.get(HEADER.len()..).ok_or_else(|| output.corrupt("the header is truncated"))?;
             continue;
         }
         let (length, blocks) = rest.split_first_chunk().ok_or_else(|| output.corrupt("bytes left"))?;
         let length = usize::try_from(i32::from_be_bytes(*length))
             .map_err(|_| output.corrupt("the length of a block is negative"))?;
-        let block = blocks.get(..length).ok_or_else(|| output.corrupt("a block is cut short"))?;
+        let block = blocks.get(..length).ok_or_else(|| output.corrupt("a block is truncated"))?;
         decompress_block(block, output)?;
         rest = &blocks[length..];
     }
@@ -40,7 +40,7 @@ pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), Co
 fn decompress_block(block: &[u8], output: &mut Output<'_>) -> Result<(), CompressionError> {
     let claimed = snap::raw::decompress_len(block).map_err(|error| output.corrupt(&error))?;
     if claimed > block.len().saturating_mul(RATIO_MAX) {
-        return Err(output.corrupt("a block claims more than it can hold"));
+        return Err(output.corrupt("a block declares an impossible uncompressed size"));
     }
     if claimed > output.room() {
         return Err(output.too_large());
