@@ -54,7 +54,7 @@ fn builder() -> Builder {
 /// Runs `work` while another thread takes over this worker's tasks.
 #[expect(
     clippy::disallowed_methods,
-    reason = "the only use: storage and the compute pool call it through `serving::elsewhere`"
+    reason = "the only use: storage and the compute pool call it through `serving::run_blocking`"
 )]
 fn hand_over(work: &mut dyn FnMut()) {
     tokio::task::block_in_place(work);

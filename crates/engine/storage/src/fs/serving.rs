@@ -5,8 +5,8 @@
 //! In a debug build any other call panics with its name, so that tests catch it.
 //!
 //! ```text
-//! serving thread ── elsewhere(work) ─▶ its other tasks move to another thread, and it may wait until the work is done
-//! blocking pool  ── may_wait(work)  ─▶ the work may wait
+//! serving thread ── run_blocking(work)   ─▶ its other tasks move to another thread, and it may block
+//! blocking pool  ── allow_blocking(work) ─▶ the work may block
 //! ```
 
 use std::cell::Cell;
