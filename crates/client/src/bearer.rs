@@ -33,7 +33,7 @@ impl TokenSource for TokenFile {
             let wrong = |why: String| io::Error::other(format!("no token in {}: {why}", self.0.display()));
             let token = read.map_err(|error| wrong(error.to_string()))?.trim().to_owned();
             match token.chars().any(|sign| sign.is_control() || sign == ' ') || token.is_empty() {
-                true => Err(wrong("one line with the token and nothing else is expected".to_owned())),
+                true => Err(wrong("expected a single line that contains only the token".to_owned())),
                 false => Ok(Secret(token)),
             }
         })
@@ -114,7 +114,7 @@ impl Provider {
             body: Some(("application/x-www-form-urlencoded", &self.form)),
         };
         let answer = self.endpoint.ask(self.tls.as_ref(), &question).await;
-        let wrong = |why: String| io::Error::other(format!("{} gives no token: {why}", self.url));
+        let wrong = |why: String| io::Error::other(format!("{} returned no token: {why}", self.url));
         let answer = answer.map_err(|error| wrong(error.to_string()))?;
         let said: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
         let text = |name: &str| said.get(name).and_then(Value::as_str);

@@ -214,7 +214,7 @@ impl Cluster {
     ) -> Result<Q::Response, ClientError> {
         let mut asked = Asked::new(request);
         self.ask(target, way, &mut asked).await?;
-        asked.response.ok_or_else(|| ClientError::Invalid("no answer".to_owned()))
+        asked.response.ok_or_else(|| ClientError::Invalid("no response".to_owned()))
     }
 
     /// Returns a boxed future, so that all request types share one copy of the code.
@@ -289,7 +289,7 @@ impl Cluster {
                 }
             }
         }
-        Err(failed.unwrap_or_else(|| ClientError::Invalid("no broker is named".to_owned())))
+        Err(failed.unwrap_or_else(|| ClientError::Invalid("no bootstrap broker is configured".to_owned())))
     }
 
     /// Makes `node` the first broker to try.
@@ -318,8 +318,9 @@ impl Cluster {
             ClientError::Unreachable { address, reason }
                 if !self.state.lock().bootstrap.iter().any(|known| Arc::ptr_eq(known, node)) =>
             {
-                let reason =
-                    format!("{reason}; the cluster says that a broker is there (advertised.listeners)");
+                let reason = format!(
+                    "{reason}; the cluster advertises a broker at this address (advertised.listeners)"
+                );
                 ClientError::Unreachable { address, reason }
             }
             other => other,
@@ -356,7 +357,7 @@ impl Cluster {
                     self.metadata(Topics::None).await?;
                 }
                 let first = self.state.lock().bootstrap.first().cloned();
-                first.ok_or_else(|| ClientError::Invalid("no broker is named".to_owned()))?
+                first.ok_or_else(|| ClientError::Invalid("no bootstrap broker is configured".to_owned()))?
             }
         };
         node.versions().await.cloned().map_err(|error| self.explain(error, &node))

@@ -19,8 +19,7 @@ pub(crate) fn with_version<M: Message>(message: &M) -> Result<Bytes, ClientError
 
 /// Decodes a version-prefixed message. Trailing fields of newer versions are ignored.
 pub(crate) fn without_version<M: Message>(bytes: &Bytes) -> Result<M, ClientError> {
-    let wrong =
-        |error: protocol::Error| ClientError::Invalid(format!("what a member says of itself: {error}"));
+    let wrong = |error: protocol::Error| ClientError::Invalid(format!("invalid member metadata: {error}"));
     let mut rest = bytes.clone();
     let version = rest.try_get_i16().map_err(|_| wrong(protocol::Error::Truncated))?;
     let mut input = protocol::Decoder::new(rest);

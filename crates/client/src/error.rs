@@ -9,10 +9,10 @@ use transport::peer::PeerError;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
     /// Nothing was sent.
-    #[error("{address} cannot be reached: {reason}")]
+    #[error("failed to connect to {address}: {reason}")]
     Unreachable { address: String, reason: String },
     /// The request may have been applied.
-    #[error("the connection to {address} broke: {reason}")]
+    #[error("lost the connection to {address}: {reason}")]
     Disconnected { address: String, reason: String },
     /// The cluster returned an error code.
     #[error("{what}: {code}{}", said(message.as_deref()))]
@@ -24,12 +24,12 @@ pub enum ClientError {
         what: String,
     },
     #[error(
-        "{address} does not know {api} in a version that is spoken here ({}): it is too old or too new for this",
+        "{address} supports no version of {api} that this client does ({}): the broker is too old or too new",
         versions(*theirs)
     )]
     UnsupportedVersion { api: &'static str, address: String, theirs: Option<(i16, i16)> },
     /// The request may have been applied.
-    #[error("{address} did not answer within {after:?}")]
+    #[error("{address} did not respond within {after:?}")]
     TimedOut { address: String, after: Duration },
     /// The request or the response is invalid.
     #[error("{0}")]
@@ -41,7 +41,7 @@ fn said(message: Option<&str>) -> String {
 }
 
 fn versions(theirs: Option<(i16, i16)>) -> String {
-    theirs.map_or_else(|| "it has none".to_owned(), |(min, max)| format!("it has {min} to {max}"))
+    theirs.map_or_else(|| "it supports none".to_owned(), |(min, max)| format!("it supports {min} to {max}"))
 }
 
 /// Returns whether `code` can result from a leader change, in which case a read can be retried. The old

@@ -23,7 +23,7 @@ pub(super) fn login(properties: &Properties) -> Result<PeerLogin, PropertyError>
     let name = properties.first(&["sasl.mechanism", "sasl.mechanisms"]).unwrap_or("PLAIN").trim();
     let mechanism = Mechanism::from_name(&name.to_ascii_uppercase()).ok_or_else(|| {
         PropertyError(format!(
-            "sasl.mechanism = {name}: logins are made with PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER"
+            "sasl.mechanism = {name}: expected PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
         ))
     })?;
     let module = properties.get("sasl.jaas.config").map(LoginModule::parse).transpose();
@@ -35,7 +35,7 @@ pub(super) fn login(properties: &Properties) -> Result<PeerLogin, PropertyError>
     let of_module = module.as_ref().and_then(LoginModule::own_login);
     let (user, password) = named.or(of_module).ok_or_else(|| {
         PropertyError(
-            "there is no name and password to log in with: set sasl.username and sasl.password, or sasl.jaas.config"
+            "SASL credentials are missing: set sasl.username and sasl.password, or sasl.jaas.config"
                 .to_owned(),
         )
     })?;
@@ -46,7 +46,7 @@ pub(super) fn login(properties: &Properties) -> Result<PeerLogin, PropertyError>
             Ok(PeerLogin::DelegationToken { mechanism, id: user, hmac: password })
         }
         _ if is_token => Err(PropertyError(format!(
-            "sasl.mechanism = {name}: a delegation token (tokenauth) logs in with SCRAM-SHA-256 or SCRAM-SHA-512"
+            "sasl.mechanism = {name}: a delegation token (tokenauth) requires SCRAM-SHA-256 or SCRAM-SHA-512"
         ))),
         mechanism => Ok(PeerLogin::Password { mechanism, user, password }),
     }
@@ -55,8 +55,8 @@ pub(super) fn login(properties: &Properties) -> Result<PeerLogin, PropertyError>
 fn bearer(properties: &Properties, module: Option<&LoginModule>) -> Result<BearerLogin, PropertyError> {
     let url = properties.get(ENDPOINT).map(str::trim).filter(|url| !url.is_empty()).ok_or_else(|| {
         PropertyError(format!(
-            "OAUTHBEARER needs a token: set {ENDPOINT} to file:///path/of/the/token, or to where your identity provider \
-             gives them, such as https://example.com/oauth2/token"
+            "OAUTHBEARER needs a token: set {ENDPOINT} to file:///path/of/the/token, or to your identity \
+             provider's token endpoint, such as https://example.com/oauth2/token"
         ))
     })?;
     let tokens: Arc<dyn TokenSource> = match url.strip_prefix("file:") {
@@ -70,14 +70,14 @@ fn bearer(properties: &Properties, module: Option<&LoginModule>) -> Result<Beare
     let listed = properties.get("sasl.oauthbearer.extensions").unwrap_or_default();
     for pair in listed.split(',').map(str::trim).filter(|pair| !pair.is_empty()) {
         let (name, value) = pair.split_once('=').ok_or_else(|| {
-            PropertyError(format!("sasl.oauthbearer.extensions: {pair}: write name=value,name=value"))
+            PropertyError(format!("sasl.oauthbearer.extensions: {pair}: expected name=value,name=value"))
         })?;
         extensions.push((name.to_owned(), value.to_owned()));
     }
     let is_wrong =
         |(name, value): &(String, String)| name == "auth" || (name.clone() + value).contains('\u{1}');
     if let Some((name, _)) = extensions.iter().find(|extension| is_wrong(extension)) {
-        return Err(PropertyError(format!("{name:?} cannot be an extension of OAUTHBEARER")));
+        return Err(PropertyError(format!("{name:?} is not a valid OAUTHBEARER extension")));
     }
     Ok(BearerLogin { tokens, extensions })
 }
@@ -90,14 +90,14 @@ fn client_credentials(
     let (url, user) = without_user(url);
     let of_url = user.as_ref().and_then(|user| user.0.split_once(':'));
     let endpoint = WebAddress::parse(&url).ok_or_else(|| {
-        PropertyError(format!("{ENDPOINT} = {url}: write file:///path or https://host/path"))
+        PropertyError(format!("{ENDPOINT} = {url}: expected file:///path or https://host/path"))
     })?;
     let find = |keys: &[&str], option: &str| {
         let found = properties.first(keys).or_else(|| module?.option(option));
         found.filter(|text| !text.is_empty()).map(str::to_owned)
     };
     let needed = |key: &str, found: Option<String>| {
-        found.ok_or_else(|| PropertyError(format!("{url} gives tokens to clients that it knows: set {key}")))
+        found.ok_or_else(|| PropertyError(format!("{url} requires client credentials: set {key}")))
     };
     let credentials = Credentials {
         id: needed(
@@ -172,7 +172,10 @@ mod tests {
             (String::new(), ENDPOINT),
             (format!("{ENDPOINT}=token.txt"), "file:///path"),
             (format!("{ENDPOINT}=http://localhost/token"), CLIENT_ID),
-            (format!("{ENDPOINT}=http://sesame@localhost/token"), "http://localhost/token gives tokens"),
+            (
+                format!("{ENDPOINT}=http://sesame@localhost/token"),
+                "http://localhost/token requires client credentials",
+            ),
             (format!("{ENDPOINT}=http://localhost/token\n{CLIENT_ID}=me"), CLIENT_SECRET),
             (format!("{ENDPOINT}=file:/a\nsasl.oauthbearer.extensions=a"), "name=value"),
             (format!("{ENDPOINT}=file:/a\nsasl.oauthbearer.extensions=auth=x"), "\"auth\""),

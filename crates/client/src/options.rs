@@ -49,13 +49,13 @@ impl ClientOptions {
             servers.filter(|server| !server.is_empty()).map(address).collect::<Result<Vec<_>, _>>()?;
         if bootstrap.is_empty() {
             return Err(PropertyError(
-                "bootstrap.servers is empty: name a broker, such as localhost:9092".into(),
+                "bootstrap.servers is empty: specify a broker, such as localhost:9092".into(),
             ));
         }
         let timeout_ms = match properties.get("request.timeout.ms") {
             None => None,
             Some(text) => Some(text.trim().parse::<u64>().map_err(|_| {
-                PropertyError(format!("request.timeout.ms = {text}: write milliseconds, such as 30000"))
+                PropertyError(format!("request.timeout.ms = {text}: expected milliseconds, such as 30000"))
             })?),
         };
         Ok(Self {
@@ -74,7 +74,7 @@ fn address(text: &str) -> Result<(String, u16), PropertyError> {
         return Ok((bare.to_owned(), PORT));
     }
     let parts = split_address(bare).filter(|(host, _)| !host.is_empty());
-    parts.ok_or_else(|| PropertyError(format!("{text} is no address of a broker: write HOST:PORT")))
+    parts.ok_or_else(|| PropertyError(format!("{text} is not a valid broker address: expected HOST:PORT")))
 }
 
 fn security(properties: &Properties) -> Result<PeerSecurity, PropertyError> {
@@ -86,7 +86,7 @@ fn security(properties: &Properties) -> Result<PeerSecurity, PropertyError> {
         "SASL_SSL" => (true, true),
         other => {
             return Err(PropertyError(format!(
-                "security.protocol = {other}: there are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL"
+                "security.protocol = {other}: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"
             )));
         }
     };
@@ -126,14 +126,14 @@ mod tests {
     #[test]
     fn what_is_of_no_use_is_told_with_what_would_do() {
         for (text, said) in [
-            ("bootstrap.servers=", "name a broker"),
-            ("bootstrap.servers=a:x", "write HOST:PORT"),
+            ("bootstrap.servers=", "specify a broker"),
+            ("bootstrap.servers=a:x", "expected HOST:PORT"),
             ("security.protocol=TLS", "SASL_SSL"),
             ("security.protocol=SASL_SSL\nssl.ca.location=/none", "/none"),
             ("security.protocol=SASL_PLAINTEXT", "set sasl.username"),
             ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI", "SCRAM-SHA-512"),
-            ("security.protocol=SSL\nenable.ssl.certificate.verification=false", "always checked"),
-            ("security.protocol=SSL\nssl.key.pem=secret", "belong together"),
+            ("security.protocol=SSL\nenable.ssl.certificate.verification=false", "always verified"),
+            ("security.protocol=SSL\nssl.key.pem=secret", "needs both a key and a certificate"),
             ("request.timeout.ms=soon", "milliseconds"),
         ] {
             let error = options(text).unwrap_err();

@@ -113,7 +113,8 @@ impl Delivery {
     pub async fn wait(mut self) -> Result<Delivered, ClientError> {
         let outcome = self.outcome.wait_for(Option::is_some).await;
         let outcome = outcome.ok().and_then(|outcome| outcome.clone());
-        let base = outcome.unwrap_or_else(|| Err(ClientError::Invalid("the producer is gone".to_owned())))?;
+        let base =
+            outcome.unwrap_or_else(|| Err(ClientError::Invalid("the producer is closed".to_owned())))?;
         let offset = if base < 0 { base } else { base + self.index };
         Ok(Delivered { partition: self.partition, offset })
     }

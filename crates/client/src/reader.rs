@@ -315,7 +315,7 @@ impl Reader {
                 let listed = offsets::list(&self.cluster, &wanted, false).await?;
                 match listed.into_iter().next().map(|(_, found)| found).transpose()? {
                     Some(first) if position.next < first.offset => Ok(first.offset),
-                    _ => refused(Some("the log ends before that".to_owned())),
+                    _ => refused(Some("the offset is beyond the end of the log".to_owned())),
                 }
             }
             code if is_between_leaders(code) => {

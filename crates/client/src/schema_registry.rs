@@ -47,7 +47,7 @@ impl SchemaRegistry {
         let Some(url) = urls.find(|url| !url.is_empty()) else { return Ok(None) };
         let (url, of_url) = without_user(url);
         let address = WebAddress::parse(&url)
-            .ok_or_else(|| PropertyError(format!("{URL} = {url}: write http://HOST:PORT or https://…")))?;
+            .ok_or_else(|| PropertyError(format!("{URL} = {url}: expected http://HOST:PORT or https://…")))?;
         let authority = properties.get("schema.registry.ssl.truststore.location").map(|path| Store::File {
             path: path.into(),
             password: properties
@@ -101,7 +101,7 @@ impl SchemaRegistry {
         let told = told.map(SchemaId::Number);
         let text = said.get("schema").and_then(Value::as_str);
         let (id, text) = id.or(told).zip(text).ok_or_else(|| {
-            ClientError::Invalid(format!("{} is no schema registry: its answer has no schema", self.url))
+            ClientError::Invalid(format!("{} is not a schema registry: its response has no schema", self.url))
         })?;
         let kind = said.get("schemaType").and_then(Value::as_str).unwrap_or("AVRO").to_owned();
         Ok(RegisteredSchema { id, kind, text: text.to_owned() })

@@ -13,7 +13,7 @@ use super::{Properties, PropertyError};
 pub(super) fn tls(properties: &Properties) -> Result<Arc<ClientTls>, PropertyError> {
     if properties.get("enable.ssl.certificate.verification").is_some_and(|value| value.trim() == "false") {
         return Err(PropertyError(
-            "enable.ssl.certificate.verification = false: certificates are always checked; name the authority in \
+            "enable.ssl.certificate.verification = false: certificates are always verified; specify the CA in \
              ssl.ca.location or ssl.truststore.location"
                 .to_owned(),
         ));
@@ -90,7 +90,7 @@ fn keystore(properties: &Properties) -> Result<Option<Store>, PropertyError> {
         (Some(key), Some(chain)) => Ok(Some(Store::Inline(Secret(format!("{key}\n{chain}"))))),
         (None, None) => Ok(None),
         _ => Err(PropertyError(
-            "key and certificate belong together, and one is missing: set ssl.key.location and \
+            "a client certificate needs both a key and a certificate: set ssl.key.location and \
              ssl.certificate.location, or ssl.keystore.location"
                 .to_owned(),
         )),

@@ -87,7 +87,7 @@ pub async fn list(cluster: &Cluster, kind: ResourceKind) -> Result<Vec<Resource>
         Err(ClientError::UnsupportedVersion { .. }) => return Ok(Vec::new()),
         answered => answered?,
     };
-    ClientError::check(response.error_code, None, || "what has settings".to_owned())?;
+    ClientError::check(response.error_code, None, || "configurable resources".to_owned())?;
     let of_kind = response.config_resources.iter().filter(|resource| resource.resource_type == kind as i8);
     Ok(of_kind.map(|resource| Resource::new(kind, &resource.resource_name)).collect())
 }
@@ -190,7 +190,7 @@ type Results<'a, T> = Result<HashMap<(i8, &'a str), &'a T>, &'a ClientError>;
 fn result_of<'a, T>(resource: &'a Resource, results: &Results<'a, T>) -> Result<&'a T, ClientError> {
     let results = results.as_ref().map_err(|error| (*error).clone())?;
     let found = results.get(&(resource.kind as i8, resource.name.as_str())).copied();
-    found.ok_or_else(|| ClientError::Invalid(format!("no answer for {}", resource.what())))
+    found.ok_or_else(|| ClientError::Invalid(format!("no response for {}", resource.what())))
 }
 
 fn by_broker<'a>(

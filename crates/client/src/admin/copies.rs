@@ -102,18 +102,19 @@ impl super::spread::AtLeaders for Appending {
         let found = partitions.find(|found| found.index == copies.partition)?;
         let end = found.unknown_tags.get(COPIES_TAG).and_then(|field| field.as_ref().try_into().ok());
         let end = end.map(i64::from_be_bytes);
-        let what = || format!("copies for {}-{}", copies.topic, copies.partition);
+        let what = || format!("imported records for {}-{}", copies.topic, copies.partition);
         Some(match (ErrorCode::from_code(found.error_code), end) {
             (ErrorCode::None, Some(end)) => Ok(Appended::Until(end)),
             (ErrorCode::OffsetOutOfRange, Some(end)) => Ok(Appended::Taken(end)),
             (ErrorCode::None | ErrorCode::InvalidRecord | ErrorCode::CorruptMessage, None) if copies.batches.is_empty() => {
                 Err(ClientError::Invalid(
-                    "the cluster to copy to takes no records with their offsets: it must be one of this version of Ottla"
+                    "the target cluster does not accept records with their original offsets: it must run this version of \
+                     Ottla"
                         .to_owned(),
                 ))
             }
             (code, _) => ClientError::check(code.code(), found.error_message.as_deref(), what)
-                .and_then(|()| Err(ClientError::Invalid(format!("{}: the answer does not say where the log ends", what())))),
+                .and_then(|()| Err(ClientError::Invalid(format!("{}: the response has no log end offset", what())))),
         })
     }
 }

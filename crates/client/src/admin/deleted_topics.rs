@@ -39,6 +39,7 @@ pub async fn bring_back(
     let response = cluster.send_to_controller(&request).await?;
     cluster.forget_topic(&topic.name);
     let answer = response.topics.first();
-    let answer = answer.ok_or_else(|| ClientError::Invalid("an answer without the topic".to_owned()))?;
+    let answer =
+        answer.ok_or_else(|| ClientError::Invalid("the response does not include the topic".to_owned()))?;
     ClientError::check(answer.error_code, answer.error_message.as_deref(), || format!("topic {}", topic.name))
 }

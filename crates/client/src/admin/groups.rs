@@ -217,7 +217,7 @@ pub async fn delete(cluster: &Cluster, groups: &[&str]) -> Answers<()> {
                 let message = found.error_message.as_deref();
                 ClientError::check(found.error_code, message, || format!("group {group}"))
             }
-            None => Err(ClientError::Invalid(format!("no answer for group {group}"))),
+            None => Err(ClientError::Invalid(format!("no response for group {group}"))),
         });
         answers.push(((*group).to_owned(), answer));
     }

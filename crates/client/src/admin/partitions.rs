@@ -63,11 +63,13 @@ pub async fn reassign_with(
         ..AlterPartitionReassignmentsRequest::default()
     };
     let response = cluster.send_to_controller(&request).await?;
-    ClientError::check(response.error_code, response.error_message.as_deref(), || "the moves".to_owned())?;
+    ClientError::check(response.error_code, response.error_message.as_deref(), || {
+        "the reassignments".to_owned()
+    })?;
     let answers = response.responses.iter().flat_map(|topic| {
         topic.partitions.iter().map(|partition| {
             let (name, index) = (topic.name.to_string(), partition.partition_index);
-            let what = || format!("move of {name}-{index}");
+            let what = || format!("reassignment of {name}-{index}");
             let answer = ClientError::check(partition.error_code, partition.error_message.as_deref(), what);
             ((name, index), answer)
         })

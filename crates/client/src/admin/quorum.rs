@@ -24,7 +24,7 @@ pub async fn describe(cluster: &Cluster) -> Result<(ResponsePartitionData, Vec<N
     let what = || "the quorum".to_owned();
     ClientError::check(response.error_code, response.error_message.as_deref(), what)?;
     let partition = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
-    let partition = partition.ok_or_else(|| ClientError::Invalid("no answer for the quorum".to_owned()))?;
+    let partition = partition.ok_or_else(|| ClientError::Invalid("no response for the quorum".to_owned()))?;
     ClientError::check(partition.error_code, partition.error_message.as_deref(), what)?;
     Ok((partition, response.nodes))
 }

@@ -25,7 +25,7 @@ pub async fn describe(cluster: &Cluster, group: &str) -> Result<DescribedGroup, 
         ShareGroupDescribeRequest { group_ids: vec![group.into()], ..ShareGroupDescribeRequest::default() };
     let response = cluster.send_to_coordinator(CoordinatorKind::Group, group, &request).await?;
     let found = response.groups.into_iter().next();
-    let found = found.ok_or_else(|| ClientError::Invalid(format!("no answer for group {group}")))?;
+    let found = found.ok_or_else(|| ClientError::Invalid(format!("no response for group {group}")))?;
     ClientError::check(found.error_code, found.error_message.as_deref(), || format!("share group {group}"))?;
     Ok(found)
 }
@@ -49,7 +49,7 @@ pub async fn offsets(
     };
     let response = cluster.send_to_coordinator(CoordinatorKind::Group, group, &request).await?;
     let found = response.groups.into_iter().next();
-    let found = found.ok_or_else(|| ClientError::Invalid(format!("no answer for group {group}")))?;
+    let found = found.ok_or_else(|| ClientError::Invalid(format!("no response for group {group}")))?;
     ClientError::check(found.error_code, found.error_message.as_deref(), || format!("share group {group}"))?;
     Ok(found.topics)
 }

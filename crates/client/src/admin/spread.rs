@@ -85,7 +85,8 @@ pub(super) trait AtLeaders {
             for (response, which) in join_all(asked).await {
                 for at in which {
                     let (topic, partition) = Self::partition(&items[at]);
-                    let missing = || Err(ClientError::Invalid(format!("no answer for {topic}-{partition}")));
+                    let missing =
+                        || Err(ClientError::Invalid(format!("no response for {topic}-{partition}")));
                     let answer = match &response {
                         Ok(response) => Self::answer(response, &items[at]).unwrap_or_else(missing),
                         Err(error) => Err(error.clone()),

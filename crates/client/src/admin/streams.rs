@@ -13,7 +13,7 @@ pub async fn describe(cluster: &Cluster, group: &str) -> Result<DescribedGroup, 
     };
     let response = cluster.send_to_coordinator(CoordinatorKind::Group, group, &request).await?;
     let found = response.groups.into_iter().next();
-    let found = found.ok_or_else(|| ClientError::Invalid(format!("no answer for group {group}")))?;
+    let found = found.ok_or_else(|| ClientError::Invalid(format!("no response for group {group}")))?;
     ClientError::check(found.error_code, found.error_message.as_deref(), || {
         format!("streams group {group}")
     })?;

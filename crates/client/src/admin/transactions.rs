@@ -42,7 +42,7 @@ pub async fn describe(cluster: &Cluster, ids: &[&str]) -> Answers<described::Tra
         let response = cluster.send_to_coordinator(CoordinatorKind::Transaction, id, &request).await;
         let answer = response.and_then(|response| {
             let found = response.transaction_states.into_iter().next();
-            let found = found.ok_or_else(|| ClientError::Invalid(format!("no answer for {id}")))?;
+            let found = found.ok_or_else(|| ClientError::Invalid(format!("no response for {id}")))?;
             ClientError::check(found.error_code, None, || format!("transactional id {id}"))?;
             Ok(found)
         });

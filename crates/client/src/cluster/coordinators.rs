@@ -54,7 +54,7 @@ impl Cluster {
         match self.send_any(&several).await {
             Ok(response) => {
                 let found = response.coordinators.into_iter().next();
-                let found = found.ok_or_else(|| ClientError::Invalid(format!("no answer for {key}")))?;
+                let found = found.ok_or_else(|| ClientError::Invalid(format!("no response for {key}")))?;
                 Ok((found.error_code, text(found.error_message), BrokerId(found.node_id)))
             }
             // Before Kafka 3.0.

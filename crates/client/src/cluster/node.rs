@@ -76,14 +76,14 @@ impl Node {
                 // The response may be in a different version than the request.
                 Err(PeerError::Protocol(error)) => {
                     failed = Some(ClientError::Invalid(format!(
-                        "{}: the answer is not one of a Kafka broker: {error}",
+                        "{}: the response is not from a Kafka broker: {error}",
                         self.address()
                     )));
                 }
                 Err(error) => return Err(ClientError::of_peer(error, self.address())),
             }
         }
-        Err(failed.unwrap_or_else(|| ClientError::Invalid(format!("{} answers nothing", self.address()))))
+        Err(failed.unwrap_or_else(|| ClientError::Invalid(format!("{} sent no response", self.address()))))
     }
 
     /// Sends in the highest version that both sides support, that `way` allows, and that has every field that

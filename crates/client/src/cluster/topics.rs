@@ -45,7 +45,7 @@ impl Cluster {
         }
         let metadata = self.metadata(Topics::Named(&[name])).await?;
         let topic = metadata.topics.into_iter().next();
-        let topic = topic.ok_or_else(|| ClientError::Invalid(format!("no answer for topic {name}")))?;
+        let topic = topic.ok_or_else(|| ClientError::Invalid(format!("no response for topic {name}")))?;
         ClientError::check(topic.error.code(), None, || format!("topic {name}"))?;
         Ok(Arc::new(topic))
     }

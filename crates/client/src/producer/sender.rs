@@ -92,7 +92,7 @@ async fn exchange(
             let answers = batches.iter().map(|(key, _)| match answer_of(key, &request, &response) {
                 _ if shared.options.acks == 0 => Ok(-1),
                 Some(answer) => read(key, answer),
-                None => Err(ClientError::Invalid(format!("no answer for {}-{}", key.0, key.1))),
+                None => Err(ClientError::Invalid(format!("no response for {}-{}", key.0, key.1))),
             });
             answers.collect()
         }

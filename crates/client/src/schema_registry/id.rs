@@ -80,7 +80,7 @@ impl FromStr for SchemaId {
             is_guid.then(|| u128::from_str_radix(&digits, 16).ok()).flatten()
         };
         let number = text.parse().ok().filter(|id| *id >= 0).map(Self::Number);
-        number.or_else(|| guid().map(Self::Guid)).ok_or_else(|| format!("{text} is no id of a schema"))
+        number.or_else(|| guid().map(Self::Guid)).ok_or_else(|| format!("{text} is not a valid schema id"))
     }
 }
 

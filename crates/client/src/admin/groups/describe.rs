@@ -87,7 +87,7 @@ pub async fn describe_raw(
     group: &str,
 ) -> Result<RawDescription, ClientError> {
     let what = || format!("group {group}");
-    let missing = || ClientError::Invalid(format!("no answer for group {group}"));
+    let missing = || ClientError::Invalid(format!("no response for group {group}"));
     let request = ConsumerGroupDescribeRequest {
         group_ids: vec![group.into()],
         ..ConsumerGroupDescribeRequest::default()
