@@ -115,11 +115,11 @@ fn what_cannot_be_done_is_said_in_a_sentence() {
     };
     for (path, status, words) in [
         ("/api/topics/nowhere", 404, "no such topic"),
-        ("/api/topics/%3Cscript%3E", 404, "cannot be the name of a topic"),
+        ("/api/topics/%3Cscript%3E", 404, "invalid topic name"),
         ("/api/topics/nowhere/messages?limit=many", 400, "limit"),
         ("/api/topics/nowhere/messages?key=/(/", 400, "expression"),
         ("/api/groups/nobody", 404, "no such group"),
-        ("/api/nothing", 404, "nothing here"),
+        ("/api/nothing", 404, "not found"),
         ("/api/brokers/first", 400, "not a number"),
     ] {
         let (found, said) = refused("GET", path, &[], "");

@@ -182,7 +182,7 @@ fn people_change_access_in_the_pages_and_are_asked_before_something_goes() {
     browser.type_into("#quota-user", "carol");
     browser.type_into("#value", "1048576");
     browser.run("document.querySelector('#value').form.requestSubmit()");
-    browser.wait_for("document.querySelector('main').textContent.includes('writes 1.0 MB a second')");
+    browser.wait_for("document.querySelector('main').textContent.includes('writes 1.0 MB per second')");
     assert!(!browser.run("document.documentElement.outerHTML").to_string().contains(PASSWORD));
     browser.picture_for_people("users-changed");
     assert_ne!(browser.run("document.title"), "run");

@@ -75,7 +75,7 @@ fn the_lag_of_a_day_is_a_curve_with_its_peak_its_times_and_its_gap() {
     }
     let text = browser.text();
     assert!(
-        text.contains("highest 48,000, ") && text.contains("yesterday") && text.contains("highest 1 h"),
+        text.contains("peak 48,000, ") && text.contains("yesterday") && text.contains("peak 1 h"),
         "{text}"
     );
     // Count the segments of both curves. A single missing minute is not drawn as a gap.

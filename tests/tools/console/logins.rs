@@ -72,7 +72,7 @@ fn users_log_in_and_have_the_rights_that_brokers_give_them() {
     };
     assert_eq!(console.ask("GET", "/api/topics", &[], "").status, 401);
     let wrong = log_in(&console, "admin", "guess");
-    assert!(wrong.status == 401 && wrong.body.contains("no such user with this password"), "{wrong:?}");
+    assert!(wrong.status == 401 && wrong.body.contains("invalid user name or password"), "{wrong:?}");
 
     let cookie_of = |console: &Console, user: &str, password: &str| {
         let answer = log_in(console, user, password);
@@ -90,7 +90,7 @@ fn users_log_in_and_have_the_rights_that_brokers_give_them() {
     console.cookie = cookie_of(&console, "bob", "bob-secret");
     assert_eq!(console.get("/topics")["topics"], json!([]), "bob may see none");
     let refused = console.ask("GET", "/api/topics/orders", &[], "");
-    assert!(refused.status == 403 && refused.body.contains("no right"), "{refused:?}");
+    assert!(refused.status == 403 && refused.body.contains("not authorized"), "{refused:?}");
     assert_eq!(
         console.ask("POST", "/api/topics", &write, &json!({ "name": "mine" }).to_string()).status,
         403

@@ -98,13 +98,15 @@ fn failed(code: ErrorCode, said: Option<&str>, what: &str) -> Failure {
 pub(crate) fn meaning(code: ErrorCode) -> String {
     let said = match code {
         ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId => "there is no such topic",
-        ErrorCode::InvalidTopicException => "this cannot be the name of a topic",
+        ErrorCode::InvalidTopicException => "invalid topic name",
         ErrorCode::GroupIdNotFound => "there is no such group",
-        ErrorCode::LeaderNotAvailable => "it has no leader now",
-        ErrorCode::TopicAuthorizationFailed => "you have no right to this topic",
-        ErrorCode::GroupAuthorizationFailed => "you have no right to this group",
-        ErrorCode::ClusterAuthorizationFailed => "you have no right to this of the cluster",
-        ErrorCode::TransactionalIdAuthorizationFailed => "you have no right to this transactional id",
+        ErrorCode::LeaderNotAvailable => "the partition has no leader",
+        ErrorCode::TopicAuthorizationFailed => "you are not authorized to access this topic",
+        ErrorCode::GroupAuthorizationFailed => "you are not authorized to access this group",
+        ErrorCode::ClusterAuthorizationFailed => "you are not authorized for this cluster operation",
+        ErrorCode::TransactionalIdAuthorizationFailed => {
+            "you are not authorized to access this transactional id"
+        }
         ErrorCode::KafkaStorageError => "its log directory is offline",
         _ => return code.name().to_owned(),
     };

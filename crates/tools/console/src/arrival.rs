@@ -43,7 +43,7 @@ impl Arrival {
         }
         // The body has already been sent in plaintext. Fail instead of redirecting, so that the client stops
         // doing this.
-        let said = format!("this console speaks TLS: send this to https://{host}{path}");
+        let said = format!("this console requires TLS: send the request to https://{host}{path}");
         Err(Failure::new(StatusCode::FORBIDDEN, said))
     }
 }

@@ -78,7 +78,7 @@ pub(crate) async fn each<Q: Request>(
         match answered {
             Ok(Ok(response)) => answers.push((broker, response)),
             Ok(Err(error)) => missing.add(name, error),
-            Err(_) => missing.add(name, format!("it does not answer within {} s", PATIENCE.as_secs())),
+            Err(_) => missing.add(name, format!("no response within {} s", PATIENCE.as_secs())),
         }
     }
     if answers.len() < count {

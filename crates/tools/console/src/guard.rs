@@ -50,8 +50,9 @@ impl Guard {
         let host = text(&header::HOST).unwrap_or_default();
         if !self.knows(host_name(host)) {
             let said = format!(
-                "the console is not called {host:?}: open it as localhost, by an address, or by a name that \
-                 advertised.listeners has. A proxy keeps the name in X-Forwarded-Host, and asks for localhost itself"
+                "host {host:?} is not allowed: open the console as localhost, by IP address, or by a name in \
+                 advertised.listeners. A reverse proxy must send localhost as Host, and the original name in \
+                 X-Forwarded-Host"
             );
             return Err(Failure::new(StatusCode::MISDIRECTED_REQUEST, said));
         }
@@ -92,7 +93,7 @@ fn is_own(origin: &str, host: &str, headers: &HeaderMap) -> bool {
 }
 
 fn foreign() -> Failure {
-    Failure::new(StatusCode::FORBIDDEN, "this request comes from a page of another site")
+    Failure::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed")
 }
 
 /// Strips the port from `name:port`, and the brackets from an IPv6 address.

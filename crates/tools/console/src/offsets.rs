@@ -33,7 +33,7 @@ pub(crate) async fn find(
                 wanted.entry(leader).or_default().push((topic, partition));
             }
             None if topology.topics.contains_key(&topic) => {
-                missing.add(format!("{topic}-{partition}"), "it has no leader now");
+                missing.add(format!("{topic}-{partition}"), "the partition has no leader");
             }
             None => {}
         }

@@ -12,7 +12,7 @@ impl<'de> Deserialize<'de> for Password {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match Value::deserialize(deserializer)? {
             Value::String(text) => Ok(Self(Secret(text))),
-            _ => Err(serde::de::Error::custom("the password is no text")),
+            _ => Err(serde::de::Error::custom("the password is not a string")),
         }
     }
 }
@@ -27,7 +27,7 @@ mod tests {
         assert_eq!((&*password.0.0, format!("{password:?}").contains("hunter2")), ("hunter2", false));
         for wrong in ["424242", "[\"hunter2\"]", "{\"a\": \"hunter2\"}"] {
             let said = serde_json::from_str::<Password>(wrong).unwrap_err().to_string();
-            assert!(said.starts_with("the password is no text"), "{said}");
+            assert!(said.starts_with("the password is not a string"), "{said}");
         }
     }
 }

@@ -27,7 +27,7 @@ impl Query {
         let parsed = self.get(name).map(|text| {
             text.trim()
                 .parse()
-                .map_err(|_| Failure::bad(format!("{name}: {text:?} is not a number that fits here")))
+                .map_err(|_| Failure::bad(format!("{name}: {text:?} is not a number in the valid range")))
         });
         parsed.transpose()
     }
@@ -56,7 +56,7 @@ fn decoded(text: &str) -> Result<String, Failure> {
             }
         }
     }
-    String::from_utf8(bytes).map_err(|_| Failure::bad(format!("{text:?} is not UTF-8 once it is decoded")))
+    String::from_utf8(bytes).map_err(|_| Failure::bad(format!("{text:?} is not valid UTF-8 after decoding")))
 }
 
 #[cfg(test)]

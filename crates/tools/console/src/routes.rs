@@ -113,7 +113,7 @@ impl Console {
             _ => {
                 return Err(Failure::new(
                     StatusCode::METHOD_NOT_ALLOWED,
-                    "pages are read by GET, and changed by POST",
+                    "method not allowed: use GET to read and POST to change",
                 ));
             }
         };
@@ -205,22 +205,23 @@ fn with_cookie(cookie: HeaderValue) -> Response {
 
 async fn read<T: DeserializeOwned>(body: Body) -> Result<T, Failure> {
     let too_long = |_| {
-        Failure::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a request has at most {BODY_BYTES_MAX} bytes"))
+        Failure::new(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            format!("the request body exceeds {BODY_BYTES_MAX} bytes"),
+        )
     };
-    let too_late =
-        |_| Failure::new(StatusCode::REQUEST_TIMEOUT, "the request did not come as a whole in time");
+    let too_late = |_| Failure::new(StatusCode::REQUEST_TIMEOUT, "timed out reading the request body");
     let whole = timeout(BODY_TIMEOUT, to_bytes(body, BODY_BYTES_MAX)).await.map_err(too_late)?;
     let bytes = whole.map_err(too_long)?;
-    serde_json::from_slice(&bytes)
-        .map_err(|error| Failure::bad(format!("the request is not as it should be: {error}")))
+    serde_json::from_slice(&bytes).map_err(|error| Failure::bad(format!("invalid request: {error}")))
 }
 
 fn number<T: std::str::FromStr>(text: &str) -> Result<T, Failure> {
-    text.parse().map_err(|_| Failure::bad(format!("{text:?} is not a number that fits here")))
+    text.parse().map_err(|_| Failure::bad(format!("{text:?} is not a number in the valid range")))
 }
 
 fn nothing() -> Failure {
-    Failure::new(StatusCode::NOT_FOUND, "there is nothing here")
+    Failure::new(StatusCode::NOT_FOUND, "not found")
 }
 
 fn wants_json(headers: &HeaderMap) -> bool {

@@ -76,7 +76,7 @@ impl Sessions {
         arrival: Arrival,
     ) -> Result<HeaderValue, Failure> {
         let _turn = self.logins.acquire().await;
-        let mut refusal = Failure::bad("nobody has to log in here");
+        let mut refusal = Failure::bad("this console does not require authentication");
         for mechanism in &self.options.mechanisms {
             let login = PeerLogin::Password {
                 mechanism: *mechanism,
@@ -141,10 +141,7 @@ impl Sessions {
 /// broker's log.
 fn refused(mechanism: Mechanism, said: &str) -> Failure {
     if said.contains("rejected the credentials") {
-        return Failure::new(StatusCode::UNAUTHORIZED, "the broker knows no such user with this password");
+        return Failure::new(StatusCode::UNAUTHORIZED, "invalid user name or password");
     }
-    Failure::new(
-        StatusCode::BAD_GATEWAY,
-        format!("the login by {} could not be tried: {said}", mechanism.name()),
-    )
+    Failure::new(StatusCode::BAD_GATEWAY, format!("failed to authenticate with {}: {said}", mechanism.name()))
 }

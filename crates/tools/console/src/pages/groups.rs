@@ -62,10 +62,11 @@ pub(crate) async fn find(user: &User, id: &str, missing: &mut Missing) -> Result
     let found = positions(user, &topology, listed, missing).await.pop();
     let group = found.ok_or_else(|| {
         let (status, said) = match missing.is_empty() {
-            true => (404, "there is no such group that commits offsets".to_owned()),
-            false => {
-                (503, "not found, and not all brokers answer: its coordinator may be one of them".to_owned())
-            }
+            true => (404, "there is no such group with committed offsets".to_owned()),
+            false => (
+                503,
+                "not found, but its coordinator may be one of the brokers that do not respond".to_owned(),
+            ),
         };
         let status = axum::http::StatusCode::from_u16(status).unwrap_or_default();
         Failure::new(status, format!("group {id:?}: {said}"))

@@ -108,14 +108,15 @@ pub(crate) async fn message(user: &User, topic: &str, partition: i32, offset: i6
 }
 
 fn from(query: &Query) -> Result<From, Failure> {
-    let number =
-        |name| query.number(name)?.ok_or_else(|| Failure::bad(format!("from={name} needs {name} beside it")));
+    let number = |name| {
+        query.number(name)?.ok_or_else(|| Failure::bad(format!("from={name} requires the parameter {name}")))
+    };
     match query.get("from").unwrap_or("newest") {
         "newest" => Ok(From::Newest),
         "oldest" => Ok(From::Oldest),
         "offset" => number("offset").map(From::Offset),
         "time" => number("time").map(From::Time),
-        other => Err(Failure::bad(format!("from={other}: it is newest, oldest, offset or time"))),
+        other => Err(Failure::bad(format!("from={other}: expected newest, oldest, offset or time"))),
     }
 }
 
@@ -146,7 +147,9 @@ fn positions(text: &str) -> Result<BTreeMap<i32, i64>, Failure> {
         Some((partition.parse().ok()?, offset.parse().ok()?))
     };
     let read: Option<BTreeMap<_, _>> = text.split(',').map(pair).collect();
-    read.ok_or_else(|| Failure::bad(format!("at={text}: write partition:offset, separated by commas")))
+    read.ok_or_else(|| {
+        Failure::bad(format!("at={text}: expected a comma-separated list of partition:offset"))
+    })
 }
 
 /// Formats the input of [`positions`]. Returns null when the search is complete.

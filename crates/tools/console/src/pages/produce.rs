@@ -40,7 +40,7 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
     let place = format!("{topic}-{partition}");
     if topology.leader(topic, partition).is_none() {
         let said = if usize::try_from(partition).is_ok_and(|index| index < count) {
-            "it has no leader now"
+            "the partition has no leader"
         } else {
             "there is no such partition"
         };

@@ -19,7 +19,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
 }
 
 pub(crate) async fn quorum(user: &User) -> Result<(ResponsePartitionData, Vec<Node>), Failure> {
-    let silent = |_| Failure::new(StatusCode::GATEWAY_TIMEOUT, "no controller is active, or none answers");
+    let silent = |_| Failure::new(StatusCode::GATEWAY_TIMEOUT, "no controller is active, or none responds");
     Ok(timeout(PATIENCE, describe(&user.controllers)).await.map_err(silent)??)
 }
 

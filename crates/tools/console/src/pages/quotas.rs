@@ -66,16 +66,19 @@ impl Quota {
     /// Validates the update and returns its limits, sorted by name. The controller validates the names.
     fn checked(&self) -> Result<Vec<(String, Option<f64>)>, Failure> {
         if let Some(part) = self.of.iter().find(|part| entity_type(&part.kind).is_none()) {
-            return Err(Failure::bad(format!("type: {:?} is none, write user, client-id or ip", part.kind)));
+            return Err(Failure::bad(format!(
+                "type: {:?} is invalid, expected user, client-id or ip",
+                part.kind
+            )));
         }
         if self.of.is_empty() || self.limits.is_empty() {
-            return Err(Failure::bad("say for whom, and at least one limit"));
+            return Err(Failure::bad("specify an entity and at least one limit"));
         }
         let limit = |(key, value): (&String, &Value)| match value {
             Value::Null => Ok((key.clone(), None)),
             value => match value.as_f64() {
                 Some(number) => Ok((key.clone(), Some(number))),
-                None => Err(Failure::bad(format!("{key}: {value} is no number"))),
+                None => Err(Failure::bad(format!("{key}: {value} is not a valid number"))),
             },
         };
         self.limits.iter().map(limit).collect()
@@ -128,7 +131,7 @@ mod tests {
         );
         for (body, said) in [
             (json!({ "for": whose, "limits": {} }), "at least one limit"),
-            (json!({ "for": [], "limits": limits }), "for whom"),
+            (json!({ "for": [], "limits": limits }), "specify an entity"),
             (
                 json!({ "for": whose, "limits": { "producer_byte_rate": "fast" } }),
                 "producer_byte_rate: \"fast\"",

@@ -83,7 +83,7 @@ pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Pag
     if let Some(moved) = steps.iter().find(|step| committed(&group, &step.topic, step.partition) != step.from)
     {
         let said = format!(
-            "the group has moved in {}-{} meanwhile: look again at what would change",
+            "the group's offset in {}-{} has changed since the preview: preview the reset again",
             moved.topic, moved.partition
         );
         return Err(Failure::new(StatusCode::CONFLICT, said));
@@ -109,7 +109,7 @@ pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Pag
     missing = Missing::default();
     let answered = each(user, vec![(group.coordinator, request)], &mut missing).await.pop();
     let Some((_, response)) = answered else {
-        let said = "the group's coordinator did not answer: look whether the offsets have changed";
+        let said = "the group's coordinator did not respond: check whether the offsets have changed";
         return Err(Failure::new(StatusCode::GATEWAY_TIMEOUT, said));
     };
     for topic in &response.topics {
@@ -129,7 +129,7 @@ fn obstacle(group: &Group) -> Option<String> {
     let is_free = matches!(&*group.state.to_lowercase(), "empty" | "dead");
     (!is_free).then(|| {
         format!(
-            "The group is in use ({}): stop its members first, they would overwrite the offsets.",
+            "The group is in use ({}): stop its members first, or they will overwrite the offsets.",
             group.state
         )
     })
@@ -154,7 +154,7 @@ fn places(group: &Group, topology: &Topology, wish: &Wish) -> Result<BTreeSet<Pl
     let places: BTreeSet<Place> = asked.map(|partition| (topic.clone(), *partition)).collect();
     if places.is_empty() {
         return Err(Failure::bad(format!(
-            "{topic} has the partitions 0 to {}",
+            "{topic} has only partitions 0 to {}",
             known.partitions.len().saturating_sub(1)
         )));
     }

@@ -79,7 +79,7 @@ impl Tails {
         let full = || {
             Failure::new(
                 StatusCode::SERVICE_UNAVAILABLE,
-                format!("{TAILS_MAX} live tails are open already: close one"),
+                format!("{TAILS_MAX} live tails are already open: close one"),
             )
         };
         let slot = Arc::clone(&self.0).try_acquire_owned().map_err(|_| full())?;
@@ -179,7 +179,7 @@ impl Tail {
                     let wanted = Wanted { topic: self.topic.clone(), partition: *partition, offset: *offset };
                     asked.entry(leader).or_default().push(wanted);
                 }
-                None => missing.add(format!("{}-{partition}", self.topic), "it has no leader now"),
+                None => missing.add(format!("{}-{partition}", self.topic), "the partition has no leader"),
             }
         }
         let (cluster, topic_id) = (&self.cluster, self.topology.id(&self.topic));
@@ -196,7 +196,7 @@ impl Tail {
                     continue;
                 }
                 Err(_) => {
-                    missing.add(format!("broker {}", leader.0), "it does not answer");
+                    missing.add(format!("broker {}", leader.0), "no response");
                     continue;
                 }
             };
@@ -208,7 +208,7 @@ impl Tail {
                     // The log was truncated, by retention or by a leader election.
                     ErrorCode::OffsetOutOfRange => {
                         self.next.remove(&index);
-                        missing.add(format!("{}-{index}", self.topic), "its log was cut");
+                        missing.add(format!("{}-{index}", self.topic), "its log was truncated");
                         continue;
                     }
                     code => missing.add(format!("{}-{index}", self.topic), meaning(code)),

@@ -67,9 +67,7 @@ fn pattern(text: &str) -> Result<Regex, Failure> {
     };
     let mut builder = builder;
     let built = builder.size_limit(EXPRESSION_BYTES_MAX).dfa_size_limit(EXPRESSION_BYTES_MAX).build();
-    built.map_err(|error| {
-        Failure::bad(format!("{text} is not an expression that can be searched for: {error}"))
-    })
+    built.map_err(|error| Failure::bad(format!("{text} is not a valid regular expression: {error}")))
 }
 
 #[cfg(test)]

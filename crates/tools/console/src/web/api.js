@@ -22,9 +22,9 @@ async function send(path, options) {
   try {
     response = await fetch('/api' + path, { ...options, cache: 'no-store' });
   } catch {
-    throw new Failure('The broker that serves this console does not answer.', 0);
+    throw new Failure('The broker that serves this console does not respond.', 0);
   }
-  const body = await response.json().catch(() => ({ error: `The answer is not JSON (${response.status}).` }));
+  const body = await response.json().catch(() => ({ error: `The response is not JSON (${response.status}).` }));
   if (!response.ok) throw new Failure(body.error ?? `Status ${response.status}`, response.status);
   return body;
 }

@@ -68,13 +68,13 @@ async function show() {
   const match = found(location.pathname);
   markNavigation();
   if (!match) {
-    main.replaceChildren(el('h1', null, 'Nothing here'), notice('warning', 'There is no such page.'));
+    main.replaceChildren(el('h1', null, 'Not found'), notice('warning', 'There is no such page.'));
     return;
   }
   place = { ...match, query: new URLSearchParams(location.search), keep: {}, leave: null, go, reload: () => look(visit, true) };
   const title = match.page.title(place);
   document.title = `${title} · Ottla`;
-  main.replaceChildren(el('h1', null, text(title)), el('p', { class: 'quiet', role: 'status' }, 'Asking the brokers…'));
+  main.replaceChildren(el('h1', null, text(title)), el('p', { class: 'quiet', role: 'status' }, 'Loading…'));
   await look(mine, true);
   if (mine === visit) main.focus({ preventScroll: true });
 }
@@ -122,7 +122,7 @@ function draw(data, path) {
 
 function stale(failure) {
   if (document.getElementById('stale')) return;
-  const said = notice('bad', el('strong', null, 'This page is old. '), text(failure.message), ' It tries again by itself.');
+  const said = notice('bad', el('strong', null, 'This page is out of date. '), text(failure.message), ' Retrying automatically.');
   said.id = 'stale';
   main.querySelector('h1')?.after(said);
 }
@@ -178,7 +178,7 @@ function logIn() {
   const said = el('div');
   const submit = async (event) => {
     event.preventDefault();
-    said.replaceChildren(el('p', { class: 'quiet', role: 'status' }, 'Asking the broker…'));
+    said.replaceChildren(el('p', { class: 'quiet', role: 'status' }, 'Logging in…'));
     try {
       await post('/login', { user: user.value, password: password.value });
       await who();
@@ -190,7 +190,7 @@ function logIn() {
   };
   document.title = 'Log in · Ottla';
   main.replaceChildren(el('h1', null, 'Log in'), el('form', { class: 'narrow', onsubmit: submit },
-    el('p', null, 'With the user and password that your programs have for the brokers. What you may see and do here is what they allow.'),
+    el('p', null, 'Use the same SASL user name and password as your Kafka clients. The ACLs of that user decide what you can see and do here.'),
     field('User', user), field('Password', password), said, el('button', { class: 'main' }, 'Log in')));
   user.focus();
 }

@@ -13,7 +13,7 @@ export function change({ title, label, fields, path, wish, done, open }) {
       const answer = await post(isPreview ? `${path}/preview` : path, wish(isPreview));
       const gaps = answer.missing.map((gap) => el('li', null, text(gap.what), ': ', text(gap.why)));
       if (isPreview) said.replaceChildren(terminal(answer.command));
-      else if (gaps.length) said.replaceChildren(notice('bad', 'Not everything was done.', el('ul', null, gaps)));
+      else if (gaps.length) said.replaceChildren(notice('bad', 'Some changes failed.', el('ul', null, gaps)));
       else said.replaceChildren(notice('good', ...[done(answer)].flat()), terminal(answer.command));
     } catch (failure) {
       said.replaceChildren(notice('bad', text(failure.message)));
@@ -22,7 +22,7 @@ export function change({ title, label, fields, path, wish, done, open }) {
   return el('details', { class: 'panel', open }, el('summary', null, title),
     el('form', { class: 'row', onsubmit: (event) => send(event, false) }, fields,
       el('div', { class: 'buttons' }, el('button', { class: 'main' }, label),
-        el('button', { type: 'button', onclick: (event) => send(event, true) }, 'As a command'))), said);
+        el('button', { type: 'button', onclick: (event) => send(event, true) }, 'Show command'))), said);
 }
 
 // Shows what would be destroyed and the command that does it; does it when somebody says so.
@@ -45,7 +45,7 @@ async function ask(question, path, body, place) {
   const dialog = el('dialog', { 'aria-label': 'Delete?', onclose: () => dialog.remove() }, el('p', null, question), said,
     el('div', { class: 'buttons' },
       el('button', { type: 'button', class: 'danger', onclick: remove }, 'Delete'),
-      el('button', { type: 'button', autofocus: true, onclick: () => dialog.close() }, 'Keep')));
+      el('button', { type: 'button', autofocus: true, onclick: () => dialog.close() }, 'Cancel')));
   document.body.append(dialog);
   dialog.showModal();
   try {

@@ -10,7 +10,7 @@ const GAP_MS = 3 * 60000;
 export function spark(points, index = 1) {
   if (points.length < 2) return el('span', { class: 'quiet' }, '–');
   const highest = Math.max(1, ...points.map((point) => point[index] ?? 0));
-  const said = `Last day: now ${count(points.at(-1)[index])}, at most ${count(highest)}`;
+  const said = `Last day: now ${count(points.at(-1)[index])}, peak ${count(highest)}`;
   return drawing('spark', line(points, index, highest, 100), 100, said);
 }
 
@@ -19,11 +19,11 @@ export function curve(title, points, index, shown) {
   const peak = points.reduce((best, point) => (point[index] > (best?.[index] ?? 0) ? point : best), null);
   const highest = Math.max(1, peak?.[index] ?? 0);
   const now = points.at(-1)?.[index];
-  const said = `${title}: now ${shown(now)}, at most ${shown(highest)}`;
-  const empty = points.length < 2 && el('p', { class: 'quiet' }, 'The curve begins now: one point a minute.');
+  const said = `${title}: now ${shown(now)}, peak ${shown(highest)}`;
+  const empty = points.length < 2 && el('p', { class: 'quiet' }, 'Sampling starts now, once a minute.');
   return el('figure', { class: 'curve' },
     el('figcaption', null, el('span', null, title, ' ', el('strong', null, shown(now))),
-      !empty && peak && el('span', { class: 'quiet' }, `highest ${shown(peak[index])}, ${moment(peak[0])}`)),
+      !empty && peak && el('span', { class: 'quiet' }, `peak ${shown(peak[index])}, ${moment(peak[0])}`)),
     empty || drawing('wide', line(points, index, highest, 200, isGap), 200, said),
     !empty && el('div', { class: 'ends' },
       el('span', null, moment(points[0][0])),

@@ -19,7 +19,7 @@ export function notice(kind, ...children) {
 // What other brokers know is shown; this says what is not.
 export function gaps(list) {
   if (!list?.length) return null;
-  return notice('warning', el('strong', null, 'Not everything is known. '), 'What is shown comes from the others.',
+  return notice('warning', el('strong', null, 'Some data is unavailable. '), 'This page shows the rest.',
     el('ul', null, list.map((gap) => el('li', null, text(gap.what), gap.why && [': ', text(gap.why)]))));
 }
 
@@ -40,7 +40,7 @@ export function table(keep, name, columns, rows, options = {}) {
     const matches = shown.length;
     if (!state.all) shown = shown.slice(0, ROWS_SHOWN);
     return [
-      matches ? grid(columns, shown, state, draw, options.caption) : empty(wanted ? `Nothing here has “${wanted}”.` : options.none ?? 'There is nothing here.'),
+      matches ? grid(columns, shown, state, draw, options.caption) : empty(wanted ? `No match for “${wanted}”.` : options.none ?? 'There is nothing here.'),
       matches > shown.length && el('button', { type: 'button', onclick: () => { state.all = true; draw(); } }, `Show all ${count(matches)}`),
     ].filter(Boolean);
   };
@@ -91,7 +91,7 @@ export function assigned(topics) {
 }
 
 export function tabs(current, list) {
-  return el('div', { class: 'tabs', role: 'navigation', 'aria-label': 'Of this page' },
+  return el('div', { class: 'tabs', role: 'navigation', 'aria-label': 'Sections of this page' },
     list.map(([path, label]) => el('a', { href: path, 'aria-current': path === current ? 'page' : null }, label)));
 }
 
@@ -107,13 +107,13 @@ export function configs(keep, list) {
   const holder = el('div');
   const value = (config) => (config.is_secret ? el('span', { class: 'quiet' }, 'hidden') : config.value === null || config.value === '' ? el('span', { class: 'quiet' }, 'empty') : el('code', null, text(config.value)));
   const columns = [
-    { label: 'Key', by: (config) => config.name, cell: (config) => el('div', null, el('code', null, config.name), config.about && el('details', { class: 'about' }, el('summary', null, 'What it does'), text(config.about))) },
+    { label: 'Key', by: (config) => config.name, cell: (config) => el('div', null, el('code', null, config.name), config.about && el('details', { class: 'about' }, el('summary', null, 'Description'), text(config.about))) },
     { label: 'Value', cell: value },
-    { label: 'Set by', by: (config) => config.source, cell: (config) => el('div', null, config.source, config.below.length > 0 && el('div', { class: 'quiet' }, 'over ', config.below.map((below, index) => [index > 0 && ', ', text(below.value ?? 'hidden'), ` (${below.source})`]))) },
+    { label: 'Set by', by: (config) => config.source, cell: (config) => el('div', null, config.source, config.below.length > 0 && el('div', { class: 'quiet' }, 'overrides ', config.below.map((below, index) => [index > 0 && ', ', text(below.value ?? 'hidden'), ` (${below.source})`]))) },
   ];
   const draw = () => {
     const shown = state.defaults ? list : list.filter((config) => !config.is_default);
-    holder.replaceChildren(table(keep, 'configs-table', columns, shown, { search: (config) => config.name, hint: 'Search keys', none: 'Everything is as it comes.' }));
+    holder.replaceChildren(table(keep, 'configs-table', columns, shown, { search: (config) => config.name, hint: 'Search keys', none: 'All keys have their default values.' }));
   };
   draw();
   const box = el('input', { type: 'checkbox', checked: state.defaults, onchange: (event) => { state.defaults = event.target.checked; draw(); } });

@@ -79,17 +79,23 @@ fn checked(rules: &[Rule]) -> Result<Vec<CheckedRule<'_>>, Failure> {
 impl<'a> CheckedRule<'a> {
     fn new(rule: &'a Rule) -> Result<Self, Failure> {
         let kind = words::resource(&rule.kind).ok_or_else(|| {
-            Failure::bad(format!("kind: {:?} is none, write topic, group, cluster …", rule.kind))
+            Failure::bad(format!("kind: {:?} is invalid, expected topic, group, cluster …", rule.kind))
         })?;
         let operation = words::operation(&rule.operation).ok_or_else(|| {
-            Failure::bad(format!("operation: {:?} is none, write read, write, everything …", rule.operation))
+            Failure::bad(format!(
+                "operation: {:?} is invalid, expected read, write, everything …",
+                rule.operation
+            ))
         })?;
         if rule.principal.parse::<Principal>().is_err() {
-            let said = format!("principal: {:?}: write the type first, such as User:alice", rule.principal);
+            let said = format!("principal: {:?}: expected TYPE:NAME, such as User:alice", rule.principal);
             return Err(Failure::bad(said));
         }
         if rule.name.is_empty() && kind != ResourceType::Cluster {
-            return Err(Failure::bad(format!("name: which {}? * stands for all", rule.kind)));
+            return Err(Failure::bad(format!(
+                "name: the name of the {} is missing; * matches all",
+                rule.kind
+            )));
         }
         Ok(Self { rule, kind, operation })
     }
@@ -217,7 +223,7 @@ mod tests {
             ("principal", json!("alice"), "User:alice"),
             ("operation", json!("fly"), "operation: \"fly\""),
             ("kind", json!("moon"), "kind: \"moon\""),
-            ("name", json!(""), "which topic"),
+            ("name", json!(""), "the name of the topic is missing"),
             ("color", json!("red"), "unknown field"),
         ] {
             let error = with(field, value).unwrap_err();

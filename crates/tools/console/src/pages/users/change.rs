@@ -26,14 +26,14 @@ pub(crate) async fn set_password(user: &User, wish: Wish) -> Result<Page, Failur
     let Wish { name, password, mechanism } = wish;
     let mechanism = chosen(mechanism.as_deref())?;
     if name.is_empty() || password.0.0.is_empty() {
-        return Err(Failure::bad("a user has a name and a password, and one is empty"));
+        return Err(Failure::bad("the user name and the password must not be empty"));
     }
     let salted = name.clone();
     let credential = tokio::task::spawn_blocking(move || {
         ScramCredential::new(&salted, mechanism, &password.0.0, ScramCredential::ITERATIONS)
     })
     .await
-    .map_err(|_| Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "the password could not be salted"))?;
+    .map_err(|_| Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "failed to salt the password"))?;
     for (_, altered) in users::alter(&user.controllers, &[credential], &[]).await? {
         altered?;
     }
@@ -44,7 +44,7 @@ pub(crate) async fn set_password(user: &User, wish: Wish) -> Result<Page, Failur
 fn chosen(mechanism: Option<&str>) -> Result<ScramMechanism, Failure> {
     let Some(name) = mechanism else { return Ok(MECHANISM) };
     ScramMechanism::from_name(name).ok_or_else(|| {
-        Failure::bad(format!("mechanism: {name:?} is none, write SCRAM-SHA-512 or SCRAM-SHA-256"))
+        Failure::bad(format!("mechanism: {name:?} is invalid, expected SCRAM-SHA-512 or SCRAM-SHA-256"))
     })
 }
 
@@ -91,7 +91,7 @@ pub(crate) async fn preview_deletion(user: &User, name: &str) -> Result<Page, Fa
 async fn mechanisms(user: &User, name: &str) -> Result<Vec<ScramMechanism>, Failure> {
     let known = users::describe(&user.controllers).await?;
     let found = known.iter().find(|known| *known.user == *name).ok_or_else(|| {
-        Failure::new(StatusCode::NOT_FOUND, format!("no user {name:?} has a password in the cluster"))
+        Failure::new(StatusCode::NOT_FOUND, format!("user {name:?} has no SCRAM credentials"))
     })?;
     let credentials = found.credential_infos.iter();
     Ok(credentials.filter_map(|credential| ScramMechanism::from_id(credential.mechanism)).collect())

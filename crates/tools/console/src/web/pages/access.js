@@ -12,7 +12,7 @@ export const acls = {
   api: () => '/acls',
   draw(data, place) {
     const { keep } = place;
-    if (!data.is_on) return empty('ACLs are off: whoever reaches the brokers may do everything. ', el('code', null, 'authorizer.class.name'), ' turns them on.');
+    if (!data.is_on) return empty('ACLs are disabled: anyone who can connect has full access. ', el('code', null, 'authorizer.class.name'), ' enables them.');
     const gone = { label: '', number: true, cell: (row) => remover(['Delete this ACL? ', told(row)], '/acls/delete', [row], place) };
     return [
       table(keep, 'acls', [...ACLS, gone], data.acls, { search: (row) => `${row.principal} ${row.name} ${row.operation}`, hint: 'Search users, names and operations', none: 'There are no ACLs.' }),
@@ -24,30 +24,30 @@ export const acls = {
 const told = (row) => el('strong', null, text(row.principal), ` ${row.may ? 'may' : 'may not'} ${row.operation === 'everything' ? 'do everything' : row.operation}: ${row.kind} `, text(row.name), row.is_prefix && '…');
 
 const ACLS = [
-  { label: 'User', by: (row) => row.principal, cell: (row) => text(row.principal) },
-  { label: 'May', by: (row) => String(row.may), cell: (row) => (row.may ? mark('good', 'may') : mark('bad', 'may not')) },
-  { label: 'What', by: (row) => row.operation, cell: (row) => row.operation },
-  { label: 'Of', by: (row) => row.kind, cell: (row) => row.kind },
-  { label: 'Name', by: (row) => row.name, cell: (row) => (row.name === '*' ? 'all' : [text(row.name), row.is_prefix && el('span', { class: 'quiet' }, ' and what begins so')]) },
-  { label: 'From', by: (row) => row.host, cell: (row) => (row.host === '*' ? 'anywhere' : text(row.host)) },
+  { label: 'Principal', by: (row) => row.principal, cell: (row) => text(row.principal) },
+  { label: 'Permission', by: (row) => String(row.may), cell: (row) => (row.may ? mark('good', 'allow') : mark('bad', 'deny')) },
+  { label: 'Operation', by: (row) => row.operation, cell: (row) => row.operation },
+  { label: 'Resource type', by: (row) => row.kind, cell: (row) => row.kind },
+  { label: 'Name', by: (row) => row.name, cell: (row) => (row.name === '*' ? 'all' : [text(row.name), row.is_prefix && el('span', { class: 'quiet' }, ' (prefix)')]) },
+  { label: 'Host', by: (row) => row.host, cell: (row) => (row.host === '*' ? 'anywhere' : text(row.host)) },
 ];
 
 export const users = {
   title: () => 'Users and quotas',
   api: () => '/users',
   draw: (data, place) => [
-    el('h2', null, 'Users with a password in the cluster'),
-    data.users && table(place.keep, 'users', [...USERS, userGone(place)], data.users, { search: (row) => row.name, hint: 'Search users', none: 'There are none. Users of a JAAS line or with certificates are not listed here.' }),
+    el('h2', null, 'SCRAM users'),
+    data.users && table(place.keep, 'users', [...USERS, userGone(place)], data.users, { search: (row) => row.name, hint: 'Search users', none: 'There are no SCRAM users. Users defined in a JAAS configuration or by certificates are not listed here.' }),
     (place.keep.password ??= password(place)),
     el('h2', null, 'Quotas'),
-    data.quotas && table(place.keep, 'quotas', [...QUOTAS, quotaGone(place)], data.quotas, { none: 'Nobody is limited.' }),
+    data.quotas && table(place.keep, 'quotas', [...QUOTAS, quotaGone(place)], data.quotas, { none: 'No quotas are set.' }),
     (place.keep.quota ??= quota(place)),
   ],
 };
 
 const userGone = (place) => ({
   label: '', number: true,
-  cell: (row) => remover(['Delete the passwords of ', el('strong', null, text(row.name)), '? Who is connected stays so until the connection ends. ACLs and quotas of this user stay.'],
+  cell: (row) => remover(['Delete the passwords of ', el('strong', null, text(row.name)), '? Open connections stay authenticated. The ACLs and quotas of this user are kept.'],
     address('users', row.name, 'delete'), {}, place),
 });
 
@@ -59,25 +59,25 @@ const quotaGone = (place) => ({
   },
 });
 
-const whose = (row) => row.for.map((part, index) => [index > 0 && ', ', part.type, ' ', part.name === null ? 'without one of its own' : el('strong', null, text(part.name))]);
+const whose = (row) => row.for.map((part, index) => [index > 0 && ', ', part.type, ' ', part.name === null ? '(default)' : el('strong', null, text(part.name))]);
 
 const USERS = [
   { label: 'User', by: (row) => row.name, cell: (row) => text(row.name) },
-  { label: 'Logs in by', cell: (row) => row.credentials.map((credential) => `${credential.mechanism}, ${count(credential.iterations)} rounds`).join('; ') },
+  { label: 'Mechanism', cell: (row) => row.credentials.map((credential) => `${credential.mechanism}, ${count(credential.iterations)} iterations`).join('; ') },
 ];
 
 const QUOTAS = [
-  { label: 'For', cell: whose },
+  { label: 'Applies to', cell: whose },
   { label: 'Limits', cell: (row) => el('ul', { class: 'plain' }, Object.entries(row.limits).map(([name, value]) => el('li', null, limit(name, value)))) },
 ];
 
 function limit(name, value) {
   const known = {
-    producer_byte_rate: () => `writes ${size(value)} a second`,
-    consumer_byte_rate: () => `reads ${size(value)} a second`,
+    producer_byte_rate: () => `writes ${size(value)} per second`,
+    consumer_byte_rate: () => `reads ${size(value)} per second`,
     request_percentage: () => `${value} % of a thread's time`,
-    controller_mutation_rate: () => `${value} changes of partitions a second`,
-    connection_creation_rate: () => `${value} new connections a second`,
+    controller_mutation_rate: () => `${value} partition mutations per second`,
+    connection_creation_rate: () => `${value} new connections per second`,
   };
   return known[name]?.() ?? `${name} ${value}`;
 }

@@ -5,7 +5,7 @@ import { change } from '/assets/change.js';
 import { field } from '/assets/parts.js';
 import { plural } from '/assets/format.js';
 
-const KINDS = [['write', 'write to a topic'], ['read', 'read a topic in a group'], ['one', 'something else']];
+const KINDS = [['write', 'write to a topic'], ['read', 'read a topic with a consumer group'], ['one', 'something else']];
 
 const options = (pairs) => pairs.map(([value, label]) => el('option', { value }, label));
 const words = (list) => options(list.map((word) => [word, word]));
@@ -13,7 +13,7 @@ const words = (list) => options(list.map((word) => [word, word]));
 export function allow(data, place) {
   const user = el('input', { id: 'principal', required: true, placeholder: 'alice', autocomplete: 'off' });
   const what = el('select', { id: 'what' }, options(KINDS));
-  const may = el('select', null, options([['yes', 'may'], ['no', 'may not']]));
+  const may = el('select', null, options([['yes', 'allow'], ['no', 'deny']]));
   const kind = el('select', null, words(data.operations.map((row) => row.kind)));
   const operation = el('select');
   const name = el('input', { id: 'name', required: true });
@@ -22,8 +22,8 @@ export function allow(data, place) {
   const host = el('input', { placeholder: 'anywhere' });
   const [isOne, isRead] = [() => what.value === 'one', () => what.value === 'read'];
   const fields = {
-    may: field('May', may), kind: field('Of', kind), operation: field('What', operation),
-    name: field('Name', name, '* for all'), group: field('Group', group, '* for all'), host: field('From', host),
+    may: field('Permission', may), kind: field('Resource type', kind), operation: field('Operation', operation),
+    name: field('Name', name, '* for all'), group: field('Group', group, '* for all'), host: field('Host', host),
   };
   const adapt = () => {
     for (const part of ['may', 'kind', 'operation', 'host']) fields[part].hidden = !isOne();
@@ -47,12 +47,12 @@ export function allow(data, place) {
     return [rule('write'), rule('describe'), rule('create')];
   };
   return change({
-    title: 'Allow or forbid something', label: 'Create', path: '/acls', wish: rules, open: data.acls.length === 0,
-    fields: [field('User', user, '* for everybody'), field('What for', what), fields.may, fields.operation, fields.kind, fields.name, fields.group, fields.host,
-      el('label', { class: 'check' }, prefix, ' and all names that begin so')],
+    title: 'Create ACLs', label: 'Create', path: '/acls', wish: rules, open: data.acls.length === 0,
+    fields: [field('User', user, '* for all users'), field('Purpose', what), fields.may, fields.operation, fields.kind, fields.name, fields.group, fields.host,
+      el('label', { class: 'check' }, prefix, ' treat the name as a prefix')],
     done() {
       place.reload();
-      return ['Created: ', plural(rules().length, 'ACL'), ' of ', text(user.value), '.'];
+      return ['Created: ', plural(rules().length, 'ACL'), ' for ', text(user.value), '.'];
     },
   });
 }

@@ -16,8 +16,8 @@ const BROKERS = [
   { label: 'State', by: (row) => String(row.is_up), cell: (row) => (row.is_up ? mark('good', 'up') : mark('bad', 'down')) },
   { label: 'Address', by: (row) => row.address, cell: (row) => text(row.address) },
   { label: 'Rack', by: (row) => row.rack ?? '', cell: (row) => text(row.rack ?? '–') },
-  { label: 'Leads', number: true, by: (row) => row.leads, cell: (row) => count(row.leads) },
-  { label: 'Holds', number: true, by: (row) => row.holds, cell: (row) => count(row.holds) },
+  { label: 'Leaders', number: true, by: (row) => row.leads, cell: (row) => count(row.leads) },
+  { label: 'Replicas', number: true, by: (row) => row.holds, cell: (row) => count(row.holds) },
   { label: 'Data', number: true, by: (row) => row.bytes, cell: (row) => size(row.bytes) },
   { label: 'Disk free', number: true, by: (row) => row.room_percent, cell: (row) => (row.room_percent === null ? '–' : `${row.room_percent} %`) },
 ];
@@ -58,16 +58,16 @@ export const quorum = {
   draw: (data, { keep }) => [
     data.leader === null
       ? notice('bad', 'There is no active controller.')
-      : el('p', null, `Controller ${data.leader} is active, in epoch ${data.epoch}. ${count(data.committed)} records of metadata are committed.`),
+      : el('p', null, `Controller ${data.leader} is active, in epoch ${data.epoch}. ${count(data.committed)} metadata records are committed.`),
     table(keep, 'members', QUORUM, data.members),
   ],
 };
 
 const QUORUM = [
   { label: 'Node', by: (row) => row.id, cell: (row) => row.id },
-  { label: 'Role', by: (row) => row.role, cell: (row) => ({ leader: 'active controller', voter: 'controller', observer: 'follows' })[row.role] },
+  { label: 'Role', by: (row) => row.role, cell: (row) => ({ leader: 'active controller', voter: 'controller', observer: 'observer' })[row.role] },
   { label: 'Address', by: (row) => row.address ?? '', cell: (row) => text(row.address ?? '–') },
-  { label: 'State', by: (row) => row.behind_ms, cell: (row) => (row.behind_ms > 30000 ? mark('bad', 'behind or gone') : mark('good', 'up to date')) },
+  { label: 'State', by: (row) => row.behind_ms, cell: (row) => (row.behind_ms > 30000 ? mark('bad', 'lagging or down') : mark('good', 'up to date')) },
   { label: 'Records behind', number: true, by: (row) => row.lag, cell: (row) => count(row.lag) },
   { label: 'Caught up', number: true, by: (row) => row.behind_ms, cell: (row) => (row.behind_ms === 0 ? 'now' : row.behind_ms > 1e12 ? 'never' : `${duration(row.behind_ms)} ago`) },
 ];

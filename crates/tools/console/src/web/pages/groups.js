@@ -22,7 +22,7 @@ export const groups = {
 const COLUMNS = [
   { label: 'Group', by: (group) => group.id, cell: (group) => groupLink(group.id) },
   { label: 'State', by: (group) => group.state, cell: (group) => state(group.state) },
-  { label: 'Behind', number: true, by: (group) => group.lag, cell: (group) => (group.lag ? plural(group.lag, 'record') : el('span', { class: 'quiet' }, group.lag === 0 ? 'up to date' : 'unknown')) },
+  { label: 'Lag', number: true, by: (group) => group.lag, cell: (group) => (group.lag ? plural(group.lag, 'record') : el('span', { class: 'quiet' }, group.lag === 0 ? 'up to date' : 'unknown')) },
   { label: 'Oldest unread', number: true, by: (group) => group.behind_ms, cell: (group) => (group.behind_ms ? duration(group.behind_ms) : '–') },
   { label: 'Last day', cell: (group) => spark(group.curve) },
   { label: 'Topics', cell: (group) => (group.topics.length ? el('ul', { class: 'plain' }, group.topics.slice(0, 3).map((topic) => el('li', null, topicLink(topic))), group.topics.length > 3 && el('li', { class: 'quiet' }, `and ${group.topics.length - 3} more`)) : '–') },
@@ -37,7 +37,7 @@ function state(name) {
 // Where the curves come from, and why there may be none.
 function since(ms) {
   return el('p', { class: 'quiet' }, ms
-    ? `Curves since ${time(ms).slice(0, 16)}: a point a minute from the first visit of this page on, for a day. This broker keeps them in memory, and stops when nobody has looked for a day.`
+    ? `History since ${time(ms).slice(0, 16)}: sampled once a minute from the first visit to this page, and kept for a day in the memory of this broker. Sampling stops after a day without visits.`
     : '');
 }
 
@@ -48,7 +48,7 @@ export const group = {
   draw(data, place) {
     const { keep } = place;
     return [
-      el('p', { class: 'summary' }, state(data.state), ' · ', data.lag === 0 ? 'up to date' : [behind(data)], ' · ', `${data.kind} group, kept by broker ${data.coordinator}`),
+      el('p', { class: 'summary' }, state(data.state), ' · ', data.lag === 0 ? 'up to date' : [behind(data)], ' · ', `${data.kind} group, coordinated by broker ${data.coordinator}`),
       el('div', { class: 'curves' },
         curve('Records behind', data.curve, 1, count),
         curve('Oldest unread record', data.curve, 2, (seconds) => duration(seconds === null || seconds === undefined ? null : seconds * 1000))),
@@ -56,7 +56,7 @@ export const group = {
       el('h2', null, 'Partitions'),
       table(keep, 'positions', POSITIONS, data.positions, { search: (row) => row.topic, hint: 'Search topics', none: 'The group has committed no offsets.' }),
       el('h2', null, 'Members'),
-      data.members?.length ? table(keep, 'members', MEMBERS, data.members) : empty('Nobody is reading.'),
+      data.members?.length ? table(keep, 'members', MEMBERS, data.members) : empty('The group has no members.'),
       (keep.reset ??= reset(data, place)),
     ];
   },
@@ -65,14 +65,14 @@ export const group = {
 const POSITIONS = [
   { label: 'Topic', by: (row) => row.topic, cell: (row) => topicLink(row.topic) },
   { label: 'Partition', number: true, by: (row) => row.partition, cell: (row) => row.partition },
-  { label: 'Reads next', number: true, by: (row) => row.committed, cell: (row) => count(row.committed) },
+  { label: 'Committed offset', number: true, by: (row) => row.committed, cell: (row) => count(row.committed) },
   { label: 'End', number: true, by: (row) => row.end, cell: (row) => count(row.end) },
-  { label: 'Behind', number: true, by: (row) => row.lag, cell: behind },
+  { label: 'Lag', number: true, by: (row) => row.lag, cell: behind },
 ];
 
 const MEMBERS = [
   { label: 'Client', by: (row) => row.client, cell: (row) => text(row.instance ?? row.client) },
   { label: 'Host', by: (row) => row.host, cell: (row) => text(row.host) },
-  { label: 'Reads', cell: (row) => assigned(row.assigned) },
+  { label: 'Assignment', cell: (row) => assigned(row.assigned) },
   { label: 'Member', cell: (row) => el('span', { class: 'quiet id' }, text(row.id)) },
 ];

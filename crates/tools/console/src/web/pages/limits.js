@@ -13,27 +13,27 @@ export function password(place) {
   const mechanism = el('select', null, options([['SCRAM-SHA-512', 'SCRAM-SHA-512'], ['SCRAM-SHA-256', 'SCRAM-SHA-256']]));
   return change({
     title: 'Create a user, or set a password', label: 'Set password', path: '/users',
-    fields: [field('User', name), field('Password', secret), field('Logs in by', mechanism)],
+    fields: [field('User', name), field('Password', secret), field('Mechanism', mechanism)],
     // The command asks for the password itself.
     wish: (isPreview) => ({ name: name.value, mechanism: mechanism.value, ...(isPreview ? {} : { password: secret.value }) }),
     done(answer) {
       secret.value = '';
       place.reload();
-      return [text(answer.name), ` can log in by ${answer.mechanism}.`];
+      return [text(answer.name), ` can now authenticate with ${answer.mechanism}.`];
     },
   });
 }
 
-const WHOSE = [['user', 'a user'], ['client-id', 'a client id'], ['both', 'a client id of a user'], ['ip', 'an address']];
+const WHOSE = [['user', 'a user'], ['client-id', 'a client id'], ['both', 'a client id of a user'], ['ip', 'an IP address']];
 const LIMITS = [
-  ['producer_byte_rate', 'bytes written a second'], ['consumer_byte_rate', 'bytes read a second'],
-  ['request_percentage', "percent of a thread's time"], ['controller_mutation_rate', 'changes of partitions a second'],
+  ['producer_byte_rate', 'bytes written per second'], ['consumer_byte_rate', 'bytes read per second'],
+  ['request_percentage', "percent of a thread's time"], ['controller_mutation_rate', 'partition mutations per second'],
 ];
-const OF_ADDRESS = [['connection_creation_rate', 'new connections a second']];
+const OF_ADDRESS = [['connection_creation_rate', 'new connections per second']];
 
 export function quota(place) {
   const whose = el('select', { id: 'whose' }, options(WHOSE));
-  const [user, client, address] = ['quota-user', 'quota-client', 'quota-address'].map((id) => el('input', { id, placeholder: 'all without one of their own' }));
+  const [user, client, address] = ['quota-user', 'quota-client', 'quota-address'].map((id) => el('input', { id, placeholder: 'empty for the default' }));
   const fields = { user: field('User', user), 'client-id': field('Client id', client), ip: field('Address', address) };
   const key = el('select', { id: 'limit' });
   const value = el('input', { id: 'value', type: 'number', min: 0, step: 'any', required: true });
@@ -52,11 +52,11 @@ export function quota(place) {
   const inputs = { user, 'client-id': client, ip: address };
   return change({
     title: 'Set a quota', label: 'Set', path: '/quotas',
-    fields: [field('For', whose), ...Object.values(fields), field('At most', value, hint), field('Of', key)],
+    fields: [field('Applies to', whose), ...Object.values(fields), field('Limit', value, hint), field('Unit', key)],
     wish: () => ({ for: parts().map((type) => ({ type, name: inputs[type].value || null })), limits: { [key.value]: value.value === '' ? null : Number(value.value) } }),
     done() {
       place.reload();
-      return 'It counts from now on.';
+      return 'The quota is now in effect.';
     },
   });
 }

@@ -44,8 +44,8 @@ function form(data, place) {
     Array.from({ length: data.partitions }, (_, index) => el('option', { value: index, selected: query.get('partition') === String(index) }, index)));
   const filters = el('details', { open: ['key', 'value', 'header'].some((name) => query.get(name)) }, el('summary', null, 'Filter'),
     el('div', { class: 'row' },
-      field('Key has', input('key'), 'text, or /expression/'),
-      field('Value has', input('value'), 'text, or /expression/'),
+      field('Key contains', input('key'), 'text, or /expression/'),
+      field('Value contains', input('value'), 'text, or /expression/'),
       field('Header', input('header'), 'name, or name=text')));
   const submit = (event) => {
     event.preventDefault();
@@ -66,8 +66,8 @@ function local(ms) {
 
 function nothing(data, place) {
   const isFiltered = ['key', 'value', 'header'].some((name) => place.query.get(name));
-  if (isFiltered) return empty(`Nothing fits among the ${plural(data.looked_at, 'message')} that were looked at.`);
-  if (data.offsets > 0) return empty('There is nothing from there on.');
+  if (isFiltered) return empty(`No match in the ${plural(data.looked_at, 'message')} scanned.`);
+  if (data.offsets > 0) return empty('There are no messages from that position on.');
   return empty('The topic is empty. ', link(address('topics', data.topic, 'produce'), 'Write a message'), '.');
 }
 
@@ -76,8 +76,8 @@ function rest(data, place, list) {
   const said = el('p', { class: 'quiet', role: 'status' });
   let more = data.more;
   const tell = (answer) => {
-    const tired = answer.is_tired && answer.more ? ' It stopped there so as not to read on for long.' : '';
-    said.replaceChildren(`Looked at ${plural(answer.looked_at, 'message')}.${tired}`);
+    const tired = answer.is_tired && answer.more ? ' The search stopped at its scan limit.' : '';
+    said.replaceChildren(`Scanned ${plural(answer.looked_at, 'message')}.${tired}`);
     button.hidden = !answer.more;
     more = answer.more;
   };
@@ -124,13 +124,13 @@ function tail(place, list) {
       passed += news.passed;
       list.prepend(...news.messages.reverse().map((row) => entry(place.parts[1], row, 'new')));
       while (list.children.length > LIVE_MAX) list.lastChild.remove();
-      const skipped = passed ? `, ${count(passed)} more came too fast to be shown` : '';
-      const gap = news.missing.length ? ` Not heard: ${news.missing.map((gap) => gap.what).join(', ')}.` : '';
+      const skipped = passed ? `, ${count(passed)} more arrived too fast to show` : '';
+      const gap = news.missing.length ? ` Unavailable: ${news.missing.map((gap) => gap.what).join(', ')}.` : '';
       said.replaceChildren(`Live. ${seen ? plural(seen, 'new message') : 'Waiting for messages'}${skipped}.${gap}`);
     };
     source.onerror = () => {
-      if (source?.readyState === EventSource.CLOSED) stop('The broker does not let this page follow the topic now. Reload it, or close other live pages.');
-      else said.replaceChildren('The connection broke; trying again…');
+      if (source?.readyState === EventSource.CLOSED) stop('The broker refused the live tail. Reload this page, or close other live tails.');
+      else said.replaceChildren('Connection lost; reconnecting…');
     };
   };
   button.addEventListener('click', () => (source ? stop('') : start()));
@@ -158,12 +158,12 @@ function inside(row, topic) {
     row.value === null ? el('p', null, 'The value is null: compaction removes the key.') : part('Value', row.value),
     row.headers.length > 0 && el('section', null, el('h3', null, 'Headers'), el('dl', { class: 'headers' },
       row.headers.map((header) => [el('dt', null, shown(header.name)), el('dd', null, header.value === null ? el('span', { class: 'quiet' }, 'null') : shown(header.value))]))),
-    topic !== undefined && el('p', null, link(address('topics', topic, 'messages', row.partition, row.offset), isCut ? 'Show all of it' : 'Link to this message')));
+    topic !== undefined && el('p', null, link(address('topics', topic, 'messages', row.partition, row.offset), isCut ? 'Show in full' : 'Link to this message')));
 }
 
 // Bytes that the server calls text, or hexadecimal digits. In one line, or as they are, JSON with its indents.
 function shown(value, isLine) {
-  const more = value.bytes ? el('span', { class: 'quiet' }, ` … ${size(value.bytes)} in all`) : null;
+  const more = value.bytes ? el('span', { class: 'quiet' }, ` … ${size(value.bytes)} in total`) : null;
   if (value.hex !== undefined) return [el('span', { class: 'quiet' }, 'hex '), value.hex.replace(/(..)/g, '$1 ').trim(), more];
   if (isLine) return [text(value.text.slice(0, 300).replace(/\s+/g, ' ')), more];
   return [text(value.bytes ? value.text : indented(value.text)), more];

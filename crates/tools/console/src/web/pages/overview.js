@@ -28,7 +28,7 @@ export const overview = {
 };
 
 function finding({ level, what, remedy, page }) {
-  return el('li', { class: level }, el('p', null, el('strong', null, text(what)), '.'), el('p', null, remedy, ' ', link(page, 'Look closer')));
+  return el('li', { class: level }, el('p', null, el('strong', null, text(what)), '.'), el('p', null, remedy, ' ', link(page, 'Details')));
 }
 
 function fact(name, value, path) {

@@ -13,7 +13,7 @@ export const produce = {
     const value = el('textarea', { id: 'value', rows: 8, spellcheck: 'false' });
     const isNull = el('input', { type: 'checkbox', onchange: () => { value.disabled = isNull.checked; } });
     const headers = el('textarea', { rows: 2, spellcheck: 'false', placeholder: 'name: value' });
-    const partition = el('select', null, el('option', { value: '' }, 'As the key says'), data.partition_list.map((row) => el('option', { value: row.partition }, row.partition)));
+    const partition = el('select', null, el('option', { value: '' }, 'Chosen by key'), data.partition_list.map((row) => el('option', { value: row.partition }, row.partition)));
     const said = el('div', { id: 'said' });
     const submit = async (event) => {
       event.preventDefault();
@@ -27,7 +27,7 @@ export const produce = {
         const written = await post(address('topics', data.name, 'messages'), record);
         const path = address('topics', data.name, 'messages');
         said.replaceChildren(notice('good', `Written to partition ${written.partition} at offset ${written.offset}. `,
-          link(`${path}/${written.partition}/${written.offset}`, 'Look at it'), ' · ', link(path, 'All messages')));
+          link(`${path}/${written.partition}/${written.offset}`, 'View it'), ' · ', link(path, 'All messages')));
       } catch (failure) {
         said.replaceChildren(notice('bad', text(failure.message)));
       }
@@ -36,7 +36,7 @@ export const produce = {
       field('Key', key, 'Messages with the same key stay in order, in one partition.'),
       field('Value', value),
       el('label', { class: 'check' }, isNull, ' null instead of a value: in a compacted topic this deletes the key'),
-      field('Headers', headers, 'One a line.'),
+      field('Headers', headers, 'One per line.'),
       field('Partition', partition),
       el('button', { class: 'main' }, 'Write message'), said);
   },

@@ -9,7 +9,7 @@ const KINDS = [['earliest', 'To the beginning'], ['latest', 'To the end'], ['tim
 
 export function reset(data, place) {
   const topics = [...new Set(data.positions.map((position) => position.topic))];
-  const topic = el('select', null, el('option', { value: '' }, 'All that it reads'), topics.map((name) => el('option', { value: name }, name)));
+  const topic = el('select', null, el('option', { value: '' }, 'All topics of the group'), topics.map((name) => el('option', { value: name }, name)));
   const kind = el('select', null, KINDS.map(([value, label]) => el('option', { value }, label)));
   const number = el('input', { type: 'number' });
   const date = el('input', { type: 'datetime-local', step: 1 });
@@ -27,7 +27,7 @@ export function reset(data, place) {
     await shown(result, () => post(address('groups', data.id, 'reset', 'preview'), wish), (plan) => drawn(plan, data.id, result, place));
   };
   return el('details', { class: 'panel' }, el('summary', null, 'Reset offsets'),
-    el('form', { class: 'row', onsubmit: preview }, field('Topic', topic), field('Where to', kind), numbered, dated, el('button', { class: 'main' }, 'Show what would change')), result);
+    el('form', { class: 'row', onsubmit: preview }, field('Topic', topic), field('Reset', kind), numbered, dated, el('button', { class: 'main' }, 'Show what would change')), result);
 }
 
 async function shown(holder, ask, draw) {
@@ -41,10 +41,10 @@ async function shown(holder, ask, draw) {
 const COLUMNS = [
   { label: 'Topic', cell: (step) => text(step.topic) },
   { label: 'Partition', number: true, cell: (step) => step.partition },
-  { label: 'Now', number: true, cell: (step) => (step.from === null ? 'none' : count(step.from)) },
-  { label: 'Then', number: true, cell: (step) => el('strong', null, count(step.to)) },
+  { label: 'Current offset', number: true, cell: (step) => (step.from === null ? 'none' : count(step.from)) },
+  { label: 'New offset', number: true, cell: (step) => el('strong', null, count(step.to)) },
   { label: 'Difference', number: true, cell: difference },
-  { label: 'Behind then', number: true, cell: (step) => count(step.lag) },
+  { label: 'New lag', number: true, cell: (step) => count(step.lag) },
 ];
 
 function difference(step) {
@@ -59,10 +59,10 @@ function drawn(plan, id, result, place) {
     place.reload();
     return done.done
       ? notice('good', `${plural(changes.length, 'offset')} changed.`)
-      : notice('bad', 'Not all were changed: ', done.missing.map((gap) => [text(gap.what), ': ', text(gap.why), '. ']));
+      : notice('bad', 'Some offsets were not changed: ', done.missing.map((gap) => [text(gap.what), ': ', text(gap.why), '. ']));
   });
   return [
-    plan.missing.length > 0 && notice('warning', 'Left out, as they do not answer: ', plan.missing.map((gap) => [text(gap.what), ' '])),
+    plan.missing.length > 0 && notice('warning', 'Skipped because they are unavailable: ', plan.missing.map((gap) => [text(gap.what), ' '])),
     table({}, 'steps', COLUMNS, plan.steps),
     terminal(plan.command),
     plan.obstacle ? notice('warning', text(plan.obstacle))

@@ -9,7 +9,7 @@ export const shareGroups = {
   api: () => '/share-groups',
   every: 10,
   draw(data, { keep }) {
-    if (!data.share_groups.length) return empty('There are no share groups. In one, members take records from a common queue, more of them than there are partitions if need be.');
+    if (!data.share_groups.length) return empty('There are no share groups. A share group consumes a topic as a queue, and can have more members than partitions.');
     return data.share_groups.map((group, index) => el('section', null,
       el('h2', null, text(group.id), ' ', group.members.length ? mark('good', plural(group.members.length, 'member')) : mark('idle', 'no members')),
       table(keep, `positions-${index}`, POSITIONS, group.positions, { none: 'It has read nothing yet.' }),
@@ -20,12 +20,12 @@ export const shareGroups = {
 const POSITIONS = [
   { label: 'Topic', by: (row) => row.topic, cell: (row) => text(row.topic) },
   { label: 'Partition', number: true, by: (row) => row.partition, cell: (row) => row.partition },
-  { label: 'All done before', number: true, by: (row) => row.start, cell: (row) => (row.start < 0 ? '–' : count(row.start)) },
-  { label: 'Not done', number: true, by: (row) => row.lag, cell: (row) => count(row.lag) },
+  { label: 'Start offset', number: true, by: (row) => row.start, cell: (row) => (row.start < 0 ? '–' : count(row.start)) },
+  { label: 'Lag', number: true, by: (row) => row.lag, cell: (row) => count(row.lag) },
 ];
 
 const MEMBERS = [
   { label: 'Client', by: (row) => row.client, cell: (row) => text(row.client) },
   { label: 'Host', by: (row) => row.host, cell: (row) => row.host },
-  { label: 'Reads', cell: (row) => assigned(row.assigned) },
+  { label: 'Assignment', cell: (row) => assigned(row.assigned) },
 ];

@@ -16,7 +16,7 @@ export const topics = {
     const box = el('input', { type: 'checkbox', checked: keep.internal, onchange: (event) => { keep.internal = event.target.checked; place.reload(); } });
     return [
       table(keep, 'topics', COLUMNS, shown, { search: (topic) => topic.name, hint: 'Search topics', none: 'There are no topics yet.' }),
-      internal.length > 0 && el('label', { class: 'check' }, box, ` Show ${plural(internal.length, 'topic')} of the brokers' own`),
+      internal.length > 0 && el('label', { class: 'check' }, box, ` Show ${plural(internal.length, 'internal topic')}`),
       (keep.create ??= create(place, shown.length === 0)),
     ];
   },
@@ -32,7 +32,7 @@ const COLUMNS = [
 
 function state(topic) {
   if (topic.offline) return mark('bad', `${topic.offline} offline`);
-  if (topic.under_replicated) return mark('warning', `${topic.under_replicated} without all replicas`);
+  if (topic.under_replicated) return mark('warning', `${topic.under_replicated} under-replicated`);
   return null;
 }
 
@@ -103,8 +103,8 @@ export const topicGroups = {
     return table(keep, 'readers', [
       { label: 'Group', by: (row) => row.group, cell: (row) => [groupLink(row.group), ' ', el('span', { class: 'quiet' }, row.state)] },
       { label: 'Partition', number: true, by: (row) => row.partition, cell: (row) => row.partition },
-      { label: 'Reads next', number: true, by: (row) => row.committed, cell: (row) => count(row.committed) },
-      { label: 'Behind', number: true, by: (row) => row.lag, cell: behind },
+      { label: 'Committed offset', number: true, by: (row) => row.committed, cell: (row) => count(row.committed) },
+      { label: 'Lag', number: true, by: (row) => row.lag, cell: behind },
     ], rows, { search: (row) => row.group, hint: 'Search groups' });
   },
 };

@@ -5,13 +5,13 @@ import { duration } from '/assets/format.js';
 import { assigned, empty, mark, table } from '/assets/parts.js';
 
 export const transactions = {
-  title: () => 'Transactions in flight',
+  title: () => 'Open transactions',
   api: () => '/transactions',
   every: 5,
   draw(data, { keep }) {
     if (!data.transactions.length) return empty('No transaction is open.');
     return [
-      el('p', null, 'Readers of committed records wait for the oldest open transaction of each partition.'),
+      el('p', null, 'Consumers with isolation.level=read_committed wait for the oldest open transaction of each partition.'),
       table(keep, 'transactions', COLUMNS, data.transactions, { search: (row) => row.id, hint: 'Search transactional ids' }),
     ];
   },
@@ -21,7 +21,7 @@ const COLUMNS = [
   { label: 'Transactional id', by: (row) => row.id, cell: (row) => text(row.id) },
   { label: 'State', by: (row) => row.state, cell: state },
   { label: 'Open for', number: true, by: (row) => row.age_ms, cell: (row) => duration(row.age_ms) },
-  { label: 'Ends by itself after', number: true, by: (row) => row.timeout_ms, cell: (row) => duration(row.timeout_ms) },
+  { label: 'Timeout', number: true, by: (row) => row.timeout_ms, cell: (row) => duration(row.timeout_ms) },
   { label: 'Writes to', cell: (row) => assigned(row.topics) },
   { label: 'Producer', number: true, by: (row) => row.producer, cell: (row) => `${row.producer}, epoch ${row.epoch}` },
 ];
@@ -29,5 +29,5 @@ const COLUMNS = [
 function state(row) {
   if (row.state === 'PrepareCommit') return mark('idle', 'committing');
   if (row.state === 'PrepareAbort') return mark('idle', 'aborting');
-  return row.age_ms > row.timeout_ms / 2 ? mark('warning', 'open for long') : mark('good', 'open');
+  return row.age_ms > row.timeout_ms / 2 ? mark('warning', 'long-running') : mark('good', 'open');
 }
