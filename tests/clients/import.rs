@@ -94,8 +94,8 @@ fn settings_of_all_brokers_are_copied_and_others_named() {
     let said = import(&[]);
     for line in [
         "log.retention.ms=86400000, message.max.bytes=3000000",
-        "settings of all brokers that are not copied: listener.name.plaintext.max.connections",
-        "settings of single brokers are not copied: broker 1 has log.segment.delete.delay.ms=30000",
+        "cluster-wide broker settings that are not copied: listener.name.plaintext.max.connections",
+        "per-broker settings are not copied: broker 1 has log.segment.delete.delay.ms=30000",
     ] {
         assert!(said.contains(line), "{line}: {said}");
     }

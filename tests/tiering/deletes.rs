@@ -103,7 +103,7 @@ fn a_deleted_topic_keeps_what_it_has_in_remote_storage_as_long_as_it_can_come_ba
     setting.broker = setting.broker.stop_and_restart();
     setting.says(&["topic", "create", "other", "--set", "remote.storage.enable=true"]);
     assert!(setting.objects() > 0);
-    assert_eq!(setting.says(&["topic", "undelete", TOPIC]), format!("topic {TOPIC} is back\n"));
+    assert_eq!(setting.says(&["topic", "undelete", TOPIC]), format!("restored topic {TOPIC}\n"));
     assert_eq!(setting.read(), (0..100).collect::<Vec<_>>());
 
     setting.says(&["config", "set", "brokers", "ottla.remote.storage.delete.delay.ms=0"]);

@@ -33,7 +33,7 @@ fn settings_that_name_another_cluster_are_followed_or_refused() {
     for key in ["bootstrap.server", "bootstrap_servers", "boostrap.servers", "spring.kafka.bootstrap-servers"]
     {
         let refused = usual.fails(&["topic", "list", "-X", &format!("{key}={}", other.address())], 2);
-        assert!(refused.stderr.contains("write bootstrap.servers"), "{refused}");
+        assert!(refused.stderr.contains("set bootstrap.servers"), "{refused}");
     }
     assert_eq!(list(&["-X", "linger.ms=5", "-X", "broker.address.family=v4"]), "");
 }

@@ -37,7 +37,7 @@ fn records_keep_their_offsets_and_logs_their_starts() {
     let (there, here) = two();
     there.says(&["config", "set", "topic:orders", "retention.ms=-1"]);
     let planned = import(&here, &there, &["--dry-run"]);
-    assert!(planned.stdout.contains("topic orders would be made: 3 partitions, 6 records"), "{planned}");
+    assert!(planned.stdout.contains("topic orders would be created: 3 partitions, 6 records"), "{planned}");
     assert_eq!(here.says(&["topic", "list"]), "");
     let done = import(&here, &there, &[]);
     assert_eq!(done.code, Some(0), "{done}");
@@ -82,7 +82,7 @@ fn a_transaction_that_is_open_there_can_be_ended_here() {
     wait::until("the transaction is open", is_open);
     there.says(&["produce", "t", "--value", "waits"]);
     let done = import(&here, &there, &[]);
-    assert!(done.stdout.contains("a transaction is open since offset 0"), "{done}");
+    assert!(done.stdout.contains("a transaction has been open since offset 0"), "{done}");
     assert_eq!(here.says(&["consume", "t", "--committed"]), "");
     here.says(&["txn", "abort", "t", "--yes"]);
     assert_eq!(here.says(&["consume", "t", "--committed"]), "waits\n");
@@ -90,7 +90,7 @@ fn a_transaction_that_is_open_there_can_be_ended_here() {
     drop(input);
     assert!(producer.wait().unwrap().success());
     let done = import(&here, &there, &[]);
-    assert!(done.code == Some(1) && done.stderr.contains("delete the topic here"), "{done}");
+    assert!(done.code == Some(1) && done.stderr.contains("delete the target topic"), "{done}");
     here.says(&["topic", "delete", "t", "--yes"]);
     assert_eq!(import(&here, &there, &[]).code, Some(0));
     assert_eq!(here.says(&["consume", "t", "--committed"]), "lost\nwaits\n");
@@ -265,10 +265,13 @@ fn the_rights_that_the_page_names_are_enough_and_without_delete_all_else_is_copi
     there.says(&["produce", "trimmed", "--value", "5"]);
     let done = import();
     assert_eq!(done.code, Some(0), "{done}");
-    assert!(done.stdout.contains("1 records copied; what was deleted there is still here"), "{done}");
+    assert!(
+        done.stdout.contains("1 records copied; records deleted from the source remain in the copy"),
+        "{done}"
+    );
     allow("topic:*", &["Delete"]);
     let done = import();
-    assert!(done.code == Some(0) && !done.stdout.contains("still here"), "{done}");
+    assert!(done.code == Some(0) && !done.stdout.contains("remain in the copy"), "{done}");
     let offsets = here.tool(&["consume", "trimmed", "-f", "%o "]).args(who("admin")).stdout();
     assert_eq!(offsets, "3 4 ");
 }

@@ -23,7 +23,7 @@ fn what_is_written_is_read_filtered_and_formatted() {
     assert_eq!(of(&["--to", "2"]), "ab");
     assert_eq!(of(&["--from", "1h ago"]), "abc");
     let refused = setting.fails(&["consume", "orders", "--filter", "amount > 100"], 2);
-    assert!(refused.stderr.contains("no part of a record"), "{refused}");
+    assert!(refused.stderr.contains("not a record field"), "{refused}");
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn a_missing_topic_is_told_before_anything_is_read() {
     let setting = Setting::new(&[]);
     for verb in ["produce", "consume"] {
         let refused = setting.fails(&[verb, "missing"], 1);
-        assert!(refused.stderr.contains("ottla topic create makes one"), "{refused}");
+        assert!(refused.stderr.contains("ottla topic create creates one"), "{refused}");
     }
     setting.tool(&["produce", "missing", "--create"]).stdin("x\n").succeeds();
     assert_eq!(setting.says(&["consume", "missing"]), "x\n");

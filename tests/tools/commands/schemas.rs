@@ -56,9 +56,9 @@ fn records_are_written_with_a_schema_and_read_as_json_again() {
 
     // Without a registry setting, the command suggests one.
     let bare = setting.tool(&["consume", "orders"]).run();
-    assert!(bare.stderr.contains("schema, 7: -X schema.registry.url="), "{bare}");
+    assert!(bare.stderr.contains("schema id 7: pass -X schema.registry.url="), "{bare}");
     let wrong = setting.tool(&produce).stdin("{\"id\": \"one\"}\n").fails();
-    assert!(wrong.stderr.contains("value: id: \"one\" is no int"), "{wrong}");
+    assert!(wrong.stderr.contains("value: id: \"one\" is not a valid int"), "{wrong}");
     let unknown = setting.fails(&["produce", "orders", "--value", "1", "--value-schema", "9", "-X", &url], 1);
     assert!(unknown.stderr.contains("/schemas/ids/9: Schema not found"), "{unknown}");
 }
@@ -78,7 +78,7 @@ fn the_schema_may_be_named_by_a_header() {
     let header = serde_json::json!(["__value_schema_id", { "base64": "AW+WGf+LhtARtC0Az0/JZP8=" }]);
     assert_eq!(read["headers"], serde_json::json!([header]));
     let bare = setting.tool(&["consume", "orders"]).run();
-    assert!(bare.stderr.contains(&format!("schema, {guid}: -X schema.registry.url=")), "{bare}");
+    assert!(bare.stderr.contains(&format!("schema id {guid}: pass -X schema.registry.url=")), "{bare}");
     let consume = ["consume", "orders", "-X", &url];
     assert_eq!(setting.says(&[&consume[..], &["-f", "%h%v"]].concat()), "{\"id\":1,\"note\":null}");
 }
@@ -92,7 +92,7 @@ fn records_with_protobuf_schemas_stay_as_they_are_and_it_is_said_why() {
     setting.tool(&["produce", "orders", "--json"]).stdin(line).succeeds();
     let read = setting.tool(&["consume", "orders", "-X", &url, "-f", "%v{hex}"]).run();
     assert_eq!(read.stdout, "0000000006000801");
-    assert!(read.stderr.contains("schema 6 are written as they are: it is of type PROTOBUF"), "{read}");
+    assert!(read.stderr.contains("schema 6 are printed undecoded: schema type PROTOBUF"), "{read}");
 }
 
 #[test]

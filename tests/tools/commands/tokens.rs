@@ -63,7 +63,7 @@ fn a_token_comes_from_a_file_or_from_the_identity_provider() {
     let known = list(&login).fails();
     assert!(known.stderr.contains("TOPIC_ALREADY_EXISTS"), "{known}");
     let refused = list(&login).fails();
-    for word in ["gives no token", "401 Unauthorized", "invalid_client", "client.secret"] {
+    for word in ["returned no token", "401 Unauthorized", "invalid_client", "client.secret"] {
         assert!(refused.stderr.contains(word), "{refused}");
     }
     assert!(!refused.stderr.contains("hidden"), "{refused}");
@@ -94,10 +94,10 @@ fn a_delegation_token_logs_in_until_it_is_ended() {
     let job = job.to_str().unwrap();
     let create = ["token", "create", "--to", job, "--renewer", "User:scheduler", "--lifetime", "2h"];
     let said = setting.says(&[&create[..], &admin].concat());
-    assert!(said.contains("logs in with token"), "{said}");
+    assert!(said.contains("authenticates with token"), "{said}");
     setting.says(&["topic", "create", "orders", "--config", job]);
     let refused = setting.fails(&["token", "create", "--config", job], 1);
-    assert!(refused.stderr.contains("not with a token"), "{refused}");
+    assert!(refused.stderr.contains("not by a token"), "{refused}");
 
     let (listed, _) = setting.json(&[&["token", "list"][..], &admin].concat());
     let token = &listed["items"][0];

@@ -63,9 +63,9 @@ fn old_records_are_trimmed() {
     setting.fill("log", "1", "k:1\nk:2\nk:3\n");
     assert_eq!(
         setting.says(&["topic", "trim", "log:0", "--before", "2", "--dry-run"]),
-        "log-0 would begin at 2\n"
+        "log-0 would start at 2\n"
     );
-    assert_eq!(setting.says(&["topic", "trim", "log", "--before", "2", "--yes"]), "log-0 begins at 2\n");
+    assert_eq!(setting.says(&["topic", "trim", "log", "--before", "2", "--yes"]), "log-0 starts at 2\n");
     assert_eq!(setting.says(&["consume", "log"]), "3\n");
     setting.fails(&["topic", "trim", "log:7", "--before", "2", "--yes"], 2);
 }

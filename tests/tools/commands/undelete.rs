@@ -35,16 +35,16 @@ fn a_deleted_topic_comes_back_whole_also_after_a_restart() {
         (&"orders".into(), &id),
         "{listed}"
     );
-    assert_eq!(setting.says(&["topic", "undelete", "orders"]), "topic orders is back\n");
+    assert_eq!(setting.says(&["topic", "undelete", "orders"]), "restored topic orders\n");
     assert_eq!(read(&setting), records);
     assert_eq!(lag(&setting), lag_before);
     assert_eq!(setting.json(&["topic", "list"]).0["items"][0]["id"], id);
     assert!(setting.says(&["config", "get", "topic:orders"]).contains("123456789"));
     setting.tool(&["produce", "orders", "-K", ":"]).stdin("e:5\n").succeeds();
     assert_eq!(read(&setting).len(), 5);
-    assert_eq!(setting.says(&["topic", "undelete", "unused"]), "topic unused is back\n");
+    assert_eq!(setting.says(&["topic", "undelete", "unused"]), "restored topic unused\n");
     let refused = setting.fails(&["topic", "undelete", "orders"], 1);
-    assert!(refused.stderr.contains("no deleted topic orders can come back"), "{refused}");
+    assert!(refused.stderr.contains("no deleted topic orders can be restored"), "{refused}");
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn in_a_cluster_every_replica_finds_its_files_under_another_controller_too() {
     says(&cluster, &["topic", "delete", "single", "--yes"], "");
     cluster.restart(active);
     for topic in ["orders", "single"] {
-        assert_eq!(says(&cluster, &["topic", "undelete", topic], ""), format!("topic {topic} is back\n"));
+        assert_eq!(says(&cluster, &["topic", "undelete", topic], ""), format!("restored topic {topic}\n"));
         assert_eq!(says(&cluster, &["consume", topic, "-o", "json"], "").lines().count(), 6);
     }
     until("all replicas are in sync", || {

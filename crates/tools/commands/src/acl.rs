@@ -16,14 +16,14 @@ use super::words::plural;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum AclVerb {
-    /// Show ACLs
+    /// List ACLs
     #[command(
         visible_alias = "ls",
         after_help = "Examples:\n  ottla acl list --principal User:alice\n  \
                             ottla acl list --resource topic:orders"
     )]
     List(FilterArgs),
-    /// Allow or deny something
+    /// Create ACLs that allow or deny operations
     #[command(
         after_help = "Examples:\n  ottla acl create --principal User:alice --operation Read --resource topic:orders\n  \
                             ottla acl create --principal User:bob --operation Write --resource 'topic:app-*' --deny"
@@ -39,16 +39,16 @@ pub(crate) enum AclVerb {
 
 #[derive(Args, Debug)]
 pub(crate) struct FilterArgs {
-    /// Only those of this principal, such as User:alice
+    /// Only ACLs for this principal, such as User:alice
     #[arg(long, value_name = "TYPE:NAME")]
     principal: Option<String>,
-    /// Only those for this operation
+    /// Only ACLs for this operation
     #[arg(long, value_parser = operation)]
     operation: Option<Operation>,
-    /// Only those about this: topic:NAME, group:NAME, transactional-id:NAME, cluster …; NAME* for a prefix
+    /// Only ACLs on this resource: topic:NAME, group:NAME, transactional-id:NAME, cluster …; NAME* for a prefix
     #[arg(long, value_name = "TYPE:NAME", value_parser = resource)]
     resource: Option<(ResourceType, String, PatternType)>,
-    /// Only those for this address
+    /// Only ACLs for this client address
     #[arg(long, value_name = "ADDRESS")]
     host: Option<String>,
     #[command(flatten)]
@@ -57,19 +57,19 @@ pub(crate) struct FilterArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct CreateArgs {
-    /// Who, such as User:alice, or User:* for everybody; may be given many times
+    /// The principal, such as User:alice, or User:* for all users; repeatable
     #[arg(long, value_name = "TYPE:NAME", required = true)]
     principal: Vec<String>,
-    /// What, such as Read or All; may be given many times
+    /// The operation, such as Read or All; repeatable
     #[arg(long, value_parser = operation, required = true)]
     operation: Vec<Operation>,
-    /// With what: topic:NAME, group:NAME, transactional-id:NAME, cluster …; NAME* for all names that begin so
+    /// The resource: topic:NAME, group:NAME, transactional-id:NAME, cluster …; NAME* for a prefix
     #[arg(long, value_name = "TYPE:NAME", value_parser = resource, required = true)]
     resource: Vec<(ResourceType, String, PatternType)>,
-    /// From where
+    /// The client address that the ACL applies to
     #[arg(long, value_name = "ADDRESS", default_value = "*")]
     host: String,
-    /// Deny it instead of allowing it
+    /// Deny the operations instead of allowing them
     #[arg(long)]
     deny: bool,
     #[command(flatten)]
@@ -79,7 +79,7 @@ pub(crate) struct CreateArgs {
 fn operation(text: &str) -> Result<Operation, String> {
     Operation::from_name(text).ok_or_else(|| {
         let known: Vec<&str> = Operation::ALL.iter().copied().map(Operation::title).collect();
-        format!("the operations are {}", known.join(", "))
+        format!("expected one of: {}", known.join(", "))
     })
 }
 
@@ -95,7 +95,7 @@ fn resource(text: &str) -> Result<(ResourceType, String, PatternType), String> {
                 None => (kind, name.to_owned(), PatternType::Literal),
             })
         }
-        _ => Err("write type and name, such as topic:orders, or cluster".to_owned()),
+        _ => Err("expected a resource as TYPE:NAME, such as topic:orders, or cluster".to_owned()),
     }
 }
 
@@ -180,7 +180,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     for principal in &args.principal {
         if principal.parse::<security::Principal>().is_err() {
             return Err(Failure::usage(format!(
-                "{principal:?}: write the type before the name, such as User:alice"
+                "{principal:?}: expected a principal as TYPE:NAME, such as User:alice"
             )));
         }
         for operation in &args.operation {
@@ -220,7 +220,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
 async fn delete(session: &Session, args: &FilterArgs) -> Result<Answer, Failure> {
     if args.principal.is_none() && args.operation.is_none() && args.resource.is_none() && args.host.is_none()
     {
-        let said = "say which ACLs: --principal, --operation, --resource or --host";
+        let said = "select the ACLs with --principal, --operation, --resource or --host";
         return Err(Failure::usage(said.to_owned()));
     }
     let found = matching(session, args).await?;

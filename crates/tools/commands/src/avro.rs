@@ -104,7 +104,7 @@ mod tests {
         assert_eq!(bytes[..7], [0x81, 0x01, 2, 6, b'a', b'"', b'b']);
         assert_eq!(schema.decode(&bytes).unwrap(), text);
         assert!(schema.decode(&bytes[..bytes.len() - 1]).unwrap_err().contains("ends"));
-        assert!(schema.decode(&[&*bytes, &[0]].concat()).unwrap_err().contains("more"));
+        assert!(schema.decode(&[&*bytes, &[0]].concat()).unwrap_err().contains("remain after the value"));
     }
 
     #[test]
@@ -125,12 +125,12 @@ mod tests {
         let schema = Schema::parse(ORDER).unwrap();
         let good = json!({ "id": 1, "total": "1", "state": "NEW", "sizes": {}, "raw": "ab", "before": null });
         for (field, value, said) in [
-            ("id", json!("one"), "id: \"one\" is no long"),
-            ("state", json!("LOST"), "state: \"LOST\" is none of NEW, PAID"),
+            ("id", json!("one"), "id: \"one\" is not a valid long"),
+            ("state", json!("LOST"), "state: \"LOST\" is not one of NEW, PAID"),
             ("raw", json!("abc"), "raw: 3 bytes instead of 2"),
             ("total", json!("0.001"), "total: 0.001"),
-            ("before", json!(5), "before: 5 is none of null, shop.Order"),
-            ("colour", json!("red"), "there is no field colour"),
+            ("before", json!(5), "before: 5 is not one of null, shop.Order"),
+            ("colour", json!("red"), "unknown field colour"),
         ] {
             let mut order = good.clone();
             order[field] = value;
@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn wrong_schemas_and_bytes_of_strangers_do_no_harm() {
         for (text, said) in [
-            ("{", "no JSON"),
+            ("{", "not valid JSON"),
             ("\"Order\"", "Order"),
             (r#"{"type": "record", "name": "A"}"#, "fields"),
             (r#"{"type": "fixed", "name": "A", "size": -1}"#, "size"),
@@ -178,11 +178,11 @@ mod tests {
         });
         let deep = (0..24).fold(json!("none"), |value, _| json!({ "a": value }));
         let error = Schema::parse(&tree).unwrap().encode(&deep).unwrap_err();
-        assert!(error.contains("too many unions"), "{error}");
+        assert!(error.contains("too many nested unions"), "{error}");
 
         let large = r#"{"type": "array", "items": {"type": "fixed", "name": "A", "size": 16000000, "logicalType": "decimal"}}"#;
         let error = Schema::parse(large).unwrap().encode(&json!(vec![1; 1000])).unwrap_err();
-        assert!(error.contains("more than 134217728 bytes"), "{error}");
+        assert!(error.contains("exceeds 134217728 bytes"), "{error}");
 
         let symbol = "x".repeat(100_000);
         let long = format!(
@@ -192,6 +192,6 @@ mod tests {
         assert_eq!(long.decode(&[2, 0, 0]).unwrap().len(), symbol.len() + 4);
         // An array of 1,000 symbols.
         let many = [&[0xd0, 0x0f][..], &[0; 1001]].concat();
-        assert!(long.decode(&many).unwrap_err().contains("bytes of text"));
+        assert!(long.decode(&many).unwrap_err().contains("the decoded text exceeds"));
     }
 }

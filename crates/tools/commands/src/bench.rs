@@ -24,28 +24,28 @@ const LATENCIES_MAX: usize = 4 << 20;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum BenchVerb {
-    /// Write records to a topic as fast as it takes them, or at a rate
+    /// Produce to a topic as fast as possible, or at a fixed rate
     #[command(
         after_help = "Examples:\n  ottla topic create bench -n 6\n  ottla bench produce bench --size 1000 --time 10s\n  \
                             ottla bench produce bench --rate 5000"
     )]
     Produce(ProduceArgs),
-    /// Read all of a topic as fast as it comes
+    /// Consume a whole topic as fast as possible
     Consume(ConsumeArgs),
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct ProduceArgs {
     topic: String,
-    /// Bytes of each value
+    /// Size of each value, in bytes
     #[arg(long, value_name = "BYTES", default_value_t = 100)]
     size: usize,
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_span)]
     time: Duration,
-    /// So many records in a second [default: as many as go]
+    /// Records per second [default: unlimited]
     #[arg(long, value_name = "COUNT")]
     rate: Option<u64>,
-    /// none, gzip, snappy, lz4 or zstd
+    /// The compression codec: none, gzip, snappy, lz4 or zstd
     #[arg(short = 'z', long, value_name = "CODEC", default_value = "none", value_parser = codec)]
     compression: Compression,
     #[command(flatten)]
@@ -60,7 +60,7 @@ pub(crate) struct ConsumeArgs {
 }
 
 fn codec(name: &str) -> Result<Compression, String> {
-    Compression::from_name(name).ok_or_else(|| "there are none, gzip, snappy, lz4 and zstd".to_owned())
+    Compression::from_name(name).ok_or_else(|| "expected none, gzip, snappy, lz4 or zstd".to_owned())
 }
 
 pub(crate) fn run(verb: BenchVerb) -> ExitCode {

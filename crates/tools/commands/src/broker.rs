@@ -19,7 +19,7 @@ pub(crate) enum BrokerVerb {
     /// List the registered brokers, up or down, with their leaders and replicas
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Show where brokers keep their data, and how much room is left
+    /// Show the brokers' log directories and their free space
     #[command(visible_alias = "logdirs")]
     Disks(PlainArgs),
     /// Move all replicas off a broker and keep new ones away, before it is removed
@@ -30,7 +30,7 @@ pub(crate) enum BrokerVerb {
     /// Let a drained broker receive replicas again
     #[command(after_help = "Examples:\n  ottla broker undrain 4 && ottla partition balance --wait")]
     Undrain(UndrainArgs),
-    /// Have the cluster forget a broker that will not come back
+    /// Unregister a broker that is permanently gone
     #[command(visible_alias = "unregister", after_help = "Examples:\n  ottla broker forget 4")]
     Forget(ForgetArgs),
 }
@@ -43,9 +43,9 @@ pub(crate) struct PlainArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct DrainArgs {
-    /// Its node.id
+    /// The broker's node.id
     id: i32,
-    /// Wait until the data is elsewhere
+    /// Wait until all replicas have moved
     #[arg(long)]
     wait: bool,
     #[command(flatten)]
@@ -54,7 +54,7 @@ pub(crate) struct DrainArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct UndrainArgs {
-    /// Its node.id
+    /// The broker's node.id
     id: i32,
     #[command(flatten)]
     common: Common,
@@ -62,9 +62,9 @@ pub(crate) struct UndrainArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ForgetArgs {
-    /// Its node.id
+    /// The broker's node.id
     id: i32,
-    /// Forget it even if it still has replicas; they stay offline until they are reassigned
+    /// Unregister it even if it still has replicas; they stay offline until they are reassigned
     #[arg(long)]
     force: bool,
     #[command(flatten)]

@@ -16,16 +16,16 @@ use super::words::{iso, parse_span, plural};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ClusterVerb {
-    /// Show what the cluster is made of
+    /// Show a summary of the cluster and its brokers
     Info(PlainArgs),
     /// Check that all controllers, brokers, replicas and disks work: exit code 0 or 1
     #[command(
         after_help = "Examples:\n  ottla cluster health\n  ottla cluster health --wait 2m      after a restart"
     )]
     Health(HealthArgs),
-    /// Show the controllers, who leads them, and how far each has come
+    /// Show the metadata quorum: its leader, and each member's progress
     Quorum(PlainArgs),
-    /// Show the levels of features, or set one
+    /// Show or set feature levels
     #[command(
         after_help = "Examples:\n  ottla cluster features\n  ottla cluster features --set share.version=1 --dry-run"
     )]
@@ -65,7 +65,7 @@ pub(crate) struct FeaturesArgs {
 
 fn level(text: &str) -> Result<(String, i16), String> {
     let parts = text.split_once('=').and_then(|(name, level)| Some((name.to_owned(), level.parse().ok()?)));
-    parts.ok_or_else(|| "write FEATURE=LEVEL, such as share.version=1".to_owned())
+    parts.ok_or_else(|| "expected FEATURE=LEVEL, such as share.version=1".to_owned())
 }
 
 pub(crate) fn run(verb: ClusterVerb) -> ExitCode {

@@ -15,43 +15,43 @@ use super::ui::{Answer, Failure, Output, clear_screen, confirm};
 use super::words::parse_span;
 
 const CONNECTION: &str = "Connection";
-const ANSWER: &str = "Answer";
+const ANSWER: &str = "Output";
 const WATCH_PAUSE_MIN: Duration = Duration::from_millis(100);
 
 #[derive(Args, Clone, Debug)]
 pub struct Common {
-    /// Brokers to ask for the others [default: localhost:9092; environment: OTTLA_BROKERS, KAFKA_BROKERS]
+    /// Bootstrap brokers [default: localhost:9092; environment: OTTLA_BROKERS, KAFKA_BROKERS]
     #[arg(short, long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,…", help_heading = CONNECTION)]
     brokers: Option<String>,
-    /// A setting by the name that Java's clients or librdkafka have for it; may be given many times
+    /// A client setting, by its Java or librdkafka name; repeatable
     #[arg(short = 'X', value_name = "KEY=VALUE", help_heading = CONNECTION)]
     properties: Vec<String>,
-    /// A client.properties, as Java's tools take it
+    /// A client.properties file, as for Kafka's tools
     #[arg(long, value_name = "FILE", help_heading = CONNECTION)]
     config: Option<PathBuf>,
-    /// What was kept with ottla profile create
+    /// A connection profile, saved with ottla profile create
     #[arg(short, long, value_name = "NAME", env = "OTTLA_PROFILE", help_heading = CONNECTION)]
     profile: Option<String>,
-    /// How long a broker may take for an answer
+    /// How long to wait for a broker's response
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_span, help_heading = CONNECTION)]
     timeout: Duration,
-    /// How to answer
+    /// The output format
     #[arg(short, long, value_enum, default_value_t = Output::Table, value_name = "FORMAT", help_heading = ANSWER)]
     pub(crate) output: Output,
-    /// Say nothing that was not asked for
+    /// Print only the requested output and errors
     #[arg(short, long, help_heading = ANSWER)]
     pub(crate) quiet: bool,
-    /// Answer again and again, until Ctrl-C; only for what changes nothing
+    /// Repeat a read-only command until Ctrl-C
     #[arg(short, long, value_name = "PAUSE", num_args = 0..=1, default_missing_value = "2s", value_parser = parse_span,
           help_heading = ANSWER)]
     watch: Option<Duration>,
-    /// No colours (as the environment variable NO_COLOR)
+    /// Disable colours (same as the environment variable NO_COLOR)
     #[arg(long, help_heading = ANSWER)]
     pub(crate) no_color: bool,
-    /// Do not ask before something is destroyed
+    /// Do not ask for confirmation of destructive actions
     #[arg(short, long, help_heading = ANSWER)]
     yes: bool,
-    /// Say what would be done, and do nothing
+    /// Show what would be done, and change nothing
     #[arg(long, help_heading = ANSWER)]
     pub(crate) dry_run: bool,
 }
@@ -97,7 +97,7 @@ impl Common {
         for setting in &self.properties {
             let (key, value) = setting
                 .split_once('=')
-                .ok_or_else(|| Failure::usage(format!("-X {setting}: write it as KEY=VALUE")))?;
+                .ok_or_else(|| Failure::usage(format!("-X {setting}: expected KEY=VALUE")))?;
             given.set(key.trim(), value);
         }
         if self.brokers.is_none() {
@@ -139,7 +139,7 @@ impl Common {
         }
         if properties.get("bootstrap.servers").is_none() {
             return Err(Failure::usage(
-                "name the brokers of the other cluster: bootstrap.servers is not set".to_owned(),
+                "specify the brokers of the other cluster: bootstrap.servers is not set".to_owned(),
             ));
         }
         let options = ClientOptions::from_properties(&properties);
@@ -171,7 +171,7 @@ impl Common {
         let session = self.options().and_then(|options| {
             if self.watch.is_some() && !changes_nothing(command) {
                 return Err(Failure::usage(format!(
-                    "ottla {command} is not to be done again and again: no --watch"
+                    "ottla {command} does not support --watch, which is only for read-only commands"
                 )));
             }
             Ok(Session { cluster: Arc::new(Cluster::new(options)), common: self.clone() })
@@ -209,7 +209,7 @@ fn refuse_misspelled_brokers(properties: &Properties) -> Result<(), Failure> {
     };
     match properties.iter().find(|(key, _)| names_brokers(key)) {
         Some((key, value)) if properties.get("bootstrap.servers").is_none() => Err(Failure::usage(format!(
-            "{key:?} is not a known setting; to connect to {value}, write bootstrap.servers"
+            "{key:?} is not a known setting; to connect to {value}, set bootstrap.servers"
         ))),
         _ => Ok(()),
     }

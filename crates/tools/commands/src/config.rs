@@ -15,22 +15,22 @@ use super::words::parse_assignment;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ConfigVerb {
-    /// Show what is set in a cluster
+    /// Show the configuration of a resource
     #[command(
         after_help = "Examples:\n  ottla config get topic:orders\n  ottla config get broker:1 log.retention.ms\n  \
                             ottla config get brokers --all\n\n\
                             Resources: topic:NAME, broker:ID, brokers (all of them), group:NAME, client-metrics:NAME, logger:ID"
     )]
     Get(GetArgs),
-    /// Set keys in a cluster
+    /// Set configuration keys of a resource
     #[command(
         after_help = "Examples:\n  ottla config set topic:orders retention.ms=86400000 cleanup.policy=delete"
     )]
     Set(SetArgs),
-    /// Take keys back to their defaults
+    /// Reset configuration keys to their defaults
     #[command(after_help = "Examples:\n  ottla config unset topic:orders retention.ms")]
     Unset(UnsetArgs),
-    /// Show in what two resources differ
+    /// Compare the configurations of two resources
     #[command(
         after_help = "Examples:\n  ottla config diff topic:orders topic:payments\n  ottla config diff broker:1 broker:2"
     )]
@@ -44,7 +44,7 @@ pub(crate) struct GetArgs {
     /// Only these keys
     #[arg(value_name = "KEY")]
     keys: Vec<String>,
-    /// With all that nobody has set
+    /// Include keys that have their default value
     #[arg(long)]
     all: bool,
     #[command(flatten)]
@@ -92,11 +92,12 @@ fn parse_resource(text: &str) -> Result<Resource, String> {
         "client-metrics" => ResourceKind::ClientMetrics,
         _ => {
             return Err(
-                "write topic:NAME, broker:ID, brokers, group:NAME, client-metrics:NAME or logger:ID".into()
+                "expected topic:NAME, broker:ID, brokers, group:NAME, client-metrics:NAME or logger:ID"
+                    .into(),
             );
         }
     };
-    if name.is_empty() { Err(format!("write {word}:NAME")) } else { Ok(Resource::new(kind, name)) }
+    if name.is_empty() { Err(format!("expected {word}:NAME")) } else { Ok(Resource::new(kind, name)) }
 }
 
 pub(crate) fn run(verb: ConfigVerb) -> ExitCode {
@@ -140,7 +141,7 @@ async fn get(session: &Session, args: &GetArgs) -> Result<Answer, Failure> {
         if !found.iter().any(|config| config.name == **key) {
             let near = ::config::nearest(key, found.iter().map(|config| &*config.name));
             let hint = near.map_or_else(String::new, |near| format!("; did you mean {near}?"));
-            answer_failures.push(Failure::new("INVALID_CONFIG", format!("there is no key {key}{hint}")));
+            answer_failures.push(Failure::new("INVALID_CONFIG", format!("unknown key {key}{hint}")));
         }
     }
     let is_wanted = |config: &&DescribeConfigsResourceResult| match args.keys.is_empty() {
@@ -192,7 +193,7 @@ async fn alter(session: &Session, resource: &Resource, changes: Vec<KeyChange>) 
         let verb = if is_try { "would be" } else { "is" };
         let line = match &value {
             Some(value) => format!("{key} {verb} {value}"),
-            None => format!("{key} {verb} as by default"),
+            None => format!("{key} {verb} reset to its default"),
         };
         answer.done(&crate::ui::escape(&line), json!({ "key": key, "value": value, "altered": !is_try }));
     }

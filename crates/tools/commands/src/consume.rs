@@ -17,19 +17,7 @@ use super::words::{Place, parse_partitions};
 use format::Format;
 use source::Source;
 
-const HELP: &str = "Examples:\n  \
-    ottla consume orders                                     all there is, then stop\n  \
-    ottla consume orders --follow                            what comes from now on\n  \
-    ottla consume orders --tail 20 -o wide                   the last 20, with partition, offset, time and key\n  \
-    ottla consume orders --from '5m ago' -n 100 -o json      one JSON object a line\n  \
-    ottla consume orders --filter 'value.amount > 100 and not (key contains \"test\")'\n  \
-    ottla consume orders -f '%p %o %k %v\\n'\n  \
-    ottla consume orders -X schema.registry.url=http://localhost:8081   Avro and JSON with schemas, as JSON\n\n\
-Expressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.\n  \
-    value and key are read as JSON where they are: value.items[0].id; header.NAME, topic, partition, offset,\n  \
-    timestamp (which may be compared with a time: timestamp > \"5m ago\").\n\n\
-Formats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,\n  \
-    %K and %S lengths of key and value, %% a percent sign, \\n, \\t; %v{hex} and %v{base64} for what is no text.";
+const HELP: &str = "Examples:\n  ottla consume orders                                     read to the end, then stop\n  ottla consume orders --follow                            read new records as they arrive\n  ottla consume orders --tail 20 -o wide                   the last 20, with partition, offset, time and key\n  ottla consume orders --from '5m ago' -n 100 -o json      one JSON object per line\n  ottla consume orders --filter 'value.amount > 100 and not (key contains \"test\")'\n  ottla consume orders -f '%p %o %k %v\\n'\n  ottla consume orders -X schema.registry.url=http://localhost:8081   decode Avro and JSON Schema\n\nExpressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.\n  value and key are parsed as JSON if possible: value.items[0].id; header.NAME, topic, partition, offset,\n  timestamp (which may be compared with a time: timestamp > \"5m ago\").\n\nFormats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,\n  %K and %S lengths of key and value, %% a percent sign, \\n, \\t; %v{hex} and %v{base64} for binary data.";
 
 #[derive(Args, Debug)]
 #[command(about = "Read records", after_help = HELP)]
@@ -37,31 +25,31 @@ pub(crate) struct ConsumeArgs {
     /// Topics, or some of their partitions
     #[arg(required = true, value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topics: Vec<(String, Option<Vec<i32>>)>,
-    /// Where to begin: start, end, -100, an offset, or a time [default: start; end with --follow]
-    #[arg(long, value_name = "PLACE", value_parser = Place::parse, allow_hyphen_values = true)]
+    /// Where to start: start, end, -100, an offset, or a time [default: start; end with --follow]
+    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true)]
     from: Option<Place>,
-    /// Where to end
-    #[arg(long, value_name = "PLACE", value_parser = Place::parse, allow_hyphen_values = true, conflicts_with_all = ["follow", "group"])]
+    /// Where to stop
+    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true, conflicts_with_all = ["follow", "group"])]
     to: Option<Place>,
-    /// The last records, by time
+    /// Read only this many of the most recent records, by timestamp
     #[arg(long, value_name = "COUNT", conflicts_with_all = ["from", "to", "group"])]
     tail: Option<usize>,
-    /// Wait for more at the end
+    /// Keep waiting for new records
     #[arg(short = 'F', long)]
     follow: bool,
-    /// Stop after so many records
+    /// Stop after this many records
     #[arg(short = 'n', long, value_name = "COUNT")]
     count: Option<u64>,
-    /// Read as a member of this group, and commit
+    /// Consume as a member of this group, and commit offsets
     #[arg(short, long, value_name = "GROUP")]
     group: Option<String>,
-    /// Only records for which this is true
+    /// Only records that match this expression
     #[arg(long, value_name = "EXPRESSION", value_parser = Expression::parse)]
     filter: Option<Expression>,
-    /// How to write each record
+    /// The format string for each record
     #[arg(short, long, value_name = "FORMAT", value_parser = Format::parse)]
     format: Option<Format>,
-    /// Leave out records of transactions that are not committed
+    /// Skip records of aborted and open transactions
     #[arg(long)]
     committed: bool,
     #[command(flatten)]
@@ -81,7 +69,7 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Answer, Failur
         (None, Output::Table) => Format::parse("%v\\n").map_err(Failure::usage)?,
         (None, Output::Yaml | Output::Csv | Output::Name) => {
             return Err(Failure::usage(
-                "records are written as table, wide or json, or with --format".to_owned(),
+                "records can be printed as table, wide or json, or with --format".to_owned(),
             ));
         }
     };
@@ -151,7 +139,7 @@ fn write(records: &[Record], format: &Format) -> Result<bool, Failure> {
     if out.is_empty() {
         return Ok(true);
     }
-    write_out(&out).map_err(|error| Failure::new("STDOUT", format!("stdout takes no more: {error}")))
+    write_out(&out).map_err(|error| Failure::new("STDOUT", format!("failed to write to stdout: {error}")))
 }
 
 /// Converts a record to JSON. Bytes become a string if they are UTF-8, and base64 otherwise.

@@ -22,7 +22,7 @@ const CATCH_UP_TIMEOUT_MS: i32 = 25_000;
 pub(crate) struct AddArgs {
     /// The node.id of a running controller
     id: i32,
-    /// Its controller listener [default: that of the voter with the same id, whose disk it replaces]
+    /// Its controller listener [default: that of the voter with the same id, after a disk replacement]
     #[arg(long, value_name = "HOST:PORT", value_parser = address)]
     address: Option<(String, u16)>,
     #[command(flatten)]
@@ -39,7 +39,7 @@ pub(crate) struct RemoveArgs {
 
 fn address(text: &str) -> Result<(String, u16), String> {
     let address = split_address(text).filter(|(host, _)| !host.is_empty());
-    address.ok_or_else(|| "write HOST:PORT, such as host-4:9093".to_owned())
+    address.ok_or_else(|| "expected HOST:PORT, such as host-4:9093".to_owned())
 }
 
 pub(crate) fn run_add(args: &AddArgs) -> ExitCode {

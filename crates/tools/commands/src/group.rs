@@ -12,18 +12,18 @@ use clap::Subcommand;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum GroupVerb {
-    /// Show which groups there are
+    /// List groups
     #[command(visible_alias = "ls", after_help = "Examples:\n  ottla group list --type consumer")]
     List(list::ListArgs),
-    /// Show who is in a group, and what each reads
+    /// Show a group's members and their assignments
     #[command(after_help = "Examples:\n  ottla group describe billing")]
     Describe(describe::DescribeArgs),
-    /// Show how far behind groups are: in records, in time, and how long they will take to catch up
-    #[command(after_help = "Examples:\n  ottla group lag\n  ottla group lag billing --partitions\n  \
-                            ottla group lag --sample 10s                 how fast they read, and when they are through\n  \
-                            ottla group lag billing --max-time 5m        exit code 1 if it is further behind")]
+    /// Show the lag of groups in records and in time, and how long they will take to catch up
+    #[command(
+        after_help = "Examples:\n  ottla group lag\n  ottla group lag billing --partitions\n  ottla group lag --sample 10s                 consumption rate and time to catch up\n  ottla group lag billing --max-time 5m        exit code 1 if it lags by more"
+    )]
     Lag(lag::LagArgs),
-    /// Move a group without members to another place
+    /// Reset the offsets of a group that has no members
     #[command(
         visible_alias = "reset",
         after_help = "Examples:\n  \
@@ -32,12 +32,12 @@ pub(crate) enum GroupVerb {
                             ottla group seek billing --to-group billing-old"
     )]
     Seek(seek::SeekArgs),
-    /// Delete groups without members, with what they have committed
+    /// Delete groups that have no members, with their committed offsets
     #[command(visible_alias = "rm")]
     Delete(delete::DeleteArgs),
-    /// Delete what a group has committed for a topic
+    /// Delete a group's committed offsets for a topic
     DeleteOffsets(delete::DeleteOffsetsArgs),
-    /// Have members leave a group; those that live join again
+    /// Remove members from a group; those that are still running rejoin
     RemoveMember(delete::RemoveMemberArgs),
 }
 

@@ -44,35 +44,34 @@ use topics::Ready;
 /// Interval at which groups and new topics are checked in follow mode.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
-const HELP: &str = "Examples:\n  \
-    ottla import --from kafka:9092 --dry-run                 what would be copied\n  \
-    ottla import --from kafka:9092                           all topics, groups, ACLs, quotas …\n  \
-    ottla import --from kafka:9092 '^orders' --only topics   some topics alone\n  \
-    ottla import --from kafka:9092 --follow                  go on with what comes, until Ctrl-C\n\n\
-Run it again after a break: it goes on where the copies end. Nothing else may write to them meanwhile.";
+const HELP: &str = "Examples:\n  ottla import --from kafka:9092 --dry-run                 show what would be copied\n  \
+     ottla import --from kafka:9092                           all topics, groups, ACLs, quotas …\n  ottla \
+     import --from kafka:9092 '^orders' --only topics   only the matching topics\n  ottla import --from \
+     kafka:9092 --follow                  keep copying until Ctrl-C\n\nRun it again to resume after an \
+     interruption. Nothing else may write to the target topics during the import.";
 
 #[derive(Args, Debug)]
-#[command(about = "Copy a Kafka cluster, with the offsets of its records", after_help = HELP)]
+#[command(about = "Copy a Kafka cluster, preserving record offsets", after_help = HELP)]
 pub(crate) struct ImportArgs {
     /// Only topics whose names match one of these regular expressions
     #[arg(value_name = "PATTERN", value_parser = Regex::new)]
     topics: Vec<Regex>,
-    /// Brokers of the cluster to copy
+    /// Bootstrap brokers of the source cluster
     #[arg(long, value_name = "HOST:PORT,…", required_unless_present = "from_config")]
     from: Option<String>,
-    /// A client.properties for that cluster
+    /// A client.properties file for the source cluster
     #[arg(long, value_name = "FILE")]
     from_config: Option<PathBuf>,
-    /// Only these
+    /// Import only these kinds of data
     #[arg(long, value_enum, value_name = "KIND,…", value_delimiter = ',')]
     only: Vec<Kind>,
-    /// On how many brokers each partition is [default: as many as there, if there are so many here]
+    /// The replication factor [default: the source topic's, limited to the number of target brokers]
     #[arg(long, value_name = "COUNT")]
     replication_factor: Option<i16>,
-    /// Go on with what comes, until Ctrl-C
+    /// Keep copying new records until Ctrl-C
     #[arg(short = 'F', long)]
     follow: bool,
-    /// End once nothing is missing
+    /// Exit once the copy has caught up
     #[arg(long, requires = "follow")]
     until_caught_up: bool,
     #[command(flatten)]
@@ -81,17 +80,17 @@ pub(crate) struct ImportArgs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Kind {
-    /// With settings and records
+    /// Topics, with their configuration and records
     Topics,
-    /// Their settings, and what they have committed for the topics
+    /// Group configuration, and committed offsets for the imported topics
     Groups,
     Acls,
     Quotas,
-    /// What was set for all of them while they ran
+    /// Dynamic cluster-wide broker configuration
     Brokers,
-    /// What is asked of clients
+    /// Client metrics subscriptions
     ClientMetrics,
-    /// Those without a password here are named
+    /// List the users who have no password in the target cluster
     Users,
 }
 
@@ -118,7 +117,7 @@ pub(crate) fn run(args: &ImportArgs) -> ExitCode {
 
 async fn import(session: &Session, args: &ImportArgs) -> Result<Answer, Failure> {
     if args.follow && !args.only.is_empty() && !args.only.contains(&Kind::Topics) {
-        return Err(Failure::usage("--follow is for records: add topics to --only".to_owned()));
+        return Err(Failure::usage("--follow applies to records: add topics to --only".to_owned()));
     }
     let from = session.common.connect_to(args.from.as_deref(), args.from_config.as_ref())?;
     let import = Import { args, from, to: Arc::clone(&session.cluster) };
@@ -216,8 +215,8 @@ async fn copy(
     if !import.is_dry_run() {
         for ((topic, index), offset) in copier.open_transactions().await {
             let line = format!(
-                "{topic}-{index}: a transaction is open since offset {offset}. Its end is copied by the next run; if it has none, \
-                 ottla txn abort {topic}{} ends it here, after the last run",
+                "{topic}-{index}: a transaction has been open since offset {offset}. The next run copies its commit \
+                 or abort marker; if it never ends, run ottla txn abort {topic}{} after the last run",
                 import.args.common.same_cluster()
             );
             let item =
@@ -227,8 +226,8 @@ async fn copy(
     }
     copier.failures.into_iter().for_each(|failure| answer.fail(failure));
     if !is_whole {
-        let failure = Failure::new("INTERRUPTED", "not everything is copied yet".to_owned());
-        answer.fail(failure.with_hint("the same command goes on where it was"));
+        let failure = Failure::new("INTERRUPTED", "the import is incomplete".to_owned());
+        answer.fail(failure.with_hint("run the same command again to resume"));
     }
     Ok(())
 }
@@ -337,13 +336,12 @@ async fn copy_records(
     Ok(true)
 }
 
-const SWITCH: &str = "Everything is copied, and what comes is copied too. To switch:\n  \
-    1. stop the producers of the old cluster, then its consumers\n  \
-    2. wait for a lag of 0, then press Ctrl-C here: that copies the last offsets of groups\n  \
-    3. start consumers and producers with the brokers of the new cluster";
+const SWITCH: &str = "The copy has caught up, and new records are being copied. To switch:\n  1. stop the producers of \
+     the old cluster, then its consumers\n  2. wait for a lag of 0, then press Ctrl-C here, which copies \
+     the final group offsets\n  3. start consumers and producers against the new cluster";
 
-const NO_SWITCH: &str = "Everything is copied but the topics with errors, and what comes is copied too. Do not switch yet:\n  \
-    press Ctrl-C, mend what the errors say, and start the same command again. It goes on where it was";
+const NO_SWITCH: &str = "The copy has caught up except for the topics with errors, and new records are being copied. Do not \
+     switch yet:\n  press Ctrl-C, fix the errors, and run the same command again to resume";
 
 fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &mut Answer) {
     for topic in ready.iter().filter(|topic| !copier.failed.contains(&*topic.name)) {
@@ -354,15 +352,15 @@ fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &m
         let partitions = plural(places.len(), "partition");
         let mut line = match (import.is_dry_run(), topic.is_new) {
             (true, true) => {
-                format!("topic {} would be made: {partitions}, {} records", topic.name, count(missing))
+                format!("topic {} would be created: {partitions}, {} records", topic.name, count(missing))
             }
             (true, false) => {
-                format!("topic {} would go on: {} records are missing", topic.name, count(missing))
+                format!("topic {} would be resumed: {} records are missing", topic.name, count(missing))
             }
             (false, _) => format!("topic {}: {partitions}, {} records copied", topic.name, count(copied)),
         };
         if !topic.left_out.is_empty() {
-            line.push_str(&format!("; settings that there are not here: {}", topic.left_out.join(", ")));
+            line.push_str(&format!("; settings not supported here: {}", topic.left_out.join(", ")));
         }
         let (retention, others): (Vec<_>, Vec<_>) =
             topic.pinned.iter().partition(|(key, _)| is_retention(key));
@@ -377,10 +375,12 @@ fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &m
         }
         let untrimmed = copier.untrimmed.get(&*topic.name);
         if let Some(reason) = untrimmed {
-            line.push_str(&format!("; what was deleted there is still here: {reason}"));
+            line.push_str(&format!("; records deleted from the source remain in the copy: {reason}"));
         }
         if topic.is_retention_unknown {
-            line.push_str("; its id and settings were not compared, which needs DescribeConfigs here");
+            line.push_str(
+                "; its id and settings were not compared, which needs DescribeConfigs on the target",
+            );
         }
         let item = json!({
             "kind": "topic",

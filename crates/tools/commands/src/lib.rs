@@ -98,7 +98,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "profile" => verbs(noun, &arguments, profile::run),
         "import" => verb(noun, &arguments, import::run),
         _ => {
-            let failure = Failure::usage(format!("there is no ottla {noun}"));
+            let failure = Failure::usage(format!("unknown command: ottla {noun}"));
             Answer::report(failure, noun, Output::Table)
         }
     }

@@ -19,21 +19,21 @@ use plan::Placed;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum PartitionVerb {
-    /// Show partitions, all or those in trouble
+    /// List partitions, or only the unhealthy ones
     #[command(visible_alias = "ls", after_help = "Examples:\n  ottla partition list --ailing")]
     List(ListArgs),
-    /// Move partitions to other brokers
+    /// Reassign partitions to other brokers
     #[command(after_help = "Examples:\n  ottla partition move orders:0 --to 2,3,1 --wait\n  \
                             ottla partition move orders --cancel")]
     Move(MoveArgs),
-    /// Show the moves that are going on
+    /// List the reassignments in progress
     Moves(PlainArgs),
-    /// Spread partitions and leaders evenly over the brokers, by number
+    /// Balance the number of replicas and leaders across the brokers
     #[command(
         after_help = "Examples:\n  ottla partition balance --dry-run\n  ottla partition balance --wait"
     )]
     Balance(BalanceArgs),
-    /// Have the preferred replicas lead again
+    /// Elect the preferred replicas as leaders
     #[command(after_help = "Examples:\n  ottla partition elect\n  ottla partition elect orders")]
     Elect(ElectArgs),
 }
@@ -46,10 +46,10 @@ pub(crate) struct PlainArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// Only of these topics
+    /// Only partitions of these topics
     #[arg(value_name = "TOPIC")]
     topics: Vec<String>,
-    /// Only those without leader, or with replicas missing
+    /// Only partitions that are offline or under-replicated
     #[arg(long)]
     ailing: bool,
     #[command(flatten)]
@@ -60,13 +60,13 @@ pub(crate) struct ListArgs {
 pub(crate) struct MoveArgs {
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topic: (String, Option<Vec<i32>>),
-    /// The brokers that shall have them; the first leads
+    /// The brokers for the new replicas; the first is the preferred leader
     #[arg(long, value_name = "ID,…", value_delimiter = ',', required_unless_present = "cancel")]
     to: Vec<i32>,
-    /// Give up a move that is going on
+    /// Cancel a reassignment in progress
     #[arg(long, conflicts_with = "to")]
     cancel: bool,
-    /// Wait until the data is there
+    /// Wait until the reassignment is complete
     #[arg(long)]
     wait: bool,
     #[command(flatten)]
@@ -75,7 +75,7 @@ pub(crate) struct MoveArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct BalanceArgs {
-    /// Wait until the data is there, and have the preferred replicas lead
+    /// Wait until the reassignments are complete, then elect the preferred leaders
     #[arg(long)]
     wait: bool,
     #[command(flatten)]
@@ -84,10 +84,10 @@ pub(crate) struct BalanceArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ElectArgs {
-    /// Only in these topics
+    /// Only partitions of these topics
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topics: Vec<(String, Option<Vec<i32>>)>,
-    /// Take any replica that is there, which may lose records
+    /// Elect any live replica, even an out-of-sync one, which may lose records
     #[arg(long, requires = "topics")]
     unclean: bool,
     #[command(flatten)]
@@ -152,7 +152,7 @@ async fn relocate(session: &Session, args: &MoveArgs) -> Result<Answer, Failure>
     let wanted = topic::partitions(session, name, asked.as_deref()).await?;
     let target = Some(args.to.clone()).filter(|_| !args.cancel);
     let mut answer = Answer::default();
-    let what = if args.cancel { "Give up the moves of" } else { "Move" };
+    let what = if args.cancel { "Cancel the reassignment of" } else { "Move" };
     if !session.may_destroy(&format!("{what} {} of {name}?", plural(wanted.len(), "partition")))? {
         for (topic, index) in wanted {
             let item = json!({ "partition": format!("{topic}-{index}"), "to": target, "moved": false });
@@ -203,7 +203,7 @@ pub(crate) async fn placed(session: &Session) -> Result<(Vec<Placed>, plan::Brok
     ))
 }
 
-/// Has partitions be where the plan wants them.
+/// Reassigns the partitions according to the plan.
 async fn carry_out(session: &Session, plan: &[Placed], waits: bool) -> Result<Answer, Failure> {
     let may =
         !plan.is_empty() && session.may_destroy(&format!("Move {}?", plural(plan.len(), "partition")))?;
@@ -219,7 +219,7 @@ pub(crate) async fn reassign(
 ) -> Result<Answer, Failure> {
     let mut answer = Answer::default();
     if plan.is_empty() {
-        answer.done("nothing is to be moved", json!({ "moved": false }));
+        answer.done("no partitions need to move", json!({ "moved": false }));
         return Ok(answer);
     }
     let verb = if may { "moves" } else { "would move" };
@@ -259,7 +259,7 @@ async fn wait(session: &Session, topics: &[&str]) -> Result<(), Failure> {
             return Ok(());
         }
         if left != before && !session.common.quiet {
-            say(&format!("{} on the way", plural(left, "partition")));
+            say(&format!("{} still moving", plural(left, "partition")));
         }
         before = left;
         tokio::time::sleep(Duration::from_millis(500)).await;
@@ -299,18 +299,20 @@ async fn elect(session: &Session, args: &ElectArgs) -> Result<Answer, Failure> {
         let question =
             format!("Elect leaders that may lack records in {}?", plural(wanted.len(), "partition"));
         if !session.may_destroy(&question)? {
-            answer.done("nobody was elected", json!({ "elected": false }));
+            answer.done("no leader was elected", json!({ "elected": false }));
             return Ok(answer);
         }
     }
     let wanted = Some(&wanted[..]).filter(|wanted| !wanted.is_empty());
     let elected = partitions::elect(&session.cluster, wanted, args.unclean).await?;
     if elected.is_empty() {
-        answer.done("every partition has its leader already", json!({ "elected": false }));
+        answer.done("no partition needs an election", json!({ "elected": false }));
     }
     for (partition, elected) in elected {
         match elected {
-            Ok(()) => answer.done(&format!("{partition} has its leader"), json!({ "partition": partition })),
+            Ok(()) => {
+                answer.done(&format!("elected the leader of {partition}"), json!({ "partition": partition }))
+            }
             Err(error) => answer.fail(error),
         }
     }

@@ -27,65 +27,64 @@ const AHEAD: usize = 1_024;
 /// Maximum number of deliveries whose result has not been checked.
 const DELIVERIES_MAX: usize = 20_000;
 
-const HELP: &str = "Examples:\n  \
-    echo hello | ottla produce orders                        a record for each line\n  \
-    ottla produce orders -k customer-7 --value '{\"amount\": 5}'\n  \
-    ottla produce orders --key-delimiter : < lines.txt       what stands before the first : is the key\n  \
-    ottla consume orders -o json | ottla produce copy --json  records with keys and headers";
+const HELP: &str = "Examples:\n  echo hello | ottla produce orders                        one record per line\n  ottla \
+     produce orders -k customer-7 --value '{\"amount\": 5}'\n  ottla produce orders --key-delimiter : < \
+     lines.txt       the text before the first : is the key\n  ottla consume orders -o json | ottla \
+     produce copy --json  records with keys and headers";
 
 #[derive(Args, Debug)]
 #[command(about = "Write records", after_help = HELP)]
 pub(crate) struct ProduceArgs {
     topic: String,
-    /// One record with this value, instead of lines from stdin
+    /// Write one record with this value, instead of reading lines from stdin
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["file", "json", "tombstone"])]
     value: Option<String>,
-    /// One record that deletes the key in a compacted topic
+    /// Write a tombstone, which deletes the key in a compacted topic
     #[arg(short = 'Z', long, requires = "key")]
     tombstone: bool,
     /// The key of every record
     #[arg(short, long)]
     key: Option<String>,
-    /// What stands before this in a line is the key
+    /// Split each line into key and value at the first occurrence of this delimiter
     #[arg(short = 'K', long, value_name = "TEXT", conflicts_with = "json")]
     key_delimiter: Option<String>,
-    /// A header of every record; may be given many times
+    /// A header to add to every record; repeatable
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE", value_parser = parse_assignment)]
     headers: Vec<(String, String)>,
-    /// The partition of every record [default: by the key, as Java's producer does]
+    /// The partition of every record [default: chosen by key, like the Java producer]
     #[arg(long, value_name = "NUMBER")]
     partition: Option<i32>,
-    /// The time of every record [default: now]
+    /// The timestamp of every record [default: now]
     #[arg(long, value_name = "TIME")]
     timestamp: Option<String>,
-    /// Read lines from here instead of stdin
+    /// Read lines from this file instead of stdin
     #[arg(short, long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Lines are JSON objects, as ottla consume -o json writes them
+    /// Read each line as a JSON object, as written by ottla consume -o json
     #[arg(long)]
     json: bool,
     /// With --json: ignore the partition in each line, and partition by key
     #[arg(long, requires = "json")]
     repartition: bool,
-    /// Values are JSON, to be written with this schema of schema.registry.url: its id, its GUID (for a header), or latest of the topic
+    /// Encode JSON values with this schema from schema.registry.url: an id, a GUID (sent in a header), or latest
     #[arg(long, value_name = "ID")]
     value_schema: Option<String>,
-    /// The same for keys
+    /// Encode JSON keys with this schema, given in the same way
     #[arg(long, value_name = "ID")]
     key_schema: Option<String>,
-    /// none, gzip, snappy, lz4 or zstd
+    /// The compression codec: none, gzip, snappy, lz4 or zstd
     #[arg(short = 'z', long, value_name = "CODEC", default_value = "none", value_parser = codec)]
     compression: Compression,
-    /// Who must have a record before it counts: all, 1 or 0
+    /// The acknowledgements to wait for: all, 1 or 0
     #[arg(long, default_value = "all", value_parser = acks)]
     acks: i16,
-    /// No more records than this in a second
+    /// Maximum records per second
     #[arg(long, value_name = "COUNT")]
     rate: Option<u64>,
-    /// All records in one transaction, with this transactional id: all of them count, or none
+    /// Write all records atomically in one transaction, with this transactional id
     #[arg(long, value_name = "ID")]
     txn: Option<String>,
-    /// Have the topic made if it is missing, as the brokers make new topics
+    /// Create the topic with the brokers' defaults if it does not exist
     #[arg(long)]
     create: bool,
     #[command(flatten)]
@@ -93,7 +92,7 @@ pub(crate) struct ProduceArgs {
 }
 
 fn codec(name: &str) -> Result<Compression, String> {
-    Compression::from_name(name).ok_or_else(|| "there are none, gzip, snappy, lz4 and zstd".to_owned())
+    Compression::from_name(name).ok_or_else(|| "expected none, gzip, snappy, lz4 or zstd".to_owned())
 }
 
 fn acks(text: &str) -> Result<i16, String> {
@@ -101,7 +100,7 @@ fn acks(text: &str) -> Result<i16, String> {
         "all" | "-1" => Ok(-1),
         "1" => Ok(1),
         "0" => Ok(0),
-        _ => Err("write all, 1 or 0".to_owned()),
+        _ => Err("expected all, 1 or 0".to_owned()),
     }
 }
 

@@ -18,16 +18,16 @@ const ENDING: &str = "properties";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ProfileVerb {
-    /// Show profiles; * marks the one in use
+    /// List profiles; * marks the default one
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Keep how a cluster is reached
+    /// Save a cluster's connection settings as a profile
     #[command(after_help = "Examples:\n  ottla profile create test bootstrap.servers=test:9092\n  \
                             ottla profile create prod --from client.properties")]
     Create(CreateArgs),
-    /// Use a profile wherever none is named
+    /// Make a profile the default
     Use(NameArgs),
-    /// Use none
+    /// Clear the default profile
     Clear(PlainArgs),
     /// Delete a profile
     #[command(visible_alias = "rm")]
@@ -36,7 +36,7 @@ pub(crate) enum ProfileVerb {
 
 #[derive(Args, Debug)]
 pub(crate) struct PlainArgs {
-    /// How to answer
+    /// The output format
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
 }
@@ -49,10 +49,10 @@ pub(crate) struct NameArgs {
 #[derive(Args, Debug)]
 pub(crate) struct CreateArgs {
     name: String,
-    /// By the names that Java's clients or librdkafka have
+    /// Client settings, by their Java or librdkafka names
     #[arg(value_name = "KEY=VALUE", value_parser = parse_assignment)]
     settings: Vec<(String, String)>,
-    /// Begin with the settings of this file
+    /// Start from the settings in this file
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
 }
@@ -74,14 +74,17 @@ pub(crate) fn run(verb: ProfileVerb) -> ExitCode {
 fn directory() -> Result<PathBuf, Failure> {
     let of = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let base = of("XDG_CONFIG_HOME").or_else(|| of("HOME").map(|home| home.join(".config")));
-    let base = base.ok_or_else(|| Failure::usage("there is no HOME to keep profiles in".to_owned()))?;
+    let base = base
+        .ok_or_else(|| Failure::usage("failed to find the profile directory: HOME is not set".to_owned()))?;
     Ok(base.join("ottla").join("profiles"))
 }
 
 fn path_of(name: &str) -> Result<PathBuf, Failure> {
     let is_fit = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if name.is_empty() || !name.chars().all(is_fit) {
-        return Err(Failure::usage(format!("{name:?}: names of profiles have letters, digits, - and _")));
+        return Err(Failure::usage(format!(
+            "{name:?}: a profile name may contain only letters, digits, - and _"
+        )));
     }
     Ok(directory()?.join(format!("{name}.{ENDING}")))
 }
@@ -95,8 +98,8 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
 pub(crate) fn load(name: &str) -> Result<Properties, Failure> {
     let path = path_of(name)?;
     Properties::read(&path).map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => Failure::usage(format!("there is no profile {name}"))
-            .with_hint("ottla profile list shows which there are"),
+        io::ErrorKind::NotFound => Failure::usage(format!("profile {name} does not exist"))
+            .with_hint("ottla profile list shows the existing profiles"),
         _ => failed(&path)(error),
     })
 }
@@ -154,7 +157,7 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
         text.push_str(&format!("{}={}\n", property(key, true), property(value, false)));
     }
     write_private(&path, &text).map_err(failed(&path))?;
-    say(&format!("profile {} is kept in {}", args.name, path.display()));
+    say(&format!("saved profile {} in {}", args.name, path.display()));
     Ok(())
 }
 

@@ -11,14 +11,15 @@ use super::ui::{Answer, Column, Failure, col};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum QuotaVerb {
-    /// Show quotas
+    /// List quotas
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Set quotas of a user, a client, both, or an address
-    #[command(after_help = "Examples:\n  ottla quota set --user alice producer_byte_rate=1048576\n  \
-                            ottla quota set --user default --client-id batch request_percentage=50\n\n\
-                            Keys: producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate;\n\
-                            of addresses connection_creation_rate")]
+    /// Set quotas for a user, a client id, both, or an IP address
+    #[command(
+        after_help = "Examples:\n  ottla quota set --user alice producer_byte_rate=1048576\n  ottla quota set --user \
+         default --client-id batch request_percentage=50\n\nKeys: producer_byte_rate, consumer_byte_rate, \
+         request_percentage, controller_mutation_rate;\nfor IP addresses: connection_creation_rate"
+    )]
     Set(SetArgs),
     /// Delete quotas
     #[command(
@@ -34,7 +35,7 @@ pub(crate) struct PlainArgs {
     common: Common,
 }
 
-/// Whose quota. `default` stands for all without one of their own.
+/// The quota entity. `default` applies to all that have no quota of their own.
 #[derive(Args, Debug)]
 #[group(required = true, multiple = true)]
 pub(crate) struct Whose {
@@ -44,7 +45,7 @@ pub(crate) struct Whose {
     /// A client id, or default
     #[arg(long, value_name = "ID")]
     client_id: Option<String>,
-    /// An address, or default
+    /// An IP address, or default
     #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["user", "client_id"])]
     ip: Option<String>,
 }
@@ -71,7 +72,7 @@ pub(crate) struct DeleteArgs {
 
 fn value(text: &str) -> Result<(String, f64), String> {
     let parts = text.split_once('=').and_then(|(key, number)| Some((key.to_owned(), number.parse().ok()?)));
-    parts.ok_or_else(|| "write KEY=NUMBER, such as producer_byte_rate=1048576".to_owned())
+    parts.ok_or_else(|| "expected KEY=NUMBER, such as producer_byte_rate=1048576".to_owned())
 }
 
 impl Whose {

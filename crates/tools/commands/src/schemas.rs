@@ -42,7 +42,7 @@ impl Known {
         match &*schema.kind {
             "AVRO" => avro::Schema::parse(&schema.text).map(Self::Avro),
             "JSON" => Ok(Self::Json),
-            other => Err(format!("it is of type {other}, and only AVRO and JSON can be read")),
+            other => Err(format!("schema type {other} is not supported, only AVRO and JSON are")),
         }
     }
 }
@@ -56,7 +56,7 @@ impl Schemas {
         let (registry, reason) = match SchemaRegistry::from_properties(properties) {
             Ok(Some(registry)) => (Some(registry), None),
             Ok(None) => {
-                (None, Some("-X schema.registry.url=http://HOST:PORT shows what they say".to_owned()))
+                (None, Some("pass -X schema.registry.url=http://HOST:PORT to decode them".to_owned()))
             }
             // Not fatal: a settings file may be meant for other programs.
             Err(error) => (None, Some(error.to_string())),
@@ -93,7 +93,7 @@ impl Schemas {
                     }
                     Err(reason) => {
                         let at = format!("{}-{}@{}", record.topic, record.partition, record.offset);
-                        self.tell(&format!("{at} does not fit its schema {id}: {reason}"));
+                        self.tell(&format!("{at} does not match its schema {id}: {reason}"));
                     }
                 }
             }
@@ -106,7 +106,7 @@ impl Schemas {
         let Some(registry) = &self.registry else {
             // Schema IDs start at 1, so 0 is just the leading zeros of a small number.
             if let Some(reason) = self.reason.take_if(|_| id != SchemaId::Number(0)) {
-                self.tell(&format!("records have the id of a schema, {id}: {reason}"));
+                self.tell(&format!("records carry schema id {id}: {reason}"));
             }
             return;
         };
@@ -121,20 +121,20 @@ impl Schemas {
             }
             Err(error) => {
                 self.registry = None;
-                self.tell(&format!(
-                    "records with schemas that are not known yet are written as they are: {error}"
-                ));
+                self.tell(&format!("records whose schemas are not yet known are printed undecoded: {error}"));
                 return;
             }
         };
         let known = found.unwrap_or_else(|reason| {
-            self.tell(&format!("records with schema {id} are written as they are: {reason}"));
+            self.tell(&format!("records with schema {id} are printed undecoded: {reason}"));
             Known::Other
         });
         self.known.insert(id, known);
         if self.unknown[part] == UNKNOWN_MAX {
             let part = PARTS[part];
-            self.tell(&format!("{UNKNOWN_MAX} ids of {part} were unknown: no other is looked up for {part}"));
+            self.tell(&format!(
+                "{UNKNOWN_MAX} schema ids of {part} were unknown: no more are looked up for {part}"
+            ));
         }
     }
 

@@ -13,15 +13,15 @@ use super::words::{Place, parse_partitions, starts_of};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ShareVerb {
-    /// Show share groups
+    /// List share groups
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Show who is in a share group, and where it reads
+    /// Show a share group's members and offsets
     Describe(GroupArgs),
-    /// Move a share group without members to another place
+    /// Reset the offsets of a share group that has no members
     #[command(visible_alias = "reset", after_help = "Examples:\n  ottla share seek jobs orders --to start")]
     Seek(SeekArgs),
-    /// Delete a share group without members
+    /// Delete a share group that has no members
     #[command(visible_alias = "rm")]
     Delete(GroupArgs),
 }
@@ -44,8 +44,8 @@ pub(crate) struct SeekArgs {
     group: String,
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topic: (String, Option<Vec<i32>>),
-    /// Where it shall go on: start, end, -100, an offset, or a time
-    #[arg(long, value_name = "PLACE", value_parser = Place::parse, allow_hyphen_values = true)]
+    /// The new position: start, end, -100, an offset, or a time
+    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true)]
     to: Place,
     #[command(flatten)]
     common: Common,
@@ -116,7 +116,8 @@ async fn seek(session: &Session, args: &SeekArgs) -> Result<Answer, Failure> {
     let offsets = starts_of(&session.cluster, &partitions, args.to, false).await?;
     let moves: Vec<(String, i32, i64)> =
         partitions.into_iter().zip(offsets).map(|((topic, index), offset)| (topic, index, offset)).collect();
-    let may = session.may_destroy(&format!("Move share group {} in {}?", args.group, args.topic.0))?;
+    let may = session
+        .may_destroy(&format!("Reset the offsets of share group {} in {}?", args.group, args.topic.0))?;
     let mut answer = Answer::default();
     if may {
         for (_, moved) in shares::alter_offsets(&session.cluster, &args.group, &moves).await? {

@@ -13,10 +13,10 @@ use super::ui::{Answer, Column, Failure, col, escape, table};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum StreamsVerb {
-    /// Show streams groups
+    /// List streams groups
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Show who is in a streams group, and which tasks each has
+    /// Show a streams group's members and their tasks
     Describe(GroupArgs),
 }
 

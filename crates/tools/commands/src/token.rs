@@ -22,23 +22,23 @@ use super::words::{iso, parse_span};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum TokenVerb {
-    /// Show the tokens that you may see
+    /// List the tokens that you are authorized to see
     #[command(visible_alias = "ls")]
     List(ListArgs),
-    /// Make a token, which logs in as you until it ends
+    /// Create a token, which authenticates as you until it expires
     #[command(after_help = "Examples:\n  ottla token create --renewer User:scheduler --lifetime 7d\n  \
                             ottla token create --to job.properties && ottla topic list --config job.properties")]
     Create(CreateArgs),
-    /// Let a token last longer
+    /// Renew a token
     Renew(ChangeArgs),
-    /// End a token, at once or after some time
+    /// Expire a token, immediately or after a delay
     #[command(visible_alias = "rm")]
     Expire(ChangeArgs),
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// Only those of this one, such as User:alice
+    /// Only tokens of this owner, such as User:alice
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
     owner: Option<Principal>,
     #[command(flatten)]
@@ -47,16 +47,16 @@ pub(crate) struct ListArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct CreateArgs {
-    /// For somebody else, if you may
+    /// Create the token for another principal, if you are authorized to
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
     owner: Option<Principal>,
-    /// Who may renew and end it beside its owner; may be given many times
+    /// A principal other than the owner that may renew and expire it; repeatable
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
     renewer: Vec<Principal>,
-    /// How long it can be renewed, such as 7d [default: as the cluster is set]
+    /// The maximum lifetime, such as 7d [default: the cluster's setting]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     lifetime: Option<Duration>,
-    /// Write a client.properties that logs in with it, which only you can read
+    /// Write a client.properties file, readable only by you, that authenticates with the token
     #[arg(long, value_name = "FILE")]
     to: Option<PathBuf>,
     #[command(flatten)]
@@ -65,9 +65,9 @@ pub(crate) struct CreateArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ChangeArgs {
-    /// Its id or HMAC
+    /// The token's id or HMAC
     token: String,
-    /// From now on, such as 12h [default: renewed as long as the cluster is set; ended at once]
+    /// Time until it expires, such as 12h [default: the cluster's setting for renew; immediately for expire]
     #[arg(long = "for", value_name = "TIME", value_parser = parse_span)]
     period: Option<Duration>,
     #[command(flatten)]
@@ -75,7 +75,7 @@ pub(crate) struct ChangeArgs {
 }
 
 fn principal(text: &str) -> Result<Principal, String> {
-    text.parse().map_err(|_| format!("write the type before the name, such as User:{text}"))
+    text.parse().map_err(|_| format!("expected a principal as TYPE:NAME, such as User:{text}"))
 }
 
 pub(crate) fn run(verb: TokenVerb) -> ExitCode {
@@ -138,7 +138,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     }
     if session.common.dry_run {
         let mut answer = Answer::default();
-        answer.done("would make a token", json!({ "created": false }));
+        answer.done("would create a token", json!({ "created": false }));
         return Ok(answer);
     }
     // Open the file first, to avoid creating a token that cannot be saved.
@@ -159,7 +159,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     let made = written?;
     let mut answer = Answer::default();
     let ends = iso(made.expiry_timestamp);
-    let line = format!("{} logs in with token {} until {ends}", path.display(), made.token_id);
+    let line = format!("{} authenticates with token {} until {ends}", path.display(), made.token_id);
     let mut item = item(&made);
     // The secret goes only into the file.
     if let Some(fields) = item.as_object_mut() {
@@ -177,8 +177,8 @@ fn check_login(properties: &Properties) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::usage(format!(
-        "a token logs in at a listener with SASL, and security.protocol={protocol} is for others: ask at such a listener, \
-         or leave out --to, and the token is shown"
+        "a token needs a SASL listener, but security.protocol={protocol}: connect to a SASL listener, or \
+         omit --to to print the token"
     )))
 }
 
@@ -193,8 +193,8 @@ async fn renew(session: &Session, args: &ChangeArgs) -> Result<Answer, Failure> 
 
 async fn expire(session: &Session, args: &ChangeArgs) -> Result<Answer, Failure> {
     let hmac = hmac_of(session, &args.token).await?;
-    if !session.may_destroy(&format!("End token {}?", args.token))? {
-        return Ok(told("would end", &args.token, None));
+    if !session.may_destroy(&format!("Expire token {}?", args.token))? {
+        return Ok(told("would expire", &args.token, None));
     }
     let ends =
         delegation_tokens::expire(&session.cluster, hmac.into(), args.period.map(milliseconds)).await?;
@@ -218,7 +218,7 @@ async fn hmac_of(session: &Session, token: &str) -> Result<Vec<u8>, Failure> {
     decoded.ok_or_else(|| {
         Failure::new(
             "DELEGATION_TOKEN_NOT_FOUND",
-            format!("{token:?} is no id or HMAC of a token that you may see"),
+            format!("{token:?} is not the id or HMAC of a token that you are authorized to see"),
         )
         .with_hint("ottla token list shows them")
     })

@@ -21,33 +21,33 @@ use super::words::{Place, starts_of};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum TopicVerb {
-    /// Show which topics there are
+    /// List topics
     #[command(
         visible_alias = "ls",
         after_help = "Examples:\n  ottla topic list\n  ottla topic list '^orders' -o wide"
     )]
     List(list::ListArgs),
-    /// Show partitions, offsets and settings of topics
+    /// Show the partitions, offsets and configuration of topics
     #[command(after_help = "Examples:\n  ottla topic describe orders")]
     Describe(describe::DescribeArgs),
-    /// Make topics
+    /// Create topics
     #[command(after_help = "Examples:\n  ottla topic create orders\n  \
                             ottla topic create orders --partitions 12 --replicas 3 --set retention.ms=86400000")]
     Create(create::CreateArgs),
     /// Delete topics with all their records
     #[command(visible_alias = "rm", after_help = "Examples:\n  ottla topic delete orders --dry-run")]
     Delete(delete::DeleteArgs),
-    /// Bring a deleted topic back, with its records, settings and the offsets of groups, for as long as its file.delete.delay.ms
+    /// Restore a deleted topic with its records, configuration and group offsets, within its file.delete.delay.ms
     #[command(after_help = "Examples:\n  ottla topic undelete --list\n  ottla topic undelete orders")]
     Undelete(undelete::UndeleteArgs),
-    /// Give a topic more partitions; keys move to others then
+    /// Add partitions to a topic; this changes the partition that a key maps to
     #[command(after_help = "Examples:\n  ottla topic add-partitions orders --to 24")]
     AddPartitions(AddPartitionsArgs),
     /// Delete the oldest records of a topic
     #[command(after_help = "Examples:\n  ottla topic trim orders --before '7d ago'\n  \
                             ottla topic trim orders:0 --before 1234")]
     Trim(trim::TrimArgs),
-    /// Copy records to another topic, here or in another cluster
+    /// Copy records to another topic, in the same or another cluster
     #[command(after_help = "Examples:\n  ottla topic copy orders orders-test --from '1h ago'\n  \
                             ottla topic copy orders orders --to-brokers other:9092 --filter 'value.amount > 100'")]
     Copy(copy::CopyArgs),
@@ -56,7 +56,7 @@ pub(crate) enum TopicVerb {
 #[derive(Args, Debug)]
 pub(crate) struct AddPartitionsArgs {
     topic: String,
-    /// How many there shall be, those that are there included
+    /// The new total number of partitions
     #[arg(long, value_name = "COUNT")]
     to: i32,
     #[command(flatten)]
@@ -144,7 +144,7 @@ pub(crate) async fn targets_of(
         Some(((topic, index), end)) => {
             let message = format!("offset {offset} is beyond the end of {topic}-{index}, which is at {end}");
             Err(Failure::new("OFFSET_OUT_OF_RANGE", message)
-                .with_hint("write `end` for the end of every partition, or @MILLISECONDS for a time"))
+                .with_hint("use `end` for the end of every partition, or @MILLISECONDS for a time"))
         }
     }
 }

@@ -14,14 +14,14 @@ use super::words::{iso, parse_partitions, plural, span};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum TxnVerb {
-    /// Show transactional ids
+    /// List transactional ids
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Show what is known of transactional ids
+    /// Show the state of transactional ids
     Describe(DescribeArgs),
-    /// Show who writes to partitions, and where open transactions begin
+    /// Show the producers of partitions, and where their open transactions start
     Producers(PartitionsArgs),
-    /// Abort the open transactions of partitions: readers of committed records wait for them
+    /// Abort open transactions in partitions, to unblock read_committed consumers
     #[command(after_help = "Examples:\n  ottla txn abort orders:0 --dry-run")]
     Abort(PartitionsArgs),
 }
@@ -44,7 +44,7 @@ pub(crate) struct DescribeArgs {
 pub(crate) struct PartitionsArgs {
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topic: (String, Option<Vec<i32>>),
-    /// Only of the producer with this id; one that lives loses half of its transaction by an abort
+    /// Only transactions of this producer id. If the producer is still running, its transaction is only partly aborted
     #[arg(long, value_name = "PRODUCER-ID")]
     producer: Option<i64>,
     #[command(flatten)]
@@ -174,7 +174,8 @@ async fn producers(session: &Session, args: &PartitionsArgs) -> Result<Answer, F
 async fn abort(session: &Session, args: &PartitionsArgs) -> Result<Answer, Failure> {
     let (mut open, failures) = find(session, args).await?;
     open.retain(|(.., producer)| producer.current_txn_start_offset >= 0);
-    let question = format!("Abort {}, whose records will not count?", plural(open.len(), "open transaction"));
+    let question =
+        format!("Abort {} and discard the uncommitted records?", plural(open.len(), "open transaction"));
     let mut answer = Answer::table(PRODUCERS, open.iter().map(item).collect());
     if !open.is_empty() && session.may_destroy(&question)? {
         for (topic, index, producer) in &open {

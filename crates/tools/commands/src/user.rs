@@ -13,13 +13,13 @@ use super::ui::{Answer, Column, Failure, col, say};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum UserVerb {
-    /// Show who has a password
+    /// List users that have SCRAM credentials
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Make a user, or give one another password; it is read from stdin
+    /// Create a user or change a password; the password is read from stdin
     #[command(visible_alias = "passwd", after_help = "Examples:\n  ottla user create alice < password.txt")]
     Create(CreateArgs),
-    /// Delete a user's passwords
+    /// Delete a user's SCRAM credentials
     #[command(visible_alias = "rm")]
     Delete(DeleteArgs),
 }
@@ -36,7 +36,7 @@ pub(crate) struct CreateArgs {
     /// SCRAM-SHA-512 or SCRAM-SHA-256
     #[arg(long, default_value = "SCRAM-SHA-512", value_parser = mechanism)]
     mechanism: ScramMechanism,
-    /// How much work it is to try a password
+    /// The SCRAM iteration count; higher values slow down password guessing
     #[arg(long, default_value_t = ScramCredential::ITERATIONS, value_parser = clap::value_parser!(i32).range(i64::from(ITERATIONS_MIN)..=i64::from(ITERATIONS_MAX)))]
     iterations: i32,
     #[command(flatten)]
@@ -51,7 +51,7 @@ pub(crate) struct DeleteArgs {
 }
 
 fn mechanism(name: &str) -> Result<ScramMechanism, String> {
-    ScramMechanism::from_name(name).ok_or_else(|| "there are SCRAM-SHA-512 and SCRAM-SHA-256".to_owned())
+    ScramMechanism::from_name(name).ok_or_else(|| "expected SCRAM-SHA-512 or SCRAM-SHA-256".to_owned())
 }
 
 pub(crate) fn run(verb: UserVerb) -> ExitCode {
@@ -85,14 +85,16 @@ async fn list(session: &Session) -> Result<Answer, Failure> {
 
 async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure> {
     if io::stdin().is_terminal() {
-        say(&format!("The password of {}, which is shown as you type:", crate::ui::escape(&args.user)));
+        say(&format!("Password for {} (visible as you type):", crate::ui::escape(&args.user)));
     }
     let mut password = String::new();
     let read = io::stdin().lock().read_line(&mut password);
-    read.map_err(|error| Failure::usage(format!("no password can be read: {error}")))?;
+    read.map_err(|error| Failure::usage(format!("failed to read the password: {error}")))?;
     let password = password.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if password.is_empty() {
-        return Err(Failure::usage("the password is empty: it is the first line of stdin".to_owned()));
+        return Err(Failure::usage(
+            "the password is empty: it is read from the first line of stdin".to_owned(),
+        ));
     }
     let mut answer = Answer::default();
     if !session.common.dry_run {
@@ -110,7 +112,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
 async fn delete(session: &Session, args: &DeleteArgs) -> Result<Answer, Failure> {
     let known = users::describe(&session.cluster).await?;
     let Some(user) = known.iter().find(|user| user.user == *args.user) else {
-        return Err(Failure::new("RESOURCE_NOT_FOUND", format!("there is no user {}", args.user)));
+        return Err(Failure::new("RESOURCE_NOT_FOUND", format!("user {} does not exist", args.user)));
     };
     let mechanisms =
         user.credential_infos.iter().filter_map(|info| ScramMechanism::from_name(name_of(info.mechanism)));

@@ -33,7 +33,7 @@ impl Schema {
         decoder.check_length()?;
         match decoder.rest.len() {
             0 => Ok(decoder.out),
-            more => Err(format!("there are {more} bytes more than the schema tells of")),
+            more => Err(format!("{more} bytes remain after the value that the schema describes")),
         }
     }
 }
@@ -41,14 +41,14 @@ impl Schema {
 impl Decoder<'_> {
     fn check_length(&self) -> Result<(), String> {
         match self.out.len() > self.out_bytes_max {
-            true => Err(format!("it becomes more than {} bytes of text", self.out_bytes_max)),
+            true => Err(format!("the decoded text exceeds {} bytes", self.out_bytes_max)),
             false => Ok(()),
         }
     }
 
     fn value(&mut self, at: usize, depth: usize) -> Result<(), String> {
         if depth > DEPTH_MAX {
-            return Err("values are too deep within each other".to_owned());
+            return Err("values are nested too deeply".to_owned());
         }
         self.left = self.left.checked_sub(1).ok_or("there are more values than bytes")?;
         self.check_length()?;
@@ -96,12 +96,12 @@ impl Decoder<'_> {
             Type::Enum { symbols, .. } => {
                 let index = self.long()?;
                 let symbol = usize::try_from(index).ok().and_then(|index| symbols.get(index));
-                self.text(symbol.ok_or_else(|| format!("an enum has no symbol {index}"))?);
+                self.text(symbol.ok_or_else(|| format!("invalid enum index {index}"))?);
             }
             Type::Union(branches) => {
                 let index = self.long()?;
                 let branch = usize::try_from(index).ok().and_then(|index| branches.get(index));
-                self.value(*branch.ok_or_else(|| format!("a union has no type {index}"))?, depth + 1)?;
+                self.value(*branch.ok_or_else(|| format!("invalid union index {index}"))?, depth + 1)?;
             }
             Type::Record { fields, .. } => self.record(fields, depth)?,
             Type::Array(items) => self.blocks(['[', ']'], |decoder| decoder.value(*items, depth + 1))?,
@@ -175,18 +175,19 @@ impl Decoder<'_> {
 
 impl<'a> Decoder<'a> {
     fn take(&mut self, len: usize) -> Result<&'a [u8], String> {
-        let (taken, rest) = self.rest.split_at_checked(len).ok_or("it ends in the middle of a value")?;
+        let (taken, rest) =
+            self.rest.split_at_checked(len).ok_or("the data ends in the middle of a value")?;
         self.rest = rest;
         Ok(taken)
     }
 
     fn array<const N: usize>(&mut self) -> Result<[u8; N], String> {
-        self.take(N)?.try_into().map_err(|_| "it ends in the middle of a value".to_owned())
+        self.take(N)?.try_into().map_err(|_| "the data ends in the middle of a value".to_owned())
     }
 
     fn prefixed(&mut self) -> Result<&'a [u8], String> {
         let len = self.long()?;
-        self.take(usize::try_from(len).map_err(|_| format!("a length is {len}"))?)
+        self.take(usize::try_from(len).map_err(|_| format!("invalid length {len}"))?)
     }
 
     fn long(&mut self) -> Result<i64, String> {

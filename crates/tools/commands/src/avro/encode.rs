@@ -42,9 +42,9 @@ impl Encoder<'_> {
     /// Charges one step to the budget. After one failure, all later calls fail too.
     fn step(&mut self) -> Result<(), String> {
         let reason = if self.out.len() > BYTES_MAX {
-            format!("it becomes more than {BYTES_MAX} bytes with this schema")
+            format!("the encoded value exceeds {BYTES_MAX} bytes")
         } else if self.steps_left == 0 {
-            "the schema has too many unions within each other to find what fits".to_owned()
+            "the schema has too many nested unions to find a matching type".to_owned()
         } else {
             self.steps_left -= 1;
             return Ok(());
@@ -55,11 +55,11 @@ impl Encoder<'_> {
 
     fn write(&mut self, at: usize, value: &Value, depth: usize) -> Result<(), String> {
         if depth > DEPTH_MAX {
-            return Err("values are too deep within each other".to_owned());
+            return Err("values are nested too deeply".to_owned());
         }
         self.step()?;
         let schema = self.schema;
-        let wrong = || format!("{} is no {}", short(value), schema.name_of(at));
+        let wrong = || format!("{} is not a valid {}", short(value), schema.name_of(at));
         let out = &mut self.out;
         match &schema.types[at] {
             Type::Null => value.as_null().ok_or_else(wrong)?,
@@ -76,9 +76,8 @@ impl Encoder<'_> {
             Type::Fixed { size, .. } => write_fixed(&bytes(value).ok_or_else(wrong)?, *size, out)?,
             Type::Decimal { scale, size } => {
                 let text = value.as_str().map_or_else(|| short(value), str::to_owned);
-                let bytes = decimal(&text, *scale, *size).ok_or_else(|| {
-                    format!("{} is no decimal with {scale} digits behind the point that fits", short(&text))
-                })?;
+                let bytes = decimal(&text, *scale, *size)
+                    .ok_or_else(|| format!("{} does not fit a decimal with scale {scale}", short(&text)))?;
                 match size {
                     Some(size) => write_fixed(&bytes, *size, out)?,
                     None => write_prefixed(&bytes, out),
@@ -123,7 +122,7 @@ impl Encoder<'_> {
     ) -> Result<(), String> {
         if let Some(unknown) = values.keys().find(|name| !fields.iter().any(|field| field.name == **name)) {
             let known = list(fields.iter().map(|field| &*field.name));
-            return Err(format!("there is no field {}, but {known}", short(unknown)));
+            return Err(format!("unknown field {}; the fields are {known}", short(unknown)));
         }
         for field in fields {
             let value = values.get(&field.name).or(field.default.as_ref());
@@ -212,7 +211,7 @@ fn list<'a>(names: impl Iterator<Item = &'a str>) -> String {
 }
 
 fn not_among<'a>(value: &Value, names: impl Iterator<Item = &'a str>) -> String {
-    format!("{} is none of {}", short(value), list(names))
+    format!("{} is not one of {}", short(value), list(names))
 }
 
 /// Prefixes an error with the name of its field.

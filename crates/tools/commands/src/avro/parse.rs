@@ -22,7 +22,7 @@ impl Schema {
     /// Fails with a description of the problem if the schema is invalid.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let json: Value =
-            serde_json::from_str(text).map_err(|error| format!("the schema is no JSON: {error}"))?;
+            serde_json::from_str(text).map_err(|error| format!("the schema is not valid JSON: {error}"))?;
         let mut parser = Parser { types: Vec::new(), named: HashMap::new() };
         let root = parser.parse(&json, "", 0)?;
         Ok(Self { types: parser.types, root })
@@ -52,7 +52,7 @@ impl Parser {
     /// Parses a type and returns its index. `namespace` is the enclosing namespace.
     fn parse(&mut self, json: &Value, namespace: &str, depth: usize) -> Result<usize, String> {
         if depth > DEPTH_MAX {
-            return Err("the schema is too deep".to_owned());
+            return Err("the schema is nested too deeply".to_owned());
         }
         match json {
             Value::String(name) => match simple(name) {
@@ -64,19 +64,19 @@ impl Parser {
                     branches.iter().map(|branch| self.parse(branch, namespace, depth + 1)).collect();
                 let branches = branches?;
                 if branches.iter().any(|branch| matches!(self.types[*branch], Type::Union(_))) {
-                    return Err("a union is directly within a union".to_owned());
+                    return Err("a union directly contains another union".to_owned());
                 }
                 Ok(self.push(Type::Union(branches)))
             }
             Value::Object(object) => self.complex(object, namespace, depth),
-            other => Err(format!("{other} is no type")),
+            other => Err(format!("{other} is not a type")),
         }
     }
 
     fn find(&self, name: &str, namespace: &str) -> Result<usize, String> {
         let found = self.named.get(&full_name(name, namespace)).or_else(|| self.named.get(name));
         found.copied().ok_or_else(|| {
-            format!("type {name} is not in the schema; those of other subjects are not looked up")
+            format!("type {name} is not defined in the schema; references to other subjects are not resolved")
         })
     }
 
@@ -105,7 +105,7 @@ impl Parser {
             }
             "bytes" => Ok(self.push(decimal(None).unwrap_or(Type::Bytes))),
             "record" | "error" | "enum" | "fixed" => {
-                let name = part("name")?.as_str().ok_or("a name is no text")?;
+                let name = part("name")?.as_str().ok_or("a name is not a string")?;
                 let own = object.get("namespace").and_then(Value::as_str).unwrap_or(namespace);
                 let name = full_name(name, own);
                 if name.len() > NAME_BYTES_MAX {
@@ -132,7 +132,7 @@ impl Parser {
                         let namespace =
                             name.rsplit_once('.').map_or("", |(namespace, _)| namespace).to_owned();
                         let fields =
-                            part("fields")?.as_array().ok_or("the fields of a record are no list")?;
+                            part("fields")?.as_array().ok_or("the fields of a record are not an array")?;
                         let fields = fields.iter().map(|field| self.field(field, &namespace, depth + 1));
                         Type::Record { name, fields: fields.collect::<Result<_, _>>()? }
                     }
@@ -161,5 +161,5 @@ fn full_name(name: &str, namespace: &str) -> String {
 fn texts(list: &Value) -> Result<Vec<String>, String> {
     let texts =
         list.as_array().and_then(|list| list.iter().map(|one| one.as_str().map(str::to_owned)).collect());
-    texts.ok_or_else(|| "the symbols of an enum are no list of names".to_owned())
+    texts.ok_or_else(|| "the symbols of an enum are not an array of names".to_owned())
 }

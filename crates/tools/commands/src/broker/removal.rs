@@ -35,9 +35,11 @@ pub(super) async fn drain(session: &Session, id: i32, waits: bool) -> Result<Ans
     }
     let answer = partition::reassign(session, &moved, may, waits).await?;
     Ok(stuck.iter().fold(answer, |answer, placed| {
-        let message = format!("{}-{}: every other broker has it already", placed.topic, placed.index);
-        answer
-            .failed(Failure::new("NO_BROKER", message).with_hint("add a broker, or have the topic on fewer"))
+        let message = format!("{}-{}: every other broker already has a replica", placed.topic, placed.index);
+        answer.failed(
+            Failure::new("NO_BROKER", message)
+                .with_hint("add a broker, or reduce the topic's replication factor"),
+        )
     }))
 }
 
@@ -85,14 +87,14 @@ pub(super) async fn forget(session: &Session, id: i32, is_forced: bool) -> Resul
     if !is_forced {
         check_has_no_replicas(session, BrokerId(id)).await?;
     }
-    let question = format!("Have the cluster forget broker {id}?");
+    let question = format!("Unregister broker {id}?");
     let may = session.may_destroy(&question)?;
     if may {
         quorum::unregister(&session.cluster, BrokerId(id)).await?;
     }
     let mut answer = Answer::default();
     let verb = if may { "is" } else { "would be" };
-    answer.done(&format!("broker {id} {verb} forgotten"), json!({ "broker": id, "forgotten": may }));
+    answer.done(&format!("broker {id} {verb} unregistered"), json!({ "broker": id, "forgotten": may }));
     Ok(answer)
 }
 

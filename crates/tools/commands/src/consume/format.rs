@@ -74,7 +74,7 @@ impl Format {
                     Some('j') => Part::Json,
                     other => {
                         let sign = other.map(String::from).unwrap_or_default();
-                        return Err(format!("%{sign}: there are %t %p %o %k %v %h %d %T %K %S %j and %%"));
+                        return Err(format!("%{sign}: expected %t %p %o %k %v %h %d %T %K %S %j or %%"));
                     }
                 },
                 other => {
@@ -116,11 +116,11 @@ impl Format {
 
 fn coding(rest: &mut std::str::Chars<'_>) -> Result<Coding, String> {
     let Some(braced) = rest.as_str().strip_prefix('{') else { return Ok(Coding::Plain) };
-    let (name, behind) = braced.split_once('}').ok_or("a { has no }")?;
+    let (name, behind) = braced.split_once('}').ok_or("unclosed {")?;
     let coding = match name {
         "hex" => Coding::Hex,
         "base64" => Coding::Base64,
-        other => return Err(format!("{{{other}}}: there are {{hex}} and {{base64}}")),
+        other => return Err(format!("{{{other}}}: expected {{hex}} or {{base64}}")),
     };
     *rest = behind.chars();
     Ok(coding)

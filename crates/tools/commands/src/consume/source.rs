@@ -24,15 +24,17 @@ impl Source {
         let options = ReaderOptions { committed_only: args.committed, ..ReaderOptions::default() };
         if let Some(group) = &args.group {
             if args.topics.iter().any(|(_, partitions)| partitions.is_some()) {
-                return Err(Failure::usage("a group decides by itself who reads which partition".to_owned()));
+                return Err(Failure::usage(
+                    "partitions cannot be selected with --group: the group assigns them".to_owned(),
+                ));
             }
             let start = match args.from {
                 None | Some(Place::Start | Place::Committed) => OffsetSpec::Earliest,
                 Some(Place::End) => OffsetSpec::Latest,
                 Some(Place::Time(ms)) => OffsetSpec::At(ms),
                 Some(Place::Last(_) | Place::Offset(_)) => {
-                    let said = "a group begins at start, end or a time where it has committed nothing; \
-                                ottla group seek moves it";
+                    let said = "with --group, --from must be start, end or a time, and applies only where no offset is committed; \
+                         use ottla group seek to reset offsets";
                     return Err(Failure::usage(said.to_owned()));
                 }
             };

@@ -16,7 +16,7 @@ pub(super) fn parse(text: &str) -> Result<Node, String> {
     let node = parser.or()?;
     match parser.tokens.get(parser.at) {
         None => Ok(node),
-        Some(token) => Err(format!("{} is not expected there", name(token))),
+        Some(token) => Err(format!("unexpected {}", name(token))),
     }
 }
 
@@ -70,7 +70,7 @@ impl Parser {
     fn within(&mut self, part: impl FnOnce(&mut Self) -> Result<Node, String>) -> Result<Node, String> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return Err(format!("more than {DEPTH_MAX} parts lie within each other"));
+            return Err(format!("the expression is nested more than {DEPTH_MAX} levels deep"));
         }
         let node = part(self)?;
         self.depth -= 1;
@@ -108,7 +108,7 @@ impl Parser {
         match self.next() {
             Some(Token::Sign("(")) => {
                 let node = self.within(Self::or)?;
-                if self.takes(&[")"]) { Ok(node) } else { Err("a ( has no )".to_owned()) }
+                if self.takes(&[")"]) { Ok(node) } else { Err("unclosed (".to_owned()) }
             }
             Some(Token::Text(text)) => Ok(Node::Literal(text.into())),
             Some(Token::Number(number)) => Ok(Node::Literal(number.into())),
@@ -118,8 +118,8 @@ impl Parser {
                 "null" => Ok(Node::Literal(Value::Null)),
                 name => self.path(name),
             },
-            Some(token) => Err(format!("{} is not expected there", name(&token))),
-            None => Err("the expression ends too early".to_owned()),
+            Some(token) => Err(format!("unexpected {}", name(&token))),
+            None => Err("unexpected end of the expression".to_owned()),
         }
     }
 
@@ -134,8 +134,8 @@ impl Parser {
             "timestamp" => Root::Timestamp,
             other => {
                 return Err(format!(
-                    "{other:?} is no part of a record: there are key, value, header.NAME, topic, partition, offset and \
-                     timestamp; texts stand in quotes"
+                    "{other:?} is not a record field: expected key, value, header.NAME, topic, partition, offset or \
+                     timestamp; put strings in quotes"
                 ));
             }
         };
@@ -144,7 +144,7 @@ impl Parser {
             if self.takes(&["."]) {
                 match self.next() {
                     Some(Token::Name(name) | Token::Text(name)) => steps.push(Step::Field(name)),
-                    _ => return Err("a . needs the name of a field".to_owned()),
+                    _ => return Err("expected a field name after .".to_owned()),
                 }
             } else if self.takes(&["["]) {
                 let step = match self.next() {
@@ -154,9 +154,9 @@ impl Parser {
                     }
                     _ => None,
                 };
-                steps.push(step.ok_or("a [ needs a number, or a name in quotes")?);
+                steps.push(step.ok_or("expected a number or a quoted name after [")?);
                 if !self.takes(&["]"]) {
-                    return Err("a [ has no ]".to_owned());
+                    return Err("unclosed [".to_owned());
                 }
             } else {
                 return Ok(Node::Path(root, steps));

@@ -50,24 +50,24 @@ fn what_is_true_of_a_record() {
 #[test]
 fn what_is_no_expression_says_why() {
     for (text, said) in [
-        ("", "too early"),
-        ("value.amount >", "too early"),
-        ("value = 1", "equal is =="),
-        ("amount > 1", "is no part of a record"),
-        ("value == ann", "texts stand in quotes"),
-        ("(value", "has no )"),
-        ("value.items[x]", "needs a number"),
+        ("", "unexpected end"),
+        ("value.amount >", "unexpected end"),
+        ("value = 1", "use == to compare"),
+        ("amount > 1", "is not a record field"),
+        ("value == ann", "put strings in quotes"),
+        ("(value", "unclosed ("),
+        ("value.items[x]", "expected a number"),
         ("value matches '('", "regex"),
-        ("value 'x'", "not expected"),
-        ("key == 'x", "does not end"),
-        ("timestamp > 'soon'", "is no time"),
-        ("value.1.2.3 == 1", "is no number"),
+        ("value 'x'", "unexpected \"x\""),
+        ("key == 'x", "unterminated string"),
+        ("timestamp > 'soon'", "is not a time"),
+        ("value.1.2.3 == 1", "is not a number"),
     ] {
         let error = Expression::parse(text).unwrap_err();
         assert!(error.contains(said), "{text}: {error}");
     }
-    assert!(Expression::parse(&"(".repeat(100_000)).unwrap_err().contains("within each other"));
-    assert!(Expression::parse(&"!".repeat(100_000)).unwrap_err().contains("within each other"));
+    assert!(Expression::parse(&"(".repeat(100_000)).unwrap_err().contains("levels deep"));
+    assert!(Expression::parse(&"!".repeat(100_000)).unwrap_err().contains("levels deep"));
 }
 
 #[test]

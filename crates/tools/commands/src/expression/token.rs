@@ -28,7 +28,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, String> {
             let belongs =
                 |c: char| c.is_ascii_digit() || (!after_index && matches!(c, '.' | 'e' | 'E' | '-' | '+'));
             let end = rest.find(|c| !belongs(c)).unwrap_or(rest.len());
-            let number = rest[..end].parse().map_err(|_| format!("{:?} is no number", &rest[..end]))?;
+            let number = rest[..end].parse().map_err(|_| format!("{:?} is not a number", &rest[..end]))?;
             tokens.push(Token::Number(number));
             end
         } else {
@@ -36,8 +36,8 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, String> {
                 .find(|c: char| !(c.is_alphanumeric() || matches!(c, '_' | '-' | '$' | '@')))
                 .unwrap_or(rest.len());
             if end == 0 {
-                let sign = if first == '=' { " (equal is ==)" } else { "" };
-                return Err(format!("{first:?} is not understood{sign}"));
+                let sign = if first == '=' { " (use == to compare)" } else { "" };
+                return Err(format!("unexpected character {first:?}{sign}"));
             }
             tokens.push(Token::Name(rest[..end].to_owned()));
             end
@@ -63,5 +63,5 @@ fn quoted(rest: &str, quote: char) -> Result<(String, usize), String> {
             c => text.push(c),
         }
     }
-    Err(format!("a text begins with {quote} and does not end"))
+    Err(format!("unterminated string: missing closing {quote}"))
 }

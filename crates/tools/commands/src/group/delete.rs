@@ -29,7 +29,7 @@ pub(crate) struct DeleteOffsetsArgs {
 #[derive(Args, Debug)]
 pub(crate) struct RemoveMemberArgs {
     group: String,
-    /// Ids of members, or instance ids [default: all members]
+    /// Member ids or instance ids [default: all members]
     #[arg(value_name = "MEMBER")]
     members: Vec<String>,
     #[command(flatten)]
@@ -63,7 +63,7 @@ pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Answer, 
 pub(super) async fn offsets(session: &Session, args: &DeleteOffsetsArgs) -> Result<Answer, Failure> {
     let (name, asked) = &args.topic;
     let partitions = topic::partitions(session, name, asked.as_deref()).await?;
-    let question = format!("Delete what group {} has committed for {name}?", args.group);
+    let question = format!("Delete the committed offsets of group {} for {name}?", args.group);
     let mut answer = Answer::default();
     if !session.may_destroy(&question)? {
         let line = format!("would delete offsets of {}", plural(partitions.len(), "partition"));
@@ -98,7 +98,7 @@ pub(super) async fn members(session: &Session, args: &RemoveMemberArgs) -> Resul
         .collect();
     if members.is_empty() {
         return Err(Failure::new("UNKNOWN_MEMBER_ID", format!("group {} has no such member", args.group))
-            .with_hint("ottla group describe shows who is in it"));
+            .with_hint("ottla group describe lists its members"));
     }
     let mut answer = Answer::default();
     if !session.may_destroy(&format!(

@@ -17,19 +17,19 @@ use crate::words::{parse_span, span};
 
 #[derive(Args, Debug)]
 pub(crate) struct LagArgs {
-    /// Which groups [default: all that have committed something]
+    /// The groups to show [default: all that have committed offsets]
     #[arg(value_name = "GROUP")]
     groups: Vec<String>,
-    /// Each partition by itself
+    /// Show each partition separately
     #[arg(long)]
     partitions: bool,
-    /// Look twice, with this time between, to see how fast groups read and when they will have caught up
+    /// Sample twice, this far apart, to estimate the consumption rate and the time to catch up
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     sample: Option<Duration>,
-    /// End with exit code 1 if a group has more records before it
+    /// Exit with code 1 if a group's lag exceeds this many records
     #[arg(long, value_name = "RECORDS")]
     max_lag: Option<i64>,
-    /// End with exit code 1 if a group is further behind
+    /// Exit with code 1 if a group's lag exceeds this duration
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     max_time: Option<Duration>,
     #[command(flatten)]
@@ -91,10 +91,10 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Answer, Fai
         };
         if lag.partitions.is_empty() {
             if !args.groups.is_empty() {
-                let message = format!("group {name} has committed nothing");
+                let message = format!("group {name} has no committed offsets");
                 failures.push(
                     Failure::new("NO_OFFSETS", message)
-                        .with_hint("ottla group list shows which groups there are"),
+                        .with_hint("ottla group list shows the existing groups"),
                 );
             }
             continue;

@@ -9,7 +9,7 @@ use crate::ui::{Answer, Column, Failure, col, wide};
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// Only groups of this type: classic, consumer, share or streams; may be given many times
+    /// Only groups of this type: classic, consumer, share or streams; repeatable
     #[arg(long = "type", value_name = "TYPE")]
     types: Vec<String>,
     #[command(flatten)]

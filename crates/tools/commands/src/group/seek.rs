@@ -12,17 +12,17 @@ use crate::words::{Place, parse_partitions, plural, starts_of};
 #[derive(Args, Debug)]
 pub(crate) struct SeekArgs {
     group: String,
-    /// Where it shall go on: start, end, -100, an offset, or a time
-    #[arg(long, value_name = "PLACE", value_parser = Place::parse, allow_hyphen_values = true,
+    /// The new position: start, end, -100, an offset, or a time
+    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true,
           required_unless_present_any = ["to_group", "by"])]
     to: Option<Place>,
-    /// Where this group is
+    /// Copy the committed offsets of this group
     #[arg(long, value_name = "GROUP", conflicts_with_all = ["to", "by"])]
     to_group: Option<String>,
-    /// So many records further on, or back
+    /// Shift the offsets by this many records; negative to go back
     #[arg(long, value_name = "RECORDS", allow_hyphen_values = true, conflicts_with = "to")]
     by: Option<i64>,
-    /// Only in these topics or partitions [default: all that the group has committed for]
+    /// Only these topics or partitions [default: all for which the group has committed offsets]
     #[arg(long = "topic", value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topics: Vec<(String, Option<Vec<i32>>)>,
     #[command(flatten)]
@@ -51,11 +51,14 @@ pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Answer, Fa
         partitions.retain(|key| find(&other, key).is_some());
     }
     if partitions.is_empty() {
-        let message = format!("group {} has committed nothing: name its topics with --topic", args.group);
+        let message =
+            format!("group {} has no committed offsets: specify its topics with --topic", args.group);
         return Err(Failure::new("NO_OFFSETS", message));
     }
     let offsets = match args.to {
-        Some(Place::Committed) => return Err(Failure::usage("it is there already".to_owned())),
+        Some(Place::Committed) => {
+            return Err(Failure::usage("the offsets are already at that position".to_owned()));
+        }
         Some(place) => topic::targets_of(session, &partitions, place).await?,
         None => {
             let firsts = starts_of(cluster, &partitions, Place::Start, false).await?;
@@ -72,7 +75,8 @@ pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Answer, Fa
         .zip(offsets)
         .map(|((topic, index), offset)| (topic.clone(), *index, offset))
         .collect();
-    let question = format!("Move group {} in {}?", args.group, plural(moves.len(), "partition"));
+    let question =
+        format!("Reset the offsets of group {} in {}?", args.group, plural(moves.len(), "partition"));
     let may = session.may_destroy(&question)?;
     let mut answer = Answer::default();
     let refused = if may { groups::commit(cluster, &args.group, &moves).await? } else { Vec::new() };

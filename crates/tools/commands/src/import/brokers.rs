@@ -39,7 +39,7 @@ pub(super) async fn copy(import: &Import<'_>, answer: &mut Answer) -> Result<(),
     }
     if !left_out.is_empty() {
         let values = said(&left_out);
-        let line = format!("settings of all brokers that are not copied: {}", values.join(", "));
+        let line = format!("cluster-wide broker settings that are not copied: {}", values.join(", "));
         answer.done(&escape(&line), json!({ "kind": "broker_settings", "values": values, "copied": false }));
     }
     name_those_of_single_brokers(import, answer).await
@@ -57,7 +57,7 @@ async fn name_those_of_single_brokers(import: &Import<'_>, answer: &mut Answer) 
         }
     }
     if !found.is_empty() {
-        let line = format!("settings of single brokers are not copied: {}", found.join("; "));
+        let line = format!("per-broker settings are not copied: {}", found.join("; "));
         answer.done(
             &escape(&line),
             json!({ "kind": "single_broker_settings", "values": found, "copied": false }),

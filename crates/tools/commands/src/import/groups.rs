@@ -54,7 +54,7 @@ impl Groups {
     pub(super) fn tell(self, is_dry_run: bool, answer: &mut Answer) {
         for (name, Group { partitions, has_members }) in self.copied {
             let verb = if is_dry_run { "would have" } else { "has" };
-            let still = if has_members { "; its members still read there" } else { "" };
+            let still = if has_members { "; its members still consume from the old cluster" } else { "" };
             let line =
                 format!("group {name} {verb} its offsets in {}{still}", plural(partitions, "partition"));
             let item = json!({
@@ -91,9 +91,10 @@ async fn copy_offsets(import: &Import<'_>, name: &str, ends: &Ends) -> Result<us
                 Some(
                     ErrorCode::UnknownMemberId | ErrorCode::IllegalGeneration | ErrorCode::StaleMemberEpoch,
                 ) => {
-                    let message = format!("group {name} has members here, and keeps its own offsets");
+                    let message =
+                        format!("group {name} has members in the target cluster, and keeps its own offsets");
                     Failure::new("NON_EMPTY_GROUP", message)
-                        .with_hint("stop its members here until the import has ended")
+                        .with_hint("stop its members in the target cluster until the import has ended")
                 }
                 _ => error.into(),
             })?;

@@ -141,7 +141,10 @@ async fn check(import: &Import<'_>, found: &mut Found) -> Result<(), Failure> {
         let (Ok(known), Ok(start)) = (&place, start) else { continue };
         if known.next > known.end {
             let (topic, index) = key;
-            let message = format!("{topic}-{index} ends at {} here and at {} there", known.next, known.end);
+            let message = format!(
+                "{topic}-{index} ends at {} in the target and at {} in the source",
+                known.next, known.end
+            );
             *place = Err(Failure::new("OTHER_TOPIC", message).with_hint(OTHER_TOPIC));
         } else if start < known.next {
             begun.insert(key.clone(), *known);
@@ -204,10 +207,13 @@ fn end_at(batches: &Bytes, offset: i64) -> Option<Option<TransactionMarker>> {
 }
 
 fn other_end((topic, index): &Key, offset: i64) -> Failure {
-    let message =
-        format!("{topic}-{index} has no such end of a transaction at offset {offset} there as here");
+    let message = format!(
+        "{topic}-{index} has a transaction marker at offset {offset} in the target that does not match the \
+             source"
+    );
     Failure::new("OTHER_TOPIC", message).with_hint(
-        "if ottla txn abort ended one here that went on there, delete the topic here and import it again",
+        "if ottla txn abort aborted a transaction that continued in the source, delete the target topic and \
+         import it again",
     )
 }
 
@@ -252,8 +258,9 @@ async fn compare_records(import: &Import<'_>, (topic, index): &Key, place: Place
         let mut has_common = false;
         for (offset, here, there) in common {
             if (&here.key, &here.value, here.timestamp) != (&there.key, &there.value, there.timestamp) {
-                let message =
-                    format!("{topic}-{index} has another record at offset {offset} here than there");
+                let message = format!(
+                    "{topic}-{index} has different records at offset {offset} in the target and the source"
+                );
                 return Err(Failure::new("OTHER_TOPIC", message).with_hint(OTHER_TOPIC));
             }
             has_common = true;
@@ -263,7 +270,7 @@ async fn compare_records(import: &Import<'_>, (topic, index): &Key, place: Place
         }
     }
     let message =
-        format!("{topic}-{index} has records here, and none that could be compared with those there");
+        format!("{topic}-{index} has records in the target, but none that could be compared with the source");
     Err(Failure::new("OTHER_TOPIC", message).with_hint(OTHER_TOPIC))
 }
 

@@ -297,10 +297,13 @@ impl Copier {
             }
             Ok(Appended::Taken(end)) => {
                 let (topic, index) = key;
-                let message =
-                    format!("{topic}-{index} ends at {end} here, where {} was expected", known.place.next);
-                Failure::new("OTHER_WRITERS", message)
-                    .with_hint("others write to the copy: they must wait until the import has ended")
+                let message = format!(
+                    "{topic}-{index} ends at {end} in the target, where {} was expected",
+                    known.place.next
+                );
+                Failure::new("OTHER_WRITERS", message).with_hint(
+                    "other producers are writing to the copy: stop them until the import has ended",
+                )
             }
             Err(error) if may_pass(&error) && known.unsure.is_none_or(|since| since.elapsed() < PATIENCE) => {
                 known.unsure.get_or_insert_with(Instant::now);

@@ -40,7 +40,7 @@ pub(super) async fn copy_acls(import: &Import<'_>, answer: &mut Answer) -> Resul
         }
     }
     let verb = if import.is_dry_run() { "would be copied" } else { "copied" };
-    let line = format!("{} {verb}, {known} were here", plural(made, "ACL"));
+    let line = format!("{} {verb}, {known} already existed", plural(made, "ACL"));
     answer
         .done(&line, json!({ "kind": "acls", "made": made, "known": known, "copied": !import.is_dry_run() }));
     Ok(())
@@ -131,7 +131,8 @@ pub(super) async fn name_users(import: &Import<'_>, answer: &mut Answer) -> Resu
             let mechanism =
                 ScramMechanism::from_id(credential.mechanism).map_or("SCRAM", ScramMechanism::name);
             let line = format!(
-                "user {} has no password for {mechanism} here: ottla user create {} --mechanism {mechanism}{}",
+                "user {} has no password for {mechanism} in the target cluster: ottla user create {} --mechanism \
+                 {mechanism}{}",
                 there.user,
                 there.user,
                 import.args.common.same_cluster()

@@ -36,9 +36,11 @@ pub(super) async fn copy(import: &Import<'_>, name: &str, ends: &Ends) -> Result
         let moved =
             shares::alter_offsets(&import.to, name, &news).await.map_err(|error| match error.code() {
                 Some(ErrorCode::NonEmptyGroup) => {
-                    let message = format!("share group {name} has members here, and keeps its own places");
+                    let message = format!(
+                        "share group {name} has members in the target cluster, and keeps its own offsets"
+                    );
                     Failure::new("NON_EMPTY_GROUP", message)
-                        .with_hint("stop its members here until the import has ended")
+                        .with_hint("stop its members in the target cluster until the import has ended")
                 }
                 _ => error.into(),
             })?;

@@ -46,7 +46,7 @@ pub(super) async fn choose(import: &Import<'_>) -> Result<Vec<Topic>, Failure> {
     let there = import.from.metadata(Topics::All).await?;
     let here = import.to.metadata(Topics::None).await?;
     if there.cluster_id.is_some() && there.cluster_id == here.cluster_id {
-        let said = "both are the same cluster: --from names the old one, --brokers that of Ottla";
+        let said = "source and target are the same cluster: --from names the old cluster, --brokers the Ottla cluster";
         return Err(Failure::usage(said.to_owned()));
     }
     let patterns = &import.args.topics;
@@ -57,7 +57,7 @@ pub(super) async fn choose(import: &Import<'_>) -> Result<Vec<Topic>, Failure> {
     };
     let chosen: Vec<Topic> = there.topics.into_iter().filter(is_wanted).collect();
     if chosen.is_empty() && !patterns.is_empty() {
-        let message = "no topic there has a name that matches".to_owned();
+        let message = "no topic in the source cluster matches".to_owned();
         return Err(Failure::new(ErrorCode::UnknownTopicOrPartition.name(), message));
     }
     Ok(chosen)
@@ -146,7 +146,7 @@ async fn enlarge(import: &Import<'_>, there: &Topic, here: &Topic) -> Result<Rea
     ClientError::check(here.error.code(), None, || format!("topic {name}"))?;
     let (wanted, known) = (there.partitions.len(), here.partitions.len());
     if known > wanted {
-        let message = format!("topic {name} has {known} partitions here and {wanted} there");
+        let message = format!("topic {name} has {known} partitions in the target and {wanted} in the source");
         return Err(Failure::new("OTHER_TOPIC", message).with_hint(OTHER_TOPIC));
     }
     let partitions = i32::try_from(wanted).unwrap_or(i32::MAX);
@@ -163,7 +163,7 @@ async fn enlarge(import: &Import<'_>, there: &Topic, here: &Topic) -> Result<Rea
 }
 
 pub(super) const OTHER_TOPIC: &str =
-    "it is not a copy of that one: delete it here, or leave it out with a pattern";
+    "the target topic is not a copy of the source topic: delete it, or leave it out with a pattern";
 
 async fn make(
     import: &Import<'_>,

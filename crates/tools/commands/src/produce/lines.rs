@@ -60,7 +60,7 @@ impl Lines {
                         .record(text)
                         .map_err(|reason| Failure::usage(format!("line {number}: {reason}")))
                 }
-                Err(error) => Err(Failure::new("STDIN", format!("line {number} cannot be read: {error}"))),
+                Err(error) => Err(Failure::new("STDIN", format!("failed to read line {number}: {error}"))),
             };
             let is_over = record.is_err();
             if out.blocking_send(record).is_err() || is_over {
@@ -80,7 +80,7 @@ fn open_text(path: &Path) -> io::Result<Box<dyn BufRead + Send>> {
             if file.take(UTF_16_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > UTF_16_BYTES_MAX {
                 let limit = UTF_16_BYTES_MAX >> 20;
                 return Err(io::Error::other(format!(
-                    "a UTF-16 file may have {limit} MiB at most: convert it to UTF-8"
+                    "a UTF-16 file is limited to {limit} MiB: convert it to UTF-8"
                 )));
             }
             return Ok(Box::new(io::Cursor::new(::config::decode_text(&bytes)?)));
@@ -99,7 +99,7 @@ impl Input {
         let mut value = line;
         if let Some(delimiter) = &self.key_delimiter {
             let at = line.windows(delimiter.len().max(1)).position(|part| part == delimiter.as_bytes());
-            let at = at.ok_or_else(|| format!("there is no {delimiter:?} behind the key"))?;
+            let at = at.ok_or_else(|| format!("missing {delimiter:?} after the key"))?;
             record.key = Some(Bytes::copy_from_slice(&line[..at]));
             value = &line[at + delimiter.len()..];
         }
@@ -115,7 +115,8 @@ impl Input {
             serde_json::from_slice(line).map_err(|error| format!("expected a JSON object: {error}"))?;
         let field = |name: &str| fields.get(name).map_or("null", |raw| raw.get());
         let mut record = self.template.clone();
-        record.value = bytes_of(fields.get("value").ok_or("it has no value; null is a tombstone")?.get())?;
+        record.value =
+            bytes_of(fields.get("value").ok_or("the value is missing; use null for a tombstone")?.get())?;
         record.key = bytes_of(field("key"))?.or(record.key);
         record.timestamp = record.timestamp.or(field("timestamp").parse().ok().filter(|ms| *ms >= 0));
         if record.partition.is_none() && !self.repartitions {
@@ -123,12 +124,12 @@ impl Input {
                 .map_err(|_| format!("partition is {}, expected a number", field("partition")))?;
             record.partition = partition.filter(|index| *index >= 0);
         }
-        let headers: Option<Vec<Vec<&RawValue>>> =
-            serde_json::from_str(field("headers")).map_err(|_| "headers are a list of [name, value]")?;
+        let headers: Option<Vec<Vec<&RawValue>>> = serde_json::from_str(field("headers"))
+            .map_err(|_| "headers must be an array of [name, value]")?;
         for header in headers.unwrap_or_default() {
             let name = header.first().and_then(|name| serde_json::from_str(name.get()).ok());
             let value = bytes_of(header.get(1).map_or("null", |value| value.get()))?;
-            record.headers.push((name.ok_or("a header is [name, value]")?, value));
+            record.headers.push((name.ok_or("a header must be [name, value]")?, value));
         }
         Ok(record)
     }
@@ -165,7 +166,7 @@ mod tests {
         assert_eq!((record.key.as_deref(), record.value.as_deref()), (Some(&b"all"[..]), Some(&b"a:b"[..])));
         let record = input(false, Some(":")).record(b"a:b:c").unwrap();
         assert_eq!((record.key.as_deref(), record.value.as_deref()), (Some(&b"a"[..]), Some(&b"b:c"[..])));
-        assert!(input(false, Some(":")).record(b"a").unwrap_err().contains("behind the key"));
+        assert!(input(false, Some(":")).record(b"a").unwrap_err().contains("after the key"));
     }
 
     #[test]

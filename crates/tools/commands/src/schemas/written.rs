@@ -26,7 +26,7 @@ impl NewSchemas {
         let registry = SchemaRegistry::from_properties(&session.common.properties()?);
         let registry = registry.map_err(|error| Failure::usage(error.to_string()))?.ok_or_else(|| {
             Failure::usage(
-                "a schema is looked up in a registry: -X schema.registry.url=http://HOST:PORT".to_owned(),
+                "a schema requires a registry: pass -X schema.registry.url=http://HOST:PORT".to_owned(),
             )
         })?;
         Ok(Self([
@@ -68,7 +68,7 @@ async fn find(
     let schema = match wanted.parse() {
         Ok(id) => registry.schema(id).await?,
         Err(_) if wanted == "latest" => registry.latest(subject).await?,
-        Err(_) => return Err(Failure::usage(format!("schema {wanted:?}: write its id or GUID, or latest"))),
+        Err(_) => return Err(Failure::usage(format!("schema {wanted:?}: expected an id, a GUID or latest"))),
     };
     let known = Known::new(&schema);
     Ok(Some((schema.id, known.map_err(|reason| Failure::usage(format!("schema {}: {reason}", schema.id)))?)))
@@ -79,17 +79,18 @@ fn encode(schema: &Known, text: &[u8]) -> Result<Vec<u8>, String> {
     match schema {
         Known::Avro(schema) => {
             // A string needs no JSON quotes if the schema expects a string.
-            let plain = || std::str::from_utf8(text).map(Value::from).map_err(|_| "it is no text".to_owned());
+            let plain =
+                || std::str::from_utf8(text).map(Value::from).map_err(|_| "not valid UTF-8".to_owned());
             match parsed {
                 Ok(value) => schema.encode(&value).or_else(|reason| match value {
                     Value::Number(_) => schema.encode(&plain()?).map_err(|_| reason),
                     _ => Err(reason),
                 }),
-                Err(error) => schema.encode(&plain()?).map_err(|_| format!("it is no JSON: {error}")),
+                Err(error) => schema.encode(&plain()?).map_err(|_| format!("not valid JSON: {error}")),
             }
         }
         Known::Json | Known::Other => {
-            parsed.map(|_| text.to_vec()).map_err(|error| format!("it is no JSON: {error}"))
+            parsed.map(|_| text.to_vec()).map_err(|error| format!("not valid JSON: {error}"))
         }
     }
 }

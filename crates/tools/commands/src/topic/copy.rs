@@ -20,23 +20,23 @@ const OF_TOPIC: i8 = 1;
 
 #[derive(Args, Debug)]
 pub(crate) struct CopyArgs {
-    /// The topic to read
+    /// The source topic
     from_topic: String,
-    /// The topic to write; it is made as the first one is, if it does not exist
+    /// The target topic; created like the source topic if it does not exist
     to_topic: String,
-    /// Where to begin: start, -100, an offset, or a time such as '1h ago'
-    #[arg(long, value_name = "PLACE", default_value = "start", value_parser = Place::parse, allow_hyphen_values = true)]
+    /// Where to start: start, -100, an offset, or a time such as '1h ago'
+    #[arg(long, value_name = "POSITION", default_value = "start", value_parser = Place::parse, allow_hyphen_values = true)]
     from: Place,
-    /// Where to end; what is written meanwhile is not copied
-    #[arg(long, value_name = "PLACE", default_value = "end", value_parser = Place::parse, allow_hyphen_values = true)]
+    /// Where to stop; records written during the copy are not copied
+    #[arg(long, value_name = "POSITION", default_value = "end", value_parser = Place::parse, allow_hyphen_values = true)]
     to: Place,
-    /// Only records for which this is true: see ottla consume --help
+    /// Only records that match this expression: see ottla consume --help
     #[arg(long, value_name = "EXPRESSION", value_parser = Expression::parse)]
     filter: Option<Expression>,
-    /// Brokers of another cluster to copy to
+    /// Bootstrap brokers of another cluster to copy to
     #[arg(long, value_name = "HOST:PORT,…")]
     to_brokers: Option<String>,
-    /// A client.properties for the other cluster
+    /// A client.properties file for the target cluster
     #[arg(long, value_name = "FILE")]
     to_config: Option<PathBuf>,
     #[command(flatten)]

@@ -13,16 +13,16 @@ use crate::words::{parse_assignment, plural};
 pub(crate) struct CreateArgs {
     #[arg(required = true, value_name = "TOPIC")]
     topics: Vec<String>,
-    /// How many partitions [default: as the brokers have it, num.partitions]
+    /// Number of partitions [default: the brokers' num.partitions]
     #[arg(short = 'n', long, value_name = "COUNT")]
     partitions: Option<i32>,
-    /// On how many brokers each partition is [default: as the brokers have it, default.replication.factor]
+    /// The replication factor [default: the brokers' default.replication.factor]
     #[arg(short, long, value_name = "COUNT", alias = "replication-factor")]
     replicas: Option<i16>,
-    /// A setting of the topic; may be given many times
+    /// A topic configuration setting; repeatable
     #[arg(short = 'c', long = "set", value_name = "KEY=VALUE", value_parser = parse_assignment)]
     configs: Vec<(String, String)>,
-    /// One that exists is no error
+    /// Succeed if the topic already exists
     #[arg(long)]
     if_not_exists: bool,
     #[command(flatten)]

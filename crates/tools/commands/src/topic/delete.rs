@@ -13,7 +13,7 @@ use crate::words::plural;
 pub(crate) struct DeleteArgs {
     #[arg(required = true, value_name = "TOPIC")]
     topics: Vec<String>,
-    /// One that does not exist is no error
+    /// Succeed if the topic does not exist
     #[arg(long)]
     if_exists: bool,
     #[command(flatten)]

@@ -10,10 +10,10 @@ use crate::ui::{Answer, Column, Failure, col, wide};
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// Only those whose names match this regular expression
+    /// Only topics whose names match this regular expression
     #[arg(value_name = "PATTERN", value_parser = Regex::new)]
     pattern: Option<Regex>,
-    /// With those that Kafka keeps for itself
+    /// Include internal topics
     #[arg(long)]
     internal: bool,
     #[command(flatten)]

@@ -13,8 +13,8 @@ pub(crate) struct TrimArgs {
     /// A topic, or some of its partitions
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topic: (String, Option<Vec<i32>>),
-    /// Records before this place go: an offset, a time, or end for all
-    #[arg(long, value_name = "PLACE", value_parser = Place::parse, allow_hyphen_values = true)]
+    /// Delete the records before this position: an offset, a time, or end for all
+    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true)]
     before: Place,
     #[command(flatten)]
     pub(crate) common: Common,
@@ -33,7 +33,7 @@ pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Answer, Fa
     if !session.may_destroy(&format!("Delete up to {records} records of {topic}?"))? {
         for (topic, index, before) in wanted {
             let item = json!({ "topic": topic, "partition": index, "start": before, "deleted": false });
-            answer.done(&format!("{topic}-{index} would begin at {before}"), item);
+            answer.done(&format!("{topic}-{index} would start at {before}"), item);
         }
         return Ok(answer);
     }
@@ -42,7 +42,7 @@ pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Answer, Fa
         match start {
             Ok(start) => {
                 let item = json!({ "topic": topic, "partition": index, "start": start, "deleted": true });
-                answer.done(&format!("{topic}-{index} begins at {start}"), item);
+                answer.done(&format!("{topic}-{index} starts at {start}"), item);
             }
             Err(error) => answer.fail(error),
         }

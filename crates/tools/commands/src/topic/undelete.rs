@@ -18,10 +18,10 @@ const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
 
 #[derive(Args, Debug)]
 pub(crate) struct UndeleteArgs {
-    /// Its name, or its id where several topics of that name were deleted
+    /// The topic's name, or its id if several topics with that name were deleted
     #[arg(value_name = "TOPIC", required_unless_present = "list")]
     topic: Option<String>,
-    /// Show which topics can come back, and for how long
+    /// List the topics that can be restored, and for how long
     #[arg(long, conflicts_with = "topic")]
     list: bool,
     #[command(flatten)]
@@ -33,7 +33,7 @@ const COLUMNS: &[Column] =
 
 pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Answer, Failure> {
     let deleted = deleted_topics::list(&session.cluster).await?.ok_or_else(|| {
-        let message = "this cluster cannot bring a deleted topic back: only Ottla's brokers can".to_owned();
+        let message = "this cluster cannot restore deleted topics: only Ottla brokers can".to_owned();
         Failure::new("UNSUPPORTED", message)
     })?;
     let Some(wanted) = &args.topic else {
@@ -44,21 +44,22 @@ pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Answer
     deleted_topics::bring_back(&session.cluster, topic, dry_run).await?;
     let mut answer = Answer::default();
     if dry_run {
-        answer.done(&format!("would bring {name} back"), item(topic));
+        answer.done(&format!("would restore {name}"), item(topic));
         return Ok(answer);
     }
     let leaderless = await_leaders(session, name).await?;
     if leaderless.len() == usize::try_from(topic.partitions).unwrap_or(0) && !leaderless.is_empty() {
         // Nothing was restored, so do not leave an empty topic behind.
         topics::delete(&session.cluster, &[name]).await?;
-        let message = format!("topic {name} stays deleted: no broker that runs has its files");
-        return Err(Failure::new("FILES_GONE", message)
-            .with_hint("if a broker that had them is away, start it and try again; --list shows for how long that can be done"));
+        let message = format!("failed to restore topic {name}: no running broker has its files");
+        return Err(Failure::new("FILES_GONE", message).with_hint(
+            "if a broker that had them is down, start it and try again; --list shows how much time is left",
+        ));
     }
-    answer.done(&format!("topic {name} is back"), item(topic));
+    answer.done(&format!("restored topic {name}"), item(topic));
     if !leaderless.is_empty() {
         let message = format!(
-            "topic {name} is back, but no broker that runs has the files of partitions {leaderless:?}"
+            "restored topic {name}, but no running broker has the files of partitions {leaderless:?}"
         );
         answer.fail(Failure::new("FILES_GONE", message));
     }
@@ -83,14 +84,14 @@ fn choose<'a>(deleted: &'a [DeletedTopic], wanted: &str) -> Result<&'a DeletedTo
         .collect();
     match named[..] {
         [topic] => Ok(topic),
-        [] => Err(Failure::new("UNKNOWN_TOPIC_OR_PARTITION", format!("no deleted topic {wanted} can come back"))
-            .with_hint("ottla topic undelete --list shows which can; a topic can for as long as its file.delete.delay.ms; one with \
-                        remote storage for ottla.remote.storage.delete.delay.ms, if that is longer")),
+        [] => Err(Failure::new("UNKNOWN_TOPIC_OR_PARTITION", format!("no deleted topic {wanted} can be restored"))
+            .with_hint("ottla topic undelete --list shows the restorable topics; a topic is kept for its \
+                 file.delete.delay.ms, and a tiered topic for ottla.remote.storage.delete.delay.ms if that is longer")),
         _ => {
             let ids: Vec<String> =
                 named.iter().map(|topic| format!("{} ({} left)", topic.topic_id, topic.left_ms / 1000)).collect();
             Err(Failure::usage(format!(
-                "topic {wanted} was deleted {} times, say which by its id: {}",
+                "topic {wanted} was deleted {} times; specify one by its id: {}",
                 ids.len(),
                 ids.join(", ")
             )))

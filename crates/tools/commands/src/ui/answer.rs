@@ -115,7 +115,7 @@ impl Answer {
             },
         };
         if let Err(error) = write_out(text.as_bytes()) {
-            say(&format!("error: stdout takes no more: {error}"));
+            say(&format!("error: failed to write to stdout: {error}"));
             return ExitCode::from(EXIT_FAILED);
         }
         let usage = self.failures.iter().map(Failure::exit_code).max();

@@ -57,31 +57,31 @@ impl From<ClientError> for Failure {
             ClientError::Unreachable { reason, .. } if reason.contains("no token") => (
                 ErrorCode::SaslAuthenticationFailed.name(),
                 Some(
-                    "sasl.oauthbearer.token.endpoint.url says where tokens come from, and client.id and client.secret for whom",
+                    "check sasl.oauthbearer.token.endpoint.url, and the client.id and client.secret that are sent to it",
                 ),
             ),
             ClientError::Unreachable { reason, .. } if is_authentication_failure(reason) => (
                 ErrorCode::SaslAuthenticationFailed.name(),
                 Some(
-                    "sasl.mechanism, sasl.username and sasl.password say who it is: with -X, --config or a profile",
+                    "check sasl.mechanism, sasl.username and sasl.password; set them with -X, --config or a profile",
                 ),
             ),
             ClientError::Unreachable { reason, .. } if reason.contains("TLS") => {
-                ("TLS", Some("ssl.ca.location names the authority that the brokers' certificates are from"))
+                ("TLS", Some("set ssl.ca.location to the CA that signed the brokers' certificates"))
             }
-            ClientError::Unreachable { .. } => {
-                ("UNREACHABLE", Some("ottla starts a broker; -b HOST:PORT names another one"))
-            }
-            ClientError::Disconnected { reason, .. } if reason.contains("frame size") => {
-                ("DISCONNECTED", Some("that is no answer of a Kafka broker: name one of its Kafka listeners"))
-            }
+            ClientError::Unreachable { .. } => (
+                "UNREACHABLE",
+                Some("start a broker with ottla, or connect to another one with -b HOST:PORT"),
+            ),
+            ClientError::Disconnected { reason, .. } if reason.contains("frame size") => (
+                "DISCONNECTED",
+                Some("the response is not from a Kafka broker: use the address of a Kafka listener"),
+            ),
             ClientError::Disconnected { .. } => (
                 "DISCONNECTED",
-                Some(
-                    "a listener with TLS or a login does that to others: set security.protocol with -X or --config",
-                ),
+                Some("the listener may require TLS or SASL: set security.protocol with -X or --config"),
             ),
-            ClientError::TimedOut { .. } => ("TIMED_OUT", Some("--timeout 2m waits longer")),
+            ClientError::TimedOut { .. } => ("TIMED_OUT", Some("to wait longer, pass --timeout 2m")),
             ClientError::UnsupportedVersion { .. } => ("UNSUPPORTED_VERSION", None),
             ClientError::Invalid(_) => ("INVALID", None),
             ClientError::Refused { code, .. } => (code.name(), hint(*code)),
@@ -93,31 +93,33 @@ impl From<ClientError> for Failure {
 fn hint(code: ErrorCode) -> Option<&'static str> {
     Some(match code {
         ErrorCode::UnknownTopicOrPartition => {
-            "ottla topic list shows which there are; ottla topic create makes one"
+            "ottla topic list shows the existing topics; ottla topic create creates one"
         }
-        ErrorCode::GroupIdNotFound => "ottla group list shows which there are",
+        ErrorCode::GroupIdNotFound => "ottla group list shows the existing groups",
         ErrorCode::NonEmptyGroup | ErrorCode::GroupSubscribedToTopic | ErrorCode::UnknownMemberId => {
-            "the group must have no members for this: ottla group describe shows who they are"
+            "the group must have no members: ottla group describe lists them"
         }
-        ErrorCode::InvalidReplicationFactor => "there must be as many brokers as replicas: ottla broker list",
+        ErrorCode::InvalidReplicationFactor => {
+            "the replication factor cannot exceed the number of brokers: see ottla broker list"
+        }
         ErrorCode::TopicAuthorizationFailed
         | ErrorCode::GroupAuthorizationFailed
         | ErrorCode::ClusterAuthorizationFailed
         | ErrorCode::TransactionalIdAuthorizationFailed => {
-            "ottla acl check says which rule decides, ottla acl create allows it"
+            "ottla acl check shows which rule applies; ottla acl create grants access"
         }
         ErrorCode::DelegationTokenAuthDisabled => {
-            "the brokers have no tokens: set delegation.token.secret.key on all of them"
+            "delegation tokens are disabled: set delegation.token.secret.key on all brokers"
         }
         ErrorCode::DelegationTokenRequestNotAllowed => {
-            "tokens are for who has logged in, by SASL or a certificate, and not with a token"
+            "token requests require authentication by SASL or a client certificate, and not by a token"
         }
         ErrorCode::SecurityDisabled => "the brokers have no authorizer: set authorizer.class.name",
         ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend => {
-            "fewer replicas are in sync than min.insync.replicas: ottla doctor says which, and why"
+            "fewer replicas are in sync than min.insync.replicas: ottla doctor shows which, and why"
         }
         ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => {
-            "the topic's max.message.bytes decides: ottla config get topic:NAME max.message.bytes"
+            "the limit is the topic's max.message.bytes: ottla config get topic:NAME max.message.bytes"
         }
         _ => return None,
     })

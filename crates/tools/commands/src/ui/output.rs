@@ -4,15 +4,15 @@ use clap::ValueEnum;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Output {
-    /// For people
+    /// Human-readable output
     Table,
     /// A table with every column
     Wide,
-    /// One object: ok, command, items, errors
+    /// One JSON object: ok, command, items, errors
     Json,
-    /// The same as YAML
+    /// The same object as YAML
     Yaml,
     Csv,
-    /// Names alone, one a line
+    /// Names only, one per line
     Name,
 }

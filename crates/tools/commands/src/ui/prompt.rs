@@ -8,7 +8,7 @@ use super::{Failure, escape};
 pub(crate) fn confirm(question: &str) -> Result<(), Failure> {
     if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
         return Err(Failure::usage(format!(
-            "{question} Nobody can be asked: say --yes, or look first with --dry-run"
+            "{question} Cannot ask without a terminal: pass --yes, or preview with --dry-run"
         )));
     }
     drop(write!(io::stderr(), "{} [y/N] ", escape(question)));

@@ -26,12 +26,12 @@ impl Place {
             "end" | "latest" => Ok(Self::End),
             "committed" | "stored" => Ok(Self::Committed),
             digits if is_number(digits) => {
-                digits.parse().map(Self::Offset).map_err(|_| format!("{digits} is no offset"))
+                digits.parse().map(Self::Offset).map_err(|_| format!("{digits} is not a valid offset"))
             }
             text => match text.strip_prefix('-').filter(|digits| is_number(digits)) {
-                Some(digits) => digits.parse().map(Self::Last).map_err(|_| format!("{digits} is too much")),
+                Some(digits) => digits.parse().map(Self::Last).map_err(|_| format!("{digits} is too large")),
                 None => parse_time(text, now_ms()).map(Self::Time).map_err(|_| {
-                    format!("{text:?} is no place: write start, end, committed, -100, 1234, 5m ago or 2026-07-01T12:00")
+                    format!("{text:?} is not a position: expected start, end, committed, -100, 1234, 5m ago or 2026-07-01T12:00")
                 }),
             },
         }
@@ -96,5 +96,5 @@ fn places_are_words_offsets_and_times() {
         assert_eq!(Place::parse(text), Ok(place), "{text}");
     }
     assert!(matches!(Place::parse("5m ago"), Ok(Place::Time(_))));
-    assert!(Place::parse("soon").unwrap_err().contains("write start"));
+    assert!(Place::parse("soon").unwrap_err().contains("expected start"));
 }

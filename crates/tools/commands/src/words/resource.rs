@@ -3,7 +3,7 @@
 /// Parses `orders` (all partitions), `orders:0` or `orders:0,2-4`.
 pub(crate) fn parse_partitions(text: &str) -> Result<(String, Option<Vec<i32>>), String> {
     let Some((topic, numbers)) = text.rsplit_once(':') else { return Ok((text.to_owned(), None)) };
-    let wrong = || format!("{text:?}: write TOPIC, TOPIC:0 or TOPIC:0,2-4");
+    let wrong = || format!("{text:?}: expected TOPIC, TOPIC:0 or TOPIC:0,2-4");
     let mut partitions = Vec::new();
     for part in numbers.split(',') {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
@@ -21,7 +21,7 @@ pub(crate) fn parse_partitions(text: &str) -> Result<(String, Option<Vec<i32>>),
 
 /// Parses `KEY=VALUE`.
 pub(crate) fn parse_assignment(text: &str) -> Result<(String, String), String> {
-    let (key, value) = text.split_once('=').ok_or_else(|| format!("{text:?}: write KEY=VALUE"))?;
+    let (key, value) = text.split_once('=').ok_or_else(|| format!("{text:?}: expected KEY=VALUE"))?;
     if key.trim().is_empty() {
         Err(format!("{text:?} has no key"))
     } else {

@@ -9,7 +9,7 @@ const SECOND_MS: i64 = 1_000;
 
 /// Parses `500ms`, `90s`, `5m`, `2h`, `7d`, `1w`, or a combination such as `1h30m`. A bare number is seconds.
 pub(crate) fn parse_span(text: &str) -> Result<Duration, String> {
-    let wrong = || format!("{text:?} is no span of time: write 500ms, 90s, 5m, 2h, 7d or 1w");
+    let wrong = || format!("{text:?} is not a duration: expected 500ms, 90s, 5m, 2h, 7d or 1w");
     let mut rest = text.trim();
     if let Ok(seconds) = rest.parse::<u64>() {
         return Ok(Duration::from_secs(seconds));
@@ -41,7 +41,7 @@ pub(crate) fn parse_span(text: &str) -> Result<Duration, String> {
 pub(crate) fn parse_time(text: &str, now_ms: i64) -> Result<i64, String> {
     let text = text.trim();
     let wrong =
-        || format!("{text:?} is no time: write 5m ago, 2026-07-01, 2026-07-01T12:00Z or @MILLISECONDS");
+        || format!("{text:?} is not a time: expected 5m ago, 2026-07-01, 2026-07-01T12:00Z or @MILLISECONDS");
     if text == "now" {
         return Ok(now_ms);
     }
@@ -114,7 +114,7 @@ mod tests {
         for text in
             ["", "soon", "2026-02-30", "2026-13-01", "2026-07-01T25:00", "5x ago", "17", "26-07-01", "+"]
         {
-            assert!(parse_time(text, NOW).unwrap_err().contains("is no time"), "{text}");
+            assert!(parse_time(text, NOW).unwrap_err().contains("is not a time"), "{text}");
         }
     }
 
