@@ -155,7 +155,7 @@ fn acls_outlive_a_kill_and_the_command_line_says_which_decides() {
     assert!(code == Some(1) && said.starts_with("denied: by ") && said.contains(remedy), "{said}");
     assert_eq!(
         check("User:admin", "Alter"),
-        (Some(0), "allowed: super.users has the principal\n".to_owned())
+        (Some(0), "allowed: the principal is in super.users\n".to_owned())
     );
 }
 

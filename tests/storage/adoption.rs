@@ -32,7 +32,7 @@ fn clients_go_on_when_ottla_is_started_on_a_directory_of_apache_kafka() {
         let info = Tool::new(binary()).args(["storage", "info", "--override", &log_dirs]).stdout();
         assert!(info.contains("10 topics, 21 partitions\n  1 user, 1 ACL, 1 client quota"), "{info}");
         assert_eq!(info.contains("Not stopped cleanly"), written_by.ends_with("killed"), "{info}");
-        assert!(info.ends_with("The next start takes this over.\n"), "{info}");
+        assert!(info.ends_with("The next start takes over this data.\n"), "{info}");
 
         let broker = BrokerProcess::start_on(
             dir.path(),

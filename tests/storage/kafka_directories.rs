@@ -71,7 +71,10 @@ fn a_directory_of_kafka_3_9_is_taken_over_and_exported_in_its_own_record_version
         info.contains("without effect: message.downconversion.enable (1 topic), message.format.version"),
         "{info}"
     );
-    assert!(!info.contains("segment.bytes") && info.ends_with("The next start takes this over.\n"), "{info}");
+    assert!(
+        !info.contains("segment.bytes") && info.ends_with("The next start takes over this data.\n"),
+        "{info}"
+    );
 
     let settings = [
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -91,7 +94,7 @@ fn a_directory_of_kafka_3_9_is_taken_over_and_exported_in_its_own_record_version
     broker.stop();
 
     let said = on_data_dir(&["storage", "export-to-kafka"], dir.path(), &[]).stdout();
-    assert!(said.contains("Use Kafka 3.9 or later") && said.contains("left out: readers."), "{said}");
+    assert!(said.contains("Use Kafka 3.9 or later") && said.contains("omitted: readers."), "{said}");
     let Exported { mut versions, settings } = exported(dir.path());
     versions.retain(|(_, version)| *version > 0);
     assert_eq!(versions, [(RegisterBrokerRecord::API_KEY, 3), (PartitionRecord::API_KEY, 1)].into());
@@ -123,7 +126,10 @@ fn storage_info_finds_the_obstacles_of_a_broker_only_node() {
     let dir = written_by_kafka_3();
     let info = |more: &[&str]| on_data_dir(&["storage", "info"], dir.path(), &[&BROKER_ONLY, more].concat());
     let said = info(&[]).stdout();
-    assert!(said.contains("broker-only") && said.ends_with("The next start takes this over.\n"), "{said}");
+    assert!(
+        said.contains("broker-only") && said.ends_with("The next start takes over this data.\n"),
+        "{said}"
+    );
 
     let other_node = info(&["node.id=2"]).fails();
     assert!(other_node.stderr.contains("it belongs to node 1, but node.id is 2"), "{other_node}");

@@ -26,15 +26,15 @@ const VERSION: i16 = 3;
 
 #[derive(Subcommand, Debug)]
 pub(super) enum AclVerb {
-    /// Say by which rule a principal may do something, or may not: exit code 0 or 1
+    /// Check whether a principal is allowed an operation, and by which rule: exit code 0 or 1
     #[command(after_help = "Examples:\n  \
         ottla acl check --principal User:alice --operation Read --resource topic:orders\n  \
         ottla acl check --principal User:bob --operation Alter --resource cluster --host 10.0.0.9")]
     Check(CheckArgs),
-    /// Show ACLs
+    /// List ACLs
     #[command(alias = "ls", disable_help_flag = true)]
     List(super::Rest),
-    /// Allow or deny something
+    /// Create ACLs that allow or deny operations
     #[command(disable_help_flag = true)]
     Create(super::Rest),
     /// Delete ACLs
@@ -44,19 +44,19 @@ pub(super) enum AclVerb {
 
 #[derive(Args, Debug)]
 pub(super) struct CheckArgs {
-    /// Who, such as User:alice
+    /// The principal, such as User:alice
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
     principal: Principal,
-    /// What, such as Read or DescribeConfigs
+    /// The operation, such as Read or DescribeConfigs
     #[arg(long, value_parser = operation)]
     operation: Operation,
-    /// With what: topic:NAME, group:NAME, transactional-id:NAME, user:TYPE:NAME, delegation-token:NAME or cluster
+    /// The resource: topic:NAME, group:NAME, transactional-id:NAME, user:TYPE:NAME, delegation-token:NAME or cluster
     #[arg(long, value_name = "TYPE:NAME", value_parser = resource)]
     resource: (ResourceType, String),
-    /// The client's address; without it, ACLs for single hosts do not count
+    /// The client's address; without it, host-specific ACLs are ignored
     #[arg(long, value_name = "ADDRESS", default_value = "")]
     host: String,
-    /// A listener of a broker
+    /// The broker to connect to
     #[arg(long, value_name = "HOST:PORT", default_value = "localhost:9092")]
     bootstrap: String,
     /// How long to wait for the broker, in milliseconds
@@ -65,14 +65,14 @@ pub(super) struct CheckArgs {
 }
 
 fn principal(text: &str) -> Result<Principal, String> {
-    text.parse().map_err(|_| format!("write the type before the name, such as User:{text}"))
+    text.parse().map_err(|_| format!("expected a principal as TYPE:NAME, such as User:{text}"))
 }
 
 fn operation(text: &str) -> Result<Operation, String> {
     let is_one = |operation: &Operation| *operation != Operation::All;
     Operation::from_name(text).filter(is_one).ok_or_else(|| {
         let known: Vec<&str> = Operation::ALL.iter().copied().filter(is_one).map(Operation::title).collect();
-        format!("the operations are {}", known.join(", "))
+        format!("expected one of: {}", known.join(", "))
     })
 }
 
@@ -81,7 +81,7 @@ fn resource(text: &str) -> Result<(ResourceType, String), String> {
     match ResourceType::from_name(kind) {
         Some(ResourceType::Cluster) => Ok((ResourceType::Cluster, CLUSTER_NAME.to_owned())),
         Some(kind) if !name.is_empty() => Ok((kind, name.to_owned())),
-        _ => Err("write type and name, such as topic:orders, or cluster".to_owned()),
+        _ => Err("expected a resource as TYPE:NAME, such as topic:orders, or cluster".to_owned()),
     }
 }
 
@@ -123,7 +123,7 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
     let decision = authorizer.authorize(&acls, &question);
     let mut said = format!("{}: ", if decision.is_allowed { "allowed" } else { "denied" });
     said.push_str(&match &decision.rule {
-        Rule::SuperUser => "super.users has the principal".to_owned(),
+        Rule::SuperUser => "the principal is in super.users".to_owned(),
         Rule::Acl(acl) => format!("by {acl}"),
         Rule::NoneMatches => "the resource has ACLs, and none allows this".to_owned(),
         Rule::NoAcl => format!(
@@ -133,7 +133,7 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
     });
     said.push('\n');
     if settings.is_none() {
-        said.push_str("The broker does not say whether super.users has the principal.\n");
+        said.push_str("The broker does not reveal whether the principal is in super.users.\n");
     }
     if !decision.is_allowed {
         let remedy = question.remedy(&decision.rule);
@@ -145,7 +145,7 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
 /// Fetches all ACLs and the other settings that affect authorization.
 fn ask(args: &CheckArgs) -> Result<DescribeAclsResponse, String> {
     let (host, port) =
-        split_address(&args.bootstrap).ok_or_else(|| "not an address: write HOST:PORT".to_owned())?;
+        split_address(&args.bootstrap).ok_or_else(|| "invalid address: expected HOST:PORT".to_owned())?;
     let mut request = DescribeAclsRequest::all();
     request.unknown_tags.push(SETTINGS_TAG, Bytes::new());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();

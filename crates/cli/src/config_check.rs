@@ -29,7 +29,7 @@ pub(super) fn run(args: ConfigArgs) -> ExitCode {
     };
     if config.warnings().is_empty() {
         let keys = config.set_keys().count();
-        return answer(&format!("{found}the configuration is fine: {keys} keys are set\n"));
+        return answer(&format!("{found}the configuration is valid: {keys} keys are set\n"));
     }
     for warning in config.warnings() {
         complain(&format!("error: {warning}"));
@@ -48,11 +48,11 @@ pub(super) fn certificates(config: &Config) -> Result<String, String> {
         let Some(certificate) = tls.certificate() else { continue };
         let days = (certificate.valid.end - clock::now().0 / 1000).div_euclid(DAY_S);
         let trust = match trusted {
-            Some(authorities) => format!("{} in the trust store", authorities.len()),
-            None => "no trust store".to_owned(),
+            Some(authorities) => format!("{} in the truststore", authorities.len()),
+            None => "no truststore".to_owned(),
         };
         let subject = certificate.subject;
-        let ends = if days < 0 { "which has ended".to_owned() } else { format!("for {days} more days") };
+        let ends = if days < 0 { "expired".to_owned() } else { format!("valid for {days} more days") };
         let _ = writeln!(found, "listener {name}: certificate of {subject}, {ends}; {trust}");
     }
     Ok(found)

@@ -52,7 +52,7 @@ fn section(scope: &str, key: &ConfigKey, config: Option<&Config>) -> String {
     );
     line("changes", changes(key));
     if let Some(broker_key) = key.broker_key {
-        line("broker", &format!("unless a topic sets it, {broker_key} of the broker counts"));
+        line("broker", &format!("defaults to the broker's {broker_key}"));
     }
     match key.effect {
         Effect::Full => {}
@@ -69,9 +69,9 @@ fn section(scope: &str, key: &ConfigKey, config: Option<&Config>) -> String {
 
 fn changes(key: &ConfigKey) -> &'static str {
     match key.update {
-        Update::ReadOnly => "at start only",
-        Update::PerBroker => "while running, for one broker",
-        Update::ClusterWide => "while running, for one broker or for all",
-        Update::PerEntity => "while running",
+        Update::ReadOnly => "at startup only",
+        Update::PerBroker => "at run time, per broker",
+        Update::ClusterWide => "at run time, per broker or cluster-wide",
+        Update::PerEntity => "at run time",
     }
 }

@@ -36,17 +36,17 @@ const STOP_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Args, Debug)]
 pub(super) struct DevArgs {
-    /// How many brokers, each of which is a controller too
+    /// Number of nodes; each is both a broker and a controller
     #[arg(long, short, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
-    /// Where they keep their data
+    /// The data directory of the cluster
     #[arg(long, short, value_name = "DIR", default_value = "./ottla-dev")]
     data_dir: PathBuf,
-    /// Port of the first broker, the others follow; controllers are 100 above, metrics 200 above; 0 takes free ports
-    /// [default: 9092, or what the directory was made with]
+    /// Port of the first broker, the others follow; controllers add 100, metrics add 200; 0 picks free ports
+    /// [default: 9092, or the port that the data directory was created with]
     #[arg(long, short, value_name = "PORT")]
     port: Option<u16>,
-    /// Set one key on every node; may be given many times
+    /// Set a configuration key on every node; repeatable
     #[arg(long = "override", short, value_name = "KEY=VALUE")]
     overrides: Vec<String>,
 }
@@ -141,7 +141,7 @@ impl Cluster {
             return;
         };
         if let Err(error) = process.start(index, &self.plan.arguments(node), &self.events) {
-            tell(node, &format!("cannot be started: {error}"));
+            tell(node, &format!("failed to start: {error}"));
         }
     }
 
@@ -192,7 +192,7 @@ impl Cluster {
         for (node, process) in self.plan.nodes.iter().zip(&mut self.nodes) {
             if let Some(how) = process.ended() {
                 any = true;
-                tell(node, &format!("ended ({how}); `start {}` brings it back", node.id));
+                tell(node, &format!("exited ({how}); type `start {}` to restart it", node.id));
             }
         }
         any
@@ -258,9 +258,8 @@ impl Cluster {
             ));
         }
         text.push_str(&format!(
-            "  bootstrap  {bootstrap}\n  ready in {took_ms} ms\n\n\
-             Ctrl-C stops all, data is kept. Type: stop N, kill N, start N\n\n\
-             Try:  ottla topic create orders --brokers {bootstrap}\n\n"
+            "  bootstrap  {bootstrap}\n  ready in {took_ms} ms\n\nCtrl-C stops all nodes and keeps the data. \
+             Type: stop N, kill N, start N\n\nTry:  ottla topic create orders --brokers {bootstrap}\n\n"
         ));
         text
     }

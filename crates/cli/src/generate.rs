@@ -12,39 +12,39 @@ use super::EXIT_FAILED;
 
 #[derive(Subcommand, Debug)]
 pub(super) enum GenerateVerb {
-    /// A configuration of Prometheus that scrapes the brokers
+    /// Print a Prometheus configuration that scrapes the brokers
     #[command(after_help = "Examples:\n  ottla generate prometheus > prometheus.yml\n  \
                             ottla generate prometheus broker-1:9644 broker-2:9644 --cluster shop\n  \
                             ottla generate prometheus --for confluent")]
     Prometheus(PrometheusArgs),
-    /// A dashboard for Grafana: import it, or provide it as a file
+    /// Print a Grafana dashboard, to import or to provision as a file
     #[command(after_help = "Example:\n  ottla generate grafana > ottla.json")]
     Grafana,
-    /// Alert rules for Prometheus, each with what to do
+    /// Print Prometheus alert rules, each with its remedy
     #[command(after_help = "Example:\n  ottla generate alerts > ottla-alerts.yml")]
     Alerts,
 }
 
 #[derive(Args, Debug)]
 pub(super) struct PrometheusArgs {
-    /// The HTTP listeners of the nodes: ottla.metrics.listener of each
+    /// The HTTP listener of each node (ottla.metrics.listener)
     #[arg(value_name = "HOST:PORT", default_value = "localhost:9644")]
     targets: Vec<String>,
-    /// How the cluster is called in dashboards
+    /// The cluster's name in dashboards
     #[arg(long, value_name = "NAME", default_value = "kafka")]
     cluster: String,
-    /// Whose dashboards are to work: they ask for names and labels of their own
+    /// The dashboards to support; each kind expects its own metric names and labels
     #[arg(long = "for", value_name = "DASHBOARDS", value_enum, default_value_t = Dashboards::Ottla)]
     dashboards: Dashboards,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
 enum Dashboards {
-    /// That of `ottla generate grafana`, those of Grafana's mixin, and of kafka_exporter
+    /// The dashboards of `ottla generate grafana`, Grafana's mixin and kafka_exporter
     Ottla,
     Confluent,
     Strimzi,
-    /// Those for Strimzi's metrics reporter
+    /// Dashboards for Strimzi's metrics reporter
     StrimziReporter,
     Kminion,
     Redpanda,
@@ -56,7 +56,7 @@ pub(super) fn run(verb: &GenerateVerb) -> ExitCode {
         GenerateVerb::Grafana => match grafana::dashboard() {
             Ok(dashboard) => answer(&dashboard),
             Err(error) => {
-                complain(&format!("the dashboard cannot be made: {error}"));
+                complain(&format!("failed to generate the dashboard: {error}"));
                 ExitCode::from(EXIT_FAILED)
             }
         },

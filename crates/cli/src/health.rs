@@ -88,7 +88,7 @@ fn speaks_kafka(address: &str, timeout: Duration) -> Result<String, String> {
         Ok(response) if response.error_code == 0 => Ok(format!("healthy: {address} speaks Kafka")),
         // A TLS listener returns this error to plaintext clients.
         Ok(response) if response.error_code == model::ErrorCode::SecurityDisabled.code() => {
-            Ok(format!("healthy: {address} speaks Kafka within TLS"))
+            Ok(format!("healthy: {address} speaks Kafka over TLS"))
         }
         Ok(response) => Err(failed(&model::ErrorCode::from_code(response.error_code))),
         Err(error) => Err(failed(&error)),

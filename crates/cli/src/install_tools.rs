@@ -11,7 +11,7 @@ use super::EXIT_FAILED;
 
 #[derive(Args, Debug)]
 pub(super) struct InstallArgs {
-    /// Where the links go, best a directory in your PATH
+    /// The directory for the links, preferably one in your PATH
     #[arg(value_name = "DIR")]
     dir: PathBuf,
     /// Replace files that are not links to ottla
@@ -23,7 +23,7 @@ pub(super) fn run(args: &InstallArgs) -> ExitCode {
     let installed = match std::env::current_exe() {
         Ok(program) => kafka_tools::install::install(&args.dir, &program, args.force),
         Err(error) => {
-            complain(&format!("error: where this program lies is not known: {error}"));
+            complain(&format!("error: failed to find the path of this executable: {error}"));
             return ExitCode::from(EXIT_FAILED);
         }
     };

@@ -49,108 +49,95 @@ const LONG_ABOUT: &str = "A Kafka-compatible broker in one binary.\n\n\
     Without arguments, ottla starts one node on localhost:9092 that keeps its data in ./ottla-data. Any Kafka client and \
     all kafka-*.sh tools work with it. Configuration keys are Kafka's own.";
 
-const EXAMPLES: &str = "Examples:\n  \
-    ottla                                             start on localhost:9092, data in ./ottla-data\n  \
-    ottla serve --data-dir /var/lib/ottla             keep the data elsewhere\n  \
-    ottla serve --override listeners=PLAINTEXT://0.0.0.0:9092 \\\n              \
-    --override advertised.listeners=PLAINTEXT://kafka.example.org:9092\n                                                    \
-    let other machines connect\n  \
-    ottla serve --config server.properties            start with a configuration of Apache Kafka\n  \
-    ottla dev -n 3                                    start three brokers in this terminal\n  \
-    ottla config check --config ottla.toml            look for mistakes without starting\n  \
-    ottla config explain log.retention.ms             what a key means, and what it is set to\n  \
-    ottla topic create orders                         make a topic\n  \
-    echo hello | ottla produce orders                 write a record\n  \
-    ottla consume orders                              read what is there\n  \
-    KAFKA_NUM_PARTITIONS=3 ottla                      set a key by environment variable";
+const EXAMPLES: &str = "Examples:\n  ottla                                             start on localhost:9092, data in ./ottla-data\n  ottla serve --data-dir /var/lib/ottla             use another data directory\n  ottla serve --override listeners=PLAINTEXT://0.0.0.0:9092 \\\n              --override advertised.listeners=PLAINTEXT://kafka.example.org:9092\n                                                    let other machines connect\n  ottla serve --config server.properties            start with an Apache Kafka configuration\n  ottla dev -n 3                                    start three brokers in this terminal\n  ottla config check --config ottla.toml            validate without starting\n  ottla config explain log.retention.ms             describe a key and show its value\n  ottla topic create orders                         create a topic\n  echo hello | ottla produce orders                 write a record\n  ottla consume orders                              read the topic's records\n  KAFKA_NUM_PARTITIONS=3 ottla                      set a key by environment variable";
 
 #[derive(Subcommand, Debug)]
 enum Verb {
-    /// Start a broker (what ottla alone does)
+    /// Start a broker (the default command)
     #[command(visible_alias = "server", after_help = EXAMPLES)]
     Serve(serve::ServeArgs),
-    /// Start a cluster of brokers on this machine, in one terminal and one directory
+    /// Start a local development cluster in one terminal and one directory
     #[command(
         after_help = "Examples:\n  ottla dev -n 3\n  ottla dev -n 3 --port 19092 --data-dir /tmp/cluster"
     )]
     Dev(dev::DevArgs),
-    /// Look after the directories of a node: what kafka-storage.sh does
+    /// Format, inspect and export a node's log directories, like kafka-storage.sh
     #[command(subcommand)]
     Storage(storage::StorageVerb),
-    /// The entry of the container image: as serve, with a container's defaults and NAME=VALUE arguments
+    /// The container entry point: like serve, with container defaults and NAME=VALUE arguments
     #[command(hide = true)]
     Docker { variables: Vec<String> },
-    /// Make, show, change, copy and delete topics
+    /// Create, inspect, change, copy and delete topics
     #[command(alias = "topics", disable_help_flag = true)]
     Topic(Rest),
-    /// Write records
+    /// Write records to a topic
     #[command(disable_help_flag = true)]
     Produce(Rest),
-    /// Read records, filtered and formatted
+    /// Read records from topics, with filters and formatting
     #[command(disable_help_flag = true)]
     Consume(Rest),
-    /// Show groups, how far behind they are, and move them
+    /// Inspect consumer groups and their lag, and reset their offsets
     #[command(alias = "groups", disable_help_flag = true)]
     Group(Rest),
     /// Show the state, controllers and features of a cluster
     #[command(disable_help_flag = true)]
     Cluster(Rest),
-    /// Show brokers and their disks
+    /// List brokers and their disks; drain and unregister brokers
     #[command(alias = "brokers", disable_help_flag = true)]
     Broker(Rest),
-    /// Show and move partitions, and who leads them
+    /// List, reassign and balance partitions, and elect leaders
     #[command(alias = "partitions", disable_help_flag = true)]
     Partition(Rest),
     /// List and delete unknown objects in tiered storage
     #[command(disable_help_flag = true)]
     Remote(Rest),
-    /// Say what is wrong with a cluster or about to be, and what mends it
+    /// Find problems in a cluster, and show how to fix them
     #[command(disable_help_flag = true)]
     Doctor(Rest),
-    /// Users who log in with SCRAM
+    /// Manage SCRAM users
     #[command(alias = "users", disable_help_flag = true)]
     User(Rest),
-    /// Delegation tokens, with which others log in as you
+    /// Manage delegation tokens, which let others authenticate as you
     #[command(alias = "tokens", disable_help_flag = true)]
     Token(Rest),
-    /// Quotas of users, clients and addresses
+    /// Manage quotas for users, client ids and IP addresses
     #[command(alias = "quotas", disable_help_flag = true)]
     Quota(Rest),
-    /// Transactions, and the end of those that hang
+    /// Inspect transactions, and abort hanging ones
     #[command(alias = "transactions", disable_help_flag = true)]
     Txn(Rest),
-    /// Share groups, which read a topic as a queue
+    /// Manage share groups, which consume a topic as a queue
     #[command(alias = "shares", disable_help_flag = true)]
     Share(Rest),
-    /// Groups of Kafka Streams
+    /// Inspect Kafka Streams groups
     #[command(disable_help_flag = true)]
     Streams(Rest),
-    /// Measure how fast a cluster takes records and gives them back
+    /// Measure produce and consume performance
     #[command(disable_help_flag = true)]
     Bench(Rest),
-    /// Copy a Kafka cluster, with the offsets of its records
+    /// Copy a Kafka cluster, preserving record offsets
     #[command(disable_help_flag = true)]
     Import(Rest),
-    /// Keep how clusters are reached, by name
+    /// Manage named connection profiles
     #[command(alias = "profiles", disable_help_flag = true)]
     Profile(Rest),
-    /// Look at the configuration of a node, and change that of a cluster
+    /// Check a node's configuration; show and change a cluster's
     #[command(subcommand, alias = "configs")]
     Config(ConfigVerb),
-    /// Look at who may do what, and change it
+    /// List, check and change ACLs
     #[command(subcommand, alias = "acls")]
     Acl(acl::AclVerb),
-    /// Make certificates to try TLS with
+    /// Generate TLS certificates for development
     #[command(subcommand)]
     Tls(tls::TlsVerb),
-    /// Make links by whose names ottla does what Kafka's scripts do: kafka-topics.sh and eleven others
+    /// Install links that run ottla as Kafka's scripts: kafka-topics.sh and eleven others
     #[command(after_help = "Examples:\n  ottla install-kafka-tools ~/.local/bin\n  \
                             kafka-topics.sh --bootstrap-server localhost:9092 --list")]
     InstallKafkaTools(install_tools::InstallArgs),
-    /// Print what Prometheus and Grafana need: scrape configuration, alert rules, a dashboard
+    /// Print a Prometheus scrape configuration, alert rules or a Grafana dashboard
     #[command(subcommand)]
     Generate(generate::GenerateVerb),
-    /// Say whether a broker is well: exit code 0 or 1 and one line, for container health checks
+    /// Check whether a broker is healthy: exit code 0 or 1 and one line, for container health checks
     #[command(after_help = "Examples:\n  ottla health\n  ottla health --url http://localhost:9644\n  \
                             ottla health --bootstrap localhost:9092")]
     Health(HealthArgs),
@@ -163,7 +150,7 @@ enum Verb {
 
 #[derive(Subcommand, Debug)]
 enum ConfigVerb {
-    /// Look for mistakes without starting; unknown keys are mistakes here
+    /// Validate the configuration without starting; unknown keys are errors
     #[command(
         after_help = "Examples:\n  ottla config check\n  ottla config check --config server.properties"
     )]
@@ -171,7 +158,7 @@ enum ConfigVerb {
     /// Print a configuration file with every key and its default
     #[command(after_help = "Examples:\n  ottla config defaults > ottla.toml")]
     Defaults,
-    /// Say what a key means, what it takes, and what it is set to
+    /// Describe a configuration key, its valid values and its current value
     #[command(after_help = "Examples:\n  ottla config explain log.retention.ms\n  \
                             ottla config explain retention.ms")]
     Explain {
@@ -180,21 +167,21 @@ enum ConfigVerb {
         #[command(flatten)]
         config: ConfigArgs,
     },
-    /// Show what is set for a topic, broker, group … of a cluster
+    /// Show the configuration of a topic, broker, group or other resource
     #[command(disable_help_flag = true)]
     Get(Rest),
-    /// Set keys of a topic, broker, group … of a cluster
+    /// Set configuration keys of a topic, broker, group or other resource
     #[command(disable_help_flag = true)]
     Set(Rest),
-    /// Take keys of a topic, broker, group … back to their defaults
+    /// Reset configuration keys of a resource to their defaults
     #[command(disable_help_flag = true)]
     Unset(Rest),
-    /// Show in what two topics, brokers … of a cluster differ
+    /// Compare the configurations of two resources, such as two topics
     #[command(disable_help_flag = true)]
     Diff(Rest),
 }
 
-/// What stands behind a verb of `commands`, which reads it itself: its flags are not even made unless it is asked for.
+/// The arguments of a verb that `commands` parses itself, so its flags are built only when it is invoked.
 #[derive(Args, Debug)]
 struct Rest {
     #[arg(hide = true, trailing_var_arg = true, allow_hyphen_values = true)]
@@ -203,23 +190,23 @@ struct Rest {
 
 #[derive(Args, Debug, Default)]
 struct ConfigArgs {
-    /// Configuration file: ottla.toml, or a server.properties of Apache Kafka
+    /// Configuration file: ottla.toml, or an Apache Kafka server.properties
     #[arg(long, short, value_name = "FILE", env = "OTTLA_CONFIG")]
     config: Option<PathBuf>,
-    /// Set one key, over file and environment; may be given many times
+    /// Set a configuration key, overriding the file and the environment; repeatable
     #[arg(long = "override", short, value_name = "KEY=VALUE")]
     overrides: Vec<String>,
-    /// Where the data is kept [default: ./ottla-data]
+    /// The data directory [default: ./ottla-data]
     #[arg(long, short, value_name = "DIR", env = "OTTLA_DATA_DIR")]
     data_dir: Option<PathBuf>,
 }
 
 #[derive(Args, Debug)]
 struct HealthArgs {
-    /// Ask /readyz of this HTTP listener [default: ottla.metrics.listener, or else the first Kafka listener]
+    /// Query /readyz on this HTTP listener [default: ottla.metrics.listener, or else the first Kafka listener]
     #[arg(long, value_name = "URL", conflicts_with = "bootstrap")]
     url: Option<String>,
-    /// Ask this Kafka listener instead
+    /// Query this Kafka listener instead
     #[arg(long, value_name = "HOST:PORT")]
     bootstrap: Option<String>,
     /// How long to wait for each step, in milliseconds

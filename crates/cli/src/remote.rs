@@ -29,10 +29,11 @@ const STORE_KEY: &str = "ottla.remote.storage";
 enum RemoteVerb {
     /// List objects in tiered storage that this cluster does not know
     #[command(
-        after_help = "Run it with the brokers' access to the store: their AWS credentials, or their mounted folder."
+        after_help = "Run this with the brokers' access to the object store: their AWS credentials, or their mounted \
+             directory."
     )]
     ListUnknown(UnknownArgs),
-    /// Delete these objects. Never run it against a restored copy of a cluster that is still in use
+    /// Delete the unknown objects. Never run this against a restored copy of a cluster that is still in use
     #[command(
         after_help = "Examples:\n  ottla remote delete-unknown --dry-run\n  ottla remote delete-unknown orders"
     )]

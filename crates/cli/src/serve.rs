@@ -10,7 +10,7 @@ use super::{ConfigArgs, EXIT_FAILED, explain_start_error, report};
 
 #[derive(Args, Debug)]
 pub(super) struct ServeArgs {
-    /// Stop when standard input ends: for a parent that must not leave a child behind
+    /// Stop when standard input closes, so that the broker does not outlive its parent process
     #[arg(long, hide = true)]
     stop_with_stdin: bool,
     #[command(flatten)]
@@ -24,7 +24,7 @@ pub(super) fn run_as_child(args: ServeArgs) -> ExitCode {
             drop(std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink()));
             // Trigger the normal graceful shutdown.
             if let Err(error) = platform::process::terminate_self() {
-                tracing::error!(%error, "cannot stop with the parent");
+                tracing::error!(%error, "failed to stop after standard input closed");
             }
         });
     }

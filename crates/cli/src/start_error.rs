@@ -33,14 +33,14 @@ fn bind_remedy(name: &str, address: &str, error: &io::Error) -> Option<String> {
         ErrorKind::AddrInUse => {
             let holder = port_holder::find(port);
             let who = holder.map_or_else(|| "another process".to_owned(), |holder| holder.to_string());
-            Some(format!("{who} listens there already: stop it, or listen elsewhere: {elsewhere}"))
+            Some(format!("{who} is already listening there: stop it, or use another port: {elsewhere}"))
         }
         ErrorKind::PermissionDenied => {
-            Some(format!("ports below 1024 need privileges: listen elsewhere: {elsewhere}"))
+            Some(format!("ports below 1024 need privileges; use another port: {elsewhere}"))
         }
         _ => Some(format!(
-            "{address} is no address of this machine: --override listeners={name}://:{port} listens on all, and \
-             advertised.listeners tells clients where to connect"
+            "{address} is not an address of this machine: --override listeners={name}://:{port} listens on all \
+             interfaces, and advertised.listeners tells clients where to connect"
         )),
     }
 }
@@ -49,14 +49,16 @@ fn http_remedy(error: &HttpBindError) -> Option<String> {
     let key = error.key;
     let port = error.address.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok())?;
     let holder = (error.source.kind() == ErrorKind::AddrInUse).then(|| port_holder::find(port)).flatten();
-    let who = holder.map(|holder| format!("{holder} listens there already: ")).unwrap_or_default();
-    Some(format!("{who}--override {key}=localhost:0 takes a free port, --override {key}=none serves none"))
+    let who = holder.map(|holder| format!("{holder} is already listening there: ")).unwrap_or_default();
+    Some(format!(
+        "{who}--override {key}=localhost:0 picks a free port, --override {key}=none disables the listener"
+    ))
 }
 
 fn log_dir_remedy(error: &LogManagerError) -> Option<String> {
     match error {
         LogManagerError::Held { .. } => Some(
-            "a broker runs on this directory already: stop it, or use another directory: --data-dir DIR"
+            "a broker is already running on this directory: stop it, or use another directory: --data-dir DIR"
                 .to_owned(),
         ),
         LogManagerError::OfKafka { .. } => Some("use another directory: --data-dir DIR".to_owned()),
@@ -65,11 +67,11 @@ fn log_dir_remedy(error: &LogManagerError) -> Option<String> {
              --data-dir DIR"
         )),
         LogManagerError::NoneOnline => {
-            Some("no directory could be used, see the log above; --data-dir DIR uses another one".to_owned())
+            Some("no log directory is usable, see the log above; use another directory: --data-dir DIR".to_owned())
         }
         LogManagerError::Io { path, source } => disk_remedy(path, source),
         LogManagerError::Unknown { .. } => {
-            Some("move it away: a log directory holds nothing else".to_owned())
+            Some("move it elsewhere: a log directory must not contain anything else".to_owned())
         }
         _ => None,
     }
@@ -78,14 +80,14 @@ fn log_dir_remedy(error: &LogManagerError) -> Option<String> {
 fn disk_remedy(path: &Path, error: &io::Error) -> Option<String> {
     let path = path.display();
     match error.kind() {
-        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
-            Some(format!("the disk of {path} is full: make space, or use another directory: --data-dir DIR"))
-        }
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Some(format!(
+            "the disk of {path} is full: free some space, or use another directory: --data-dir DIR"
+        )),
         ErrorKind::ReadOnlyFilesystem => Some(format!(
-            "the file system of {path} is read-only: mount it for writing, or use another directory: --data-dir DIR"
+            "the file system of {path} is read-only: mount it read-write, or use another directory: --data-dir DIR"
         )),
         ErrorKind::PermissionDenied => Some(format!(
-            "this user may not write {path}: change its owner, or use another directory: --data-dir DIR"
+            "this user cannot write to {path}: change its owner, or use another directory: --data-dir DIR"
         )),
         ErrorKind::NotADirectory | ErrorKind::AlreadyExists => {
             Some("a file is in the way: remove it, or use another directory: --data-dir DIR".to_owned())
@@ -96,8 +98,7 @@ fn disk_remedy(path: &Path, error: &io::Error) -> Option<String> {
 
 fn io_remedy(error: &io::Error) -> Option<String> {
     const EMFILE: i32 = 24;
-    (error.raw_os_error() == Some(EMFILE))
-        .then(|| "raise the limit of open files: ulimit -n 65536".to_owned())
+    (error.raw_os_error() == Some(EMFILE)).then(|| "raise the open file limit: ulimit -n 65536".to_owned())
 }
 
 #[cfg(test)]

@@ -20,22 +20,22 @@ use logging::output::{answer, complain};
 
 #[derive(Subcommand, Debug)]
 pub(super) enum StorageVerb {
-    /// Give the log directories of a node an identity
+    /// Format a node's log directories with a cluster id and node id
     #[command(
         after_help = "Examples:\n  ottla storage format -t $(ottla storage random-uuid) -c server.properties\n  \
                             ottla storage format -t MkU3OEVBNTcwNTJENDM2Qg -c server.properties --ignore-formatted\n  \
                             ottla storage format --standalone -c server.properties"
     )]
     Format(FormatArgs),
-    /// Say what the log directories belong to
+    /// Show the cluster and node that the log directories belong to
     Info(ConfigArgs),
-    /// Print a new id for a cluster
+    /// Print a new random cluster id
     RandomUuid,
-    /// Make the directories of a stopped node ready for Apache Kafka
+    /// Convert the directories of a stopped node for Apache Kafka
     #[command(after_help = "Examples:\n  ottla storage export-to-kafka -c server.properties\n  \
                             ottla storage export-to-kafka /data/kafka -c server.properties")]
     ExportToKafka(export::ExportArgs),
-    /// Make a stopped controller the only voter, after a majority of the voters is lost for good
+    /// Make a stopped controller the only voter, after a majority of the voters is permanently lost
     #[command(
         after_help = "Stop all controllers first, and recover exactly one of them. The command lists what may be lost before it \
                             changes anything.\n\n\
@@ -52,28 +52,28 @@ pub(super) enum StorageVerb {
 
 #[derive(Args, Debug)]
 pub(super) struct FormatArgs {
-    /// The id that all nodes of the cluster share [default: a new one]
+    /// The cluster id, the same on all nodes [default: a new one]
     #[arg(long, short = 't', value_name = "ID")]
     cluster_id: Option<String>,
-    /// Leave directories alone that have an identity already
+    /// Skip directories that are already formatted
     #[arg(long, short = 'g')]
     ignore_formatted: bool,
-    /// The release whose metadata version the cluster begins with
+    /// The release that determines the initial metadata version
     #[arg(long, short = 'r', value_name = "RELEASE")]
     release_version: Option<String>,
-    /// A feature and the level that the cluster begins with; may be given many times
+    /// The initial level of a feature; repeatable
     #[arg(long, short = 'f', value_name = "NAME=LEVEL")]
     feature: Vec<String>,
-    /// This node alone is the controllers' quorum
+    /// Start a new quorum with this node as its only controller
     #[arg(long, short = 's', conflicts_with_all = ["initial_controllers", "no_initial_controllers"])]
     standalone: bool,
-    /// The controllers that the quorum begins with, as id@host:port:directory-id, separated by commas
+    /// The initial controllers of the quorum, as a comma-separated list of id@host:port:directory-id
     #[arg(long, short = 'I', value_name = "VOTERS", conflicts_with = "no_initial_controllers")]
     initial_controllers: Option<String>,
-    /// This node joins a quorum that there is already
+    /// Join an existing quorum
     #[arg(long, short = 'N')]
     no_initial_controllers: bool,
-    /// A user that the cluster begins with, as SCRAM-SHA-512=[name=NAME,password=PASSWORD]; may be given many times
+    /// An initial user, as SCRAM-SHA-512=[name=NAME,password=PASSWORD]; repeatable
     #[arg(long, short = 'S', value_name = "SCRAM")]
     add_scram: Vec<String>,
     #[command(flatten)]

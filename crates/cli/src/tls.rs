@@ -31,7 +31,7 @@ const PUBLIC: u32 = 0o644;
 
 #[derive(Subcommand, Debug)]
 pub(super) enum TlsVerb {
-    /// Make an authority, a certificate for the nodes of a cluster and one for a client
+    /// Generate a certificate authority (CA), a certificate for a cluster's nodes and one for a client
     #[command(after_help = "Examples:\n  ottla tls dev-certs certificates\n  \
                             ottla tls dev-certs certificates broker-1 broker-2 broker-3")]
     DevCerts(DevCertsArgs),
@@ -39,9 +39,9 @@ pub(super) enum TlsVerb {
 
 #[derive(Args, Debug)]
 pub(super) struct DevCertsArgs {
-    /// Where they are put: ca.pem, node.pem and client.pem. Those that are there already stay
+    /// The directory for ca.pem, node.pem and client.pem. Existing files are kept
     dir: PathBuf,
-    /// Names and addresses of the nodes, beside localhost
+    /// Host names and IP addresses of the nodes, in addition to localhost
     hosts: Vec<String>,
 }
 
@@ -59,10 +59,10 @@ fn make(dir: &Path, hosts: &[String]) -> io::Result<String> {
     let place = |name: &str| dir.join(name).display().to_string();
     let (authority, node, client) = (place(AUTHORITY), place(NODE), place(CLIENT));
     if dir.join(AUTHORITY).exists() {
-        return Ok(format!("{authority} and what it has signed are there already\n"));
+        return Ok(format!("{authority} and the certificates that it signed already exist\n"));
     }
     if let Some(name) = [NODE, CLIENT].into_iter().find(|name| dir.join(name).exists()) {
-        let reason = format!("{name} is there without {AUTHORITY}: remove it, or take another directory");
+        let reason = format!("{name} exists without {AUTHORITY}: remove it, or use another directory");
         return Err(io::Error::other(reason));
     }
     let failed = |error| io::Error::other(format!("failed to generate a certificate: {error}"));
@@ -77,10 +77,10 @@ fn make(dir: &Path, hosts: &[String]) -> io::Result<String> {
     // Written last, so that its presence implies that the other files are complete.
     write(dir, AUTHORITY, &signer.certificate(), PUBLIC)?;
     Ok(format!(
-        "{authority}: the authority, for ssl.truststore.location\n\
-         {node}: key and certificate of the nodes, CN=node, for ssl.keystore.location\n\
-         {client}: key and certificate of a client, CN=client\n\
-         They are valid for a year. Take others where it matters: whoever has node.pem is any of your nodes.\n"
+        "{authority}: the CA certificate, for ssl.truststore.location\n{node}: the nodes' key and \
+         certificate, CN=node, for ssl.keystore.location\n{client}: a client's key and certificate, \
+         CN=client\nThey are valid for a year. Do not use them in production: anyone who has node.pem can \
+         impersonate any node.\n"
     ))
 }
 

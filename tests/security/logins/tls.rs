@@ -152,7 +152,7 @@ fn a_check_of_the_configuration_says_what_certificates_there_are() {
     };
     let found = check(&certificates.issue("broker", "/CN=broker"));
     let said = String::from_utf8_lossy(&found.stdout).into_owned();
-    assert!(said.starts_with("listener SSL: certificate of CN=broker, for "), "{found:?}");
+    assert!(said.starts_with("listener SSL: certificate of CN=broker, valid for "), "{found:?}");
     let missing = check("/nonexistent/node.pem");
     assert_eq!(missing.status.code(), Some(2), "{missing:?}");
     assert!(String::from_utf8_lossy(&missing.stderr).contains("/nonexistent/node.pem"), "{missing:?}");

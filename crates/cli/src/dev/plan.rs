@@ -142,7 +142,7 @@ impl Plan {
                     let holder =
                         port_holder::find(port).map_or(String::new(), |holder| format!(" by {holder}"));
                     return Err(format!(
-                        "port {port} is in use{holder}; choose others with --port and another --data-dir"
+                        "port {port} is in use{holder}; choose other ports with --port and another --data-dir"
                     ));
                 }
             }
@@ -176,7 +176,7 @@ fn check_kept(ports: &[Ports], count: u16, port: Option<u16>, dir: &Path) -> Res
     let first = ports.first().map_or(0, |ports| ports.kafka);
     if ports.len() != usize::from(count) {
         return Err(format!(
-            "{} holds a cluster of {} nodes; say -n {}, or take another --data-dir",
+            "{} holds a cluster of {} nodes; pass -n {}, or use another --data-dir",
             dir.display(),
             ports.len(),
             ports.len()
@@ -184,7 +184,7 @@ fn check_kept(ports: &[Ports], count: u16, port: Option<u16>, dir: &Path) -> Res
     }
     match port.filter(|port| *port != 0 && *port != first) {
         Some(port) => Err(format!(
-            "{} holds a cluster whose first port is {first}, not {port}; take another --data-dir",
+            "{} holds a cluster whose first port is {first}, not {port}; use another --data-dir",
             dir.display()
         )),
         None => Ok(()),

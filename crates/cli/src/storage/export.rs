@@ -18,13 +18,13 @@ use properties::missing_for_kafka;
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportArgs {
-    /// Make a copy here and leave the log directories alone. Without it these are made ready themselves, and nothing is copied
+    /// Export a copy to this directory and leave the log directories unchanged [default: convert them in place]
     #[arg(value_name = "DIR")]
     to: Option<PathBuf>,
-    /// Of several controllers: begin with the metadata that another one was exported with, a *.checkpoint file
+    /// With several controllers: use the metadata snapshot (a *.checkpoint file) exported from another one
     #[arg(long, value_name = "FILE")]
     snapshot: Option<PathBuf>,
-    /// Export although topics use tiered storage. Kafka then serves only the records on the local disks
+    /// Export even if topics use tiered storage. Kafka then serves only the records on the local disks
     #[arg(long)]
     abandon_remote_records: bool,
     #[command(flatten)]
@@ -58,7 +58,7 @@ pub(super) fn export(config: &Config, options: &ExportOptions) -> Result<Vec<Str
     let mut metadata = MetadataExport::read(&fs, &metadata_dir, cluster_id, clock::now).map_err(text)?;
     if let Some(snapshot) = &options.snapshot {
         let of_controller =
-            metadata.as_mut().ok_or("--snapshot is for controllers, and this node is none")?;
+            metadata.as_mut().ok_or("--snapshot applies only to controllers, and this node is not one")?;
         of_controller.take_snapshot(snapshot).map_err(text)?;
     }
     if let Some(topics) = metadata.as_ref().and_then(MetadataExport::tiered_topics)
@@ -78,9 +78,9 @@ pub(super) fn export(config: &Config, options: &ExportOptions) -> Result<Vec<Str
     if let Some(metadata) = metadata.as_ref().filter(|metadata| metadata.voters().len() > 1) {
         let id = metadata.id();
         lines.push(format!(
-            "This controller's metadata ends at offset {} of epoch {}. All controllers must say the same before the first of them \
-             starts. Where one says less, export it with --snapshot FILE: the file of the one that says most, \
-             __cluster_metadata-0/{:020}-{:010}.checkpoint",
+            "This controller's metadata ends at offset {} of epoch {}. All controllers must report the same \
+             before any of them starts. Export a controller that is behind with --snapshot FILE, using this file \
+             from the most advanced one: __cluster_metadata-0/{:020}-{:010}.checkpoint",
             id.end_offset, id.epoch, id.end_offset.0, id.epoch.0
         ));
     }
@@ -89,7 +89,7 @@ pub(super) fn export(config: &Config, options: &ExportOptions) -> Result<Vec<Str
         missing.extend(properties::log_dirs(config));
     }
     if !settings.is_empty() || !missing.is_empty() {
-        lines.push("Its server.properties must say:".to_owned());
+        lines.push("Its server.properties must contain:".to_owned());
         lines.extend(settings.into_iter().chain(missing).map(|line| format!("  {line}")));
     }
     Ok(lines)
@@ -113,7 +113,7 @@ fn limits(config: &Config, metadata: Option<&MetadataExport>) -> Vec<String> {
         format!("Tiered storage is turned off, and Kafka serves only the local records of: {topics}.")
     });
     let groups = metadata.groups_losing_settings().map(|groups| {
-        format!("Kafka 3.9 has no group settings, so those of these groups are left out: {groups}.")
+        format!("Kafka 3.9 has no group configuration, so that of these groups is omitted: {groups}.")
     });
     [release, tiered, groups].into_iter().flatten().collect()
 }
@@ -126,8 +126,8 @@ fn stopped_dirs(config: &Config, fs: &dyn Fs) -> Result<Vec<StoppedDir>, String>
     match dirs.iter().find(|dir| with_logs.iter().any(|path| path == dir.path()) && !dir.is_clean(fs)) {
         None => Ok(dirs),
         Some(unclean) => Err(format!(
-            "the node was not stopped cleanly, so that records may be missing in the files of {}: start it once and stop it with \
-             SIGTERM",
+            "the node was not stopped cleanly, so records may be missing from the files in {}: start it once and \
+             stop it with SIGTERM",
             unclean.path().display()
         )),
     }
@@ -146,7 +146,7 @@ fn make_ready(
     let mut lines: Vec<String> =
         dirs.iter().map(|dir| format!("Apache Kafka can start on {}.", dir.path().display())).collect();
     lines.extend(kept.map(|kept| {
-        format!("Ottla's own metadata is kept in {}; remove it when you have no use for it.", kept.display())
+        format!("Ottla's own metadata is kept in {}; remove it when you no longer need it.", kept.display())
     }));
     Ok(lines)
 }
@@ -161,7 +161,7 @@ fn copy(
 ) -> Result<(Vec<String>, Vec<String>), String> {
     let is_free = std::fs::read_dir(to).map_or(true, |mut entries| entries.next().is_none());
     if !is_free {
-        return Err(format!("{} is not empty: name a new directory", to.display()));
+        return Err(format!("{} is not empty: specify a new directory", to.display()));
     }
     std::fs::create_dir_all(to).map_err(|error| format!("{}: {error}", to.display()))?;
     let to = to.canonicalize().map_err(|error| format!("{}: {error}", to.display()))?;

@@ -129,8 +129,8 @@ fn cluster_id(wish: &Wish, formatted: Option<&MetaProperties>) -> Result<String,
         Ok(asked.clone())
     } else {
         Err(format!(
-            "--cluster-id {asked:?} is no id: take up to {CLUSTER_ID_BYTES_MAX} letters and digits, such as \
-             `ottla storage random-uuid` prints"
+            "--cluster-id {asked:?} is not a valid id: use up to {CLUSTER_ID_BYTES_MAX} letters and digits, such \
+             as the output of `ottla storage random-uuid`"
         ))
     }
 }

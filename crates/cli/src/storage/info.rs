@@ -48,7 +48,7 @@ pub(super) fn info(config: &Config) -> Result<Vec<String>, String> {
         for other in &found {
             if (&other.cluster_id, other.node_id) != (cluster_id, *node_id) {
                 problems.push(format!(
-                    "one directory is of node {} in cluster {cluster_id}, another one of node {} in cluster {}",
+                    "one directory belongs to node {} in cluster {cluster_id}, another to node {} in cluster {}",
                     node_id.0, other.node_id.0, other.cluster_id
                 ));
             }
@@ -78,16 +78,17 @@ fn of_kafka(config: &Config, fs: &RealFs, lines: &mut Vec<String>, problems: &mu
     let mut dirs = config.log_dirs().into_iter();
     if config.has_role(BROKER) && dirs.any(|dir| !dir.join(CLEAN_SHUTDOWN).exists()) {
         lines.push(
-            "  Not stopped cleanly, or still running: the start checks what was written last".to_owned(),
+            "  Not stopped cleanly, or still running: the next start verifies the most recent writes"
+                .to_owned(),
         );
     }
-    problems.extend(obstacles.iter().map(|obstacle| format!("This cannot be taken over: {obstacle}")));
+    problems.extend(obstacles.iter().map(|obstacle| format!("Ottla cannot take over this data: {obstacle}")));
     // A keystore that was set at run time replaces the one in the file.
     let dynamic = survey.map(|survey| DynamicBrokerConfigs::of(&survey.image, BrokerId(config.node_id())));
     let unusable = certificates(&config.with_listeners_of(&dynamic.unwrap_or_default())).err();
     problems.extend(unusable.map(|reason| format!("A TLS listener cannot start: {reason}")));
     if problems.is_empty() {
-        lines.push("The next start takes this over.".to_owned());
+        lines.push("The next start takes over this data.".to_owned());
     }
 }
 

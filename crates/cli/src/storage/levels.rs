@@ -30,7 +30,7 @@ impl Levels {
         let metadata_version = match (&wish.release_version, of_feature) {
             (Some(_), Some(_)) => {
                 return Err(format!(
-                    "--release-version and --feature {METADATA_VERSION}: give one of the two"
+                    "--release-version and --feature {METADATA_VERSION} cannot be used together"
                 ));
             }
             (Some(release), None) => named(release, allowed)?,
@@ -83,21 +83,21 @@ fn named(release: &str, allowed: FeatureLevels) -> Result<MetadataVersion, Strin
     let highest = feature(METADATA_VERSION).map_or(0, |feature| feature.max_level(allowed));
     MetadataVersion::named(release).filter(|version| version.level <= highest).ok_or_else(|| {
         let newest = MetadataVersion::newest().name;
-        format!("--release-version {release}: a cluster can begin with 3.3-IV3 to {newest}")
+        format!("--release-version {release}: expected a version from 3.3-IV3 to {newest}")
     })
 }
 
 fn parse(pair: &str, allowed: FeatureLevels) -> Result<(&'static Feature, i16), String> {
     let parsed = pair.split_once('=').and_then(|(name, level)| Some((name, level.parse::<i16>().ok()?)));
     let Some((name, level)) = parsed else {
-        return Err(format!("--feature {pair}: write it as name=level"));
+        return Err(format!("--feature {pair}: expected name=level"));
     };
     let Some(feature) = feature(name) else {
-        return Err(format!("--feature {pair}: there is no feature {name} here"));
+        return Err(format!("--feature {pair}: unknown feature {name}"));
     };
     let (min, max) = (feature.min_level, feature.max_level(allowed));
     if !(min..=max).contains(&level) {
-        return Err(format!("--feature {pair}: {name} has the levels {min} to {max}"));
+        return Err(format!("--feature {pair}: {name} supports levels {min} to {max}"));
     }
     Ok((feature, level))
 }

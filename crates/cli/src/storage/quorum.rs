@@ -105,8 +105,8 @@ fn initial_controllers(text: &str, listener_name: &str) -> Result<Vec<Voter>, St
     for text in texts {
         let voter = parse(text, listener_name).ok_or_else(|| {
             format!(
-                "--initial-controllers: {text} is no controller: write it as id@host:port:directory-id, with a directory id \
-                 such as `ottla storage random-uuid` prints"
+                "--initial-controllers: invalid controller {text}: expected id@host:port:directory-id, with a \
+                 directory id from `ottla storage random-uuid`"
             )
         })?;
         if voters.iter().any(|known| known.id == voter.id) {

@@ -19,7 +19,7 @@ pub(super) fn users(asked: &[String]) -> Result<Vec<UserScramCredentialRecord>, 
 }
 
 fn parse(asked: &str) -> Result<UserScramCredentialRecord, String> {
-    const SHAPE: &str = "write it as 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'";
+    const SHAPE: &str = "expected 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'";
     let (mechanism, rest) = asked.trim().split_once('=').ok_or(SHAPE)?;
     let mechanism = ScramMechanism::from_name(mechanism)
         .ok_or_else(|| format!("the mechanism {mechanism} is not supported"))?;
@@ -29,14 +29,20 @@ fn parse(asked: &str) -> Result<UserScramCredentialRecord, String> {
     for setting in settings.split(',') {
         let (key, value) = setting.split_once('=').ok_or(SHAPE)?;
         let value = value.strip_prefix('"').and_then(|value| value.strip_suffix('"')).unwrap_or(value);
-        let bytes = || STANDARD.decode(value).map_err(|_| format!("{key} is no base64"));
+        let bytes = || STANDARD.decode(value).map_err(|_| format!("{key} is not valid base64"));
         match key {
             "name" => name = Some(value),
             "password" => password = Some(value).filter(|value| !value.is_empty()),
             "salt" => salt = Some(bytes()?),
             "saltedpassword" => salted_password = Some(bytes()?),
-            "iterations" => iterations = value.parse().map_err(|_| "iterations is no number".to_owned())?,
-            _ => return Err(format!("{key} is none of name, password, salt, saltedpassword and iterations")),
+            "iterations" => {
+                iterations = value.parse().map_err(|_| "iterations is not a number".to_owned())?
+            }
+            _ => {
+                return Err(format!(
+                    "unknown key {key}: expected name, password, salt, saltedpassword or iterations"
+                ));
+            }
         }
     }
     let name = name.ok_or("name is missing")?;
@@ -50,7 +56,7 @@ fn parse(asked: &str) -> Result<UserScramCredentialRecord, String> {
             (salt, salted)
         }
         (None, Some(salted), Some(salt)) => (salt, salted),
-        (None, Some(_), None) => return Err("saltedpassword needs its salt".to_owned()),
+        (None, Some(_), None) => return Err("saltedpassword requires salt".to_owned()),
         (None, None, _) => return Err("password is missing".to_owned()),
     };
     let keys = mechanism.keys(&salted).ok_or("the password is empty")?;

@@ -63,7 +63,7 @@ fn a_copy_shares_the_segments_that_nobody_writes_to_and_leaves_the_original_alon
         assert_eq!(fs::read(copy.join(name)).unwrap(), fs::read(data.join(name)).unwrap());
     }
     let again = export(&config, &ExportOptions { to: Some(copy), ..ExportOptions::default() }).unwrap_err();
-    assert!(again.ends_with("is not empty: name a new directory"), "{again}");
+    assert!(again.ends_with("is not empty: specify a new directory"), "{again}");
 }
 
 #[test]
