@@ -32,7 +32,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
 }
 
 fn check(options: &Options) -> Outcome {
-    options.check_help("This tool helps to manage acls on kafka.")?;
+    options.check_help("Lists, adds and removes ACLs.")?;
     match options.count(&[opt::BOOTSTRAP_SERVER, opt::BOOTSTRAP_CONTROLLER]) {
         0 => return usage("One of --bootstrap-server or --bootstrap-controller must be specified"),
         1 => {}

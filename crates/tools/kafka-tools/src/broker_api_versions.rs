@@ -28,7 +28,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
 
 fn run(arguments: &[String], console: &mut Console) -> Outcome {
     let options = Options::parse(opt::ALL, arguments)?;
-    options.check_help("This tool helps to retrieve broker version information.")?;
+    options.check_help("Prints the API versions that each broker supports.")?;
     options.require(&[opt::BOOTSTRAP_SERVER])?;
     let properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;
     let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "admin-1")?;

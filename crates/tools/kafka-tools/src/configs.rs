@@ -17,8 +17,7 @@ use options as opt;
 
 pub(crate) const TOOL: Tool = Tool { name: "kafka-configs", options: opt::ALL, main };
 
-const ABOUT: &str = "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip, \
-                     client-metrics or group";
+const ABOUT: &str = "Prints and changes configs, quotas and SCRAM credentials.";
 
 fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let done = run(arguments, console);

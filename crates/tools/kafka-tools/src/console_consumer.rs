@@ -35,8 +35,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
         Ok(options) => options,
         Err(error) => return usage(error.message()),
     };
-    options
-        .check_help("This tool helps to read data from Kafka topics and outputs it to standard output.")?;
+    options.check_help("Prints records from topics to standard output.")?;
     check(&options)?;
     let settings = settings(&options, console)?;
     let wish = Wish {

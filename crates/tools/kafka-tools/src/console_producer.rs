@@ -55,7 +55,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
 }
 
 fn check(options: &Options, console: &mut Console) -> Outcome {
-    options.check_help("This tool helps to read data from standard input and publish it to Kafka.")?;
+    options.check_help("Writes each line of standard input to a topic.")?;
     options.require(&[opt::TOPIC])?;
     let both = |old: &Opt, new: &Opt| options.has(old) && options.has(new);
     for (old, new) in &RENAMED {

@@ -63,8 +63,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
 }
 
 fn check(options: &Options, console: &mut Console) -> Outcome {
-    options
-        .check_help("This tool helps to list, describe, delete and manage the offsets of consumer groups.")?;
+    options.check_help("Inspects and deletes consumer groups, and resets their offsets.")?;
     if !options.has(&opt::VALIDATE_REGEX) {
         options.require(&[opt::BOOTSTRAP_SERVER])?;
     }

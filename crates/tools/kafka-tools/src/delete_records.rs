@@ -27,7 +27,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
 
 fn run(arguments: &[String], console: &mut Console) -> Outcome {
     let options = Options::parse(opt::ALL, arguments)?;
-    let about = "This tool helps to delete records of the given partitions down to the specified offset.";
+    let about = "Deletes the records before a given offset.";
     options.check_help(about)?;
     options.require(&[opt::BOOTSTRAP_SERVER, opt::OFFSET_JSON_FILE])?;
     let properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;

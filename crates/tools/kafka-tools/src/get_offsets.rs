@@ -15,7 +15,7 @@ use options as opt;
 
 pub(crate) const TOOL: Tool = Tool { name: "kafka-get-offsets", options: opt::ALL, main };
 
-const ABOUT: &str = "An interactive shell for getting topic-partition offsets.";
+const ABOUT: &str = "Prints partition offsets.";
 /// Named values of `--time`, with their protocol codes.
 const TIMES: [(&str, i64); 6] = [
     ("latest", -1),

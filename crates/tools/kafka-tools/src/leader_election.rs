@@ -15,8 +15,7 @@ use options as opt;
 
 pub(crate) const TOOL: Tool = Tool { name: "kafka-leader-election", options: opt::ALL, main };
 
-const ABOUT: &str = "This tool attempts to elect a new leader for a set of topic partitions. The type of elections \
-                     supported are preferred replicas and unclean replicas.";
+const ABOUT: &str = "Triggers preferred or unclean leader elections.";
 
 fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let done = run(arguments, console);

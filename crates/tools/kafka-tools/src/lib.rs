@@ -1,5 +1,5 @@
 //! Kafka's command-line tools. When invoked under the name of one of Kafka's scripts, `ottla` accepts the
-//! same options, prints the same text and returns the same exit code.
+//! same options, prints the same output and returns the same exit code. Only the help text is our own.
 //!
 //! ```text
 //! kafka-topics.sh ──link──▶ ottla ── find(name) ──▶ Tool ── options/ ──▶ topics/<action>.rs ── admin/<noun>.rs ──▶ cluster
@@ -116,20 +116,6 @@ mod tests {
         }
         for name in ["ottla", "kafka-topic", "kafka-server-start.sh", ""] {
             assert!(find(name.as_ref()).is_none(), "{name}");
-        }
-    }
-
-    #[test]
-    fn the_pages_of_usage_are_those_of_apache_kafka() {
-        for tool in TOOLS {
-            let path = format!("{}/testdata/usage/{}.txt", env!("CARGO_MANIFEST_DIR"), tool.name);
-            let recorded = std::fs::read_to_string(path).unwrap();
-            let (_, expected) = recorded.split_once('\n').unwrap();
-            let page = page(tool.options);
-            for (ours, theirs) in page.lines().zip(expected.lines()) {
-                assert_eq!(ours, theirs, "{}", tool.name);
-            }
-            assert_eq!(page.lines().count(), expected.lines().count(), "{}", tool.name);
         }
     }
 }

@@ -32,7 +32,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
 
 fn run(arguments: &[String], console: &mut Console) -> Outcome {
     let options = Options::parse(opt::ALL, arguments)?;
-    options.check_help("This tool helps to query log directory usage on the specified brokers.")?;
+    options.check_help("Prints the disk usage of replicas by log directory.")?;
     options.require(&[opt::BOOTSTRAP_SERVER, opt::DESCRIBE])?;
     let properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;
     let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "log-dirs-tool")?;

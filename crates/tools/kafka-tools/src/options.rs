@@ -111,8 +111,8 @@ impl std::fmt::Display for Opt {
 }
 
 /// Every tool accepts `--help` and `--version`.
-pub(crate) const HELP: Opt = Opt::flag("help", "Print usage information.");
-pub(crate) const VERSION: Opt = Opt::flag("version", "Display Kafka version.");
+pub(crate) const HELP: Opt = Opt::flag("help", "Print this help.");
+pub(crate) const VERSION: Opt = Opt::flag("version", "Print the emulated Kafka version.");
 
 /// Declares a tool's options as constants, and a list `ALL` of them.
 #[macro_export]

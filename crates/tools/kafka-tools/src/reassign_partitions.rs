@@ -53,7 +53,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
 }
 
 fn check(options: &Options) -> Outcome {
-    options.check_help("This tool helps to move topic partitions between replicas.")?;
+    options.check_help("Moves replicas between brokers and log directories.")?;
     let mut given = ACTIONS.iter().filter(|action| options.has(action));
     let (Some(action), None) = (given.next(), given.next()) else {
         let actions = join(ACTIONS.iter().map(|action| format!("--{}", action.name)), ", ");

@@ -48,7 +48,7 @@ fn check(options: &Options, console: &mut Console) -> Outcome {
     if options.is_empty() {
         return usage("Create, delete, describe, or change a topic.");
     }
-    options.check_help("This tool helps to create, delete, describe, or change a topic.")?;
+    options.check_help("Lists, describes, creates, alters and deletes topics.")?;
     if options.count(&ACTIONS) != 1 {
         return usage(
             "Command must include exactly one action: --list, --describe, --create, --alter or --delete",

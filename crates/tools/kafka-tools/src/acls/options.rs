@@ -1,4 +1,4 @@
-//! Options of `kafka-acls.sh`. The descriptions and usage page are Apache Kafka's.
+//! Options of `kafka-acls.sh`. Names and defaults match Apache Kafka's.
 
 use crate::options::Opt;
 
@@ -6,83 +6,54 @@ const PATTERN_TYPES: &[&str] = &["UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED
 
 crate::options! {
     BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "server to connect to",
-        "A list of host/port pairs to use for establishing the connection to the Kafka cluster. This list \
-         should be in the form host1:port1,host2:port2,... This config is required for acl management using \
-         admin client API.");
+        "Brokers to contact first, as host:port,...");
     BOOTSTRAP_CONTROLLER = Opt::taking("bootstrap-controller", "controller to connect to",
-        "A list of host/port pairs to use for establishing the connection to the Kafka cluster. This list \
-         should be in the form host1:port1,host2:port2,... This config is required for acl management using \
-         admin client API.");
+        "Controllers to contact instead of brokers, as host:port,...");
     COMMAND_CONFIG = Opt::taking("command-config", "command-config",
-        "A property file containing configs to be passed to Admin Client.").optional();
+        "File of client settings, such as TLS and SASL.").optional();
     TOPIC = Opt::taking("topic", "topic",
-        "topic to which ACLs should be added or removed. A value of '*' indicates ACL should apply to all \
-         topics.");
+        "Select this topic; '*' means every topic.");
     CLUSTER = Opt::flag("cluster",
-        "Add/Remove cluster ACLs.");
+        "Select the cluster resource.");
     GROUP = Opt::taking("group", "group",
-        "Consumer Group to which the ACLs should be added or removed. A value of '*' indicates the ACLs \
-         should apply to all groups.");
+        "Select this group; '*' means every group.");
     TRANSACTIONAL_ID = Opt::taking("transactional-id", "transactional-id",
-        "The transactionalId to which ACLs should be added or removed. A value of '*' indicates the ACLs \
-         should apply to all transactionalIds.");
+        "Select this transactional ID; '*' means every ID.");
     IDEMPOTENT = Opt::flag("idempotent",
-        "Enable idempotence for the producer. This should be used in combination with the --producer \
-         option. Note that idempotence is enabled automatically if the producer is authorized to a \
-         particular transactional-id.");
+        "With --producer, also cover IdempotentWrite on the cluster.");
     DELEGATION_TOKEN = Opt::taking("delegation-token", "delegation-token",
-        "Delegation token to which ACLs should be added or removed. A value of '*' indicates ACL should \
-         apply to all tokens.");
+        "Select this delegation token; '*' means every token.");
     RESOURCE_PATTERN_TYPE = Opt::taking("resource-pattern-type", "",
-        "The type of the resource pattern or pattern filter. When adding acls, this should be a specific \
-         pattern type, e.g. 'literal' or 'prefixed'. When listing or removing acls, a specific pattern type \
-         can be used to list or remove acls from specific resource patterns, or use the filter values of \
-         'any' or 'match', where 'any' will match any pattern type, but will match the resource name \
-         exactly, where as 'match' will perform pattern matching to list or remove all acls that affect the \
-         supplied resource(s). WARNING: 'match', when used in combination with the '--remove' switch, \
-         should be used with care.").one_of(PATTERN_TYPES, "ANY|MATCH|LITERAL|PREFIXED").or("LITERAL");
+        "How resource names match: 'literal' or 'prefixed'. --list and --remove also accept 'any' (this \
+         exact name, of either type) and 'match' (every ACL that applies to the name, so --remove also \
+         deletes wildcard and prefix ACLs).")
+        .one_of(PATTERN_TYPES, "ANY|MATCH|LITERAL|PREFIXED").or("LITERAL");
     ADD = Opt::flag("add",
-        "Indicates you are trying to add ACLs.");
+        "Create ACLs.");
     REMOVE = Opt::flag("remove",
-        "Indicates you are trying to remove ACLs.");
+        "Delete ACLs.");
     LIST = Opt::flag("list",
-        "List ACLs for the specified resource, use --topic <topic> or --group <group> or --cluster to \
-         specify a resource.");
+        "Print the ACLs of the selected resources, or all ACLs.");
     OPERATION = Opt::taking("operation", "",
-        "Operation that is being allowed or denied. Valid operation names are: \n\tRead\n\tDescribeConfigs\
-         \n\tTwoPhaseCommit\n\tCreate\n\tAlterConfigs\n\tDelete\n\tDescribe\n\tAll\n\tWrite\
-         \n\tDescribeTokens\n\tCreateTokens\n\tAlter\n\tClusterAction\n\tIdempotentWrite\n").or("All");
+        "Operation that the ACL covers. Repeatable. One of:\n\tRead\n\tDescribeConfigs\n\tTwoPhaseCommit\
+         \n\tCreate\n\tAlterConfigs\n\tDelete\n\tDescribe\n\tAll\n\tWrite\n\tDescribeTokens\n\tCreateTokens\
+         \n\tAlter\n\tClusterAction\n\tIdempotentWrite\n").or("All");
     ALLOW_PRINCIPAL = Opt::taking("allow-principal", "allow-principal",
-        "principal is in principalType:name format. Note that principalType must be supported by the \
-         Authorizer being used. For example, User:'*' is the wild card indicating all users.");
+        "Principal to allow, such as User:alice. User:'*' means everyone.");
     DENY_PRINCIPAL = Opt::taking("deny-principal", "deny-principal",
-        "principal is in principalType:name format. By default anyone not added through --allow-principal \
-         is denied access. You only need to use this option as negation to already allowed set. Note that \
-         principalType must be supported by the Authorizer being used. For example if you wanted to allow \
-         access to all users in the system but not test-user you can define an ACL that allows access to \
-         User:'*' and specify --deny-principal=User:test@EXAMPLE.COM. AND PLEASE REMEMBER DENY RULES TAKES \
-         PRECEDENCE OVER ALLOW RULES.");
+        "Principal to deny, such as User:bob. A deny overrides any allow.");
     PRINCIPAL = Opt::taking("principal", "principal",
-        "List ACLs for the specified principal. principal is in principalType:name format. Note that \
-         principalType must be supported by the Authorizer being used. Multiple --principal option can be \
-         passed.").optional();
+        "With --list, print only this principal's ACLs. Repeatable.").optional();
     ALLOW_HOST = Opt::taking("allow-host", "allow-host",
-        "Host from which principals listed in --allow-principal will have access. If you have specified \
-         --allow-principal then the default for this option will be set to '*' which allows access from all \
-         hosts.");
+        "Limit --allow-principal to this client address. Any address if omitted.");
     DENY_HOST = Opt::taking("deny-host", "deny-host",
-        "Host from which principals listed in --deny-principal will be denied access. If you have specified \
-         --deny-principal then the default for this option will be set to '*' which denies access from all \
-         hosts.");
+        "Limit --deny-principal to this client address. Any address if omitted.");
     PRODUCER = Opt::flag("producer",
-        "Convenience option to add/remove ACLs for producer role. This will generate ACLs that allows \
-         WRITE,DESCRIBE and CREATE on topic.");
+        "Shorthand for Write, Describe and Create on the topic.");
     CONSUMER = Opt::flag("consumer",
-        "Convenience option to add/remove ACLs for consumer role. This will generate ACLs that allows \
-         READ,DESCRIBE on topic and READ on group.");
+        "Shorthand for Read and Describe on the topic, and Read on the group.");
     FORCE = Opt::flag("force",
-        "Assume Yes to all queries and do not prompt.");
+        "Skip confirmation prompts.");
     USER_PRINCIPAL = Opt::taking("user-principal", "user-principal",
-        "Specifies a user principal as a resource in relation with the operation. For instance one could \
-         grant CreateTokens or DescribeTokens permission on a given user principal.");
+        "Select this user as the resource, for CreateTokens and DescribeTokens.");
 }

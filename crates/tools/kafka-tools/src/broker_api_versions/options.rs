@@ -1,10 +1,10 @@
-//! Options of `kafka-broker-api-versions.sh`. The descriptions and usage page are Apache Kafka's.
+//! Options of `kafka-broker-api-versions.sh`. Names and defaults match Apache Kafka's.
 
 use crate::options::Opt;
 
 crate::options! {
     COMMAND_CONFIG = Opt::taking("command-config", "command config property file",
-        "A property file containing configs to be passed to Admin Client.");
+        "File of client settings, such as TLS and SASL.");
     BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "server(s) to use for bootstrapping",
-        "REQUIRED: The server to connect to.");
+        "Required. Brokers to contact first, as host:port,...");
 }

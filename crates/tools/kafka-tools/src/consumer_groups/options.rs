@@ -1,88 +1,68 @@
-//! Options of `kafka-consumer-groups.sh`. The descriptions and usage page are Apache Kafka's.
+//! Options of `kafka-consumer-groups.sh`. Names and defaults match Apache Kafka's.
 
 use crate::options::Opt;
 
 crate::options! {
     BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "server to connect to",
-        "The server(s) to connect to. REQUIRED for all options except for --validate-regex.");
+        "Brokers to contact first, as host:port,... Only --validate-regex works without it.");
     GROUP = Opt::taking("group", "group id",
-        "The consumer group id.");
+        "Group to act on.");
     TOPIC = Opt::taking("topic", "topic",
-        "The topic whose offset information should be deleted or reset. In `reset-offsets` case, partitions \
-         can be specified using this format: `topic:0,1,2`, where 0,1,2 are the partitions to be included. \
-         Reset-offsets also supports multiple topics.");
+        "Topic for --reset-offsets or --delete-offsets. Repeatable. Write orders:0,1 to select partitions.");
     ALL_TOPICS = Opt::flag("all-topics",
-        "Apply to all topics.");
+        "Act on every topic of the group.");
     LIST = Opt::flag("list",
-        "List all consumer groups.");
+        "Print the names of consumer groups.");
     DESCRIBE = Opt::flag("describe",
-        "Describe consumer group and list offset lag (number of messages not yet processed) related to \
-         given group.");
+        "Print a group's offsets and lag, members or state.");
     ALL_GROUPS = Opt::flag("all-groups",
-        "Apply to all consumer groups.");
+        "Act on every consumer group.");
     DELETE = Opt::flag("delete",
-        "Delete topic partition offsets and ownership information for one or more consumer groups.");
+        "Delete groups and their committed offsets.");
     TIMEOUT = Opt::taking("timeout", "timeout (ms)",
-        "The timeout that can be set for some use cases. For example, it can be used when describing the \
-         group to specify the maximum amount of time in milliseconds to wait before the group stabilizes \
-         (when the group is just created, or is going through some changes).").long().or("30000");
+        "How long to wait for the cluster, in milliseconds.").long().or("30000");
     COMMAND_CONFIG = Opt::taking("command-config", "command config property file",
-        "Property file containing configs to be passed to Admin Client and Consumer.");
+        "File of client settings, such as TLS and SASL.");
     RESET_OFFSETS = Opt::flag("reset-offsets",
-        "Reset offsets of consumer group. Supports one consumer group at a time, and instances should be \
-         inactive\nHas 2 execution options: --dry-run (the default) to plan which offsets to reset, and \
-         --execute to update the offsets. \nAdditionally, the --export option can be used to generate the \
-         offsets in CSV format for export to a file.\nYou must choose one of the following reset \
-         specifications: --to-datetime, --by-duration, --to-earliest, --to-latest, --shift-by, --from-file, \
-         --to-current, --to-offset.\nTo define the scope, use --all-topics or --topic. The scope must be \
-         specified unless you use --from-file.");
+        "Move the committed offsets of an inactive group. Only prints the plan unless --execute is given.\
+         \nNeeds --topic or --all-topics, and one of --to-earliest, --to-latest, --to-current, \
+         --to-offset, --to-datetime, --by-duration and --shift-by; or --from-file alone.");
     DELETE_OFFSETS = Opt::flag("delete-offsets",
-        "Delete offsets of consumer group. Supports one consumer group at a time, and multiple topics.");
+        "Delete one group's committed offsets for --topic.");
     DRY_RUN = Opt::flag("dry-run",
-        "Output offset reset information without executing the operation. Supported operation: \
-         reset-offsets.");
+        "With --reset-offsets, print the plan and change nothing.");
     EXECUTE = Opt::flag("execute",
-        "Execute the offset reset operation. Supported operation: reset-offsets.");
+        "With --reset-offsets, commit the new offsets.");
     EXPORT = Opt::flag("export",
-        "Generate offset reset information in CSV format for export to a file. Supported operation: \
-         reset-offsets.");
+        "With --reset-offsets, print the plan as CSV for --from-file.");
     TO_OFFSET = Opt::taking("to-offset", "offset",
-        "Reset offsets to a specific offset.").long();
+        "Move to this offset.").long();
     FROM_FILE = Opt::taking("from-file", "path to CSV file",
-        "Reset offsets to values defined in CSV file.");
+        "Move to the offsets in this CSV file.");
     TO_DATETIME = Opt::taking("to-datetime", "datetime",
-        "Reset offsets to offset from datetime. Format: 'YYYY-MM-DDThh:mm:ss.sss'");
+        "Move to this time, such as 2025-01-31T12:00:00.000.");
     BY_DURATION = Opt::taking("by-duration", "duration",
-        "Reset offsets by duration from current timestamp. Format: 'PnDTnHnMnS'");
+        "Move to this long ago, such as PT1H30M (ISO 8601).");
     TO_EARLIEST = Opt::flag("to-earliest",
-        "Reset offsets to earliest offset.");
+        "Move to the start of the log.");
     TO_LATEST = Opt::flag("to-latest",
-        "Reset offsets to latest offset.");
+        "Move to the end of the log.");
     TO_CURRENT = Opt::flag("to-current",
-        "Reset offsets to current offset.");
+        "Keep the committed offset.");
     SHIFT_BY = Opt::taking("shift-by", "number-of-offsets",
-        "Reset offsets shifting current offset by 'n', where 'n' can be positive or negative.").long();
+        "Move forward by this many offsets, or back if negative.").long();
     MEMBERS = Opt::flag("members",
-        "Describe members of the group. This option may be used with the --describe option only.\nExample: \
-         --bootstrap-server localhost:9092 --describe --group group1 --members").only_with(&["describe"]);
+        "With --describe, print the members.").only_with(&["describe"]);
     VERBOSE = Opt::flag("verbose",
-        "Provide additional information, if any, when describing the group. This option may be used with \
-         the --describe option only.").only_with(&["describe"]);
+        "With --describe, print more columns.").only_with(&["describe"]);
     OFFSETS = Opt::flag("offsets",
-        "Describe the group and list all topic partitions in the group along with their offset lag. This is \
-         the default sub-action of and may be used with the --describe option only.\nExample: \
-         --bootstrap-server localhost:9092 --describe --group group1 --offsets").only_with(&["describe"]);
+        "With --describe, print offsets and lag. This is the default.").only_with(&["describe"]);
     STATE = Opt::taking("state", "",
-        "When specified with --describe, it displays the state of the group.\nExample: --bootstrap-server \
-         localhost:9092 --describe --group group1 --state\nWhen specified with --list, it displays the \
-         states of the groups. It can also be used to list groups with specific states.\nExample: \
-         --bootstrap-server localhost:9092 --list --state stable,empty\nThis option may be used with \
-         --describe and --list options only.").optional().only_with(&["describe", "list"]);
+        "With --describe, print the group's state. With --list, add a state column; a value such as \
+         stable,empty also filters.").optional().only_with(&["describe", "list"]);
     TYPE = Opt::taking("type", "",
-        "When specified with --list, it displays the types of the groups. It can also be used to list \
-         groups with specific types.\nExample: --bootstrap-server localhost:9092 --list --type \
-         classic,consumer\nThis option may be used with the --list option only.")
+        "With --list, add a type column; a value such as classic,consumer also filters.")
         .optional().only_with(&["list"]);
     VALIDATE_REGEX = Opt::taking("validate-regex", "regex",
-        "Validate the syntax of the regular expression according to the RE2 format.");
+        "Check that a subscription pattern is valid RE2.");
 }

@@ -1,30 +1,24 @@
-//! Options of `kafka-get-offsets.sh`. The descriptions and usage page are Apache Kafka's.
+//! Options of `kafka-get-offsets.sh`. Names and defaults match Apache Kafka's.
 
 use crate::options::Opt;
 
 crate::options! {
     BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "HOST1:PORT1,...,HOST3:PORT3",
-        "REQUIRED. The server(s) to connect to in the form HOST1:PORT1,HOST2:PORT2.");
+        "Required. Brokers to contact first, as host:port,...");
     TOPIC_PARTITIONS = Opt::taking("topic-partitions",
         "topic1:1,topic2:0-3,topic3,topic4:5-,topic5:-3",
-        "Comma separated list of topic-partition patterns to get the offsets for, with the format of \
-         '([^:,]*)(?::(?:([0-9]*)|(?:([0-9]*)-([0-9]*))))?'. The first group is an optional regex for the \
-         topic name, if omitted, it matches any topic name. The section after ':' describes a 'partition' \
-         pattern, which can be: a number, a range in the format of 'NUMBER-NUMBER' (lower inclusive, upper \
-         exclusive), an inclusive lower bound in the format of 'NUMBER-', an exclusive upper bound in the \
-         format of '-NUMBER' or may be omitted to accept all partitions.");
+        "Comma-separated TOPIC:PARTITIONS rules. TOPIC is a regular expression. PARTITIONS is N, N-M, N- \
+         or -M, where M is excluded. An omitted part matches everything.");
     TOPIC = Opt::taking("topic", "topic",
-        "The topic to get the offsets for. It also accepts a regular expression. If not present, all \
-         authorized topics are queried. Cannot be used if --topic-partitions is present.");
+        "Topic name or regular expression; all topics if omitted. Conflicts with --topic-partitions.");
     PARTITIONS = Opt::taking("partitions", "partition ids",
-        "Comma separated list of partition ids to get the offsets for. If not present, all partitions of \
-         the authorized topics are queried. Cannot be used if --topic-partitions is present.");
+        "Comma-separated partition numbers; all if omitted. Conflicts with --topic-partitions.");
     TIME = Opt::taking("time",
         "<timestamp> / -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload",
-        "timestamp of the offsets before that. [Note: No offset is returned, if the timestamp greater than \
-         recently committed record timestamp is given.]").or("latest");
+        "Which offset to print: a named one, or the first at or after a Unix time in milliseconds. \
+         Partitions with no such record are omitted.").or("latest");
     COMMAND_CONFIG = Opt::taking("command-config", "config file",
-        "Property file containing configs to be passed to Admin Client.");
+        "File of client settings, such as TLS and SASL.");
     EXCLUDE_INTERNAL_TOPICS = Opt::flag("exclude-internal-topics",
-        "By default, internal topics are included. If specified, internal topics are excluded.");
+        "Skip internal topics.");
 }

@@ -1,4 +1,4 @@
-//! Options of `kafka-leader-election.sh`. The descriptions and usage page are Apache Kafka's.
+//! Options of `kafka-leader-election.sh`. Names and defaults match Apache Kafka's.
 
 use crate::options::Opt;
 
@@ -6,30 +6,22 @@ const ELECTION_TYPES: &[&str] = &["PREFERRED", "UNCLEAN"];
 
 crate::options! {
     BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "host:port",
-        "A hostname and port for the broker to connect to, in the form host:port. Multiple comma separated \
-         URLs can be given. REQUIRED.");
+        "Required. Brokers to contact first, as host:port,...");
     ADMIN_CONFIG = Opt::taking("admin.config", "config file",
-        "(DEPRECATED) Configuration properties files to pass to the admin client. This option will be \
-         removed in a future version. Use --command-config instead.");
+        "Deprecated: use --command-config.");
     COMMAND_CONFIG = Opt::taking("command-config", "Config file",
-        "Config properties file to pass to the admin client.");
+        "File of client settings, such as TLS and SASL.");
     PATH_TO_JSON_FILE = Opt::taking("path-to-json-file", "Path to JSON file",
-        "The JSON file with the list  of partition for which leader elections should be performed. This is \
-         an example format. \n{\"partitions\":\n\t[{\"topic\": \"foo\", \"partition\": 1},\n\t {\"topic\": \
-         \"foobar\", \"partition\": 2}]\n}\nNot allowed if --all-topic-partitions or --topic flags are \
-         specified.");
+        "Select the partitions in this JSON file:\n{\"partitions\": [{\"topic\": \"orders\", \
+         \"partition\": 0}]}\nConflicts with --topic and --all-topic-partitions.");
     TOPIC = Opt::taking("topic", "topic name",
-        "Name of topic for which to perform an election. Not allowed if --path-to-json-file or \
-         --all-topic-partitions is specified.");
+        "Select one partition of this topic. Needs --partition.");
     PARTITION = Opt::taking("partition", "partition id",
-        "Partition id for which to perform an election. REQUIRED if --topic is specified.").integer();
+        "Partition number for --topic.").integer();
     ALL_TOPIC_PARTITIONS = Opt::flag("all-topic-partitions",
-        "Perform election on all of the eligible topic partitions based on the type of election (see the \
-         --election-type flag). Not allowed if --topic or --path-to-json-file is specified.");
+        "Select every partition. Conflicts with --topic and --path-to-json-file.");
     ELECTION_TYPE = Opt::taking("election-type", "election type",
-        "Type of election to attempt. Possible values are \"preferred\" for preferred leader election or \
-         \"unclean\" for unclean leader election. If preferred election is selection, the election is only \
-         performed if the current leader is not the preferred leader for the topic partition. If unclean \
-         election is selected, the election is only performed if there are no leader for the topic \
-         partition. REQUIRED.").one_of(ELECTION_TYPES, "[PREFERRED,UNCLEAN]");
+        "Required. 'preferred' moves leadership back to the first replica. 'unclean' lets an out-of-sync \
+         replica lead a partition that has no leader, which can lose records.")
+        .one_of(ELECTION_TYPES, "[PREFERRED,UNCLEAN]");
 }

@@ -1,18 +1,16 @@
-//! Options of `kafka-log-dirs.sh`. The descriptions and usage page are Apache Kafka's.
+//! Options of `kafka-log-dirs.sh`. Names and defaults match Apache Kafka's.
 
 use crate::options::Opt;
 
 crate::options! {
     BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "The server(s) to use for bootstrapping",
-        "REQUIRED: the server(s) to use for bootstrapping");
+        "Required. Brokers to contact first, as host:port,...");
     COMMAND_CONFIG = Opt::taking("command-config", "Admin client property file",
-        "Property file containing configs to be passed to Admin Client.");
+        "File of client settings, such as TLS and SASL.");
     DESCRIBE = Opt::flag("describe",
-        "Describe the specified log directories on the specified brokers.");
+        "Print log directories and their replicas as JSON.");
     TOPIC_LIST = Opt::taking("topic-list", "Topic list",
-        "The list of topics to be queried in the form \"topic1,topic2,topic3\". All topics will be queried \
-         if no topic list is specified").or("");
+        "Comma-separated topics; all if omitted.").or("");
     BROKER_LIST = Opt::taking("broker-list", "Broker list",
-        "The list of brokers to be queried in the form \"0,1,2\". All brokers in the cluster will be \
-         queried if no broker list is specified").or("");
+        "Comma-separated broker IDs; all if omitted.").or("");
 }

@@ -75,3 +75,44 @@ fn pieces(text: &str, width: usize) -> Vec<String> {
     }
     pieces
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Formats everything on an option's row except its prose: name, argument, default and listed values.
+    fn signature(option: &Opt) -> String {
+        let default = option.default.map(|value| format!(" (default: {value})")).unwrap_or_default();
+        let mut lines = vec![format!("{}{default}", left(option))];
+        lines.extend(option.help.lines().filter(|line| line.starts_with('\t')).map(str::to_owned));
+        lines.join("\n") + "\n"
+    }
+
+    /// `testdata/usage` holds the usage pages of Apache Kafka's tools, reduced to these signatures.
+    #[test]
+    fn options_match_apache_kafka() {
+        for tool in crate::TOOLS {
+            let path = format!("{}/testdata/usage/{}.txt", env!("CARGO_MANIFEST_DIR"), tool.name);
+            let mut options: Vec<&Opt> = tool.options.iter().chain(&[HELP, VERSION]).collect();
+            options.sort_by_key(|option| option.name);
+            let actual: String = options.into_iter().map(signature).collect();
+            assert_eq!(actual, std::fs::read_to_string(path).unwrap(), "{}", tool.name);
+        }
+    }
+
+    #[test]
+    fn page_has_two_sorted_and_wrapped_columns() {
+        let help = "The topic to read. This description is long enough to wrap.";
+        let text = page(&[Opt::taking("topic", "name", help).or("a")]);
+        let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
+        let expected = [
+            "Option                  Description",
+            "------                  -----------",
+            "--help                  Print this help.",
+            "--topic <String: name>  The topic to read. This description is long enough to",
+            "                          wrap. (default: a)",
+            "--version               Print the emulated Kafka version.",
+        ];
+        assert_eq!(lines, expected);
+    }
+}

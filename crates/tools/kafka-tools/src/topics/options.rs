@@ -1,71 +1,59 @@
-//! Options of `kafka-topics.sh`. The descriptions and usage page are Apache Kafka's.
+//! Options of `kafka-topics.sh`. Names and defaults match Apache Kafka's.
 
 use crate::options::Opt;
 
 crate::options! {
     BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "server to connect to",
-        "REQUIRED: The Kafka server to connect to.");
+        "Required. Brokers to contact first, as host:port,...");
     COMMAND_CONFIG = Opt::taking("command-config", "command config property file",
-        "Property file containing configs to be passed to Admin Client.");
+        "File of client settings, such as TLS and SASL.");
     LIST = Opt::flag("list",
-        "List all available topics.");
+        "Print topic names.");
     CREATE = Opt::flag("create",
-        "Create a new topic.");
+        "Create the topic.");
     DELETE = Opt::flag("delete",
-        "Delete a topic.");
+        "Delete the matching topics.");
     ALTER = Opt::flag("alter",
-        "Alter the number of partitions and replica assignment. (To alter topic configurations, the \
-         kafka-configs tool can be used.)");
+        "Add partitions. To change configs, use kafka-configs.sh.");
     DESCRIBE = Opt::flag("describe",
-        "List details for the given topics.");
+        "Print partitions, replicas and config overrides.");
     TOPIC = Opt::taking("topic", "topic",
-        "The topic to create, alter, describe or delete. It also accepts a regular expression, except for \
-         --create option.");
+        "Topic name. Except with --create, it may be a regular expression.");
     TOPIC_ID = Opt::taking("topic-id", "topic-id",
-        "The topic-id to describe.");
+        "With --describe, select the topic by its ID.");
     CONFIG = Opt::taking("config", "name=value",
         concat!(
-            "A topic configuration override for the topic being created. The following is a list of valid \
-             configurations: \n",
+            "With --create, set a topic config. Repeatable. `ottla config explain KEY` describes each key:\
+             \n",
             include_str!("../names/topics.txt"),
-            "See the Kafka documentation for full details on the topic configs. It is supported only in \
-             combination with --create. (To alter topic configurations, the kafka-configs tool can be \
-             used.)",
         ));
     DELETE_CONFIG = Opt::taking("delete-config", "name",
-        "This option is no longer supported and has been deprecated since 4.0");
+        "Deprecated and ignored: use kafka-configs.sh.");
     PARTITIONS = Opt::taking("partitions", "# of partitions",
-        "The number of partitions for the topic being created or altered. If not supplied with --create, \
-         the topic uses the cluster default. (WARNING: If partitions are increased for a topic that has a \
-         key, the partition logic or ordering of the messages will be affected).").integer();
+        "Partition count; the broker's default if --create omits it. Adding partitions changes which \
+         partition a key maps to.").integer();
     REPLICATION_FACTOR = Opt::taking("replication-factor", "replication factor",
-        "The replication factor for each partition in the topic being created. If not supplied, the topic \
-         uses the cluster default.").integer();
+        "Replicas per partition; the broker's default if omitted.").integer();
     REPLICA_ASSIGNMENT = Opt::taking("replica-assignment",
         "broker_id_for_part1_replica1 : broker_id_for_part1_replica2 , broker_id_for_part2_replica1 : broker_id_for_part2_replica2 , ...",
-        "A list of manual partition-to-broker assignments for the topic being created or altered.");
+        "Place replicas by hand: 1:2,2:3 puts partition 0 on brokers 1 and 2, and partition 1 on 2 and 3.");
     UNDER_REPLICATED_PARTITIONS = Opt::flag("under-replicated-partitions",
-        "If set when describing topics, only show under-replicated partitions.");
+        "Describe only partitions with an out-of-sync replica.");
     UNAVAILABLE_PARTITIONS = Opt::flag("unavailable-partitions",
-        "If set when describing topics, only show partitions whose leader is not available.");
+        "Describe only partitions without a live leader.");
     UNDER_MIN_ISR_PARTITIONS = Opt::flag("under-min-isr-partitions",
-        "If set when describing topics, only show partitions whose isr count is less than the configured \
-         minimum.");
+        "Describe only partitions below min.insync.replicas.");
     AT_MIN_ISR_PARTITIONS = Opt::flag("at-min-isr-partitions",
-        "If set when describing topics, only show partitions whose isr count is equal to the configured \
-         minimum.");
+        "Describe only partitions at exactly min.insync.replicas.");
     TOPICS_WITH_OVERRIDES = Opt::flag("topics-with-overrides",
-        "If set when describing topics, only show topics that have overridden configs.");
+        "Describe only topics that set their own configs.");
     IF_EXISTS = Opt::flag("if-exists",
-        "If set when altering or deleting or describing topics, the action will only execute if the topic \
-         exists.");
+        "Succeed even if the topic is missing.");
     IF_NOT_EXISTS = Opt::flag("if-not-exists",
-        "If set when creating topics, the create request will not fail if the topic already exists, but the \
-         request will still be sent.");
+        "With --create, succeed even if the topic exists.");
     EXCLUDE_INTERNAL = Opt::flag("exclude-internal",
-        "Exclude internal topics when listing or describing topics. By default, the internal topics are \
-         included.");
+        "Skip internal topics.");
     PARTITION_SIZE_LIMIT_PER_RESPONSE = Opt::taking("partition-size-limit-per-response",
         "maximum number of partitions per response",
-        "The maximum partition size to be included in one DescribeTopicPartitions response.").integer();
+        "Page size for --describe, in partitions.").integer();
 }
