@@ -1,9 +1,9 @@
-//! Every metric there is: name, type, labels and meaning. The list in `docs/metrics.md` is made from these tables.
+//! The name, type, labels and help text of every metric. The table in `docs/metrics.md` is generated from these.
 //!
-//! Names and labels are those of `jmx_exporter` with its rules for Kafka (`kafka_server_…`, `kafka_network_…`, …) and of
-//! `kafka_exporter` (`kafka_topic_…`, `kafka_consumergroup_…`), which dashboards and alerts know. A few, with capitals in them, are
-//! those that `jmx_exporter` gives without rules: some programs ask for these. What nobody else has begins with `ottla_`. How other
-//! exporters call the same is in `dialect`.
+//! Names and labels follow `jmx_exporter` with its Kafka rules (`kafka_server_…`, `kafka_network_…`, …) and
+//! `kafka_exporter` (`kafka_topic_…`, `kafka_consumergroup_…`), so existing dashboards and alerts work. Names with
+//! capitals are what `jmx_exporter` produces without rules; some tools need them. Ottla's own metrics start with
+//! `ottla_`. Other exporters' names are in `dialect`.
 
 mod cluster;
 mod groups;
@@ -23,7 +23,7 @@ pub use resources::*;
 pub use tiered::*;
 pub use traffic::*;
 
-/// Prometheus' type.
+/// The Prometheus metric type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Counter,
@@ -36,10 +36,10 @@ pub enum Kind {
 pub struct Metric {
     pub name: &'static str,
     pub kind: Kind,
-    /// A sample may leave out the last ones: then it is the sum over them.
+    /// A sample that omits trailing labels is the sum over them.
     pub labels: &'static [&'static str],
     pub help: &'static str,
-    /// Its place in [`all`].
+    /// Position in [`all`].
     pub index: usize,
 }
 
@@ -58,8 +58,8 @@ pub fn all() -> impl Iterator<Item = &'static Metric> {
     lists.into_iter().flatten().copied()
 }
 
-/// Declares metrics: `/// meaning`, `CONSTANT = kind "name" [labels];`. `LIST from N` is all of them, and how many are declared
-/// before.
+/// Declares metrics: `/// meaning`, `CONSTANT = kind "name" [labels];`. `LIST from N` names the list, and gives
+/// the number of metrics declared before it.
 macro_rules! metrics {
     ($list:ident from $first:expr;
      $($(#[doc = $doc:literal])+ $constant:ident = $kind:ident $name:literal [$($label:literal),*];)*) => {

@@ -7,9 +7,10 @@ metrics! {
 
     /// 1 on the active controller, 0 elsewhere.
     ACTIVE_CONTROLLER = Gauge "kafka_controller_kafkacontroller_activecontrollercount" [];
-    /// Partitions without a leader. This and the next are told by the active controller, and 0 elsewhere.
+    /// Partitions without a leader. Reported by the active controller; 0 elsewhere.
     OFFLINE_PARTITIONS = Gauge "kafka_controller_kafkacontroller_offlinepartitionscount" [];
-    /// Partitions that are not led by their preferred replica.
+    /// Partitions that are not led by their preferred replica. Reported by the active controller; 0
+    /// elsewhere.
     PREFERRED_IMBALANCE = Gauge "kafka_controller_kafkacontroller_preferredreplicaimbalancecount" [];
     /// Topics in the cluster.
     GLOBAL_TOPICS = Gauge "kafka_controller_kafkacontroller_globaltopiccount" [];
@@ -19,21 +20,22 @@ metrics! {
     ACTIVE_BROKERS = Gauge "kafka_controller_kafkacontroller_activebrokercount" [];
     /// Brokers that are registered and fenced.
     FENCED_BROKERS = Gauge "kafka_controller_kafkacontroller_fencedbrokercount" [];
-    /// Leaders that were elected since this node started, while it was the active controller.
+    /// Partition leader elections performed by this node as the active controller.
     LEADER_ELECTIONS = Counter "ottla_leader_elections_total" [];
-    /// Of these, those of a replica that was not in sync: committed records may be lost.
+    /// Elections of an out-of-sync replica as leader, which can lose committed records.
     UNCLEAN_ELECTIONS = Counter "kafka_controller_controllerstats_uncleanleaderelections_total" [];
-    /// Milliseconds that commands waited for those before them: quantiles of the last 512.
+    /// Milliseconds that controller commands waited in the queue: quantiles of the last 512.
     CONTROLLER_QUEUE_TIME_MS = Gauge "kafka_controller_controllereventmanager_eventqueuetimems" ["quantile"];
-    /// Milliseconds that they took from then on.
+    /// Milliseconds that controller commands took after leaving the queue.
     CONTROLLER_WORK_TIME_MS = Gauge "kafka_controller_controllereventmanager_eventqueueprocessingtimems" ["quantile"];
     /// 1 if this controller can no longer read or write the metadata log.
     METADATA_ERRORS = Gauge "kafka_controller_kafkacontroller_metadataerrorcount" [];
-    /// Milliseconds for which this controller has lacked a record that its log has; as exact as it is looked at often.
+    /// Milliseconds for which this controller has had an unapplied record in its log. Precision depends on
+    /// the scrape interval.
     METADATA_LAG_MS = Gauge "kafka_controller_kafkacontroller_lastappliedrecordlagms" [];
     /// Offset of the last metadata record that this node has applied.
     LAST_APPLIED_RECORD = Gauge "kafka_server_brokermetadatametrics_last_applied_record_offset" [];
-    /// Id of the active controller, as this node knows it; -1 if it knows none.
+    /// ID of the active controller as known to this node; -1 if unknown.
     RAFT_LEADER = Gauge "kafka_server_raftmetrics_current_leader" [];
     /// Controllers that are in this controller's `controller.quorum.voters` but do not vote, or vote but are not in it.
     VOTERS_MISMATCHED = Gauge "ottla_quorum_voters_mismatched" [];
@@ -41,70 +43,71 @@ metrics! {
     METADATA_ENTRIES_LOST = Gauge "ottla_metadata_entries_lost" [];
     /// Epoch of the metadata quorum's leader.
     RAFT_EPOCH = Gauge "kafka_server_raftmetrics_current_epoch" [];
-    /// Offset behind the last metadata record that is committed.
+    /// Offset after the last committed metadata record.
     RAFT_HIGH_WATERMARK = Gauge "kafka_server_raftmetrics_high_watermark" [];
-    /// Offset behind the last metadata record that is written.
+    /// Offset after the last written metadata record.
     RAFT_LOG_END = Gauge "kafka_server_raftmetrics_log_end_offset" [];
     /// Voters that the active controller has not heard from for 10 seconds. 0 on other nodes.
     UNAVAILABLE_VOTERS = Gauge "ottla_quorum_unavailable_voters" [];
-    /// Always 1, with what this node is in the metadata quorum.
+    /// Always 1. The label is this node's role in the metadata quorum.
     RAFT_STATE = Gauge "kafka_server_raftmetrics_current_state" ["current_state"];
-    /// Whom this node has voted for, or follows; -1 for nobody.
+    /// ID of the node that this node voted for or follows; -1 if none.
     RAFT_VOTE = Gauge "kafka_server_raftmetrics_current_vote" [];
-    /// Metadata records a second that this node wrote as the active controller, over the last minute or so.
+    /// Metadata records per second written as the active controller, over about a minute.
     RAFT_APPEND_RATE = Gauge "kafka_server_raftmetrics_append_records_rate" [];
-    /// Metadata records a second that it got from the active controller.
+    /// Metadata records per second received from the active controller.
     RAFT_FETCH_RATE = Gauge "kafka_server_raftmetrics_fetch_records_rate" [];
-    /// Milliseconds until what the active controller decides is committed, on average over the last 512 times; 0 elsewhere.
+    /// Average metadata commit latency in milliseconds, over the last 512 commits. Reported by the active
+    /// controller; 0 elsewhere.
     RAFT_COMMIT_MS = Gauge "kafka_server_raftmetrics_commit_latency_avg" [];
-    /// Bytes that came back from other controllers, by which this node follows and is followed.
+    /// Bytes received in Raft responses from other controllers.
     RAFT_BYTES_IN = Counter "kafka_server_raftchannelmetrics_incoming_byte_total" [];
-    /// Bytes that were sent to them.
+    /// Bytes sent in Raft requests to other controllers.
     RAFT_BYTES_OUT = Counter "kafka_server_raftchannelmetrics_outgoing_byte_total" [];
-    /// Requests to them.
+    /// Raft requests sent to other controllers.
     RAFT_REQUESTS = Counter "kafka_server_raftchannelmetrics_request_total" [];
-    /// Responses from them.
+    /// Raft responses received from other controllers.
     RAFT_RESPONSES = Counter "kafka_server_raftchannelmetrics_response_total" [];
     /// Connections to other nodes that were dropped because the address led to another node or cluster.
     MISDIRECTED_CONNECTIONS = Counter "ottla_peer_misdirected_connections_total" [];
-    /// Bytes of the newest snapshot of the metadata that this controller has; 0 without one.
+    /// Size in bytes of this controller's newest metadata snapshot; 0 if there is none.
     SNAPSHOT_BYTES = Gauge "kafka_server_snapshotemitter_latestsnapshotgeneratedbytes" [];
-    /// Milliseconds since it was written; not told without one.
+    /// Age in milliseconds of the newest metadata snapshot. Absent if there is none.
     SNAPSHOT_AGE = Gauge "kafka_server_snapshotemitter_latestsnapshotgeneratedagems" [];
-    /// Brokers in the cluster. Told by the active controller alone, as are the next two.
+    /// Brokers in the cluster. Reported only by the active controller.
     BROKERS = Gauge "kafka_brokers" [];
-    /// Always 1, with the id and the address of each broker.
+    /// Always 1. The labels are each broker's ID and address. Reported only by the active controller.
     BROKER_INFO = Gauge "kafka_broker_info" ["id", "address"];
-    /// Always 1, with more of each broker. Told by the active controller alone, as are the next two.
+    /// Always 1. The labels describe each broker. Reported only by the active controller.
     BROKER_DETAILS = Gauge "ottla_broker_info" ["broker", "host", "port", "rack", "is_controller"];
-    /// Always 1, with the cluster.
+    /// Always 1. The labels describe the cluster. Reported only by the active controller.
     CLUSTER_INFO = Gauge "ottla_cluster_info" ["cluster_id", "controller", "brokers", "version"];
-    /// Always 1, with what is said of a topic.
+    /// Always 1. The labels describe each topic. Reported only by the active controller.
     TOPIC_INFO = Gauge "ottla_topic_info" ["topic", "partitions", "replication_factor", "cleanup_policy"];
-    /// Partitions of a topic.
+    /// Partitions of the topic. Reported only by the active controller.
     TOPIC_PARTITIONS = Gauge "kafka_topic_partitions" ["topic"];
-    /// Offset behind the last record that consumers can read. Told by the partition's leader, as are the next six.
+    /// Offset after the last record that consumers can read. Reported by the leader.
     CURRENT_OFFSET = Gauge "kafka_topic_partition_current_offset" ["topic", "partition"];
-    /// Offset of the first record that is kept.
+    /// Offset of the oldest retained record. Reported by the leader.
     OLDEST_OFFSET = Gauge "kafka_topic_partition_oldest_offset" ["topic", "partition"];
-    /// Id of the broker that leads the partition.
+    /// ID of the broker that leads the partition. Reported by the leader.
     PARTITION_LEADER = Gauge "kafka_topic_partition_leader" ["topic", "partition"];
-    /// 1 if the leader is the preferred one.
+    /// 1 if the leader is the preferred replica. Reported by the leader.
     LEADER_IS_PREFERRED = Gauge "kafka_topic_partition_leader_is_preferred" ["topic", "partition"];
-    /// Replicas of the partition.
+    /// Replicas of the partition. Reported by the leader.
     PARTITION_REPLICAS = Gauge "kafka_topic_partition_replicas" ["topic", "partition"];
-    /// In-sync replicas of the partition.
+    /// In-sync replicas of the partition. Reported by the leader.
     PARTITION_ISR = Gauge "kafka_topic_partition_in_sync_replica" ["topic", "partition"];
-    /// 1 if some replica is not in sync.
+    /// 1 if any replica is out of sync. Reported by the leader.
     PARTITION_UNDER_REPLICATED = Gauge "kafka_topic_partition_under_replicated_partition" ["topic", "partition"];
-    /// Replicas that each partition of a topic has. Told by the active controller alone.
+    /// Replication factor of the topic. Reported only by the active controller.
     TOPIC_REPLICAS = Gauge "ottla_topic_replicas" ["topic"];
-    /// The sum of the current offsets of a topic's partitions that this broker leads.
+    /// Sum of the current offsets of the topic's partitions that this broker leads.
     TOPIC_CURRENT_SUM = Gauge "ottla_topic_current_offsets" ["topic"];
-    /// The sum of their oldest offsets.
+    /// Sum of the oldest offsets of the topic's partitions that this broker leads.
     TOPIC_OLDEST_SUM = Gauge "ottla_topic_oldest_offsets" ["topic"];
     /// Replicas that are moving to this broker.
     MOVING_HERE = Gauge "ottla_replicas_moving_here" [];
-    /// Replicas that are moving away from it.
+    /// Replicas that are moving away from this broker.
     MOVING_AWAY = Gauge "ottla_replicas_moving_away" [];
 }

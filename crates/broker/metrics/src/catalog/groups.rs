@@ -7,11 +7,11 @@ metrics! {
 
     /// Groups that this broker coordinates.
     GROUPS = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroups" [];
-    /// Of these, groups whose members know their partitions.
+    /// Groups in the Stable state.
     GROUPS_STABLE = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsstable" [];
-    /// Groups that wait for members to join.
+    /// Groups that are waiting for members to join.
     GROUPS_PREPARING = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance" [];
-    /// Groups that wait for the assignment of their leader.
+    /// Groups that are waiting for their leader's assignment.
     GROUPS_COMPLETING = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance" [];
     /// Groups without members.
     GROUPS_EMPTY = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsempty" [];
@@ -19,56 +19,57 @@ metrics! {
     GROUPS_DEAD = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsdead" [];
     /// Committed offsets.
     GROUP_OFFSETS = Gauge "kafka_coordinator_group_groupmetadatamanager_numoffsets" [];
-    /// Groups that this broker coordinates, by what their members speak: `classic`, `consumer`, `share` or `streams`.
+    /// Groups that this broker coordinates, by protocol: `classic`, `consumer`, `share` or `streams`.
     GROUPS_BY_PROTOCOL = Gauge "kafka_server_group_coordinator_metrics_group_count" ["protocol"];
     /// Classic groups by state.
     CLASSIC_GROUPS = Gauge "kafka_server_group_coordinator_metrics_classic_group_count" ["state"];
-    /// Consumer groups of the newer protocol by state: `Assigning` until there is an assignment for those who are members now,
-    /// `Reconciling` until each has what it says.
+    /// Consumer groups (KIP-848) by state: `Assigning` until the current members have a target assignment,
+    /// `Reconciling` until every member has reached it.
     CONSUMER_GROUPS = Gauge "kafka_server_group_coordinator_metrics_consumer_group_count" ["state"];
     /// Share groups by state.
     SHARE_GROUPS = Gauge "kafka_server_group_coordinator_metrics_share_group_count" ["state"];
     /// Streams groups by state.
     STREAMS_GROUPS = Gauge "kafka_server_group_coordinator_metrics_streams_group_count" ["state"];
-    /// Rebalances of classic groups that came to an assignment.
+    /// Completed rebalances of classic groups.
     CLASSIC_REBALANCES = Counter "kafka_server_group_coordinator_metrics_group_completed_rebalance_count" [];
-    /// How often consumer groups of the newer protocol had to be assigned anew.
+    /// Rebalances of consumer groups (KIP-848).
     CONSUMER_REBALANCES = Counter "kafka_server_group_coordinator_metrics_consumer_group_rebalance_count" [];
-    /// Committed offsets, again.
+    /// Committed offsets, under the newer coordinator's metric name.
     OFFSETS = Gauge "kafka_server_group_coordinator_metrics_offset_count" [];
     /// Members of a group.
     GROUP_MEMBERS = Gauge "kafka_consumergroup_members" ["consumergroup"];
-    /// Always 1, with the state of a group and the broker that coordinates it.
+    /// Always 1. The labels are the group's state and coordinator.
     GROUP_INFO = Gauge "ottla_group_info" ["consumergroup", "type", "state", "coordinator"];
     /// Topics for which a group has committed offsets.
     GROUP_TOPICS = Gauge "ottla_group_topics" ["consumergroup"];
-    /// The offset that a group has committed: that of the record it reads next.
+    /// The group's committed offset, which is the next offset that it reads.
     GROUP_OFFSET = Gauge "kafka_consumergroup_current_offset" ["consumergroup", "topic", "partition"];
-    /// The sum over the partitions of a topic.
+    /// Sum of the group's committed offsets over the topic's partitions.
     GROUP_OFFSET_SUM = Gauge "kafka_consumergroup_current_offset_sum" ["consumergroup", "topic"];
     /// Offsets between the committed offset and the high watermark, including transaction markers.
     GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"];
-    /// The sum over the partitions of a topic.
+    /// Sum of the group's lag over the topic's partitions.
     GROUP_LAG_SUM = Gauge "kafka_consumergroup_lag_sum" ["consumergroup", "topic"];
     /// Age of the group's next record, by the first timestamp of its batch; 0 if only transaction markers are left. If the
     /// coordinator has no replica of the partition, the time since a scrape first saw that offset in use.
     GROUP_LAG_SECONDS = Gauge "ottla_group_lag_seconds" ["consumergroup", "topic", "partition"];
-    /// The same in milliseconds.
+    /// Same as `ottla_group_lag_seconds`, in milliseconds.
     GROUP_LAG_MS = Gauge "kafka_consumer_lag_millis" ["consumergroup", "topic", "partition"];
-    /// Members of share groups that fetch from this broker.
+    /// Share sessions: share group members that fetch from this broker.
     SHARE_SESSIONS = Gauge "kafka_server_sharesessioncache_sharesessionscount" [];
-    /// Partitions that they fetch, each counted for each member.
+    /// Partitions in share sessions, counted once per session.
     SHARE_SESSION_PARTITIONS = Gauge "kafka_server_sharesessioncache_sharepartitionscount" [];
-    /// Records that members of share groups have acknowledged: Accept, Release, Reject, Renew, or Gap where there is none.
+    /// Records acknowledged by share group members, by type: Accept, Release, Reject, Renew, or Gap for an
+    /// offset without a record.
     SHARE_ACKNOWLEDGEMENTS = Counter "kafka_server_sharegroupmetrics_recordacknowledgements_total" ["ackType"];
-    /// Records that a share group has begun with and not all done with: those between its start and the last one that was delivered.
+    /// In-flight records of a share group: those between its start offset and the last delivered record.
     SHARE_IN_FLIGHT = Gauge "kafka_server_sharepartitionmetrics_inflightmessagecount" ["group", "topic", "partition"];
-    /// Records that came back because a member of the share group had kept them for too long.
+    /// Records released because a share group member's acquisition lock expired.
     SHARE_LOCK_TIMEOUTS = Counter "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total" ["group"];
-    /// Records that members of a share group have now.
+    /// Records currently acquired by members of a share group.
     SHARE_ACQUIRED = Gauge "ottla_share_group_acquired_records" ["group"];
-    /// Records of a share group, by what became of them: delivered (redelivered: of these, not for the first time), acknowledged,
-    /// archived (rejected, delivered too often, or none at all). Since this broker began to serve the group.
+    /// Records of a share group by outcome, since this broker began serving the group: delivered, redelivered
+    /// (a subset of delivered), acknowledged, or archived (rejected, over the delivery limit, or a gap).
     SHARE_RECORDS = Counter "ottla_share_group_records_total" ["group", "outcome"];
     /// Dead letters of a share group that this broker has written.
     DEAD_LETTERS = Counter "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total" ["group"];
@@ -82,16 +83,16 @@ metrics! {
     DEAD_LETTER_DROP_AGE = Gauge "ottla_share_group_dead_letter_last_drop_age_seconds" ["group"];
     /// 1 if the group names a dead-letter topic that cannot be used, so that all its dead letters are dropped; otherwise 0.
     DEAD_LETTERS_MISCONFIGURED = Gauge "ottla_share_group_dead_letter_topic_misconfigured" ["group"];
-    /// Transactional ids that this broker coordinates.
+    /// Transactional IDs that this broker coordinates.
     TRANSACTIONAL_IDS = Gauge "kafka_server_transaction_coordinator_metrics_transactional_id_count" [];
     /// Milliseconds since the oldest open transaction began; 0 without one.
     OLDEST_TRANSACTION_MS = Gauge "kafka_server_transaction_coordinator_metrics_active_transaction_total_time_max" [];
-    /// Transactions that were aborted because they took too long, since this broker began to coordinate them.
+    /// Transactions aborted after a timeout, since this broker became their coordinator.
     TRANSACTION_TIMEOUTS = Counter "kafka_server_transaction_coordinator_metrics_transaction_timeout_count" [];
-    /// The same in a second, over the last minute or so.
+    /// Transaction timeouts per second, over about a minute.
     TRANSACTION_TIMEOUT_RATE = Gauge "kafka_server_transaction_coordinator_metrics_transaction_timeout_rate" [];
-    /// Milliseconds that it took to read the transactions of a partition when this broker began to coordinate them, on average.
+    /// Average milliseconds to load a transaction state partition on becoming its coordinator.
     TRANSACTION_LOAD_AVG = Gauge "kafka_server_transaction_coordinator_metrics_partition_load_time_avg" [];
-    /// The longest of these times.
+    /// Maximum milliseconds to load a transaction state partition on becoming its coordinator.
     TRANSACTION_LOAD_MAX = Gauge "kafka_server_transaction_coordinator_metrics_partition_load_time_max" [];
 }

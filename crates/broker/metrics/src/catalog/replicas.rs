@@ -19,61 +19,61 @@ metrics! {
     OFFLINE_REPLICAS = Gauge "kafka_server_replicamanager_offlinereplicacount" [];
     /// Partitions that this broker leads and that are being moved to other brokers.
     REASSIGNING = Gauge "kafka_server_replicamanager_reassigningpartitions" [];
-    /// Times that a replica left the in-sync replicas of a partition that this broker led.
+    /// Times that a replica left the ISR of a partition led by this broker.
     ISR_SHRINKS = Counter "kafka_server_replicamanager_isrshrinks_total" [];
-    /// Times that one joined them.
+    /// Times that a replica joined the ISR of a partition led by this broker.
     ISR_EXPANDS = Counter "kafka_server_replicamanager_isrexpands_total" [];
-    /// Records that the follower that is furthest behind here does not have yet.
+    /// Largest lag of a follower replica on this broker, in records.
     FETCHER_MAX_LAG = Gauge "kafka_server_replicafetchermanager_maxlag" ["clientId"];
-    /// Fetches a second of the slowest connection to a leader, over the last minute or so.
+    /// Fetches per second on the slowest connection to a leader, over about a minute.
     FETCHER_MIN_RATE = Gauge "kafka_server_replicafetchermanager_minfetchrate" ["clientId"];
-    /// 1 if the partition has fewer in-sync replicas than replicas. Told by its leader, as are the next three.
+    /// 1 if the partition has fewer in-sync replicas than replicas. Reported by the leader.
     IS_UNDER_REPLICATED = Gauge "kafka_cluster_partition_underreplicated" ["topic", "partition"];
-    /// 1 if it has fewer in-sync replicas than min.insync.replicas.
+    /// 1 if the partition has fewer in-sync replicas than min.insync.replicas. Reported by the leader.
     IS_UNDER_MIN_ISR = Gauge "kafka_cluster_partition_underminisr" ["topic", "partition"];
-    /// 1 if it has exactly as many.
+    /// 1 if the partition has exactly min.insync.replicas in-sync replicas. Reported by the leader.
     IS_AT_MIN_ISR = Gauge "kafka_cluster_partition_atminisr" ["topic", "partition"];
-    /// Replicas of the partition.
+    /// Replicas of the partition. Reported by the leader.
     REPLICAS_COUNT = Gauge "kafka_cluster_partition_replicascount" ["topic", "partition"];
     /// Bytes of the log segments of this broker's replica, without indexes.
     LOG_SIZE = Gauge "kafka_log_log_size" ["topic", "partition"];
-    /// Offset of the first record that it has.
+    /// Offset of the first record in this broker's replica.
     LOG_START = Gauge "kafka_log_log_logstartoffset" ["topic", "partition"];
-    /// Offset behind its last record.
+    /// Offset after the last record in this broker's replica.
     LOG_END = Gauge "kafka_log_log_logendoffset" ["topic", "partition"];
-    /// Its size again, as `Size`, by the name of JMX.
+    /// Size of this broker's replica in bytes, under the JMX name `Size`.
     JMX_LOG = Gauge "kafka_log_Log_Value" ["name", "topic", "partition"];
     /// Bytes of all of this broker's replicas of a topic.
     TOPIC_SIZE = Gauge "ottla_topic_log_size_bytes" ["topic"];
     /// Bytes of all of this broker's replicas.
     BROKER_SIZE = Gauge "ottla_broker_log_size_bytes" ["broker"];
-    /// Log segments of this broker's replicas that are in use since the start.
+    /// Log segments of the replicas that this broker has used since it started.
     LOG_SEGMENTS = Gauge "kafka_log_log_numlogsegments" ["topic"];
-    /// Log segments that retention found to be deleted: `time` by retention.ms, `size` by retention.bytes.
+    /// Log segments expired by retention: `time` for retention.ms, `size` for retention.bytes.
     SEGMENTS_EXPIRED = Counter "ottla_log_segments_expired_total" ["reason"];
-    /// Bytes of these, without indexes.
+    /// Bytes of log segments expired by retention, without indexes.
     BYTES_EXPIRED = Counter "ottla_log_bytes_expired_total" [];
-    /// Log segments whose files were deleted, by retention or because DeleteRecords left nothing of them.
+    /// Log segments whose files were deleted by retention or DeleteRecords.
     SEGMENTS_DELETED = Counter "ottla_log_segments_deleted_total" [];
     /// Partitions that this broker has served since its start although records were missing from their logs, as after a restore.
     /// The broker's log names them and the lost offsets.
     LOGS_MISSING_RECORDS = Gauge "ottla_logs_missing_records" [];
-    /// Milliseconds that a round of flushes takes: quantiles of the last five minutes or so. One round makes all logs
-    /// durable that asked for it.
+    /// Duration of a flush round in milliseconds: quantiles over about five minutes. One round syncs every
+    /// log that requested a flush.
     FLUSH_TIME_MS = Gauge "kafka_log_logflushstats_logflushrateandtimems" ["quantile"];
-    /// Rounds of flushes.
+    /// Flush rounds.
     FLUSH_COUNT = Counter "kafka_log_logflushstats_logflushrateandtimems_count" [];
-    /// Seconds that a round of flushes takes.
+    /// Duration of a flush round, in seconds.
     FLUSH_SECONDS = Histogram "ottla_log_flush_duration_seconds" [];
-    /// Rounds of flushes a second, as `LogFlushRateAndTimeMs`. This and the next four have the names of JMX.
+    /// Flush rounds per second, under the JMX name `LogFlushRateAndTimeMs`.
     JMX_FLUSH_RATE = Gauge "kafka_log_LogFlushStats_OneMinuteRate" ["name"];
-    /// Milliseconds that the longest took.
+    /// Maximum duration of a flush round in milliseconds, under its JMX name.
     JMX_FLUSH_MAX = Gauge "kafka_log_LogFlushStats_Max" ["name"];
-    /// Milliseconds on average.
+    /// Mean duration of a flush round in milliseconds, under its JMX name.
     JMX_FLUSH_MEAN = Gauge "kafka_log_LogFlushStats_Mean" ["name"];
-    /// Milliseconds that half of them did not exceed.
+    /// Median duration of a flush round in milliseconds, under its JMX name.
     JMX_FLUSH_50TH = Gauge "kafka_log_LogFlushStats_50thPercentile" ["name"];
-    /// Milliseconds that all but one in a thousand did not exceed.
+    /// 99.9th percentile of a flush round's duration in milliseconds, under its JMX name.
     JMX_FLUSH_999TH = Gauge "kafka_log_LogFlushStats_999thPercentile" ["name"];
     /// Files that were synced.
     FILES_SYNCED = Counter "ottla_files_synced_total" ["log_dir"];
@@ -81,32 +81,33 @@ metrics! {
     OFFLINE_LOG_DIRS = Gauge "kafka_log_logmanager_offlinelogdirectorycount" [];
     /// 1 if the log directory is offline.
     LOG_DIR_OFFLINE = Gauge "kafka_log_logmanager_logdirectoryoffline" ["logDirectory"];
-    /// 1 if the log directory takes no records, as its disk is full or read-only.
+    /// 1 if the log directory rejects writes because its disk is full or read-only.
     LOG_DIR_REFUSES = Gauge "ottla_log_dir_refuses_records" ["log_dir"];
     /// Size of the file system of a log directory.
     LOG_DIR_BYTES = Gauge "ottla_log_dir_size_bytes" ["log_dir"];
-    /// Free space of the file system of a log directory, as far as this user may use it.
+    /// Free space available to the broker's user on a log directory's file system.
     LOG_DIR_FREE_BYTES = Gauge "ottla_log_dir_free_bytes" ["log_dir"];
-    /// Share of its bytes that the least compacted log has not compacted yet, in percent.
+    /// Highest percentage of uncompacted bytes in any compacted log.
     CLEANER_MAX_DIRTY = Gauge "kafka_log_logcleanermanager_max_dirty_percent" [];
-    /// Milliseconds since a cleaner thread looked for something to compact.
+    /// Milliseconds since a cleaner thread last checked for logs to compact.
     CLEANER_SINCE_LAST_RUN = Gauge "kafka_log_logcleanermanager_time_since_last_run_ms" [];
-    /// Logs that are not compacted because it fails; until the next start, or until a full disk has room again.
+    /// Logs skipped because their compaction failed. They are retried after a restart, or when a full disk
+    /// has space again.
     UNCLEANABLE_PARTITIONS = Gauge "kafka_log_logcleanermanager_uncleanable_partitions_count" ["logDirectory"];
-    /// What is not compacted of these.
+    /// Uncompacted bytes in logs whose compaction failed.
     UNCLEANABLE_BYTES = Gauge "kafka_log_logcleanermanager_uncleanable_bytes" ["logDirectory"];
-    /// How full the map of keys was in the last run of a thread, in percent; the largest of all threads, as in the next two.
+    /// Key map utilization in the last compaction, in percent. Maximum over all cleaner threads.
     CLEANER_BUFFER = Gauge "kafka_log_logcleaner_max_buffer_utilization_percent" [];
-    /// Bytes that the last run wrote of those that it read, in percent.
+    /// Bytes written as a percentage of bytes read in the last compaction. Maximum over all cleaner threads.
     CLEANER_RECOPY = Gauge "kafka_log_logcleaner_cleaner_recopy_percent" [];
-    /// Seconds that the last run took.
+    /// Duration of the last compaction, in seconds. Maximum over all cleaner threads.
     CLEANER_MAX_CLEAN_TIME = Gauge "kafka_log_logcleaner_max_clean_time_secs" [];
-    /// Seconds by which the oldest record is uncompacted longer than max.compaction.lag.ms allows.
+    /// Seconds by which the oldest uncompacted record exceeds max.compaction.lag.ms.
     CLEANER_MAX_DELAY = Gauge "kafka_log_logcleaner_max_compaction_delay_secs" [];
-    /// Cleaner threads that ended by a mistake of the program. They are started anew.
+    /// Cleaner threads that stopped because of an internal error. They are restarted.
     CLEANER_DEAD_THREADS = Gauge "kafka_log_logcleaner_deadthreadcount" [];
-    /// Logs that were compacted.
+    /// Completed log compactions.
     CLEANER_RUNS = Counter "ottla_log_cleaner_runs_total" [];
-    /// Bytes that compaction read, and wrote.
+    /// Bytes read and written by compaction.
     CLEANER_BYTES = Counter "ottla_log_cleaner_bytes_total" ["direction"];
 }

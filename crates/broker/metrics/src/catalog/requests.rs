@@ -5,50 +5,50 @@ use super::{Kind, Metric, metrics};
 metrics! {
     REQUESTS_AND_CONNECTIONS from super::traffic::TRAFFIC.len();
 
-    /// Requests that were answered.
+    /// Completed requests.
     REQUESTS = Counter "kafka_network_requestmetrics_requests_total" ["request", "version"];
-    /// Fetch requests of consumers and of followers together.
+    /// Fetch requests from consumers and followers combined.
     FETCHES = Counter "ottla_fetch_requests_total" [];
-    /// Error codes in responses, those of single partitions and topics included.
+    /// Error codes in responses, including those for individual topics and partitions.
     REQUEST_ERRORS = Counter "kafka_network_requestmetrics_errors_total" ["request", "error"];
-    /// Milliseconds from a request's arrival until its response has left, waits included: quantiles of the last five
-    /// minutes or so.
+    /// Milliseconds from receiving a request to sending its response, including waits: quantiles over about
+    /// five minutes.
     REQUEST_TOTAL_TIME_MS = Gauge "kafka_network_requestmetrics_totaltimems" ["request", "quantile"];
-    /// Requests that were measured.
+    /// Requests whose total time was measured.
     REQUEST_TOTAL_TIME_COUNT = Counter "kafka_network_requestmetrics_totaltimems_count" ["request"];
-    /// Of that, milliseconds before somebody looked at the request. Always 0: it is handled where it is read.
+    /// Milliseconds that a request was queued. Always 0: the thread that reads a request also handles it.
     REQUEST_QUEUE_TIME_MS = Gauge "kafka_network_requestmetrics_requestqueuetimems" ["request", "quantile"];
-    /// Milliseconds in which it was handled.
+    /// Milliseconds spent handling a request.
     REQUEST_LOCAL_TIME_MS = Gauge "kafka_network_requestmetrics_localtimems" ["request", "quantile"];
-    /// Milliseconds that it waited after that: for replicas, disks, records, members of its group.
+    /// Milliseconds that a handled request waited for replicas, disks, records or other group members.
     REQUEST_REMOTE_TIME_MS = Gauge "kafka_network_requestmetrics_remotetimems" ["request", "quantile"];
-    /// Milliseconds that the response waited for those before it on the same connection.
+    /// Milliseconds that a response waited behind earlier responses on its connection.
     RESPONSE_QUEUE_TIME_MS = Gauge "kafka_network_requestmetrics_responsequeuetimems" ["request", "quantile"];
-    /// Milliseconds until the response had left.
+    /// Milliseconds spent sending a response.
     RESPONSE_SEND_TIME_MS = Gauge "kafka_network_requestmetrics_responsesendtimems" ["request", "quantile"];
-    /// Seconds from a request's arrival until its response has left, waits included.
+    /// Seconds from receiving a request to sending its response, including waits.
     REQUEST_SECONDS = Histogram "ottla_request_duration_seconds" ["request"];
-    /// The same of all requests together.
+    /// Same as `ottla_request_duration_seconds`, over all request types.
     ALL_REQUESTS_SECONDS = Histogram "ottla_requests_duration_seconds" [];
-    /// Error codes in responses, all together.
+    /// Error codes in responses, over all request types.
     ALL_ERRORS = Counter "ottla_request_errors_total" [];
-    /// Requests that wait for a worker. Always 0: a request is handled where it is read.
+    /// Queued requests. Always 0: the thread that reads a request also handles it.
     REQUEST_QUEUE_SIZE = Gauge "kafka_network_requestchannel_requestqueuesize" [];
-    /// Responses that wait for a thread to send them. Always 0, for the same reason.
+    /// Queued responses. Always 0: the thread that handles a request also sends its response.
     RESPONSE_QUEUE_SIZE = Gauge "kafka_network_requestchannel_responsequeuesize" [];
-    /// Requests that wait: produce requests for replication and flush, fetch requests for records.
+    /// Waiting requests: produce requests wait for replication and flush, fetch requests for records.
     PURGATORY_SIZE = Gauge "kafka_server_delayedoperationpurgatory_purgatorysize" ["delayedOperation"];
-    /// The same: each waits once.
+    /// Waiting requests. Equal to the purgatory size, because each request is counted once.
     DELAYED_OPERATIONS = Gauge "kafka_server_delayedoperationpurgatory_numdelayedoperations" ["delayedOperation"];
-    /// Share of the time that the worker threads had nothing to do, since the last scrape: 0 to 1.
+    /// Fraction of time that worker threads were idle since the last scrape, from 0 to 1.
     REQUEST_HANDLER_IDLE = Gauge "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent" [];
-    /// The same: the same threads read and write the sockets.
+    /// Same as the request handlers' idle fraction, because worker threads also do the network I/O.
     NETWORK_PROCESSOR_IDLE = Gauge "kafka_network_socketserver_networkprocessoravgidle_percent" [];
-    /// Seconds that worker threads were busy, all together.
+    /// Total seconds that worker threads were busy.
     WORKER_BUSY_SECONDS = Counter "ottla_worker_busy_seconds_total" [];
     /// Worker threads.
     WORKERS = Gauge "ottla_worker_threads" [];
-    /// Seconds that a worker thread had nothing to do, on average over all, since the first scrape.
+    /// Average idle seconds per worker thread, since the first scrape.
     WORKER_IDLE_SECONDS = Counter "ottla_worker_idle_seconds_total" [];
     /// Seconds that each worker thread was busy.
     WORKER_THREAD_BUSY_SECONDS = Counter "ottla_worker_thread_busy_seconds_total" ["worker"];
@@ -58,18 +58,18 @@ metrics! {
     CONNECTIONS_CREATED = Counter "kafka_server_socket_server_metrics_connection_creation_total" ["listener"];
     /// Connections that were closed.
     CONNECTIONS_CLOSED = Counter "kafka_server_socket_server_metrics_connection_close_total" ["listener"];
-    /// Connections a second that were accepted, over the last minute or so.
+    /// Connections accepted per second, over about a minute.
     CONNECTION_CREATION_RATE = Gauge "kafka_server_socket_server_metrics_connection_creation_rate" ["listener"];
-    /// Connections a second that were closed.
+    /// Connections closed per second.
     CONNECTION_CLOSE_RATE = Gauge "kafka_server_socket_server_metrics_connection_close_rate" ["listener"];
-    /// Open connections by the library that the client names. 200 names at most are told.
+    /// Open connections by client software name. At most 200 names are reported.
     CONNECTIONS_BY_SOFTWARE = Gauge "kafka_server_socket_server_metrics_connections_software"
         ["clientSoftwareName", "clientSoftwareVersion", "listener"];
-    /// Clients that have logged in, or shown a certificate where it is asked for.
+    /// Successful authentications, by SASL or client certificate.
     LOGINS = Counter "kafka_server_socket_server_metrics_successful_authentication_total" ["listener"];
-    /// Clients that did not get in: a wrong password, a certificate that is not trusted, no login at all.
+    /// Failed authentications: a wrong password, an untrusted certificate, or no credentials.
     LOGINS_FAILED = Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"];
-    /// When the certificate that clients of a listener see ends, in seconds since 1970.
+    /// Expiry time of the listener's certificate, in seconds since the Unix epoch.
     CERTIFICATE_ENDS = Gauge "ottla_certificate_expiry_timestamp_seconds" ["listener"];
     /// Bytes of requests that were read.
     NETWORK_BYTES_IN = Counter "kafka_server_socket_server_metrics_incoming_byte_total" ["listener"];
@@ -79,39 +79,45 @@ metrics! {
     FETCH_SESSIONS = Gauge "kafka_server_fetchsessioncache_numincrementalfetchsessions" [];
     /// Partitions in incremental fetch sessions.
     FETCH_SESSION_PARTITIONS = Gauge "kafka_server_fetchsessioncache_numincrementalfetchpartitionscached" [];
-    /// Sessions that had to make room for others.
+    /// Incremental fetch sessions evicted to make room for new ones.
     FETCH_SESSION_EVICTIONS = Counter "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total" [];
-    /// Bytes a second in produce requests, over the windows of client quotas. This and the next seven are told once somebody has such a
-    /// quota, by those who are measured together: of a user's quota the client id is empty, of a client id's the user.
+    /// Produced bytes per second, over the quota windows. Client quota metrics appear once a quota of their
+    /// type exists, with one series per quota entity: the client ID is empty for a user quota, and the user
+    /// is empty for a client ID quota.
     PRODUCE_BYTE_RATE = Gauge "kafka_server_produce_byte_rate" ["user", "client_id"];
-    /// Milliseconds that produce requests were throttled, on average over the last minute; 0 if none was.
+    /// Average throttle time of produce requests over the last minute, in milliseconds; 0 if none was
+    /// throttled. Reported once a produce quota exists.
     PRODUCE_THROTTLE_TIME = Gauge "kafka_server_produce_throttle_time" ["user", "client_id"];
-    /// Bytes of records a second in answers to consumers.
+    /// Bytes of records sent to consumers per second. Reported once a fetch quota exists.
     FETCH_BYTE_RATE = Gauge "kafka_server_fetch_byte_rate" ["user", "client_id"];
-    /// Milliseconds that fetch requests were throttled for these.
+    /// Throttle time of fetch requests, in milliseconds. Reported once a fetch quota exists.
     FETCH_THROTTLE_TIME = Gauge "kafka_server_fetch_throttle_time" ["user", "client_id"];
-    /// Time that threads worked for clients, in percent of one thread.
+    /// Thread time spent on a client's requests, in percent of one thread. Reported once a request quota
+    /// exists.
     REQUEST_TIME = Gauge "kafka_server_request_request_time" ["user", "client_id"];
-    /// Milliseconds that requests were throttled for that.
+    /// Throttle time under the request quota, in milliseconds. Reported once a request quota exists.
     REQUEST_THROTTLE_TIME = Gauge "kafka_server_request_throttle_time" ["user", "client_id"];
-    /// Partitions that clients may create or delete at once; below 0 they wait. Told by the active controller, as is the next.
+    /// Partitions that a client can still create or delete in a burst; below 0 it is throttled. Reported by
+    /// the active controller once a mutation quota exists.
     MUTATION_TOKENS = Gauge "kafka_server_controllermutation_tokens" ["user", "client_id"];
-    /// Milliseconds that changes of partitions were throttled.
+    /// Throttle time of partition creations and deletions, in milliseconds. Reported by the active controller
+    /// once a mutation quota exists.
     MUTATION_THROTTLE_TIME = Gauge "kafka_server_controllermutation_throttle_time" ["user", "client_id"];
-    /// Clients whose own metrics are kept: those at `/metrics/clients`.
+    /// Client instances whose pushed metrics are served at `/metrics/clients`.
     TELEMETRY_CLIENTS = Gauge "kafka_server_client_metrics_instance_count" [];
-    /// Requests a second, over the last minute or so. This and what follows has the names of JMX, for Cruise Control.
+    /// Requests per second over about a minute, under the JMX name that Cruise Control reads.
     JMX_REQUEST_RATE = Gauge "kafka_network_RequestMetrics_OneMinuteRate" ["name", "request"];
-    /// The longest time in the last five minutes or so, in milliseconds: `TotalTimeMs`, `LocalTimeMs` or `RequestQueueTimeMs`.
+    /// Maximum `TotalTimeMs`, `LocalTimeMs` or `RequestQueueTimeMs` over about five minutes, for Cruise
+    /// Control.
     JMX_REQUEST_MAX = Gauge "kafka_network_RequestMetrics_Max" ["name", "request"];
-    /// The time on average.
+    /// Mean request time in milliseconds, for Cruise Control.
     JMX_REQUEST_MEAN = Gauge "kafka_network_RequestMetrics_Mean" ["name", "request"];
-    /// The time that half of the requests did not exceed.
+    /// Median request time in milliseconds, for Cruise Control.
     JMX_REQUEST_50TH = Gauge "kafka_network_RequestMetrics_50thPercentile" ["name", "request"];
-    /// The time that all but one in a thousand did not exceed.
+    /// 99.9th percentile of request time in milliseconds, for Cruise Control.
     JMX_REQUEST_999TH = Gauge "kafka_network_RequestMetrics_999thPercentile" ["name", "request"];
-    /// `RequestQueueSize` and `ResponseQueueSize`, which are 0.
+    /// `RequestQueueSize` and `ResponseQueueSize`, for Cruise Control. Always 0.
     JMX_REQUEST_CHANNEL = Gauge "kafka_network_RequestChannel_Value" ["name"];
-    /// Share of the time that the worker threads had nothing to do.
+    /// Fraction of time that worker threads were idle, for Cruise Control.
     JMX_HANDLER_IDLE = Gauge "kafka_server_KafkaRequestHandlerPool_OneMinuteRate" ["name"];
 }

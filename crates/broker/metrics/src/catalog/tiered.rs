@@ -7,23 +7,23 @@ metrics! {
 
     /// Bytes that were copied to remote storage.
     REMOTE_COPY_BYTES = Counter "kafka_server_brokertopicmetrics_remotecopybytes_total" [];
-    /// Segments whose copy was begun.
+    /// Segment copies to remote storage that were started.
     REMOTE_COPY_REQUESTS = Counter "kafka_server_brokertopicmetrics_remotecopyrequests_total" [];
-    /// Copies that failed. They are tried again.
+    /// Failed copies to remote storage. They are retried.
     REMOTE_COPY_ERRORS = Counter "kafka_server_brokertopicmetrics_remotecopyerrors_total" [];
     /// Bytes of records that were read from remote storage for consumers.
     REMOTE_FETCH_BYTES = Counter "kafka_server_brokertopicmetrics_remotefetchbytes_total" [];
-    /// Reads of records in remote storage.
+    /// Reads from remote storage.
     REMOTE_FETCH_REQUESTS = Counter "kafka_server_brokertopicmetrics_remotefetchrequests_total" [];
-    /// Reads that failed. They are tried again as long as somebody wants the records.
+    /// Failed reads from remote storage. They are retried while the records are still requested.
     REMOTE_FETCH_ERRORS = Counter "kafka_server_brokertopicmetrics_remotefetcherrors_total" [];
-    /// Segments that were to be deleted from remote storage.
+    /// Segment deletions requested from remote storage.
     REMOTE_DELETE_REQUESTS = Counter "kafka_server_brokertopicmetrics_remotedeleterequests_total" [];
-    /// Deletions that failed. They are tried again.
+    /// Failed deletions from remote storage. They are retried.
     REMOTE_DELETE_ERRORS = Counter "kafka_server_brokertopicmetrics_remotedeleteerrors_total" [];
     /// Bytes of closed segments that this broker leads and that are not in remote storage yet.
     REMOTE_COPY_LAG_BYTES = Gauge "kafka_server_brokertopicmetrics_remotecopylagbytes" [];
-    /// The number of these segments.
+    /// Closed segments that this broker leads and that are not in remote storage yet.
     REMOTE_COPY_LAG_SEGMENTS = Gauge "kafka_server_brokertopicmetrics_remotecopylagsegments" [];
     /// Objects in remote storage whose segment or topic the cluster does not know, as of this broker's last daily scan. Sum it over
     /// all brokers; `ottla remote list-unknown` lists them.

@@ -53,13 +53,28 @@ pub(super) const ZEROS: &[Zero] = &[
     },
     Zero {
         name: "kafka_server_replicamanager_straypartitionsmisclassifiedcount",
-        help: "Always 0, likewise.",
+        help: "Always 0: stray logs are renamed when the broker starts.",
     },
-    Zero { name: "kafka_server_replicamanager_straypartitionstotalsize", help: "Always 0, likewise." },
-    Zero { name: "kafka_tier_tasks_archive_tierarchiver_bytespersec", help: "Always 0, likewise." },
-    Zero { name: "kafka_tier_tasks_archive_tierarchiver_retriespersec", help: "Always 0, likewise." },
-    Zero { name: "kafka_tier_tasks_archive_tierarchiver_totallag", help: "Always 0, likewise." },
-    Zero { name: "kafka_tier_tasks_tiertasks_numpartitionsinerror", help: "Always 0, likewise." },
+    Zero {
+        name: "kafka_server_replicamanager_straypartitionstotalsize",
+        help: "Always 0: stray logs are renamed when the broker starts.",
+    },
+    Zero {
+        name: "kafka_tier_tasks_archive_tierarchiver_bytespersec",
+        help: "Always 0. Use the remote storage metrics on /metrics.",
+    },
+    Zero {
+        name: "kafka_tier_tasks_archive_tierarchiver_retriespersec",
+        help: "Always 0. Use the remote storage metrics on /metrics.",
+    },
+    Zero {
+        name: "kafka_tier_tasks_archive_tierarchiver_totallag",
+        help: "Always 0. Use the remote storage metrics on /metrics.",
+    },
+    Zero {
+        name: "kafka_tier_tasks_tiertasks_numpartitionsinerror",
+        help: "Always 0. Use the remote storage metrics on /metrics.",
+    },
 ];
 
 pub(super) fn spellings(metric: &'static Metric) -> Vec<Spelling> {
