@@ -22,7 +22,7 @@ NOT_RUN = "a run: there is no result yet"
 # What a failure says that stands for a reason.
 TELLING = {
     "PLAIN has no users": "security: TLS, SASL, ACLs",
-    "is not built in": "security: TLS, SASL, ACLs",
+    "(Kerberos) is not supported": "security: TLS, SASL, ACLs",
     "there is no authorizer yet": "security: TLS, SASL, ACLs",
     "The cluster does not support the new CONSUMER group protocol": "the consumer group protocol (KIP-848)",
 }

@@ -218,8 +218,9 @@ fn an_unknown_key_in_what_was_written_for_kafka_fails_the_check_only() {
     let (_dir, path) = file("server.properties", "log.retentoin.ms=5\n");
     let output = ottla(&["config", "check", "--config", &path], &[]);
     assert_eq!(output.status.code(), Some(2));
-    let said =
-        format!("error: {path}:1: log.retentoin.ms is not a key of Kafka; did you mean log.retention.ms?\n");
+    let said = format!(
+        "error: {path}:1: log.retentoin.ms is not a Kafka configuration key; did you mean log.retention.ms?\n"
+    );
     assert_eq!(stderr(&output), said);
     assert_eq!(explained("log.retention.ms", &["--config", &path], &[]), " (default)".trim());
 }

@@ -175,7 +175,7 @@ fn a_console_that_strangers_reach_needs_logins() {
             .stderr
     };
     let refused = start("0.0.0.0:9645");
-    for word in ["ottla.console.listener", "nobody has to log in", "localhost:9645", "SASL_SSL"] {
+    for word in ["ottla.console.listener", "authentication is not enabled", "localhost:9645", "SASL_SSL"] {
         assert!(refused.contains(word), "{refused}");
     }
     assert!(start("somewhere").contains("is not host:port"));

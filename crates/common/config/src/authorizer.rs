@@ -23,13 +23,11 @@ impl Config {
         if class != STANDARD_AUTHORIZER {
             return Err(Problem::with_remedy(
                 format!(
-                    "{} = {class} ({}): classes of your own are not loaded",
+                    "{} = {class} ({}): custom Java classes cannot be loaded",
                     keys::AUTHORIZER_CLASS_NAME,
                     self.origin(keys::AUTHORIZER_CLASS_NAME)
                 ),
-                format!(
-                    "use {STANDARD_AUTHORIZER}, or remove it: everyone who reaches this node may do everything"
-                ),
+                format!("use {STANDARD_AUTHORIZER}, or remove it to allow every request from any client"),
             ));
         }
         let allows_everyone =
@@ -38,7 +36,7 @@ impl Config {
         authorizer.map(Some).map_err(|error| {
             Problem::with_remedy(
                 format!("{SUPER_USERS}: {error}"),
-                "write principals with semicolons between them, such as User:admin;User:broker",
+                "separate principals with semicolons, such as User:admin;User:broker",
             )
         })
     }

@@ -51,7 +51,7 @@ pub(super) fn read(variables: &[(String, String)]) -> Read {
         };
         if NOT_SETTINGS.contains(&variable.as_str()) {
             if is_about_the_jvm(variable) {
-                advice.push(format!("{variable} is ignored: there is no JVM here"));
+                advice.push(format!("{variable} is ignored: Ottla does not use a JVM"));
             }
             continue;
         }

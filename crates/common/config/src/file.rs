@@ -13,8 +13,8 @@ use super::text::{self, Otherwise};
 pub(super) fn read(path: &Path) -> Result<Vec<Setting>, Vec<Problem>> {
     let bytes = std::fs::read(path).map_err(|error| {
         vec![Problem::with_remedy(
-            format!("{}: cannot read the configuration file: {error}", path.display()),
-            "give --config a file that exists and is readable, or leave it out: a single node needs none",
+            format!("{}: failed to read the configuration file: {error}", path.display()),
+            "pass a readable file to --config, or omit the option: a single node needs no file",
         )]
     })?;
     let decode = |otherwise| {
@@ -68,8 +68,10 @@ fn read_toml(path: &Path, text: &str) -> Result<Vec<Setting>, Vec<Problem>> {
         let what = format!("{}:{line}: {}", path.display(), error.message());
         match text.lines().nth(line - 1).and_then(text::invisible) {
             Some(c) => {
-                let remedy =
-                    format!("the line has U+{:04X}, which looks like a blank or like nothing", u32::from(c));
+                let remedy = format!(
+                    "the line contains U+{:04X}, which is invisible or looks like a space",
+                    u32::from(c)
+                );
                 vec![Problem::with_remedy(what, remedy)]
             }
             None => vec![Problem::general(what)],

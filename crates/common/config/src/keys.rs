@@ -73,9 +73,9 @@ pub use transactions::*;
 
 /// The tables of broker keys with their titles, in the order of the documentation.
 static BROKER_TABLES: &[(&str, &[ConfigKey])] = &[
-    ("The broker", server::SERVER),
+    ("Broker", server::SERVER),
     ("Listeners and connections", sockets::SOCKETS),
-    ("The log", log::LOG),
+    ("Log", log::LOG),
     ("Compaction", cleaner::CLEANER),
     ("Replication", replication::REPLICATION),
     ("Roles, metadata log and quorum", quorum::QUORUM),

@@ -139,7 +139,9 @@ pub fn parse_protocol_map(text: &str) -> Result<Vec<(String, SecurityProtocol)>,
             let (name, protocol) =
                 entry.rsplit_once(':').ok_or_else(|| format!("{entry} is not NAME:PROTOCOL"))?;
             let protocol = SecurityProtocol::from_name(protocol.trim()).ok_or_else(|| {
-                format!("{protocol} is no security protocol: use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+                format!(
+                    "{protocol} is not a security protocol: use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"
+                )
             })?;
             Ok((name.trim().to_ascii_uppercase(), protocol))
         })

@@ -45,14 +45,14 @@ pub(super) fn judge_unknown(setting: &Setting) -> Unknown {
         // This is not a plugin's key. It must be an error, because a node that missed its node.id would run
         // under another ID.
         return Unknown::Error(Problem::with_remedy(
-            format!("{}: {name} is no key: letter case counts", setting.origin),
+            format!("{}: {name} is not a valid key: keys are case-sensitive", setting.origin),
             format!("write {}", key.name),
         ));
     }
     let hint = hint(name);
     match setting.origin {
         Origin::Properties { .. } | Origin::Environment(_) => {
-            Unknown::Warning(format!("{}: {name} is not a key of Kafka{hint}", setting.origin))
+            Unknown::Warning(format!("{}: {name} is not a Kafka configuration key{hint}", setting.origin))
         }
         _ => Unknown::Error(Problem::general(format!("{}: unknown key {name}{hint}", setting.origin))),
     }

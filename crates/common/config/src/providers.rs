@@ -75,9 +75,14 @@ fn left_behind(setting: &Setting, resolved: &str) -> Option<Problem> {
     let has_data = |dir: &str| Path::new(dir).join("meta.properties").exists();
     let (old, new) = (parse_list(&setting.value), parse_list(resolved));
     let (old, new) = old.iter().zip(&new).find(|(old, new)| old != new && has_data(old) && !has_data(new))?;
-    let what =
-        format!("{}: {} = {new}: there is no data, but in the directory {old}", setting.origin, setting.name);
-    Some(Problem::with_remedy(what, format!("move what is in {old} to {new}, or remove {old} to begin anew")))
+    let what = format!(
+        "{}: {} = {new}: no data found there, but the directory {old} has data",
+        setting.origin, setting.name
+    );
+    Some(Problem::with_remedy(
+        what,
+        format!("move the contents of {old} to {new}, or remove {old} to start empty"),
+    ))
 }
 
 /// A problem and its remedy.
@@ -107,13 +112,13 @@ fn value_of(
             PACKAGE.trim_end_matches('.')
         );
         return Err((
-            format!("needs the class of config.providers.{name}, and classes of your own are not loaded"),
+            format!("needs the class of config.providers.{name}, and custom Java classes cannot be loaded"),
             remedy,
         ));
     };
     provider
         .get(kind, path, key, environment)
-        .map_err(|what| (what, "write the value itself, or mend this".to_owned()))
+        .map_err(|what| (what, "correct the placeholder or its source, or write the value itself".to_owned()))
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,8 +174,9 @@ impl Provider {
             let pattern = parameter("param.allowlist.pattern")
                 .map(|it| Regex::new(&format!("^(?:{})$", it.value.trim())));
             let Ok(allowed_names) = pattern.transpose() else {
-                let what =
-                    format!("config.providers.{name}.param.allowlist.pattern is no regular expression");
+                let what = format!(
+                    "config.providers.{name}.param.allowlist.pattern is not a valid regular expression"
+                );
                 problems.push(Problem::general(format!("{}: {what}", named.origin)));
                 continue;
             };
@@ -192,7 +198,7 @@ impl Provider {
             Kind::Environment => {
                 if self.allowed_names.as_ref().is_some_and(|allowed| !allowed.is_match(key)) {
                     return Err(format!(
-                        "is not among what config.providers.{}.param.allowlist.pattern allows",
+                        "is not allowed by config.providers.{}.param.allowlist.pattern",
                         self.name
                     ));
                 }
@@ -301,7 +307,7 @@ mod tests {
         assert!(
             resolved(&format!("{own}${{vault:a:b}}"))
                 .unwrap_err()
-                .contains("classes of your own are not loaded")
+                .contains("custom Java classes cannot be loaded")
         );
         assert_eq!(resolved(&format!("{own}1")).unwrap(), "1", "nothing needs it");
     }
@@ -314,6 +320,6 @@ mod tests {
         let dirs = format!("{CLASSES}log.dirs={}", old.display());
         assert_eq!(resolved(&dirs).unwrap(), format!("{}//data", dir.path().display()));
         std::fs::write(old.join("meta.properties"), "").unwrap();
-        assert!(resolved(&dirs).unwrap_err().contains("move what is in"));
+        assert!(resolved(&dirs).unwrap_err().contains("move the contents of"));
     }
 }

@@ -9,8 +9,8 @@ use super::keys;
 #[must_use]
 pub fn toml() -> String {
     let mut text = String::from(
-        "# Every key of Ottla with its default. To change one, remove the # before it.\n\
-         # `ottla config explain KEY` says more about a key; `ottla config check` looks for mistakes.\n",
+        "# Every Ottla configuration key with its default. Uncomment a line to change it.\n# `ottla config \
+         explain KEY` describes a key; `ottla config check` validates this file.\n",
     );
     for (title, table) in keys::broker_sections() {
         let mut shown = table.iter().filter(|key| !key.internal).peekable();

@@ -46,7 +46,8 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
     let (heartbeat, session) = (keys::BROKER_HEARTBEAT_INTERVAL_MS, keys::BROKER_SESSION_TIMEOUT_MS);
     if config.get_long(heartbeat) >= config.get_long(session) {
         advice.push(format!(
-            "{} is not below {}: a broker is fenced between two heartbeats; make {heartbeat} at most half of {session}",
+            "{} is not below {}: brokers would be fenced between heartbeats; make {heartbeat} at most half of \
+             {session}",
             named(config, heartbeat),
             named(config, session)
         ));
@@ -72,7 +73,7 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
     };
     for listener in config.listeners().iter().filter(|listener| !opened(listener)) {
         let roles = named(config, keys::PROCESS_ROLES);
-        advice.push(format!("{listener} stays closed: it is for the other role, and {roles}"));
+        advice.push(format!("{listener} is not opened: it belongs to the other role, and {roles}"));
     }
     advice
 }
@@ -137,7 +138,7 @@ fn node_is_a_voter(config: &Config, problems: &mut Vec<Problem>) {
     if voters.is_empty() {
         if !is_controller && config.get_list(keys::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).is_empty() {
             problems.push(Problem::with_remedy(
-                format!("{} needs a controller, and none is named", named(config, keys::PROCESS_ROLES)),
+                format!("{} needs a controller, but none is configured", named(config, keys::PROCESS_ROLES)),
                 "set controller.quorum.bootstrap.servers or controller.quorum.voters, or add the role controller",
             ));
         }
@@ -153,7 +154,7 @@ fn node_is_a_voter(config: &Config, problems: &mut Vec<Problem>) {
     } else if !is_controller && ids.contains(&config.node_id()) {
         problems.push(Problem::with_remedy(
             format!(
-                "{} contains this node, node.id = {}, which is no controller",
+                "{} contains this node, node.id = {}, which is not a controller",
                 named(config, keys::CONTROLLER_QUORUM_VOTERS),
                 config.node_id()
             ),
@@ -201,8 +202,9 @@ fn console_is_not_open_to_strangers(config: &Config, problems: &mut Vec<Problem>
     let has_logins = config.console_way_in().is_some_and(|listener| listener.protocol.has_sasl());
     if config.has_role(BROKER) && !is_loopback && !has_logins {
         problems.push(Problem::with_remedy(
-            format!("{} lets everybody who reaches it read and change the cluster, as nobody has to log in", named(config, key)),
-            "set it to localhost:9645, or have clients log in: a listener with SASL_SSL or SASL_PLAINTEXT, see docs/security.md",
+            format!("{} would let anyone who can connect read and change the cluster, because authentication is not enabled", named(config, key)),
+            "set it to localhost:9645, or require authentication with a SASL_SSL or SASL_PLAINTEXT listener; see \
+             docs/security.md",
         ));
     }
 }
@@ -290,15 +292,15 @@ fn advertised_fit(config: &Config, all: &[Listener], advertised: &[Listener], pr
     let key = keys::ADVERTISED_LISTENERS;
     if config.has_role(BROKER) && advertised.iter().all(|listener| controllers.contains(&listener.name)) {
         problems.push(Problem::with_remedy(
-            format!("{} has no listener of the broker", named(config, key)),
+            format!("{} contains no broker listener", named(config, key)),
             "add the address that clients connect to",
         ));
     }
     for listener in advertised {
         if !config.has_role(BROKER) && !controllers.contains(&listener.name) {
             problems.push(Problem::with_remedy(
-                format!("{} on a node that is a controller only: {listener}", named(config, key)),
-                "advertise the listeners of the controller alone: clients do not connect to it",
+                format!("{} on a controller-only node: {listener}", named(config, key)),
+                "advertise only controller listeners: clients do not connect to this node",
             ));
         } else if !all.iter().any(|other| other.name == listener.name) {
             problems.push(Problem::with_remedy(
@@ -313,7 +315,7 @@ fn advertised_fit(config: &Config, all: &[Listener], advertised: &[Listener], pr
         } else if listener.host == "0.0.0.0" || listener.host == "::" {
             problems.push(Problem::with_remedy(
                 format!("{}: clients cannot connect to {}", named(config, key), listener.host),
-                "advertise a host name or address that clients reach this node by",
+                "advertise a host name or address at which clients can reach this node",
             ));
         }
     }
@@ -326,12 +328,12 @@ fn clients_can_be_told(config: &Config, brokers: &[&Listener], problems: &mut Ve
     let (name, port) = (&listener.name, listener.port);
     problems.push(Problem::with_remedy(
         format!(
-            "{}: {listener} listens on all addresses, and does not say which of them clients connect to",
+            "{}: {listener} listens on all interfaces, but no address is advertised to clients",
             named(config, keys::LISTENERS)
         ),
         format!(
-            "add advertised.listeners = {name}://HOST:{port} with the name that clients know this machine by, or write {name}://:{port}, \
-             which tells them its own name"
+            "add advertised.listeners = {name}://HOST:{port} with a host name that clients can reach, or write \
+             {name}://:{port} to advertise this machine's host name"
         ),
     ));
 }
@@ -343,7 +345,7 @@ fn inter_broker_listener_exists(config: &Config, brokers: &[&Listener], problems
         let has_it = brokers.iter().any(|listener| listener.protocol.name() == wanted);
         if config.static_value(protocol).is_some() && config.has_role(BROKER) && !has_it {
             problems.push(Problem::with_remedy(
-                format!("{}: no listener of the broker speaks it", named(config, protocol)),
+                format!("{}: no broker listener uses this protocol", named(config, protocol)),
                 format!("add one to listeners, or name one in {key}"),
             ));
         }
@@ -352,7 +354,7 @@ fn inter_broker_listener_exists(config: &Config, brokers: &[&Listener], problems
     if config.static_value(protocol).is_some() {
         problems.push(Problem::with_remedy(
             format!("{}, {}: Only one of them should be set", named(config, key), named(config, protocol)),
-            format!("remove {protocol}: the listener has its protocol from listener.security.protocol.map"),
+            format!("remove {protocol}: the listener's protocol comes from listener.security.protocol.map"),
         ));
     }
     if config.has_role(BROKER) && !brokers.iter().any(|listener| listener.name.eq_ignore_ascii_case(&name)) {
@@ -369,7 +371,7 @@ fn inter_broker_listener_exists(config: &Config, brokers: &[&Listener], problems
     {
         problems.push(Problem::with_remedy(
             format!("{} is not among {}", named(config, key), named(config, keys::ADVERTISED_LISTENERS)),
-            format!("add {name}://host:port to advertised.listeners: the other brokers find this one there"),
+            format!("add {name}://host:port to advertised.listeners: other brokers connect to this address"),
         ));
     }
 }
@@ -395,9 +397,7 @@ fn waits_fit_timeouts(config: &Config, problems: &mut Vec<Problem>) {
         if config.get_long(wait) > limit_ms {
             problems.push(Problem::with_remedy(
                 format!("{} exceeds {}", named(config, wait), named(config, limit)),
-                format!(
-                    "make {wait} smaller: else followers without new records fall out of the in-sync replicas"
-                ),
+                format!("make {wait} smaller, or idle followers will drop out of the ISR"),
             ));
         }
     }
@@ -421,8 +421,8 @@ fn nothing_is_promised_in_vain(config: &Config, problems: &mut Vec<Problem>) {
     let selector = config.get_optional_str(keys::REPLICA_SELECTOR_CLASS).unwrap_or_default();
     if ![RACK_AWARE_SELECTOR, LEADER_SELECTOR, ""].contains(&&*selector) {
         problems.push(Problem::with_remedy(
-            format!("{}: classes of your own are not loaded", named(config, keys::REPLICA_SELECTOR_CLASS)),
-            format!("use {RACK_AWARE_SELECTOR}, or remove it: consumers read from leaders"),
+            format!("{}: custom Java classes cannot be loaded", named(config, keys::REPLICA_SELECTOR_CLASS)),
+            format!("use {RACK_AWARE_SELECTOR}, or remove it so that consumers read from leaders"),
         ));
     }
     remote_storage_has_a_place(config, problems);
@@ -431,7 +431,7 @@ fn nothing_is_promised_in_vain(config: &Config, problems: &mut Vec<Problem>) {
     if finds_others && config.has_role(CONTROLLER) && config.controller_listeners().is_empty() {
         problems.push(Problem::with_remedy(
             format!(
-                "{}: the other controllers cannot reach this one, which has no listener for them",
+                "{}: the other controllers cannot reach this one, because it has no controller listener",
                 named(config, keys::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)
             ),
             "add CONTROLLER://host:port to listeners, and set controller.listener.names = CONTROLLER",
@@ -441,7 +441,10 @@ fn nothing_is_promised_in_vain(config: &Config, problems: &mut Vec<Problem>) {
         && config.controller_listeners().is_empty()
     {
         problems.push(Problem::with_remedy(
-            format!("{}: a controller without a listener reaches nobody", named(config, keys::PROCESS_ROLES)),
+            format!(
+                "{}: a controller without a controller listener cannot connect to other nodes",
+                named(config, keys::PROCESS_ROLES)
+            ),
             "add CONTROLLER://host:port to listeners, and set controller.listener.names = CONTROLLER",
         ));
     }
@@ -453,15 +456,19 @@ fn remote_storage_has_a_place(config: &Config, problems: &mut Vec<Problem>) {
     if !config.get_bool(system) {
         return;
     }
-    let remedy =
-        format!("set {place} = s3://BUCKET/PREFIX, or file:///DIRECTORY for one that all brokers have");
+    let remedy = format!(
+        "set {place} = s3://BUCKET/PREFIX, or file:///DIRECTORY for a directory shared by all brokers"
+    );
     match config.get_optional_str(place) {
         None => problems.push(Problem::with_remedy(
-            format!("{}: where segments are to go is not said", named(config, system)),
+            format!("{}: no remote storage location is configured", named(config, system)),
             remedy,
         )),
         Some(url) if !url.starts_with("s3://") && !url.starts_with("file:///") => {
-            problems.push(Problem::with_remedy(format!("{} is no such place", named(config, place)), remedy));
+            problems.push(Problem::with_remedy(
+                format!("{} is not a valid remote storage location", named(config, place)),
+                remedy,
+            ));
         }
         Some(_) => {}
     }
@@ -487,18 +494,21 @@ fn no_class_is_passed_over(config: &Config, problems: &mut Vec<Problem>) {
     };
     let is_built_in = |assignor: &String| ASSIGNORS.contains(&assignor.as_str());
     for (key, without) in [
-        (keys::CREATE_TOPIC_POLICY_CLASS_NAME.name(), "topics are created whatever it would say"),
-        (keys::ALTER_CONFIG_POLICY_CLASS_NAME.name(), "configurations change whatever it would say"),
-        (keys::PRINCIPAL_BUILDER_CLASS.name(), "principals have Kafka's own names"),
-        (keys::GROUP_CONSUMER_ASSIGNORS.name(), "there are uniform and range"),
-        (keys::GROUP_SHARE_ASSIGNORS.name(), "there is simple"),
-        (keys::GROUP_STREAMS_ASSIGNORS.name(), "there is sticky"),
+        (keys::CREATE_TOPIC_POLICY_CLASS_NAME.name(), "topics are then created without a policy check"),
+        (
+            keys::ALTER_CONFIG_POLICY_CLASS_NAME.name(),
+            "config changes are then applied without a policy check",
+        ),
+        (keys::PRINCIPAL_BUILDER_CLASS.name(), "principals then get Kafka's default names"),
+        (keys::GROUP_CONSUMER_ASSIGNORS.name(), "the built-in assignors are uniform and range"),
+        (keys::GROUP_SHARE_ASSIGNORS.name(), "the built-in assignor is simple"),
+        (keys::GROUP_STREAMS_ASSIGNORS.name(), "the built-in assignor is sticky"),
     ] {
         let names = parse_list(&config.value(key).to_string());
         if !is_default(key) && !names.is_empty() && !names.iter().all(is_built_in) {
             problems.push(Problem::with_remedy(
-                format!("{}: classes of your own are not loaded", named(config, key)),
-                format!("remove it if you can live without: {without}"),
+                format!("{}: custom Java classes cannot be loaded", named(config, key)),
+                format!("remove it if you do not depend on it: {without}"),
             ));
         }
     }

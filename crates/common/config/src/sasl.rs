@@ -100,10 +100,7 @@ impl SaslConfig {
         }
         if mechanisms.is_empty() {
             return Err(Problem::with_remedy(
-                format!(
-                    "{}: listener {listener} asks for a login, and there is no way to log in",
-                    enabled.whence
-                ),
+                format!("{}: listener {listener} requires SASL, but no mechanism is enabled", enabled.whence),
                 "set it to SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN, or several of them",
             ));
         }
@@ -127,7 +124,7 @@ impl TokenConfig {
         let find = |key: &'static str| own.find_of(Mechanism::OAuthBearer.name(), key);
         let missing = |key: &str, allow: &str| {
             Problem::with_remedy(
-                format!("OAUTHBEARER needs {key}: else tokens count that were issued for somebody else"),
+                format!("OAUTHBEARER needs {key}: otherwise tokens issued for other services are accepted"),
                 format!("set {key}, or {allow} = true if that is what you want"),
             )
         };
@@ -141,7 +138,7 @@ impl TokenConfig {
         });
         let jwks = jwks.ok_or_else(|| {
             Problem::with_remedy(
-                format!("{}: OAUTHBEARER needs the keys that tokens are signed with", url.whence),
+                format!("{}: OAUTHBEARER needs a JWKS to verify token signatures", url.whence),
                 "set sasl.oauthbearer.jwks.endpoint.url to the issuer's JWKS: https://…, or file:///path/of/jwks.json",
             )
         })?;
@@ -173,8 +170,8 @@ impl TokenConfig {
 
 fn not_there(listener: &str, enabled: &Found, name: &str) -> Problem {
     let what = match name {
-        "GSSAPI" => "GSSAPI (Kerberos) is not built in",
-        _ => "there is no such SASL mechanism",
+        "GSSAPI" => "GSSAPI (Kerberos) is not supported",
+        _ => "unknown SASL mechanism",
     };
     Problem::with_remedy(
         format!("{} = {name}, for listener {listener}: {what}", enabled.whence),
@@ -190,8 +187,8 @@ fn no_callback_handler(own: ListenerConfig<'_>, mechanism: Mechanism) -> Result<
         // Kafka's bundled handler is built in here.
         Some(TOKEN_HANDLER) if mechanism == Mechanism::OAuthBearer => Ok(()),
         Some(_) => Err(Problem::with_remedy(
-            format!("{}: classes of your own are not loaded", handler.whence),
-            "remove it: users are those of the JAAS line (PLAIN) and of kafka-configs.sh (SCRAM)",
+            format!("{}: custom Java classes cannot be loaded", handler.whence),
+            "remove it: define PLAIN users in the JAAS configuration, and SCRAM users with `ottla user`",
         )),
     }
 }
@@ -227,7 +224,7 @@ pub(super) fn login_module(
 
 fn no_users(own: ListenerConfig<'_>, key: &str) -> Problem {
     let set = if own.config().static_value(keys::SASL_JAAS_CONFIG).is_some() {
-        "; sasl.jaas.config without the prefix does not count for listeners"
+        "; sasl.jaas.config without the prefix does not apply to listeners"
     } else {
         ""
     };
@@ -260,7 +257,10 @@ impl OwnLogin {
         let name = chosen.text().unwrap_or_default();
         let mechanism = Mechanism::from_name(name).ok_or_else(|| {
             Problem::with_remedy(
-                format!("{} = {name}: this node cannot log in at others so", chosen.whence),
+                format!(
+                    "{} = {name}: this node cannot authenticate to other nodes with this mechanism",
+                    chosen.whence
+                ),
                 format!("set {mechanism_key} to SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN"),
             )
         })?;
@@ -270,7 +270,7 @@ impl OwnLogin {
             let name =
                 own.name_of(&format!("{}.{}", mechanism.name().to_lowercase(), keys::SASL_JAAS_CONFIG));
             return Err(Problem::with_remedy(
-                format!("{name} has no username and password: this node cannot log in at others"),
+                format!("{name} has no username and password: this node cannot authenticate to other nodes"),
                 format!("write {name} = … required username=\"NAME\" password=\"PASSWORD\" …;"),
             ));
         };
@@ -292,16 +292,16 @@ pub(super) fn between_controllers(config: &Config) -> Result<(), Problem> {
     let name = chosen.text().unwrap_or_default();
     let why = match Mechanism::from_name(name) {
         Some(Mechanism::Plain) => return OwnLogin::new(config, listener, MECHANISM).map(drop),
-        Some(Mechanism::Scram(_)) => "they have the passwords of SCRAM only once they have found each other",
-        _ => "they cannot log in so",
+        Some(Mechanism::Scram(_)) => "SCRAM credentials are not available until the quorum has formed",
+        _ => "this mechanism is not supported",
     };
     let jaas = own.name_of(&format!("plain.{}", keys::SASL_JAAS_CONFIG));
     Err(Problem::with_remedy(
         format!("{} = {name}, between controllers: {why}", chosen.whence),
         format!(
-            "set {MECHANISM} = PLAIN and {jaas} = org.apache.kafka.common.security.plain.PlainLoginModule required \
-             username=\"NAME\" password=\"PASSWORD\" user_NAME=\"PASSWORD\"; or let certificates do it: {listener}:SSL in \
-             listener.security.protocol.map, and ssl.client.auth = required"
+            "set {MECHANISM} = PLAIN and {jaas} = org.apache.kafka.common.security.plain.PlainLoginModule \
+             required username=\"NAME\" password=\"PASSWORD\" user_NAME=\"PASSWORD\"; or use mTLS: {listener}:SSL \
+             in listener.security.protocol.map, and ssl.client.auth = required"
         ),
     ))
 }
@@ -339,7 +339,7 @@ mod tests {
     fn cve_2026_110985_and_110952_tokens_need_keys_an_audience_and_an_issuer() {
         let mut pairs = vec!["sasl.enabled.mechanisms=OAUTHBEARER"];
         for (said, next) in [
-            ("needs the keys", "sasl.oauthbearer.jwks.endpoint.url=file:///keys"),
+            ("needs a JWKS", "sasl.oauthbearer.jwks.endpoint.url=file:///keys"),
             ("needs sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.audience=kafka"),
             ("needs sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.issuer=https://issuer"),
         ] {
@@ -376,10 +376,10 @@ mod tests {
     #[test]
     fn what_cannot_be_done_is_refused_with_what_would_do() {
         for (pairs, said) in [
-            (&[][..], "GSSAPI (Kerberos) is not built in"),
-            (&["sasl.enabled.mechanisms=SCRAM-SHA-1"], "there is no such SASL mechanism"),
+            (&[][..], "GSSAPI (Kerberos) is not supported"),
+            (&["sasl.enabled.mechanisms=SCRAM-SHA-1"], "unknown SASL mechanism"),
             (&["sasl.enabled.mechanisms=PLAIN"], "PLAIN has no users"),
-            (&["sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=x"], "without the prefix does not count"),
+            (&["sasl.enabled.mechanisms=PLAIN", "sasl.jaas.config=x"], "without the prefix does not apply"),
             (
                 &[
                     "sasl.enabled.mechanisms=PLAIN",
@@ -393,7 +393,7 @@ mod tests {
                     USERS,
                     "listener.name.clients.plain.sasl.server.callback.handler.class=x.Y",
                 ],
-                "classes of your own",
+                "custom Java classes",
             ),
         ] {
             let error = sasl(pairs).unwrap_err();

@@ -75,13 +75,13 @@ fn combinations_that_cannot_work_are_refused() {
         (&[("broker.id", "2"), ("node.id", "3")][..], "differs from node.id = 3"),
         (&[("listeners", "PLAINTEXT://0.0.0.0:1")][..], "add advertised.listeners = PLAINTEXT://HOST:1"),
         (&[("listeners", "PLAINTEXT://[::]:1")][..], "or write PLAINTEXT://:1"),
-        (&[("listeners", "SSL://:1")][..], "speaks TLS and has no certificate"),
+        (&[("listeners", "SSL://:1")][..], "uses TLS but has no certificate"),
         (
             &[("authorizer.class.name", "a.b.C")][..],
             "use org.apache.kafka.metadata.authorizer.StandardAuthorizer, or remove it",
         ),
-        (&[("replica.selector.class", "a.b.C")][..], "classes of your own are not loaded"),
-        (&[("process.roles", "controller")][..], "a controller without a listener"),
+        (&[("replica.selector.class", "a.b.C")][..], "custom Java classes cannot be loaded"),
+        (&[("process.roles", "controller")][..], "a controller without a controller listener"),
         (
             &[("controller.quorum.bootstrap.servers", "a:1,b:1")][..],
             "the other controllers cannot reach this one",
@@ -91,8 +91,8 @@ fn combinations_that_cannot_work_are_refused() {
             &[("log.retention.hours", "0")][..],
             "log.retention.hours = 0 (--override): log.retention.ms must be unlimited (-1) or, greater",
         ),
-        (&[("create.topic.policy.class.name", "a.B")][..], "topics are created whatever it would say"),
-        (&[("alter.config.policy.class.name", "a.B")][..], "classes of your own are not loaded"),
+        (&[("create.topic.policy.class.name", "a.B")][..], "topics are then created without a policy check"),
+        (&[("alter.config.policy.class.name", "a.B")][..], "custom Java classes cannot be loaded"),
         (&[("log.dirs", "${env:DIR}")][..], "is resolved in a configuration file only"),
         (&[("log.dirs", "\"/data\"")][..], "remove the quotes"),
     ] {

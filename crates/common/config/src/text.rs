@@ -48,7 +48,7 @@ pub(super) fn decode(bytes: &[u8], otherwise: Otherwise) -> Result<String, &'sta
         _ => by_line(bytes.strip_prefix(UTF_8_MARK).unwrap_or(bytes), otherwise),
     };
     if text.contains('\0') {
-        return Err("has NUL bytes: it is UTF-16 or UTF-32 without a mark that says so, or no text at all");
+        return Err("has NUL bytes: it is binary, or UTF-16 or UTF-32 without a byte order mark");
     }
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
@@ -56,10 +56,10 @@ pub(super) fn decode(bytes: &[u8], otherwise: Otherwise) -> Result<String, &'sta
 fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, &'static str> {
     let pairs = bytes.chunks_exact(2);
     if !pairs.remainder().is_empty() {
-        return Err("begins as UTF-16 does and ends within a character");
+        return Err("has a UTF-16 byte order mark but ends in the middle of a character");
     }
     let units: Vec<u16> = pairs.map(|pair| unit([pair[0], pair[1]])).collect();
-    String::from_utf16(&units).map_err(|_| "begins as UTF-16 does and is not")
+    String::from_utf16(&units).map_err(|_| "has a UTF-16 byte order mark but is not valid UTF-16")
 }
 
 /// Decodes each line separately, so that a comment in another encoding does not affect the other lines.
@@ -97,7 +97,7 @@ pub(super) fn what_is_odd(value: &str) -> Option<(&'static str, &'static str)> {
     if value.contains(|c| matches!(c, '\u{80}'..='\u{9f}' | '\u{fffd}')) {
         return Some((
             "has characters in another encoding",
-            "save it as UTF-8: others, such as Windows-1252, look the same in an editor",
+            "save it as UTF-8: other encodings, such as Windows-1252, look the same in an editor",
         ));
     }
     let is_quoted = |quote: char| value.len() > 1 && value.starts_with(quote) && value.ends_with(quote);
@@ -137,7 +137,7 @@ mod tests {
     fn what_is_no_text_says_why() {
         let refusal = |bytes: &[u8]| decode(bytes, Otherwise::Latin1).unwrap_err();
         assert!(refusal(b"n\0o\0d\0e\0").contains("UTF-16"));
-        assert!(refusal(b"\xff\xfen\0o").contains("ends within a character"));
+        assert!(refusal(b"\xff\xfen\0o").contains("ends in the middle of a character"));
         assert!(refusal(b"\xff\xfe\0\0n\0\0\0").contains("UTF-32"));
         assert_eq!(decode(b"a = \"\xfc\"", Otherwise::Marked).unwrap(), "a = \"\u{fffd}\"");
     }

@@ -67,7 +67,7 @@ impl TlsConfig {
             let own = ListenerConfig::new(config, listener);
             let name = own.name_of(keys::SSL_KEYSTORE_LOCATION);
             return Err(Problem::with_remedy(
-                format!("listener {listener} speaks TLS and has no certificate"),
+                format!("listener {listener} uses TLS but has no certificate"),
                 format!(
                     "set {name} (or ssl.keystore.location) to a PEM file with the key and the certificates, and \
                      ssl.keystore.type = PEM"
@@ -76,8 +76,8 @@ impl TlsConfig {
         }
         if tls.client_auth == ClientAuth::Required && tls.truststore.is_none() {
             return Err(Problem::with_remedy(
-                format!("listener {listener}: ssl.client.auth = required, and no authority is trusted"),
-                "set ssl.truststore.location to a PEM file with the authority's certificate, and ssl.truststore.type = PEM",
+                format!("listener {listener}: ssl.client.auth = required, but no trusted CA is configured"),
+                "set ssl.truststore.location to a PEM file with the CA certificate, and ssl.truststore.type = PEM",
             ));
         }
         Ok(tls)
@@ -125,8 +125,8 @@ fn no_engine_class(own: ListenerConfig<'_>) -> Result<(), Problem> {
     match class.text() {
         None | Some("") => Ok(()),
         Some(_) => Err(Problem::with_remedy(
-            format!("{}: classes of your own are not loaded", class.whence),
-            "remove it, and name key and trust stores",
+            format!("{}: custom Java classes cannot be loaded", class.whence),
+            "remove it, and configure a keystore and a truststore",
         )),
     }
 }
@@ -143,7 +143,7 @@ fn keystore(own: ListenerConfig<'_>) -> Result<Option<Store>, Problem> {
         (Some(key), Some(chain)) => Ok(Some(Store::Inline(Secret(format!("{}\n{}", key.0, chain.0))))),
         (None, None) => file(own, keys::SSL_KEYSTORE_LOCATION, keys::SSL_KEYSTORE_PASSWORD),
         _ => Err(Problem::with_remedy(
-            "ssl.keystore.key and ssl.keystore.certificate.chain belong together, and one is missing"
+            "ssl.keystore.key and ssl.keystore.certificate.chain must be set together, but one is missing"
                 .to_owned(),
             "set both, or name a file with both in ssl.keystore.location",
         )),
@@ -176,8 +176,8 @@ fn versions(own: ListenerConfig<'_>) -> Result<Vec<TlsVersion>, Problem> {
         "TLSv1.2" => Ok(TlsVersion::V12),
         "TLSv1.3" => Ok(TlsVersion::V13),
         _ => Err(Problem::with_remedy(
-            format!("{} = {name}: it is not spoken", found.whence),
-            "use TLSv1.2, TLSv1.3 or both: older ones are broken",
+            format!("{} = {name}: unsupported TLS version", found.whence),
+            "use TLSv1.2, TLSv1.3 or both: older versions are insecure",
         )),
     };
     found.list().iter().map(version).collect()
@@ -212,11 +212,11 @@ mod tests {
         let keystore = ("ssl.keystore.location", "/all.pem");
         for (pairs, said) in [
             (&[][..], "has no certificate"),
-            (&[("ssl.keystore.key", "secret")], "belong together"),
-            (&[keystore, ("ssl.client.auth", "required")], "no authority is trusted"),
-            (&[keystore, ("ssl.enabled.protocols", "TLSv1.1,TLSv1.2")], "TLSv1.1: it is not spoken"),
+            (&[("ssl.keystore.key", "secret")], "must be set together"),
+            (&[keystore, ("ssl.client.auth", "required")], "no trusted CA is configured"),
+            (&[keystore, ("ssl.enabled.protocols", "TLSv1.1,TLSv1.2")], "TLSv1.1: unsupported TLS version"),
             (&[keystore, ("ssl.principal.mapping.rules", "RULE:x")], "is not a valid rule"),
-            (&[keystore, ("ssl.engine.factory.class", "a.B")], "classes of your own"),
+            (&[keystore, ("ssl.engine.factory.class", "a.B")], "custom Java classes"),
         ] {
             let error = tls(pairs).unwrap_err();
             assert!(error.contains(said) && !error.contains("secret"), "{error}");

@@ -57,7 +57,7 @@ impl Check<'_> {
             (
                 keys::LOG_ROLL_MS.name(),
                 "log.roll.ms must be greater than or equal to 1",
-                "a segment must be allowed some time: a week is 604800000",
+                "use a positive value; a week is 604800000",
             ),
             (
                 keys::LOG_ROLL_JITTER_MS.name(),
@@ -90,7 +90,7 @@ impl Check<'_> {
             self.refuse(
                 &[threads],
                 format!("{REQUIREMENT}{threads} must be at least 1"),
-                "use log.cleaner.enable = false at start where nothing is to be compacted",
+                "use log.cleaner.enable = false at startup to disable compaction",
             );
         } else if self.number(size) / count <= CLEANER_BUFFER_BYTES_MIN {
             self.refuse(
@@ -109,7 +109,7 @@ impl Check<'_> {
             self.refuse(
                 &[limit],
                 format!("{REQUIREMENT}{limit} can be set to zero only if {key} property is set."),
-                format!("nobody could connect: name in {key} who may, as host:count"),
+                format!("no client could connect: list the allowed hosts in {key}, as host:count"),
             );
         }
         for item in overrides {

@@ -6,7 +6,7 @@ use crate::key::{boolean, int, list, long, string};
 config_keys! {
     GROUP_ENTITY for Group
 
-    /// A member that is silent for this long is removed from the group.
+    /// A member that sends no heartbeat for this long is removed from the group.
     CONSUMER_SESSION_TIMEOUT_MS = "consumer.session.timeout.ms",
         int().default("45000").at_least(1).per_entity().broker_key("group.consumer.session.timeout.ms")
             .within_keys("group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms")
@@ -16,12 +16,12 @@ config_keys! {
         int().default("5000").at_least(1).per_entity().broker_key("group.consumer.heartbeat.interval.ms")
             .within_keys("group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms")
             .medium();
-    /// The shortest time between two assignments of the group.
+    /// Minimum time between assignments of the group.
     CONSUMER_ASSIGNMENT_INTERVAL_MS = "consumer.assignment.interval.ms",
         int().default("1000").at_least(0).per_entity().broker_key("group.consumer.assignment.interval.ms")
             .within_keys("group.consumer.min.assignment.interval.ms", "group.consumer.max.assignment.interval.ms")
             .medium();
-    /// A member that is silent for this long is removed from the group.
+    /// A member that sends no heartbeat for this long is removed from the group.
     SHARE_SESSION_TIMEOUT_MS = "share.session.timeout.ms",
         int().default("45000").at_least(1).per_entity().broker_key("group.share.session.timeout.ms")
             .within_keys("group.share.min.session.timeout.ms", "group.share.max.session.timeout.ms")
@@ -31,38 +31,38 @@ config_keys! {
         int().default("5000").at_least(1).per_entity().broker_key("group.share.heartbeat.interval.ms")
             .within_keys("group.share.min.heartbeat.interval.ms", "group.share.max.heartbeat.interval.ms")
             .medium();
-    /// How long a record stays with the member that acquired it.
+    /// How long a member holds the lock on an acquired record.
     SHARE_RECORD_LOCK_DURATION_MS = "share.record.lock.duration.ms",
         int().default("30000").at_least(1000).per_entity()
             .broker_key("group.share.record.lock.duration.ms")
             .within_keys("group.share.min.record.lock.duration.ms", "group.share.max.record.lock.duration.ms").medium();
-    /// How often a record is delivered before it is given up.
+    /// Maximum delivery attempts before a record is archived.
     SHARE_DELIVERY_COUNT_LIMIT = "share.delivery.count.limit",
         int().default("5").at_least(2).per_entity().broker_key("group.share.delivery.count.limit")
             .within_keys("group.share.min.delivery.count.limit", "group.share.max.delivery.count.limit")
             .medium();
-    /// How many records of one partition may be acquired at a time.
+    /// Maximum number of records acquired at once in a partition.
     SHARE_PARTITION_MAX_RECORD_LOCKS = "share.partition.max.record.locks",
         int().default("2000").at_least(100).per_entity()
             .broker_key("group.share.partition.max.record.locks")
             .within_keys("group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks").medium();
-    /// Where the group starts in a partition that it does not know: earliest, latest, or by_duration:<ISO
+    /// Where the group starts in a partition for which it has no state: earliest, latest, or by_duration:<ISO
     /// 8601>.
     SHARE_AUTO_OFFSET_RESET = "share.auto.offset.reset",
         string().default("latest").offset_reset().per_entity().medium();
-    /// Whether the group sees records of open and aborted transactions.
+    /// Whether the group reads records of open and aborted transactions.
     SHARE_ISOLATION_LEVEL = "share.isolation.level",
         string().default("read_uncommitted").one_of(&["read_committed", "read_uncommitted"]).per_entity()
             .medium();
-    /// Whether members may renew the time that they hold a record.
+    /// Whether members can renew the lock on a record.
     SHARE_RENEW_ACKNOWLEDGE_ENABLE = "share.renew.acknowledge.enable",
         boolean().default("true").per_entity().medium();
-    /// The shortest time between two assignments of the group.
+    /// Minimum time between assignments of the group.
     SHARE_ASSIGNMENT_INTERVAL_MS = "share.assignment.interval.ms",
         int().default("1000").at_least(0).per_entity().broker_key("group.share.assignment.interval.ms")
             .within_keys("group.share.min.assignment.interval.ms", "group.share.max.assignment.interval.ms")
             .medium();
-    /// A member that is silent for this long is removed from the group.
+    /// A member that sends no heartbeat for this long is removed from the group.
     STREAMS_SESSION_TIMEOUT_MS = "streams.session.timeout.ms",
         int().default("45000").at_least(1).per_entity().broker_key("group.streams.session.timeout.ms")
             .within_keys("group.streams.min.session.timeout.ms", "group.streams.max.session.timeout.ms")
@@ -72,7 +72,7 @@ config_keys! {
         int().default("5000").at_least(1).per_entity().broker_key("group.streams.heartbeat.interval.ms")
             .within_keys("group.streams.min.heartbeat.interval.ms", "group.streams.max.heartbeat.interval.ms")
             .medium();
-    /// How many standby copies each task has.
+    /// Number of standby replicas for each task.
     STREAMS_NUM_STANDBY_REPLICAS = "streams.num.standby.replicas",
         int().default("0").at_least(0).per_entity().broker_key("group.streams.num.standby.replicas")
             .at_most_key("group.streams.max.standby.replicas")
@@ -81,56 +81,56 @@ config_keys! {
     STREAMS_INITIAL_REBALANCE_DELAY_MS = "streams.initial.rebalance.delay.ms",
         int().default("3000").at_least(0).per_entity()
             .broker_key("group.streams.initial.rebalance.delay.ms").medium();
-    /// The shortest time between two assignments of the group.
+    /// Minimum time between assignments of the group.
     STREAMS_ASSIGNMENT_INTERVAL_MS = "streams.assignment.interval.ms",
         int().default("1000").at_least(0).per_entity().broker_key("group.streams.assignment.interval.ms")
             .within_keys("group.streams.min.assignment.interval.ms", "group.streams.max.assignment.interval.ms")
             .medium();
-    /// The topic to which records go that are given up; empty for none.
+    /// Dead-letter topic for records that are rejected or reach the delivery limit; empty for none.
     ERRORS_DEADLETTERQUEUE_TOPIC_NAME = "errors.deadletterqueue.topic.name",
         string().default("").per_entity().medium();
-    /// Whether the whole record is copied there, or only what is known of it.
+    /// Whether a dead letter contains the whole record, or only metadata about it.
     ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE = "errors.deadletterqueue.copy.record.enable",
         boolean().default("false").per_entity().medium();
-    /// How tasks are given to members; unset for the first of group.streams.assignors.
+    /// Task assignor of the group. Unset: the first of group.streams.assignors.
     STREAMS_ASSIGNOR_NAME = "streams.assignor.name",
         string().per_entity().broker_key("group.streams.assignors").medium();
-    /// Client tags over whose values the standby copies of a task are spread.
+    /// Client tags used to spread a task's standby replicas, for example across zones.
     STREAMS_RACK_AWARE_ASSIGNMENT_TAGS = "streams.rack.aware.assignment.tags",
         list().default("").per_entity().broker_key("group.streams.rack.aware.assignment.tags").low();
-    /// Whether assignments of this consumer group are computed on a thread of their own.
+    /// Whether assignments of this consumer group are computed on a separate thread.
     CONSUMER_ASSIGNOR_OFFLOAD_ENABLE = "consumer.assignor.offload.enable",
         boolean().default("true").per_entity().broker_key("group.consumer.assignor.offload.enable").medium()
             .no_effect().internal();
-    /// Whether assignments of this share group are computed on a thread of their own.
+    /// Whether assignments of this share group are computed on a separate thread.
     SHARE_ASSIGNOR_OFFLOAD_ENABLE = "share.assignor.offload.enable",
         boolean().default("true").per_entity().broker_key("group.share.assignor.offload.enable").medium()
             .no_effect().internal();
-    /// Whether assignments of this streams group are computed on a thread of their own.
+    /// Whether assignments of this streams group are computed on a separate thread.
     STREAMS_ASSIGNOR_OFFLOAD_ENABLE = "streams.assignor.offload.enable",
         boolean().default("true").per_entity().broker_key("group.streams.assignor.offload.enable").medium()
             .no_effect().internal();
-    /// How far behind a copy of a task may be that becomes the active one.
+    /// Maximum lag at which a task's replica can become the active one.
     STREAMS_ACCEPTABLE_RECOVERY_LAG = "streams.acceptable.recovery.lag",
         long().default("10000").at_least(0).per_entity().broker_key("group.streams.acceptable.recovery.lag")
             .medium().internal();
-    /// Copies of tasks that catch up at a time.
+    /// Number of warm-up replicas that catch up at once.
     STREAMS_NUM_WARMUP_REPLICAS = "streams.num.warmup.replicas",
         int().default("2").at_least(0).per_entity().broker_key("group.streams.num.warmup.replicas")
             .at_most_key("group.streams.max.warmup.replicas").medium().no_effect().internal();
-    /// How often members say how far their copies of tasks are.
+    /// How often members report their task offsets.
     STREAMS_TASK_OFFSET_INTERVAL_MS = "streams.task.offset.interval.ms",
         int().default("60000").at_least(1).per_entity().broker_key("group.streams.task.offset.interval.ms")
             .at_least_key("group.streams.min.task.offset.interval.ms").medium().internal();
-    /// With key, a share group never has records with the same key at two members at once, and gets them in order. none: in no
-    /// order, as Apache Kafka.
+    /// Delivery order. key: records with the same key are delivered in order, and never to two members at
+    /// once. none: unordered, as in Apache Kafka.
     OTTLA_SHARE_ORDER = "ottla.share.order",
         string().default("none").one_of(&["none", "key"]).per_entity().medium();
-    /// How long a record waits that a member of a share group has released, or kept for too long, before it is delivered again;
-    /// twice as long after each delivery. 0: not at all, as Apache Kafka.
+    /// Delay before redelivering a record that was released or whose lock expired. It doubles with each
+    /// delivery. 0 redelivers at once, as in Apache Kafka.
     OTTLA_SHARE_RETRY_DELAY_MS = "ottla.share.retry.delay.ms",
         int().default("0").at_least(0).per_entity().medium();
-    /// The longest such wait; 0 for no bound.
+    /// Upper bound for the redelivery delay; 0 for no limit.
     OTTLA_SHARE_RETRY_DELAY_MAX_MS = "ottla.share.retry.delay.max.ms",
         int().default("0").at_least(0).per_entity().medium();
 }

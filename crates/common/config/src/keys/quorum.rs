@@ -6,19 +6,19 @@ use crate::key::{boolean, int, list, long, string};
 config_keys! {
     QUORUM for Broker
 
-    /// What this node is: broker, controller, or both.
+    /// Roles of this node: broker, controller, or both.
     PROCESS_ROLES = "process.roles",
         list().default("broker,controller").subset_of(&["broker", "controller"]).high();
-    /// Number of this node, unique in the cluster.
+    /// ID of this node, unique in the cluster.
     NODE_ID = "node.id", int().default("1").at_least(0).high();
     /// How long a starting broker tries to register before it gives up.
     INITIAL_BROKER_REGISTRATION_TIMEOUT_MS = "initial.broker.registration.timeout.ms",
         int().default("60000").medium();
-    /// How often a broker tells the controller that it lives.
+    /// How often a broker sends a heartbeat to the controller.
     BROKER_HEARTBEAT_INTERVAL_MS = "broker.heartbeat.interval.ms", int().default("2000").medium();
-    /// A broker that is silent for this long is fenced: it leads nothing any more.
+    /// A broker that sends no heartbeat for this long is fenced and loses its leaderships.
     BROKER_SESSION_TIMEOUT_MS = "broker.session.timeout.ms", int().default("9000").medium();
-    /// Names of the listeners that controllers use, separated by commas.
+    /// Comma-separated names of the controller listeners.
     CONTROLLER_LISTENER_NAMES = "controller.listener.names", list().default("CONTROLLER").not_empty().high();
     /// SASL mechanism for connections to the controller.
     SASL_MECHANISM_CONTROLLER_PROTOCOL = "sasl.mechanism.controller.protocol",
@@ -26,53 +26,58 @@ config_keys! {
     /// Bytes of metadata records after which a snapshot is written.
     METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS = "metadata.log.max.record.bytes.between.snapshots",
         long().default("20971520").at_least(1).high();
-    /// The longest time between two snapshots of the metadata; 0 for no limit.
+    /// Maximum time between metadata snapshots; 0 for no limit.
     METADATA_LOG_MAX_SNAPSHOT_INTERVAL_MS = "metadata.log.max.snapshot.interval.ms",
         long().default("3600000").at_least(0).high();
     /// Directory of the metadata log. Unset: the first of log.dirs.
     METADATA_LOG_DIR = "metadata.log.dir", string().high();
-    /// Size at which a segment of the metadata log is closed; no later than a snapshot is due.
+    /// Size at which a metadata log segment is rolled. It rolls earlier if a snapshot is due.
     METADATA_LOG_SEGMENT_BYTES = "metadata.log.segment.bytes",
         int().default("1073741824").at_least(8388608).high();
-    /// Age at which a segment of the metadata log is closed.
+    /// Age at which a metadata log segment is rolled.
     METADATA_LOG_SEGMENT_MS = "metadata.log.segment.ms", long().default("604800000").high();
-    /// Size of the metadata log and its snapshots above which the oldest are deleted. The newest snapshot stays.
+    /// Combined size of the metadata log and snapshots above which the oldest are deleted. The newest
+    /// snapshot is always kept.
     METADATA_MAX_RETENTION_BYTES = "metadata.max.retention.bytes",
         long().default("104857600").high();
-    /// Age at which snapshots of the metadata are deleted, with the log before. The newest snapshot stays.
+    /// Age at which a metadata snapshot and the log before it are deleted. The newest snapshot is always
+    /// kept.
     METADATA_MAX_RETENTION_MS = "metadata.max.retention.ms", long().default("604800000").high();
-    /// How often Kafka's active controller writes a no-op record when nothing happens. Here heartbeats show that it lives.
+    /// How often Apache Kafka's active controller writes a no-op record when idle. Ottla uses heartbeats
+    /// instead.
     METADATA_MAX_IDLE_INTERVAL_MS = "metadata.max.idle.interval.ms",
         int().default("500").at_least(0).low().no_effect();
-    /// The controllers, as id@host:port, separated by commas. Unset: the log says who votes, and it can change.
+    /// Comma-separated controllers, as id@host:port. Unset: the voters are stored in the metadata log and can
+    /// be changed at run time.
     CONTROLLER_QUORUM_VOTERS = "controller.quorum.voters", list().default("").high();
-    /// Addresses of controllers, separated by commas: from them a node learns who the others are.
+    /// Comma-separated controller addresses from which a node discovers the quorum.
     CONTROLLER_QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers", list().default("").high();
     /// How long a candidate waits for votes before it tries again.
     CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS = "controller.quorum.election.timeout.ms",
         int().default("1000").at_least(0).high().no_effect();
-    /// How long a controller may not hear from its leader before it stands for election; it does at once if the leader's process is gone.
+    /// A controller starts an election after this long without contact with the leader, or at once if the
+    /// leader's process has exited.
     CONTROLLER_QUORUM_FETCH_TIMEOUT_MS = "controller.quorum.fetch.timeout.ms",
         int().default("2000").at_least(0).high();
-    /// The longest random wait after an election that nobody won.
+    /// Maximum random backoff after an election without a winner.
     CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS = "controller.quorum.election.backoff.max.ms",
         int().default("1000").at_least(0).high().no_effect();
-    /// How long the leader may collect metadata records before it writes them.
+    /// How long the leader batches metadata records before writing them.
     CONTROLLER_QUORUM_APPEND_LINGER_MS = "controller.quorum.append.linger.ms",
         int().default("25").at_least(0).medium().no_effect();
-    /// How long a request between controllers may take.
+    /// Timeout for requests between controllers.
     CONTROLLER_QUORUM_REQUEST_TIMEOUT_MS = "controller.quorum.request.timeout.ms",
         int().default("2000").at_least(0).medium();
-    /// The wait between two attempts of a failed request between controllers.
+    /// Retry backoff for requests between controllers.
     CONTROLLER_QUORUM_RETRY_BACKOFF_MS = "controller.quorum.retry.backoff.ms",
         int().default("20").at_least(0).low().no_effect();
-    /// Whether a controller makes itself a voter, in place of an older one with its id.
+    /// Whether a controller adds itself as a voter, replacing an earlier voter with the same ID.
     CONTROLLER_QUORUM_AUTO_JOIN_ENABLE = "controller.quorum.auto.join.enable",
         boolean().default("false").low();
-    /// The most bytes of one FetchSnapshot answer.
+    /// Maximum size of a FetchSnapshot response.
     CONTROLLER_QUORUM_FETCH_SNAPSHOT_MAX_BYTES = "controller.quorum.fetch.snapshot.max.bytes",
         int().default("1048576").at_least(1).low();
-    /// The most bytes of one fetch of the metadata log.
+    /// Maximum size of a fetch from the metadata log.
     CONTROLLER_QUORUM_FETCH_MAX_BYTES = "controller.quorum.fetch.max.bytes",
         int().default("1048576").at_least(1).low().no_effect();
 }

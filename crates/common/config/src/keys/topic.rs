@@ -6,36 +6,36 @@ use crate::key::{boolean, double, int, list, long, string};
 config_keys! {
     TOPIC for Topic
 
-    /// Size at which a segment file of this topic is closed and the next one begun.
+    /// Size at which the log rolls to a new segment.
     SEGMENT_BYTES = "segment.bytes",
         int().default("1073741824").at_least(1048576).per_entity().broker_key("log.segment.bytes").medium();
-    /// Takes the place of segment.bytes, without its lower bound, for tests.
+    /// Overrides segment.bytes without its lower bound. For tests.
     INTERNAL_SEGMENT_BYTES = "internal.segment.bytes",
         int().at_least(1).per_entity().medium().internal();
-    /// Age at which a segment is closed even if it is not full.
+    /// Age at which a segment is rolled even if it is not full.
     SEGMENT_MS = "segment.ms",
         long().default("604800000").at_least(1).per_entity().broker_key("log.roll.ms").medium();
-    /// Up to this much is taken off segment.ms at random, so that not all segments roll at once.
+    /// Maximum random time subtracted from segment.ms, so that segments do not all roll at once.
     SEGMENT_JITTER_MS = "segment.jitter.ms",
         long().default("0").at_least(0).per_entity().broker_key("log.roll.jitter.ms").medium();
-    /// Largest size of an offset or time index; a full one closes its segment.
+    /// Maximum size of an offset or time index. A full index rolls the segment.
     SEGMENT_INDEX_BYTES = "segment.index.bytes",
         int().default("10485760").at_least(4).per_entity().broker_key("log.index.size.max.bytes").medium();
-    /// After how many records a partition is flushed to disk. With 1, acks=all is answered only when the
-    /// records are on disk on every replica that counts.
+    /// Number of records after which a partition is flushed to disk. With 1, an acks=all write is
+    /// acknowledged only once it is on disk on every required replica.
     FLUSH_MESSAGES = "flush.messages",
         long().default("1").at_least(1).per_entity().broker_key("log.flush.interval.messages").medium();
-    /// The longest that a record stays unflushed.
+    /// Maximum time that a record stays unflushed.
     FLUSH_MS = "flush.ms",
         long().default("9223372036854775807").at_least(0).per_entity().broker_key("log.flush.interval.ms")
             .medium();
     /// Size of a partition above which its oldest segments are deleted; -1 for no limit.
     RETENTION_BYTES = "retention.bytes",
         long().default("-1").per_entity().broker_key("log.retention.bytes").medium();
-    /// How long a closed segment is kept; -1 for ever.
+    /// How long a closed segment is kept; -1 for no limit.
     RETENTION_MS = "retention.ms",
         long().default("604800000").at_least(-1).per_entity().broker_key("log.retention.ms").medium();
-    /// Largest record batch, as it is after compression, that a producer may send to this topic.
+    /// Maximum size of a record batch produced to this topic, after compression.
     MAX_MESSAGE_BYTES = "max.message.bytes",
         int().default("1048588").at_least(0).per_entity().broker_key("message.max.bytes").medium();
     /// Bytes of records between two entries of the offset index.
@@ -45,19 +45,19 @@ config_keys! {
     DELETE_RETENTION_MS = "delete.retention.ms",
         long().default("86400000").at_least(0).per_entity().broker_key("log.cleaner.delete.retention.ms")
             .medium();
-    /// How long a record stays uncompacted at least.
+    /// Minimum age of a record before it can be compacted.
     MIN_COMPACTION_LAG_MS = "min.compaction.lag.ms",
         long().default("0").at_least(0).per_entity().broker_key("log.cleaner.min.compaction.lag.ms")
             .medium();
-    /// How long a record may stay uncompacted at most.
+    /// Maximum time that a record stays uncompacted.
     MAX_COMPACTION_LAG_MS = "max.compaction.lag.ms",
         long().default("9223372036854775807").at_least(1).per_entity()
             .broker_key("log.cleaner.max.compaction.lag.ms").medium();
-    /// How long a deleted segment's file stays, so that readers can finish.
+    /// Delay before a deleted segment's file is removed, so that readers can finish.
     FILE_DELETE_DELAY_MS = "file.delete.delay.ms",
         long().default("60000").at_least(0).per_entity().broker_key("log.segment.delete.delay.ms")
             .medium();
-    /// The share of uncompacted bytes at which a log is worth compacting.
+    /// Fraction of a log that must be uncompacted before the cleaner selects it.
     MIN_CLEANABLE_DIRTY_RATIO = "min.cleanable.dirty.ratio",
         double().default("0.5").ratio_between(0.0, 1.0).per_entity()
             .broker_key("log.cleaner.min.cleanable.ratio").medium();
@@ -65,10 +65,11 @@ config_keys! {
     CLEANUP_POLICY = "cleanup.policy",
         list().default("delete").subset_of(&["compact", "delete"]).per_entity()
             .broker_key("log.cleanup.policy").medium();
-    /// Whether a replica that was not in sync may become leader when nothing else is left, losing records.
+    /// Whether an out-of-sync replica can become leader as a last resort, which can lose records.
     UNCLEAN_LEADER_ELECTION_ENABLE = "unclean.leader.election.enable",
         boolean().default("false").per_entity().broker_key("unclean.leader.election.enable").medium();
-    /// How many replicas must have a record before acks=all is answered and consumers see it.
+    /// Number of replicas that must have a record before an acks=all write is acknowledged and consumers can
+    /// read it.
     MIN_INSYNC_REPLICAS = "min.insync.replicas",
         int().default("1").at_least(1).per_entity().broker_key("min.insync.replicas").medium();
     /// How batches are compressed on disk: a codec, uncompressed, or producer to keep what the producer
@@ -87,7 +88,7 @@ config_keys! {
     /// Level used when the broker compresses with zstd.
     COMPRESSION_ZSTD_LEVEL = "compression.zstd.level",
         int().default("3").between(-131072, 22).per_entity().broker_key("compression.zstd.level").medium();
-    /// Whether the file of a new segment gets its full size at once.
+    /// Whether new segment files are preallocated to their full size.
     PREALLOCATE = "preallocate",
         boolean().default("false").per_entity().broker_key("log.preallocate").medium();
     /// Whether a record's timestamp is the producer's (CreateTime) or the time of the append
@@ -95,11 +96,11 @@ config_keys! {
     MESSAGE_TIMESTAMP_TYPE = "message.timestamp.type",
         string().default("CreateTime").one_of(&["CreateTime", "LogAppendTime"]).per_entity()
             .broker_key("log.message.timestamp.type").medium();
-    /// How far in the past a record's timestamp may lie; older ones are refused.
+    /// How far in the past a record's timestamp can be. Older records are rejected.
     MESSAGE_TIMESTAMP_BEFORE_MAX_MS = "message.timestamp.before.max.ms",
         long().default("9223372036854775807").at_least(0).per_entity()
             .broker_key("log.message.timestamp.before.max.ms").medium();
-    /// How far in the future a record's timestamp may lie; later ones are refused.
+    /// How far in the future a record's timestamp can be. Later records are rejected.
     MESSAGE_TIMESTAMP_AFTER_MAX_MS = "message.timestamp.after.max.ms",
         long().default("3600000").at_least(0).per_entity()
             .broker_key("log.message.timestamp.after.max.ms").medium();
@@ -112,30 +113,30 @@ config_keys! {
     /// Whether closed segments are copied to tiered storage.
     REMOTE_STORAGE_ENABLE = "remote.storage.enable",
         boolean().default("false").per_entity().medium();
-    /// How long a segment that is in tiered storage stays on the local disk; -2 takes retention.ms.
+    /// Local retention time for segments that are already in remote storage; -2 uses retention.ms.
     LOCAL_RETENTION_MS = "local.retention.ms",
         long().default("-2").at_least(-2).per_entity().broker_key("log.local.retention.ms").medium();
-    /// Local size of a partition above which segments that are in tiered storage are deleted; -2 takes
-    /// retention.bytes.
+    /// Local partition size above which segments that are already in remote storage are deleted from disk; -2
+    /// uses retention.bytes.
     LOCAL_RETENTION_BYTES = "local.retention.bytes",
         long().default("-2").at_least(-2).per_entity().broker_key("log.local.retention.bytes").medium();
-    /// Whether tiered storage of this topic is read only.
+    /// Whether copying to remote storage is disabled. Existing remote data stays readable.
     REMOTE_LOG_COPY_DISABLE = "remote.log.copy.disable",
         boolean().default("false").per_entity().medium();
     /// Whether the tiered data is deleted when remote.storage.enable is switched off.
     REMOTE_LOG_DELETE_ON_DISABLE = "remote.log.delete.on.disable",
         boolean().default("false").per_entity().medium();
-    /// How many bytes of newer records a closed segment waits for before it is copied to tiered storage; -1 takes
+    /// Bytes of newer records required before a closed segment is copied to remote storage; -1 uses
     /// local.retention.bytes.
     REMOTE_COPY_LAG_BYTES = "remote.copy.lag.bytes",
         long().default("-1").at_least(-1).per_entity().broker_key("log.remote.copy.lag.bytes").medium();
-    /// How long a closed segment waits before it is copied to tiered storage; -1 takes local.retention.ms.
+    /// Delay before a closed segment is copied to remote storage; -1 uses local.retention.ms.
     REMOTE_COPY_LAG_MS = "remote.copy.lag.ms",
         long().default("0").at_least(-1).per_entity().broker_key("log.remote.copy.lag.ms").medium();
     /// Whether share groups may use this topic as their dead-letter queue.
     ERRORS_DEADLETTERQUEUE_GROUP_ENABLE = "errors.deadletterqueue.group.enable",
         boolean().default("false").per_entity().medium();
-    /// Largest record that a producer may send in a compressed batch, as it is after decompression.
+    /// Maximum size of a record in a compressed batch, after decompression.
     MAX_DECOMPRESSED_MESSAGE_BYTES = "max.decompressed.message.bytes",
         int().default("2147483639").between(1, 2147483639).per_entity()
             .broker_key("max.decompressed.message.bytes").medium();
