@@ -1,16 +1,16 @@
-# The images of Ottla. One has the program, the shared libraries that it needs, and no shell.
+# Ottla's images. The default one has the binary and its shared libraries, and no shell.
 #
 #   docker build -f docker/Dockerfile -t ottla/ottla .                      compiles in a container
-#   docker/pack.sh target/release/ottla DIR                                packs a program that was built on this machine:
-#   docker build -f docker/Dockerfile --target local -t ottla/ottla DIR     no other image is needed for that
+#   docker/pack.sh target/release/ottla DIR                                packs a locally built binary,
+#   docker build -f docker/Dockerfile --target local -t ottla/ottla DIR     which needs no base image
 #
-# The other one has a shell and Kafka's tools as well, for Testcontainers and whoever looks around inside:
+# The shell image adds a shell and Kafka's tools, for Testcontainers and debugging:
 #
 #   docker build -f docker/Dockerfile --target shell -t ottla/ottla:8.0.0 .
 #   docker/pack-shell.sh DIR                                                after docker/pack.sh
 #   docker build -f docker/Dockerfile --target local-shell -t ottla/ottla:8.0.0 DIR
 #
-# What holds for apache/kafka holds for both: /etc/kafka/docker/run, KAFKA_… variables, CLUSTER_ID,
+# Both follow the conventions of apache/kafka: /etc/kafka/docker/run, KAFKA_… variables, CLUSTER_ID,
 # /mnt/shared/config/server.properties, data in /var/lib/kafka/data, user 1000.
 
 FROM scratch AS base
@@ -35,6 +35,8 @@ WORKDIR /opt/kafka
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
+# The commit for `ottla version`, if the build context has no .git.
+ARG OTTLA_COMMIT
 RUN cargo build --release --locked --bin ottla && docker/pack.sh target/release/ottla /image \
     && cp -a /image /shell && docker/pack-shell.sh /shell
 

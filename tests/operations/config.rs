@@ -236,6 +236,16 @@ fn wrong_usage_ends_with_code_2_and_help_with_examples() {
 }
 
 #[test]
+fn version_prints_the_commit() {
+    let version = format!("ottla {}", env!("CARGO_PKG_VERSION"));
+    // The build script of the binary's package sets the variable for this test too.
+    let commit = option_env!("OTTLA_COMMIT").unwrap_or("unknown");
+    assert_eq!(stdout(&ottla(&["version"], &[])), format!("{version} (commit {commit})\n"));
+    // Packaging scripts parse this line.
+    assert_eq!(stdout(&ottla(&["--version"], &[])), format!("{version}\n"));
+}
+
+#[test]
 fn a_taken_port_ends_with_code_1_and_says_who_has_it() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();

@@ -240,16 +240,16 @@ impl ConfigArgs {
     }
 }
 
-/// Runs the command given on the command line.
+/// Runs the command given on the command line. `commit` is the source revision that `ottla version` prints.
 #[must_use]
-pub fn main() -> ExitCode {
-    let code = run();
+pub fn main(commit: &str) -> ExitCode {
+    let code = run(commit);
     logging::tell_repetitions(true);
     output::finish();
     code
 }
 
-fn run() -> ExitCode {
+fn run(commit: &str) -> ExitCode {
     let mut words = std::env::args_os();
     if let Some(tool) = words.next().as_deref().and_then(kafka_tools::find) {
         let arguments: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
@@ -298,7 +298,7 @@ fn run() -> ExitCode {
         Some(Verb::InstallKafkaTools(args)) => install_tools::run(&args),
         Some(Verb::Generate(verb)) => generate::run(&verb),
         Some(Verb::Health(args)) => health::run(args),
-        Some(Verb::Version) => answer(concat!("ottla ", env!("CARGO_PKG_VERSION"), "\n")),
+        Some(Verb::Version) => answer(&format!("ottla {} (commit {commit})\n", env!("CARGO_PKG_VERSION"))),
         Some(Verb::Completion { shell }) => completion::run(shell),
     }
 }

@@ -5,5 +5,5 @@ fn main() -> ExitCode {
     if cfg!(target_feature = "crt-static") {
         platform::resolver::avoid_shared_libraries();
     }
-    ottla::main()
+    ottla::main(env!("OTTLA_COMMIT"))
 }
