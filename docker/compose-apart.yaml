@@ -1,5 +1,5 @@
-# A cluster of three brokers and three controllers apart from them: the layout of large clusters. A controller that is restarted costs
-# the brokers nothing.
+# A cluster of three brokers and three dedicated controllers, the usual layout for large clusters. Restarting a controller does
+# not affect the brokers.
 #
 #   docker compose -f docker/compose-apart.yaml up
 #

@@ -1,13 +1,13 @@
-# A cluster of three brokers that knows who is who: TLS on every listener, logins (SCRAM) and ACLs.
+# A secured cluster of three brokers: TLS on every listener, SCRAM authentication and ACLs.
 #
 #   docker compose -f docker/compose-secure.yaml up
 #
 # From the host: localhost:29092,localhost:39092,localhost:49092, security.protocol=SASL_SSL, sasl.mechanism=SCRAM-SHA-512, user "admin"
-# with the password "admin-secret". The authority to trust:
+# with the password "admin-secret". To get the CA certificate:
 #
 #   docker compose -f docker/compose-secure.yaml cp broker-1:/etc/kafka/secrets/ca.pem .
 #
-# The certificates last a year. For new ones: "down" in place of "up", docker volume rm docker_secrets, and up again.
+# The certificates expire after a year. To renew them, run "down", then docker volume rm docker_secrets, then "up".
 #
 # From other containers: broker-1:9092 and so on. Set your own ADMIN_PASSWORD and NODE_PASSWORD before the first start.
 version: "3.8"
@@ -26,7 +26,7 @@ x-cluster: &cluster
   KAFKA_MIN_INSYNC_REPLICAS: 2
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
 
-  # Clients and brokers log in; controllers know each other by their certificates.
+  # Clients and brokers authenticate with SASL; controllers use mTLS.
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:SSL,INTERNAL:SASL_SSL,HOST:SASL_SSL
   KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
   KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/node.pem
@@ -46,7 +46,7 @@ x-cluster: &cluster
   KAFKA_SUPER_USERS: User:node;User:admin
 
 services:
-  # Makes them once, and ends.
+  # Creates the certificates once, then exits.
   certificates:
     <<: *ottla
     command: [/usr/local/bin/ottla, tls, dev-certs, /etc/kafka/secrets, broker-1, broker-2, broker-3]

@@ -1,20 +1,26 @@
 #!/usr/bin/env bash
 # Lays out the root file system of the image: docker/pack.sh PROGRAM DIR
+# Needs cargo and python3 for the third-party notices.
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: docker/pack.sh PROGRAM DIR" >&2; exit 2; }
 program=$1 root=$2
 mkdir -p "$root"/{usr/local/bin,etc/kafka/docker,etc/kafka/secrets,mnt/shared/config,var/lib/kafka/data,bitnami/kafka/{config,data},tmp}
 chmod 1777 "$root/tmp"
 install -m 755 "$program" "$root/usr/local/bin/ottla"
-# Called by that name, the program is the image's entry.
+# Under this name, the binary acts as the image's entry point.
 ln -sfn /usr/local/bin/ottla "$root/etc/kafka/docker/run"
-# Nothing for a program that is linked statically.
+# A static binary has no libraries to copy.
 for library in $(ldd "$program" | grep -oE '/[^ ]+'); do
   install -D -m 755 "$library" "$root$library"
 done
-# Whom a node trusts that names no trust store, and the servers of OAUTHBEARER's keys.
+# Default CAs, for nodes without a truststore and for OAUTHBEARER JWKS endpoints.
 authorities=/etc/ssl/certs/ca-certificates.crt
 [ ! -e "$authorities" ] || install -D -m 644 "$authorities" "$root$authorities"
 echo 'appuser:x:1000:1000::/tmp:/' > "$root/etc/passwd"
 echo 'appuser:x:1000:' > "$root/etc/group"
 echo 'hosts: files dns' > "$root/etc/nsswitch.conf"
+
+here=$(dirname "${BASH_SOURCE[0]}")
+install -D -m 644 -t "$root/usr/share/doc/ottla" "$here/../LICENSE" "$here/../NOTICE"
+"$here/third-party-notices.py" > "$root/usr/share/doc/ottla/THIRD-PARTY-NOTICES"
+"$here/system-notices.sh" "$root"

@@ -7,7 +7,7 @@ cd "$here/.."
 
 mapfile -t scripts < <(find .ci docker tests -name '*.sh' -o -path '.ci/run' -o -path 'docker/packaging/debian/p*')
 shellcheck -S warning "${scripts[@]}"
-mapfile -t scripts < <(find tests -name '*.py')
+mapfile -t scripts < <(find docker tests -name '*.py')
 "$bin/ruff" check --quiet --no-cache "${scripts[@]}"
 "$bin/mypy" --ignore-missing-imports --explicit-package-bases --no-error-summary --cache-dir=/dev/null "${scripts[@]}"
 cd tests/clients/members/go

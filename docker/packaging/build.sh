@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Makes a Debian package and a tarball of a program that was built on this machine: docker/packaging/build.sh PROGRAM DIR
+# Builds a Debian package and a tarball from a locally built binary: docker/packaging/build.sh PROGRAM DIR
 #
 #   cargo build --release --bin ottla
 #   docker/packaging/build.sh target/release/ottla target/packages
+#
+# Needs dpkg-deb, and cargo and python3 for the third-party notices.
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: docker/packaging/build.sh PROGRAM DIR" >&2; exit 2; }
 program=$(realpath "$1")
@@ -13,15 +15,16 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 umask 022
 
-version=$("$program" version)
+version=$("$program" --version)
 version=${version#ottla }
-# The same sources give the same files.
+# For reproducible builds.
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null || date +%s)}
 
-# documentation DIR: as it lies here, so that its links hold.
-documentation() { mkdir -p "$1"; cp -r ../../README.md ../../LICENSE ../../NOTICE ../../docs "$1"; }
+../third-party-notices.py > "$work/THIRD-PARTY-NOTICES"
+# documentation DIR: keeps the layout of the repository, so that links work.
+documentation() { mkdir -p "$1"; cp -r ../../README.md ../../LICENSE ../../NOTICE "$work/THIRD-PARTY-NOTICES" ../../docs "$1"; }
 
-# What it needs of the C library is told by the newest version that its symbols name; nothing if it is linked statically.
+# The required glibc is the newest version that the symbols name. A static binary needs none.
 needs=''
 glibc=$(LC_ALL=C grep -aoE 'GLIBC_2\.[0-9]+' "$program" | sort -uV | tail -n 1 || true)
 if [[ $(ldd "$program" 2> /dev/null) == *libc.so* ]] && [ -n "$glibc" ]; then

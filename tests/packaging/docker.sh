@@ -66,6 +66,8 @@ until_so "the single broker is healthy" sh -c '[ "$(docker inspect -f "{{.State.
 produce "localhost:$single" hello 1 5
 docker restart single > /dev/null
 until_so "it is back with its records" sh -c "[ \"\$(kcat -b localhost:$single -C -q -e -t hello -o beginning | wc -l)\" = 5 ]"
+docker cp single:/usr/share/doc/ottla "$work/notices"
+tests/packaging/notices.sh "$work/notices"
 docker rm -f single > /dev/null
 
 echo "one container, as bitnami/kafka is started"

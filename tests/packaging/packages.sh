@@ -75,6 +75,9 @@ echo "the Debian package"
 unit=/usr/lib/systemd/system/ottla.service
 install_package() { dpkg -i "$work"/out/ottla_*.deb > "$work/log" 2>&1; [ ! -d /run/systemd/system ] || systemctl stop ottla; }
 install_package
+# Unpacked separately, because dpkg skips /usr/share/doc on minimal systems.
+dpkg-deb -x "$work"/out/ottla_*.deb "$work/deb"
+tests/packaging/notices.sh "$work/deb/usr/share/doc/ottla"
 verify $unit
 expect "who may read the configuration" "root:ottla 640" "$(stat -c '%U:%G %a' /etc/ottla/ottla.toml)"
 start $unit
@@ -99,6 +102,7 @@ tests/packaging/systemd.sh "$work"/out/ottla_*.deb || [ $? = 77 ]
 
 echo "the tarball, as docs/install.md says"
 tar -C "$work" -xzf "$work"/out/ottla-*.tar.gz
+tests/packaging/notices.sh "$work"/ottla-*/
 # The lines from the page itself, without what needs systemd as the init.
 sed -n '/^## Tarball/,/^## /s/^    //p' docs/install.md | grep -vE '^(tar|cd|systemctl) ' > "$work/steps"
 [ -s "$work/steps" ] || { echo "docs/install.md has no steps for the tarball" >&2; exit 1; }
