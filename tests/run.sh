@@ -3,12 +3,12 @@
 #
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
-# Steps: format clippy tier1 lints deny docs kafka packages containers tier2. All of them run unless some are named.
+# Steps: format clippy tier1 lints deny docs manual kafka packages containers tier2. All of them run unless some are named.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-all_steps=(format clippy tier1 lints deny docs kafka packages containers tier2)
+all_steps=(format clippy tier1 lints deny docs manual kafka packages containers tier2)
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
 chosen=() excluded=() install=()
@@ -53,6 +53,10 @@ step_tier1() { cargo test --locked --no-fail-fast; }
 step_lints() { needs go python shellcheck; tests/lint.sh; }
 step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level error check licenses bans sources; }
 step_docs() { env -u RUSTC_WORKSPACE_WRAPPER RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps --quiet; }
+step_manual() {
+  needs curl go java openssl python
+  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.docs.check
+}
 step_kafka() { needs java; OTTLA_BINARY=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla tests/kafka-tests/run.sh quick; }
 step_packages() { needs python; tests/packaging/packages.sh; }
 step_containers() { needs docker kcat python; tests/packaging/docker.sh; }
@@ -96,7 +100,7 @@ run() {
 
 can_mount() { mkdir "$logs/mount" && mount -t tmpfs none "$logs/mount" 2> /dev/null && umount "$logs/mount"; }
 
-if is_chosen lints deny kafka packages containers tier2; then
+if is_chosen lints deny manual kafka packages containers tier2; then
   echo "== install"
   tests/install.sh "${install[@]}"
 fi
@@ -106,11 +110,12 @@ can_mount || missing+=(root)
 run format
 run clippy
 run tier1
-! is_chosen kafka packages containers tier2 || cargo test --locked --no-run --quiet
+! is_chosen manual kafka packages containers tier2 || cargo test --locked --no-run --quiet
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
 (renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run deny) > "$logs/static" 2>&1 &
 static=$!
+run manual
 run kafka
 run packages
 run containers

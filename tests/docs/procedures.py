@@ -1,0 +1,262 @@
+"""The manual's procedures. Each function follows some pages as a reader would.
+
+`block(...)` is a code block, run as the page has it except for addresses, directories and placeholders such as `ID`.
+A plain string is a step that the page describes in prose, test data, or a check of the result.
+"""
+
+import csv
+import os
+import re
+import shlex
+import shutil
+import sys
+from pathlib import Path
+
+from tests.docs.pages import ROOT
+from tests.docs.pages import find_block as block
+from tests.docs.session import READY, Session, Terminal
+
+CACHE = Path(os.environ.get("OTTLA_CACHE", Path.home() / ".cache/ottla"))
+NODES = (1, 2, 3)
+REPLACE_DISK = "replacement.md#replace-a-disk"
+SECURED = "security.md#three-brokers"
+
+
+def default_addresses(s: Session) -> dict[str, str]:
+    """Returns the environment that moves a broker without a configuration to this session's ports."""
+    return {
+        "KAFKA_LISTENERS": s.localize("PLAINTEXT://localhost:9092"),
+        "KAFKA_OTTLA_METRICS_LISTENER": s.address("localhost:9644"),
+        "KAFKA_OTTLA_CONSOLE_LISTENER": s.address("localhost:9645"),
+    }
+
+
+def start_default_broker(s: Session) -> Terminal:
+    return s.start(block("quickstart.md#quickstart"), environment=default_addresses(s)).expect(READY)
+
+
+def readme(s: Session) -> None:
+    # The binary under test stands in for the release build.
+    built = {"cargo run --release --bin ottla": "ottla"}
+    broker = s.start(block("../README.md#ottla", "cargo run"), replace=built, environment=default_addresses(s))
+    broker.expect(READY)
+    s.run(block("../README.md#ottla", "ottla produce"), "^hello$")
+    s.run("curl -fsS http://localhost:9645/api/topics/orders/messages", "hello")
+    broker.stop()
+
+
+def quickstart(s: Session) -> None:
+    start_default_broker(s)
+    s.run(block("quickstart.md#quickstart", "ottla produce"), "^hello$")
+    for language, name in {"python": "hello.py", "java": "Hello.java", "go": "main.go"}.items():
+        (s.directory / name).write_text(s.localize(block(f"quickstart.md#{language}").text), encoding="utf-8")
+    # The clients are those that tests/install.sh has installed, so nothing is downloaded.
+    (s.directory / "libs").symlink_to(max(CACHE.glob("kafka-[0-9]*/lib")))
+    for name in ("go.mod", "go.sum"):
+        shutil.copy(ROOT / "tests/clients/members/go" / name, s.directory)
+    programs = {
+        "Python": s.start(f"{shlex.quote(sys.executable)} -u hello.py"),
+        "Java": s.start("java -XX:TieredStopAtLevel=1 -cp 'libs/*' Hello.java"),
+        "Go": s.start("GOPROXY=off GOTMPDIR=$PWD go run ."),
+    }
+    for language, program in programs.items():
+        program.expect("hello\n").expect(f"hello from {language}\n")
+    programs["Python"].stop()
+    s.run("ottla group list", "hello-python", "hello-java", "hello-go")
+
+
+def local_cluster(s: Session) -> None:
+    section = "quickstart.md#a-local-cluster"
+    dev = s.start(block(section, "ottla dev"), replace={"-n 3": "-n 3 --port 0"})
+    brokers = re.findall(r'"bootstrap":"([^"]+)"', dev.expect('"nodes"').output())[0]
+    s.shell.keyboard.type(f"export OTTLA_BROKERS={brokers}")
+    s.run(block(section, "ottla topic create"), "healthy: 3 brokers")
+    dev.keyboard.type("kill 2")
+    s.retry("ottla partition list --ailing", "payments-0")
+    dev.keyboard.type("start 2")
+    s.run("ottla cluster health --wait 2m")
+    dev.stop()
+
+
+def daily_use(s: Session) -> None:
+    start_default_broker(s)
+    s.run(block("commands.md#command-line"), "^hello$")
+    s.run("echo key:value > lines.txt; ottla consume orders --group billing")
+    s.run(block("transactions.md#transactions"), "load-7")
+    s.run(block("transactions.md#abort-a-hanging-transaction", "txn producers"))
+    s.run(block("groups.md#consumer-groups"), "billing")
+    s.run(block("topics.md#retention"))
+    s.run(block("topics.md#compaction"))
+    s.run(block("queues.md#key-ordering"))
+    s.run(block("queues.md#retry-delay"))
+    s.run(block("queues.md#dead-letters"))
+    s.run(block("quotas.md#client-quotas"), "alice")
+    s.run(block("administration.md#change-settings-without-a-restart"), "259200000")
+    s.run(block("troubleshooting.md#nodes-and-data"))
+    s.run(block("metrics.md#monitoring-and-metrics"), "^ottla_")
+    s.run(block("health.md#health-checks"), "healthy")
+    s.run(block("configuration.md#configuration"), replace={"ottla serve -c ottla.toml": ""})
+
+
+def tls(s: Session) -> None:
+    for section in ("tls.md#enable-tls", "tls.md#require-client-certificates-mtls"):
+        broker = s.start(block(section, "ottla serve")).expect(READY)
+        s.run(block(section, "ottla topic list"))
+        broker.stop()
+    s.run("rm -r certificates; mkdir certificates")
+    s.run(block("tls.md#use-your-own-certificates"), host="certificates")
+    s.start(block("tls.md#enable-tls", "ottla serve"), replace={"ottla tls dev-certs certificates": ""}).expect(READY)
+    s.run(block("tls.md#enable-tls", "ottla topic list"))
+
+
+def scram(s: Session) -> None:
+    s.start(block("authentication.md#scram", "ottla serve")).expect(READY)
+    s.run(block("authentication.md#scram", "user create"), "^alice ", "deleted alice", confirm=True)
+
+
+def single_node_backup(s: Session) -> None:
+    s.run("printf '%s\\n' log.dirs=/var/lib/ottla listeners=PLAINTEXT://localhost:9092 > server.properties")
+    broker = s.start("ottla serve -c server.properties").expect(READY)
+    s.run("ottla topic create orders; echo before | ottla produce orders")
+    broker.stop()
+    s.run(block("backup.md#back-up-a-node"))
+    broker = s.start("ottla serve -c server.properties").expect(READY)
+    s.run("echo after | ottla produce orders")
+    broker.stop()
+    s.start(block("backup.md#restore-a-single-node")).expect(READY)
+    s.run("ottla consume orders", r"\Abefore\n\Z")
+
+    drill = block("backup.md#run-a-restore-drill")
+    consume = drill.text.splitlines()[-1]
+    bucket = {"s3://BUCKET/PREFIX?region=eu-central-1&": f"file://{s.home('bucket')}?"}
+    s.start(drill, replace=bucket | {consume: ""}).expect(READY)
+    s.run(consume, r"\Abefore\n\Z")
+
+
+def secured_cluster(s: Session) -> None:
+    """Sets up TLS, SCRAM and ACLs on three nodes, replaces a disk, and restores all nodes from backups."""
+    # The page computes its ports from `$id`, so the shell must look up their replacements.
+    s.run("clients=(- localhost:19092 localhost:29092 localhost:39092)")
+    s.run("controllers=(- localhost:19093 localhost:29093 localhost:39093)")
+    ports = {"localhost:${id}9092": "${clients[$id]}", "localhost:${id}9093": "${controllers[$id]}"}
+    s.run(block(SECURED, "dev-certs"), replace=ports)
+    s.run(block(SECURED, "storage format"))
+    s.run(block(SECURED, "profile create"), "healthy: 3 brokers")
+    s.run(block(SECURED, "acl create"), "^hello$", "TOPIC_AUTHORIZATION_FAILED", fails="ottla topic create other")
+
+    s.run(block("acls.md#grant-and-revoke-permissions"), "User:bob", confirm=True)
+
+    s.run(block(REPLACE_DISK, "partition list"), r"orders-0 +\d +\d,\d,\d +\d,\d,\d")
+    s.run("kill %3; wait %3; rm -r data-3; mkdir data-3")
+    cluster_id = s.run("ottla cluster info", r"\Acluster \S+:").split()[1].rstrip(":")
+    config = {"server.properties": "3.properties"}
+    s.run(block(REPLACE_DISK, "storage format"), replace=config | {" ID ": f"={cluster_id} "})
+    replaced = s.start(block(REPLACE_DISK, "ottla serve"), replace=config).expect(READY)
+    s.run(block(REPLACE_DISK, "cluster health"), "healthy: 3 brokers")
+    s.run("grep -c hello data-3/orders-0/*.log")
+
+    def files(node: int) -> dict[str, str]:
+        return {"/var/lib/ottla": f"data-{node}", "node-1.tar": f"node-{node}.tar"}
+
+    for node in NODES:
+        # The page says that tar exits with 1 if a running node changes a file.
+        s.run(block("backup.md#back-up-a-node"), replace=files(node) | {" .": " . || [ $? = 1 ]"})
+    s.run("echo after | ottla produce orders -p alice; ottla user delete alice --yes")
+    s.run("kill %1 %2")
+    replaced.stop()
+    s.run("wait")
+    restore = block("backup.md#restore-a-single-node")
+    for each in [s.start(restore, replace=files(n) | {"server.properties": f"{n}.properties"}) for n in NODES]:
+        each.expect(READY)
+    s.run(block("backup.md#restore-a-whole-cluster"), "healthy: 3 brokers")
+    s.run("ottla consume orders -p alice", r"\Ahello\n\Z")
+    s.run("echo again | ottla produce orders -p alice", "offset 1")
+    s.run("ottla topic create other -p alice", "TOPIC_AUTHORIZATION_FAILED", fails="ottla topic create")
+
+
+SET_UP = "cluster.md#set-up-three-nodes"
+
+
+def configure_node(s: Session, node: int, roles: str = "broker,controller") -> None:
+    host = f"host-{node}"
+    text = block(SET_UP, "process.roles").text.replace("node.id=1", f"node.id={node}")
+    text = text.replace("broker,controller", roles).replace("://host-1", f"://{host}")
+    if "controller" not in roles:
+        text = re.sub(",CONTROLLER://.*", "", text)
+    (s.home(host) / "server.properties").write_text(s.localize(text, host) + "\n", encoding="utf-8")
+
+
+def start_node(s: Session, node: int) -> Terminal:
+    return s.start(block(SET_UP, "ottla serve"), host=f"host-{node}")
+
+
+def set_up_cluster(s: Session, format_options: str = "") -> dict[int, Terminal]:
+    for node in NODES:
+        configure_node(s, node)
+    s.run(block(SET_UP, "storage format"), host="host-1", replace={"--standalone": f"--standalone {format_options}"})
+    nodes = {node: start_node(s, node) for node in NODES}
+    for each in nodes.values():
+        each.expect(READY)
+    s.run(block(SET_UP, "add-controller"), "healthy: 3 brokers")
+    s.run("ottla topic create orders --partitions 4 --replicas 3; echo hello | ottla produce orders")
+    return nodes
+
+
+def maintenance(s: Session) -> None:
+    """Sets up a dynamic quorum, replaces a disk, restarts a node, raises a feature, and adds and removes a broker."""
+    nodes = set_up_cluster(s, "--release-version 4.3")  # Leaves a level to upgrade to.
+    s.run(block("production.md#checklist"), host="host-1")
+
+    nodes[3].stop()
+    s.run("rm -r /var/lib/ottla; mkdir /var/lib/ottla", host="host-3")
+    nodes[3] = s.start(block(REPLACE_DISK, "ottla serve"), host="host-3").expect(READY)
+    s.run(block(REPLACE_DISK, "add-controller"), confirm=True)
+    s.run(block(REPLACE_DISK, "cluster health"), "healthy: 3 brokers")
+
+    nodes[2].stop()
+    nodes[2] = start_node(s, 2)
+    s.retry(block("upgrade.md#rolling-restart"), "healthy: 3 brokers", host="host-2")
+
+    features = s.run("ottla cluster features -o csv").lower().splitlines()
+    level = next(row["highest"] for row in csv.DictReader(features) if "metadata.version" in row.values())
+    s.run(block("upgrade.md#upgrade"), replace={"LEVEL": level}, confirm=True)
+
+    configure_node(s, 4, roles="broker")
+    added = start_node(s, 4).expect(READY)
+    s.run(block("replacement.md#add-a-broker"), confirm=True)
+    s.run("ottla partition list orders", r"^orders-\d +\d +[\d,]*4")
+    remove = "replacement.md#drain-and-remove-a-broker"
+    s.run(block(remove, "broker drain"), replace={" 3": " 4"}, confirm=True)
+    added.stop()
+    s.run(block(remove, "broker forget"), replace={" 3": " 4"}, confirm=True)
+    s.run("ottla cluster health --wait 2m; ottla consume orders", "healthy: 3 brokers", "^hello$")
+
+
+def lost_majority(s: Session) -> None:
+    nodes = set_up_cluster(s)
+    for each in nodes.values():
+        each.kill()
+    section = "quorum.md#recover-from-a-lost-majority"
+    s.retry(block(section, "--dry-run"), host="host-1")  # Fails until the killed node has released its lock.
+    s.run(block(section, "recover-quorum", skip=1), host="host-1", confirm=True)
+    start_node(s, 1).expect(READY)
+    s.run(block(section, "mv "), host="host-2")
+    s.run("rm -r /var/lib/ottla", host="host-3")
+    for each in [start_node(s, 2), start_node(s, 3)]:
+        each.expect(READY)
+    s.run(block(SET_UP, "add-controller"), "healthy: 3 brokers")
+    s.run("ottla consume orders", "^hello$")
+
+
+ALL = [
+    readme,
+    quickstart,
+    local_cluster,
+    daily_use,
+    tls,
+    scram,
+    single_node_backup,
+    secured_cluster,
+    maintenance,
+    lost_majority,
+]
