@@ -14,7 +14,8 @@ from tests.docs import pages
 REFERENCE = pages.ROOT / "docs/command-reference.md"
 REFERENCE_HEAD = """# Command reference
 
-Generated from `ottla --help` by `UPDATE=1 tests/run.sh manual`; do not edit. [Command line](commands.md) is the introduction.
+Generated from `ottla --help` by `UPDATE=1 bash tests/run.sh manual`; do not edit.
+[Command line](commands.md) is the introduction.
 """
 # A section of the help that this many commands have in common is printed only once.
 SHARED_SECTION_USES_MIN = 10
@@ -106,5 +107,5 @@ def check_reference(root: Command) -> list[str]:
     if os.environ.get("UPDATE"):
         REFERENCE.write_text(text, encoding="utf-8")
     if REFERENCE.read_text(encoding="utf-8") != text:
-        return ["docs/command-reference.md differs from the help; run `UPDATE=1 tests/run.sh manual`"]
+        return ["docs/command-reference.md differs from the help; run `UPDATE=1 bash tests/run.sh manual`"]
     return []
