@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use controller::{BrokerHeartbeat, HeartbeatAnswer};
+use controller::{BrokerHeartbeat, HeartbeatReply};
 use metadata::{MetadataDelta, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
 use node::Node;
@@ -88,7 +88,7 @@ impl Lifecycle {
         loop {
             let is_stopping = *self.is_stopping.borrow();
             let wait = match self.heartbeat(is_stopping).await {
-                Ok(HeartbeatAnswer { should_shut_down: true, .. }) => {
+                Ok(HeartbeatReply { should_shut_down: true, .. }) => {
                     self.may_stop.send_replace(true);
                     return;
                 }
@@ -112,7 +112,7 @@ impl Lifecycle {
         }
     }
 
-    async fn heartbeat(&self, wants_shut_down: bool) -> Result<HeartbeatAnswer, ApiError> {
+    async fn heartbeat(&self, wants_shut_down: bool) -> Result<HeartbeatReply, ApiError> {
         let dirs = self.node.log_manager.dirs();
         let offline = dirs.iter().filter(|dir| dir.is_offline());
         let heartbeat = BrokerHeartbeat {
@@ -143,7 +143,7 @@ impl Lifecycle {
         }
         let response = self.node.controller_channel.send(HEARTBEAT_MAX, HEARTBEAT_VERSION, &request).await?;
         match ErrorCode::from_code(response.error_code) {
-            ErrorCode::None => Ok(HeartbeatAnswer {
+            ErrorCode::None => Ok(HeartbeatReply {
                 is_caught_up: response.is_caught_up,
                 is_fenced: response.is_fenced,
                 should_shut_down: response.should_shut_down,

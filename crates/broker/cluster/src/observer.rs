@@ -113,7 +113,7 @@ impl MetadataFetcher {
         let mut bootstrap_servers = other_bootstrap_servers(config);
         bootstrap_servers.extend(found.iter().map(|(_, host, port)| (host.clone(), *port)));
         for (id, host, port) in found {
-            controller.controller_told(id, host, port);
+            controller.record_reported_controller(id, host, port);
         }
         let node_id = BrokerId(config.node_id());
         let snapshot_bytes_max = config.get_int(keys::CONTROLLER_QUORUM_FETCH_SNAPSHOT_MAX_BYTES);
@@ -134,7 +134,7 @@ impl MetadataFetcher {
         loop {
             if let Err(error) = self.fetch().await {
                 tracing::debug!(%error, "failed to fetch metadata from the controller");
-                self.controller.leader_told(None);
+                self.controller.record_reported_leader(None);
                 // The address may have led to another node: the next connection resolves it again.
                 self.client = None;
                 self.next = self.next.wrapping_add(1);
@@ -251,7 +251,7 @@ impl MetadataFetcher {
         let unknown =
             endpoints.iter().filter_map(place).filter(|(id, ..)| self.controller.address_of(*id).is_none());
         for (id, host, port) in unknown {
-            self.controller.controller_told(id, host, port);
+            self.controller.record_reported_controller(id, host, port);
         }
     }
 
@@ -259,14 +259,14 @@ impl MetadataFetcher {
         let told = leader(&partition.current_leader);
         match ErrorCode::from_code(partition.error_code) {
             ErrorCode::None => {
-                self.controller.leader_told(told);
+                self.controller.record_reported_leader(told);
                 if let Records::Bytes(batches) = &partition.records {
                     self.controller.apply_fetched(batches)?;
                 }
                 Ok(())
             }
             ErrorCode::NotLeaderOrFollower if told.is_some_and(|told| self.is_elsewhere(told.0, from)) => {
-                self.controller.leader_told(told);
+                self.controller.record_reported_leader(told);
                 Ok(())
             }
             code => Err(io::Error::other(format!("controller at {}:{}: {code}", from.0, from.1))),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use controller::{Voter, Wish, wish_of};
+use controller::{Voter, VoterRequest, next_voter_request};
 use model::ErrorCode;
 use node::Node;
 use protocol::messages::add_raft_voter::{self, AddRaftVoterRequest};
@@ -28,7 +28,7 @@ impl VoterRegistration {
         let joins = self.node.config.get_bool(keys::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE);
         loop {
             let me = self.node.controller.as_voter();
-            let wish = me.and_then(|me| wish_of(&me, &self.node.controller.voters(), joins));
+            let wish = me.and_then(|me| next_voter_request(&me, &self.node.controller.voters(), joins));
             if let Some(wish) = wish.filter(|_| self.node.controller.leader().is_some()) {
                 match self.ask_for(&wish).await {
                     Ok(ErrorCode::None) => tracing::info!("{}", done(&wish)),
@@ -40,15 +40,15 @@ impl VoterRegistration {
         }
     }
 
-    async fn ask_for(&self, wish: &Wish) -> Result<ErrorCode, model::ApiError> {
+    async fn ask_for(&self, wish: &VoterRequest) -> Result<ErrorCode, model::ApiError> {
         let cluster_id = Some((&**self.node.image().cluster_id()).into());
         let channel = &self.node.controller_channel;
         let code = match wish {
-            Wish::Update(voter) => {
+            VoterRequest::Update(voter) => {
                 let request = UpdateRaftVoterRequest { cluster_id, ..update(voter) };
                 channel.send(TIMEOUT, 0, &request).await?.error_code
             }
-            Wish::RemoveOld(voter) => {
+            VoterRequest::RemoveOld(voter) => {
                 let request = RemoveRaftVoterRequest {
                     cluster_id,
                     voter_id: voter.id.0,
@@ -57,7 +57,7 @@ impl VoterRegistration {
                 };
                 channel.send(TIMEOUT, 0, &request).await?.error_code
             }
-            Wish::Add(voter) => {
+            VoterRequest::Add(voter) => {
                 let request = AddRaftVoterRequest { cluster_id, ..add(voter) };
                 channel.send(TIMEOUT, ADD_VERSION, &request).await?.error_code
             }
@@ -66,16 +66,16 @@ impl VoterRegistration {
     }
 }
 
-fn done(wish: &Wish) -> String {
+fn done(wish: &VoterRequest) -> String {
     match wish {
-        Wish::Update(_) => "updated this controller's endpoints in the voter set".to_owned(),
-        Wish::RemoveOld(old) => {
+        VoterRequest::Update(_) => "updated this controller's endpoints in the voter set".to_owned(),
+        VoterRequest::RemoveOld(old) => {
             format!(
                 "removed the voter with this node's id and its previous directory id {}",
                 old.directory_id
             )
         }
-        Wish::Add(_) => "added this controller to the voter set".to_owned(),
+        VoterRequest::Add(_) => "added this controller to the voter set".to_owned(),
     }
 }
 

@@ -5,13 +5,13 @@
 //!                                                                               └─▶ raft/adopted: our log, which replaces it
 //! ```
 //!
-//! Nothing is written unless the whole log can be adopted. `places` describes the order of the steps, and
+//! Nothing is written unless the whole log can be adopted. `paths` describes the order of the steps, and
 //! `docs/decisions/0008-adopting-kafka.md` explains why this is safe with several controllers.
 
 mod kafka_log;
+mod name_list;
 mod old_records;
-mod places;
-mod some_names;
+mod paths;
 mod survey;
 mod translation;
 #[cfg(test)]
@@ -30,9 +30,9 @@ use storage::meta_properties::{META_PROPERTIES, MetaProperties};
 use crate::raft::{AdoptedLog, write_voter_directory};
 use crate::voters::Voter;
 use kafka_log::KafkaLog;
+pub(crate) use name_list::named;
 use old_records::old_records;
-use places::Places;
-pub(crate) use some_names::named;
+use paths::AdoptionPaths;
 pub use survey::Survey;
 use survey::read_all;
 pub(crate) use survey::{REMOTE_STORAGE, tiered_topics};
@@ -76,7 +76,7 @@ impl FormerKafkaNode {
         if !is_of_kafka(fs, log_dir) {
             return Ok(None);
         }
-        let dir = Places::new(log_dir).current;
+        let dir = AdoptionPaths::new(log_dir).current;
         let log = KafkaLog::open(fs, &dir)?;
         read_all(self, fs, log_dir, &log).map(Some)
     }
@@ -87,23 +87,23 @@ impl FormerKafkaNode {
     /// # Errors
     /// On error, everything is left as it was.
     pub fn adopt(&self, fs: &Arc<dyn Fs>, log_dir: &Path) -> Result<Option<Adopted>, AdoptionError> {
-        let places = Places::new(log_dir);
-        places.finish(&**fs)?;
+        let paths = AdoptionPaths::new(log_dir);
+        paths.finish(&**fs)?;
         let Some(survey) = self.survey(&**fs, log_dir)? else {
-            places.clear(&**fs)?;
+            paths.clear(&**fs)?;
             return Ok(None);
         };
         if !survey.obstacles.is_empty() {
             return Err(AdoptionError::Refused(survey.obstacles));
         }
-        places.clear(&**fs)?;
-        let written = self.write(fs, &places, &survey);
+        paths.clear(&**fs)?;
+        let written = self.write(fs, &paths, &survey);
         if written.is_err() {
             // The disk may be full. The next start removes anything that remains.
-            drop(places.clear(&**fs));
+            drop(paths.clear(&**fs));
         }
         written?;
-        let kept = places.exchange(&**fs)?;
+        let kept = paths.exchange(&**fs)?;
         Ok(Some(Adopted { survey, kept }))
     }
 
@@ -112,7 +112,7 @@ impl FormerKafkaNode {
     ///
     /// # Errors
     /// See [`Self::adopt`].
-    pub fn set_aside_observed_log(
+    pub fn archive_observed_log(
         &self,
         fs: &dyn Fs,
         log_dir: &Path,
@@ -124,7 +124,7 @@ impl FormerKafkaNode {
         if !obstacles.is_empty() {
             return Err(AdoptionError::Refused(obstacles));
         }
-        Ok(Some(Places::new(log_dir).set_aside(fs)?))
+        Ok(Some(AdoptionPaths::new(log_dir).archive_kafka_log(fs)?))
     }
 
     /// Returns why a broker-only node cannot take over its directories. `log_dir` holds Kafka's copy of the metadata log.
@@ -142,19 +142,19 @@ impl FormerKafkaNode {
     }
 
     /// Reads the log a second time and writes the adopted log, after the survey found no obstacles.
-    fn write(&self, fs: &Arc<dyn Fs>, places: &Places, survey: &Survey) -> io::Result<()> {
-        let log = KafkaLog::open(&**fs, &places.current)?;
+    fn write(&self, fs: &Arc<dyn Fs>, paths: &AdoptionPaths, survey: &Survey) -> io::Result<()> {
+        let log = KafkaLog::open(&**fs, &paths.current)?;
         let mut translation = translation::Translation::default();
         let state = survey::snapshot(&log, &mut translation, &survey.cluster_id, &survey.voters)?;
         let from = state.end_offset;
-        let mut adopted = AdoptedLog::begin(fs, &places.making, state)?;
+        let mut adopted = AdoptedLog::begin(fs, &paths.staging, state)?;
         log.batches_from(from, &mut |header, batch| {
             let mut entries = translation.batch(header, batch)?.into_iter();
             entries.try_for_each(|entry| adopted.append(entry))
         })?;
         adopted.finish()?;
         if let Some(id) = survey.voter_directory {
-            write_voter_directory(&**fs, &places.making, id)?;
+            write_voter_directory(&**fs, &paths.staging, id)?;
         }
         Ok(())
     }

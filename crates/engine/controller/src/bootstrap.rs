@@ -58,10 +58,10 @@ pub(crate) fn first_records(
     levels: FeatureLevels,
 ) -> io::Result<Vec<MetadataRecord>> {
     let path = metadata_log_dir.join(BOOTSTRAP_CHECKPOINT);
-    let told = read(fs, &path)
+    let formatted = read(fs, &path)
         .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
-    Ok(match told {
-        Some(records) => records.into_iter().filter_map(|record| possible(record, levels)).collect(),
+    Ok(match formatted {
+        Some(records) => records.into_iter().filter_map(|record| supported(record, levels)).collect(),
         None => {
             let newest = initial_levels(MetadataVersion::newest());
             newest.into_iter().map(|(name, level)| level_record(name, level)).collect()
@@ -100,20 +100,20 @@ fn read(fs: &dyn Fs, path: &Path) -> io::Result<Option<Vec<MetadataRecord>>> {
 
 /// Keeps SCRAM credential records, and feature records capped at the level that this version supports.
 /// Kafka's format tool names features that Ottla does not have yet, and a newer tool writes higher levels.
-fn possible(record: MetadataRecord, levels: FeatureLevels) -> Option<MetadataRecord> {
-    let told = match &record {
-        MetadataRecord::FeatureLevel(told) => told,
+fn supported(record: MetadataRecord, levels: FeatureLevels) -> Option<MetadataRecord> {
+    let formatted = match &record {
+        MetadataRecord::FeatureLevel(formatted) => formatted,
         MetadataRecord::UserScramCredential(_) => return Some(record),
         _ => return None,
     };
-    let (name, level) = (told.name.as_str(), told.feature_level);
-    let possible = feature(name).map_or(0, |feature| level.min(feature.max_level(levels)));
-    if possible < level {
+    let (name, level) = (formatted.name.as_str(), formatted.feature_level);
+    let supported = feature(name).map_or(0, |feature| level.min(feature.max_level(levels)));
+    if supported < level {
         tracing::info!(
-            "bootstrapping the cluster with {name}={possible}; the formatted level {level} is not supported yet"
+            "bootstrapping the cluster with {name}={supported}; the formatted level {level} is not supported yet"
         );
     }
-    (possible > 0).then(|| level_record(name, possible))
+    (supported > 0).then(|| level_record(name, supported))
 }
 
 fn level_record(name: &str, feature_level: i16) -> MetadataRecord {
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_begins_as_the_format_was_told_and_else_with_the_newest_levels() {
+    fn bootstrap_uses_formatted_levels_or_else_the_newest() {
         let (fs, dir) = (SimFs::new(), Path::new("/data"));
         let first = |levels| first_records(&fs, dir, levels).unwrap();
         let newest = [
@@ -141,8 +141,8 @@ mod tests {
             level_record(metadata::ELIGIBLE_LEADER_REPLICAS_VERSION, 1),
         ];
         assert_eq!(first(FeatureLevels::Final), newest);
-        let told = [(METADATA_VERSION, 34), (SHARE_VERSION, 1), (TRANSACTION_VERSION, 1)];
-        write_first_records(&fs, dir, &told, &[], Millis(7)).unwrap();
+        let formatted = [(METADATA_VERSION, 34), (SHARE_VERSION, 1), (TRANSACTION_VERSION, 1)];
+        write_first_records(&fs, dir, &formatted, &[], Millis(7)).unwrap();
         let [newest, ..] = newest;
         let others = [level_record(SHARE_VERSION, 1), level_record(TRANSACTION_VERSION, 1)];
         let with_others = |metadata_version| [&[metadata_version][..], &others].concat();
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_file_is_named() {
+    fn corrupt_file_error_includes_the_path() {
         let (fs, dir) = (SimFs::new(), Path::new("/data"));
         write_first_records(&fs, dir, &[(METADATA_VERSION, 30)], &[], Millis(7)).unwrap();
         let file = fs.open(&dir.join(BOOTSTRAP_CHECKPOINT), Open::Write).unwrap();

@@ -30,7 +30,7 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::fencing::Sessions;
 use crate::limits::{self, CommandSize};
-use crate::measured::Measured;
+use crate::measured::ControllerStats;
 use crate::node::Node;
 use crate::partition_change::image_with;
 use crate::published::Published;
@@ -84,13 +84,13 @@ pub struct Controller {
     /// The initial records of a new cluster.
     first_records: Vec<MetadataRecord>,
     /// Serialises commands, so that no other command runs between a decision and the commit of its records.
-    one_at_a_time: Arc<Semaphore>,
+    command_lock: Arc<Semaphore>,
     /// Ordinary commands queue here first, so that an urgent one waits for at most one of them.
     ordinary_queue: Semaphore,
     /// The broker sessions, with the term of this node's leadership that they belong to.
     sessions: Mutex<Option<(LeaderEpoch, Sessions)>>,
     observers: Observers,
-    pub measured: Measured,
+    pub measured: ControllerStats,
 }
 
 /// One command's exclusive access to the metadata, from its decision to its commit.
@@ -153,11 +153,11 @@ impl Controller {
             published,
             options,
             first_records,
-            one_at_a_time: Arc::new(Semaphore::new(1)),
+            command_lock: Arc::new(Semaphore::new(1)),
             ordinary_queue: Semaphore::new(1),
             sessions: Mutex::new(None),
             observers: Observers::default(),
-            measured: Measured::default(),
+            measured: ControllerStats::default(),
         });
         if controller.is_alone() {
             controller.go_live();
@@ -238,13 +238,13 @@ impl Controller {
     fn take_turn(&self, asked: Instant) -> BoxFuture<'_, Result<Turn, ApiError>> {
         Box::pin(async move {
             let permit = async {
-                let permit = Arc::clone(&self.one_at_a_time).acquire_owned().await;
+                let permit = Arc::clone(&self.command_lock).acquire_owned().await;
                 permit.map_err(|_| ApiError::from(ErrorCode::NotController))
             };
             let permit = self.node.while_in_contact(permit).await?;
             let began = Instant::now();
             self.measured.waits.add(began - asked);
-            let term = self.node.term().map_err(not_done)?;
+            let term = self.node.term().map_err(to_api_error)?;
             Ok(Turn { permit, began, term, image: self.published.image() })
         })
     }
@@ -271,7 +271,9 @@ impl Controller {
                     "The controller stopped while handling the request.",
                 )
             };
-            self.node.while_in_contact(async { appended.await.map_err(ended)?.map_err(not_done) }).await?;
+            self.node
+                .while_in_contact(async { appended.await.map_err(ended)?.map_err(to_api_error) })
+                .await?;
             self.measured.commits.add(decided.elapsed());
             self.measured.works.add(began.elapsed());
             self.measured.count_elections(&image, &records);
@@ -388,7 +390,7 @@ impl Controller {
     ///
     /// # Errors
     /// The error that [`Self::incremental_alter_configs`] would return on this node.
-    pub fn judge_incremental_changes(
+    pub fn validate_config_changes(
         &self,
         resource: &ConfigResource,
         changes: &[ConfigChange],
@@ -402,7 +404,7 @@ impl Controller {
     ///
     /// # Errors
     /// The error that `alter_configs` would return on this node.
-    pub fn judge_settings(
+    pub fn validate_config_replacement(
         &self,
         resource: &ConfigResource,
         settings: &[ConfigChange],
@@ -466,7 +468,7 @@ impl Controller {
     }
 }
 
-fn not_done(error: RaftError) -> ApiError {
+fn to_api_error(error: RaftError) -> ApiError {
     match error {
         RaftError::NotController => ErrorCode::NotController.into(),
         other => {
@@ -490,9 +492,9 @@ mod snapshots;
 pub(crate) mod tests;
 mod voters;
 
-pub use brokers::HeartbeatAnswer;
+pub use brokers::HeartbeatReply;
 pub use duties::DutyOptions;
 pub use observing::FetchedMetadata;
 use observing::Observers;
 pub use quorum::{QuorumDescription, ReplicaProgress};
-pub use snapshots::{NewestSnapshot, SnapshotFetch, SnapshotPiece, SnapshotRefusal};
+pub use snapshots::{FetchSnapshotError, NewestSnapshot, SnapshotChunk, SnapshotFetch};

@@ -30,7 +30,7 @@ use model::Millis;
 use storage::fs::Fs;
 
 use crate::adoption::{has_static_directory, named, tiered_topics};
-use crate::partition_change::is_searched;
+use crate::partition_change::is_locating_log;
 use crate::raft::{LastState, METADATA_LOG_DIR, QUORUM_STATE, SnapshotFiles, SnapshotId};
 use crate::voters::{Voter, kraft_version};
 pub use compatibility::Compatibility;
@@ -49,7 +49,7 @@ pub struct MetadataExport {
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
     #[error("{} is already in Apache Kafka's format", .0.display())]
-    OfKafka(PathBuf),
+    AlreadyKafkaFormat(PathBuf),
     #[error(
         "the metadata log ends during a voter change: start the controllers, wait until `ottla cluster` \
          shows the voters that you want, and stop them"
@@ -59,7 +59,7 @@ pub enum ExportError {
         "deleted topic {0} is being restored and its files have not been located yet: start the nodes, wait \
          until all its partitions have leaders, or delete it, and stop them"
     )]
-    ComingBack(Arc<str>),
+    TopicBeingRestored(Arc<str>),
     #[error(
         "the cluster has SCRAM users, which Apache Kafka cannot store below metadata.version 3.5-IV2: start the nodes, raise it with \
          kafka-features.sh upgrade, and stop them"
@@ -91,7 +91,7 @@ impl MetadataExport {
     ) -> Result<Option<Self>, ExportError> {
         let log_dir = dir.join(METADATA_LOG_DIR);
         if quorum_state::is_of_kafka(&**fs, &log_dir.join(QUORUM_STATE)) {
-            return Err(ExportError::OfKafka(log_dir));
+            return Err(ExportError::AlreadyKafkaFormat(log_dir));
         }
         let state = LastState::read(fs, dir, cluster_id, clock).map_err(|source| failed(&log_dir, source))?;
         let Some(mut state) = state else { return Ok(None) };
@@ -99,8 +99,8 @@ impl MetadataExport {
             return Err(ExportError::VotersChanging);
         }
         // Kafka would create empty logs in place of the files that are still being searched for.
-        if let Some(topic) = state.image.topics().find(|topic| is_searched_for(topic)) {
-            return Err(ExportError::ComingBack(Arc::clone(&topic.name)));
+        if let Some(topic) = state.image.topics().find(|topic| is_any_replica_locating_log(topic)) {
+            return Err(ExportError::TopicBeingRestored(Arc::clone(&topic.name)));
         }
         if !Compatibility::of(&state.image).has_scram() && state.image.scram_credentials().next().is_some() {
             return Err(ExportError::ScramUnsupported);
@@ -239,10 +239,10 @@ impl MetadataExport {
 
 /// Returns whether an in-sync or eligible replica is still searching for its files. The other replicas are
 /// refilled by replication anyway.
-fn is_searched_for(topic: &TopicImage) -> bool {
+fn is_any_replica_locating_log(topic: &TopicImage) -> bool {
     topic.partitions.iter().any(|partition| {
         let mut counted_on = partition.isr.iter().chain(&partition.elr);
-        counted_on.any(|id| is_searched(partition, *id))
+        counted_on.any(|id| is_locating_log(partition, *id))
     })
 }
 

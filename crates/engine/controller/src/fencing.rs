@@ -51,7 +51,7 @@ pub(crate) enum Transition {
 pub(crate) struct Sessions {
     session_timeout_ms: i64,
     brokers: BTreeMap<BrokerId, Session>,
-    looked_at: Monotonic,
+    last_checked_at: Monotonic,
 }
 
 #[derive(Debug)]
@@ -69,7 +69,7 @@ struct Session {
 impl Sessions {
     /// Starts a session for every registered broker. Called when the controller becomes active.
     pub(crate) fn new(session_timeout_ms: i64, now: Monotonic, image: &MetadataImage) -> Self {
-        let mut sessions = Self { session_timeout_ms, brokers: BTreeMap::new(), looked_at: now };
+        let mut sessions = Self { session_timeout_ms, brokers: BTreeMap::new(), last_checked_at: now };
         for broker in image.brokers().filter(|broker| !broker.fenced) {
             sessions.brokers.insert(broker.id, Session::new(broker.epoch, now));
         }
@@ -102,7 +102,7 @@ impl Sessions {
     }
 
     /// Whether a broker has sent a heartbeat in its session.
-    pub(crate) fn was_heard(&self, id: BrokerId) -> bool {
+    pub(crate) fn has_heartbeated(&self, id: BrokerId) -> bool {
         self.brokers.get(&id).is_some_and(|session| session.metadata_offset != Offset::NONE)
     }
 
@@ -129,7 +129,7 @@ impl Sessions {
             (false, true) if heartbeat.wants_fence => Transition::ShutDown,
             (false, false) if heartbeat.wants_fence => Transition::Fence,
             (false, _) if broker.in_controlled_shutdown => {
-                if !leads() && self.all_know(image, broker.id) {
+                if !leads() && self.all_brokers_applied_handover(image, broker.id) {
                     Transition::ShutDown
                 } else {
                     Transition::Stay
@@ -142,7 +142,7 @@ impl Sessions {
 
     /// Returns whether every other unfenced broker has applied the metadata that handed over this broker's
     /// leaderships.
-    fn all_know(&self, image: &MetadataImage, id: BrokerId) -> bool {
+    fn all_brokers_applied_handover(&self, image: &MetadataImage, id: BrokerId) -> bool {
         let Some(session) = self.brokers.get(&id) else { return false };
         // A new controller did not see the shutdown begin. The current committed offset is safe because it is
         // later.
@@ -154,8 +154,8 @@ impl Sessions {
     /// Returns the brokers whose sessions have expired, with their epochs. A long gap since the previous call does not count
     /// against them: the controller itself was stalled.
     pub(crate) fn expired(&mut self, now: Monotonic, image: &MetadataImage) -> Vec<(BrokerId, BrokerEpoch)> {
-        let away = now.0.saturating_sub(self.looked_at.0);
-        self.looked_at = now;
+        let away = now.0.saturating_sub(self.last_checked_at.0);
+        self.last_checked_at = now;
         if away > self.session_timeout_ms / 2 || away < 0 {
             for session in self.brokers.values_mut() {
                 // A heartbeat that arrived after the stall is already up to date.

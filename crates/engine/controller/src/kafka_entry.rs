@@ -12,11 +12,11 @@ pub(crate) struct KafkaEntry {
     pub(crate) offset: Offset,
     pub(crate) epoch: LeaderEpoch,
     pub(crate) time: Millis,
-    pub(crate) meaning: Meaning,
+    pub(crate) meaning: EntryPayloadKind,
 }
 
 #[derive(Debug, PartialEq)]
-pub(crate) enum Meaning {
+pub(crate) enum EntryPayloadKind {
     Records(Vec<MetadataRecord>),
     /// The voter set from this offset on.
     Voters(Vec<Voter>),

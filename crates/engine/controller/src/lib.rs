@@ -49,15 +49,15 @@ pub use commands::update_features::{FeatureUpdate, UpgradeType};
 pub use config_rules::ConfigRules;
 pub use configured_voters::VoterMismatch;
 pub use controller::{
-    Controller, ControllerError, ControllerOptions, DutyOptions, FetchedMetadata, HeartbeatAnswer,
-    NewestSnapshot, QuorumDescription, ReplicaProgress, SnapshotFetch, SnapshotPiece, SnapshotRefusal,
+    Controller, ControllerError, ControllerOptions, DutyOptions, FetchSnapshotError, FetchedMetadata,
+    HeartbeatReply, NewestSnapshot, QuorumDescription, ReplicaProgress, SnapshotChunk, SnapshotFetch,
     UNDELETE_STEP_DELAY_MS,
 };
 pub use export::{Compatibility, ExportError, MetadataExport};
 pub use fencing::BrokerHeartbeat;
 pub use join_marker::{JOIN_MARKER, write_join_marker};
 pub use limits::ENTRIES_MAX;
-pub use measured::{Measured, Recent};
+pub use measured::{ControllerStats, RecentDurations};
 pub use published::ImagePublisher;
 pub use quorum::{
     BoxFuture, NoTransport, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport, QuorumUnreachable,
@@ -65,4 +65,4 @@ pub use quorum::{
 pub use raft::{QuorumRecovery, SnapshotId, SnapshotOptions, write_first_voters};
 pub use sim_quorum::SimQuorum;
 pub use topic_rules::TopicRules;
-pub use voters::{Voter, VoterListener, Wish, wish_of};
+pub use voters::{Voter, VoterListener, VoterRequest, next_voter_request};

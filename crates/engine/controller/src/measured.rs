@@ -14,13 +14,13 @@ const KEPT: usize = 512;
 /// Measurements since this process started. They cover only the time in which it was the active controller,
 /// so they can be summed over all controllers.
 #[derive(Debug, Default)]
-pub struct Measured {
+pub struct ControllerStats {
     /// Time that commands waited for their turn.
-    pub waits: Recent,
+    pub waits: RecentDurations,
     /// Time from the start of a command's turn to its response.
-    pub works: Recent,
+    pub works: RecentDurations,
     /// Time taken to commit and apply a command's records.
-    pub commits: Recent,
+    pub commits: RecentDurations,
     pub elections: AtomicU64,
     /// The elections of a replica that may lack records, a subset of `elections`.
     pub unclean_elections: AtomicU64,
@@ -28,12 +28,12 @@ pub struct Measured {
 
 /// The most recent durations of one kind.
 #[derive(Debug, Default)]
-pub struct Recent {
+pub struct RecentDurations {
     last: Mutex<VecDeque<Duration>>,
     count: AtomicU64,
 }
 
-impl Recent {
+impl RecentDurations {
     pub(crate) fn add(&self, took: Duration) {
         let mut last = self.last.lock();
         if last.len() == KEPT {
@@ -58,7 +58,7 @@ impl Recent {
     }
 }
 
-impl Measured {
+impl ControllerStats {
     /// Counts the elections in the committed `records`. `image` is the image from which they were decided.
     pub(crate) fn count_elections(&self, image: &MetadataImage, records: &[MetadataRecord]) {
         let elected = records.iter().filter_map(|record| is_clean_election(image, record));
@@ -106,7 +106,7 @@ mod tests {
             PartitionChangeRecord { partition_id: 0, topic_id, leader, ..PartitionChangeRecord::default() }
                 .into()
         };
-        let measured = Measured::default();
+        let measured = ControllerStats::default();
         measured.count_elections(&image, &[to(1), to(-1), to(-2), to(2), to(3)]);
         assert_eq!(measured.elections.load(Ordering::Relaxed), 2);
         assert_eq!(measured.unclean_elections.load(Ordering::Relaxed), 1);
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn the_last_durations_are_kept_and_all_are_counted() {
-        let recent = Recent::default();
+        let recent = RecentDurations::default();
         (0..KEPT as u64 + 10).rev().for_each(|ms| recent.add(Duration::from_millis(ms)));
         let sorted = recent.sorted();
         assert_eq!((sorted.len(), recent.count()), (KEPT, KEPT as u64 + 10));

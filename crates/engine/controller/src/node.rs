@@ -46,13 +46,13 @@ impl Observer {
     /// Returns a controller's address, using `listener_name` to choose if the log has several.
     pub(crate) fn address_of(&self, id: BrokerId, listener_name: &str) -> Option<(String, u16)> {
         let voters = self.voters.lock();
-        let by_log =
+        let from_log =
             voters.iter().find(|voter| voter.id == id).and_then(|voter| voter.address(listener_name));
-        by_log.map(|(host, port)| (host.to_owned(), port)).or_else(|| self.met.lock().get(&id).cloned())
+        from_log.map(|(host, port)| (host.to_owned(), port)).or_else(|| self.met.lock().get(&id).cloned())
     }
 
     /// Records the leader, unless it belongs to another generation of the quorum than this node's metadata.
-    pub(crate) fn told(&self, leader: Option<(BrokerId, LeaderEpoch)>) {
+    pub(crate) fn record_leader(&self, leader: Option<(BrokerId, LeaderEpoch)>) {
         *self.leader.lock() = leader.filter(|(_, epoch)| {
             let theirs = generation_of(*epoch);
             let own = *self.generation.get_or_init(|| theirs);

@@ -208,7 +208,7 @@ impl<'a> PartitionChange<'a> {
         }
         self.note_last_leader(&mut record, leader);
         self.note_replicas(&mut record);
-        if let Some(empty) = leader.filter(|leader| !self.is_there(*leader)) {
+        if let Some(empty) = leader.filter(|leader| !self.is_replica_online(*leader)) {
             let directory = |id: &BrokerId| {
                 if *id == empty { default_directory(self.image, empty) } else { self.directory(*id) }
             };
@@ -268,7 +268,7 @@ impl<'a> PartitionChange<'a> {
             // Replicas that are still searching may find nothing, or run a version that does not search. They
             // rejoin the ISR once they have caught up.
             let before = self.before;
-            let has_log = |id: &BrokerId| !is_searched(before, *id);
+            let has_log = |id: &BrokerId| !is_locating_log(before, *id);
             self.isr.retain(has_log);
             self.elr.retain(has_log);
         }
@@ -279,7 +279,7 @@ impl<'a> PartitionChange<'a> {
     fn elected(&self) -> (Option<BrokerId>, bool) {
         let has_everything = |id: &BrokerId| {
             let is_eligible = self.keeps_eligible && self.isr.is_empty() && self.elr.contains(id);
-            (self.isr.contains(id) || is_eligible) && self.is_there(*id)
+            (self.isr.contains(id) || is_eligible) && self.is_replica_online(*id)
         };
         let first = self.replicas.first().copied().filter(|_| self.election == Election::Preferred);
         let has_space = |id: &BrokerId| !self.image.is_replica_full(self.before, *id);
@@ -294,10 +294,10 @@ impl<'a> PartitionChange<'a> {
         }
         let last_known = self.last_known_leader();
         let any = || {
-            let with_log = self.replicas.iter().copied().find(|id| self.is_there(*id));
+            let with_log = self.replicas.iter().copied().find(|id| self.is_replica_online(*id));
             with_log.or_else(|| self.replicas.iter().copied().find(|id| self.can_start_empty(*id)))
         };
-        let may_lose = self.election == Election::Unclean && !self.may_find_everything();
+        let may_lose = self.election == Election::Unclean && !self.complete_replica_may_return();
         let unclean = last_known.or_else(|| any().filter(|_| may_lose));
         (unclean, unclean.is_some())
     }
@@ -310,19 +310,19 @@ impl<'a> PartitionChange<'a> {
         // A leader that is distrusted by this very change is not recorded yet.
         let last = self.before.leader.or(recorded).filter(|last| self.disqualified != Some(*last))?;
         let is_last_resort = self.keeps_eligible && self.isr.is_empty() && self.elr.is_empty();
-        (is_last_resort && self.replicas.contains(&last) && self.is_there(last)).then_some(last)
+        (is_last_resort && self.replicas.contains(&last) && self.is_replica_online(last)).then_some(last)
     }
 
     /// Returns whether a live replica that was complete when the topic was deleted is still searching for its
     /// files.
-    fn may_find_everything(&self) -> bool {
+    fn complete_replica_may_return(&self) -> bool {
         let is_up = |id: &BrokerId| self.image.broker(*id).is_some_and(|broker| broker.is_active());
         let mut had_everything = self.before.isr.iter().chain(&self.before.elr);
-        had_everything.any(|id| is_searched(self.before, *id) && is_up(id))
+        had_everything.any(|id| is_locating_log(self.before, *id) && is_up(id))
     }
 
     /// Returns whether the broker is active and the directory that holds its replica is online.
-    fn is_there(&self, id: BrokerId) -> bool {
+    fn is_replica_online(&self, id: BrokerId) -> bool {
         let directory = self.before.directory(id).unwrap_or(Uuid::UNASSIGNED_DIR);
         self.image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
     }
@@ -365,7 +365,7 @@ impl<'a> PartitionChange<'a> {
 }
 
 /// Returns whether the broker is still searching for the log of a deleted topic that is being restored.
-pub(crate) fn is_searched(partition: &PartitionImage, id: BrokerId) -> bool {
+pub(crate) fn is_locating_log(partition: &PartitionImage, id: BrokerId) -> bool {
     partition.directory(id) == Some(Uuid::DELETED_DIR)
 }
 
@@ -373,13 +373,14 @@ pub(crate) fn is_searched(partition: &PartitionImage, id: BrokerId) -> bool {
 pub(crate) fn change_all(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
-    is_meant: impl Fn(&PartitionImage) -> bool,
+    is_selected: impl Fn(&PartitionImage) -> bool,
     change: impl Fn(PartitionChange<'_>) -> PartitionChange<'_>,
 ) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     for topic in image.topics() {
         let mut topic_rules = None;
-        for (index, partition) in (0..).zip(&topic.partitions).filter(|(_, partition)| is_meant(partition)) {
+        for (index, partition) in (0..).zip(&topic.partitions).filter(|(_, partition)| is_selected(partition))
+        {
             let topic_rules = *topic_rules.get_or_insert_with(|| rules.topic_rules(image, &topic.name));
             let started = PartitionChange::of(image, topic_rules, (topic.id, index), partition);
             records.extend(change(started).build());

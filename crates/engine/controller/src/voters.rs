@@ -144,7 +144,7 @@ fn invalid(message: impl Into<String>) -> ApiError {
 
 /// The change that a controller requests from the leader if it is not a voter or has moved.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wish {
+pub enum VoterRequest {
     /// The voter has new listeners.
     Update(Voter),
     /// The voter with this id has a different directory, which was lost. It must be removed before the new
@@ -156,16 +156,16 @@ pub enum Wish {
 /// Returns the change that `me` should request, if any. `joins` is `controller.quorum.auto.join.enable`:
 /// whether it wants to become a voter.
 #[must_use]
-pub fn wish_of(me: &Voter, voters: &[Voter], joins: bool) -> Option<Wish> {
+pub fn next_voter_request(me: &Voter, voters: &[Voter], joins: bool) -> Option<VoterRequest> {
     if kraft_version(voters) == 0 || me.listeners.is_empty() {
         return None;
     }
     match voters.iter().find(|voter| voter.id == me.id) {
         Some(known) if known.directory_id == me.directory_id => {
-            (known.listeners != me.listeners).then(|| Wish::Update(me.clone()))
+            (known.listeners != me.listeners).then(|| VoterRequest::Update(me.clone()))
         }
-        Some(old) => joins.then(|| Wish::RemoveOld(old.clone())),
-        None => joins.then(|| Wish::Add(me.clone())),
+        Some(old) => joins.then(|| VoterRequest::RemoveOld(old.clone())),
+        None => joins.then(|| VoterRequest::Add(me.clone())),
     }
 }
 
@@ -216,7 +216,7 @@ mod tests {
         Voter { listeners: Vec::new(), ..voter.clone() }
     }
 
-    fn of_the_configuration(voter: &Voter) -> Voter {
+    fn static_voter_set(voter: &Voter) -> Voter {
         Voter { kraft_version: 0, ..without_listeners(voter) }
     }
 
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_is_added_once_and_reached_by_the_listener_of_the_controllers() {
+    fn voter_is_added_once_and_needs_the_controller_listener() {
         let voters = [voter(1, 1), voter(2, 2)];
         let add = |new: &Voter| code(check_add(&voters, new, CONTROLLER));
         assert_eq!(add(&voter(3, 3)), ErrorCode::None);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_is_removed_by_id_and_directory_and_the_last_one_never() {
+    fn voter_is_removed_by_id_and_directory_unless_it_is_the_last() {
         let remove =
             |voters: &[Voter], id, directory| code(check_remove(voters, BrokerId(id), Uuid([directory; 16])));
         let voters = [voter(1, 1), voter(2, 2)];
@@ -250,8 +250,8 @@ mod tests {
     }
 
     #[test]
-    fn voters_of_the_configuration_do_not_change() {
-        let voters = [of_the_configuration(&voter(1, 1)), of_the_configuration(&voter(2, 2))];
+    fn static_voters_cannot_be_changed() {
+        let voters = [static_voter_set(&voter(1, 1)), static_voter_set(&voter(2, 2))];
         assert_eq!(kraft_version(&voters), 0);
         let refused = check_add(&voters, &voter(3, 3), CONTROLLER).unwrap_err();
         let message = "Cluster doesn't support adding voter because the kraft.version feature is 0";
@@ -264,11 +264,11 @@ mod tests {
             code(check_update(&voters, &voter(1, 1), CONTROLLER, (0, 1))),
             ErrorCode::UnsupportedVersion
         );
-        assert_eq!(wish_of(&voter(3, 3), &voters, true), None);
+        assert_eq!(next_voter_request(&voter(3, 3), &voters, true), None);
     }
 
     #[test]
-    fn a_voter_that_has_moved_says_so() {
+    fn moved_voter_requests_an_update() {
         let voters = [voter(1, 1), voter(2, 2)];
         let mut moved = voter(2, 2);
         moved.listeners[0].port = 1;
@@ -277,16 +277,19 @@ mod tests {
         assert_eq!(update(&moved, (0, 0)), ErrorCode::InvalidRequest);
         assert_eq!(update(&without_listeners(&moved), (0, 1)), ErrorCode::InvalidRequest);
         assert_eq!(update(&voter(2, 3), (0, 1)), ErrorCode::VoterNotFound);
-        assert_eq!(wish_of(&moved, &voters, false), Some(Wish::Update(moved.clone())));
-        assert_eq!(wish_of(&voter(2, 2), &voters, true), None);
+        assert_eq!(next_voter_request(&moved, &voters, false), Some(VoterRequest::Update(moved.clone())));
+        assert_eq!(next_voter_request(&voter(2, 2), &voters, true), None);
     }
 
     #[test]
-    fn a_controller_joins_by_itself_if_it_may_and_its_lost_disk_goes_first() {
+    fn auto_join_removes_the_old_directory_first() {
         let voters = [voter(1, 1), voter(2, 2)];
-        assert_eq!(wish_of(&voter(3, 3), &voters, false), None);
-        assert_eq!(wish_of(&voter(3, 3), &voters, true), Some(Wish::Add(voter(3, 3))));
-        assert_eq!(wish_of(&voter(2, 9), &voters, false), None);
-        assert_eq!(wish_of(&voter(2, 9), &voters, true), Some(Wish::RemoveOld(voter(2, 2))));
+        assert_eq!(next_voter_request(&voter(3, 3), &voters, false), None);
+        assert_eq!(next_voter_request(&voter(3, 3), &voters, true), Some(VoterRequest::Add(voter(3, 3))));
+        assert_eq!(next_voter_request(&voter(2, 9), &voters, false), None);
+        assert_eq!(
+            next_voter_request(&voter(2, 9), &voters, true),
+            Some(VoterRequest::RemoveOld(voter(2, 2)))
+        );
     }
 }

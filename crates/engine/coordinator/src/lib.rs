@@ -21,7 +21,7 @@ pub mod shard;
 pub mod share;
 pub mod share_partition;
 #[cfg(test)]
-mod test_chance;
+mod test_rng;
 #[cfg(test)]
 mod test_scripts;
 pub mod txn;

@@ -59,7 +59,7 @@ impl<S: Shard> Runtime<S> {
     /// Hands a request to the shard of `partition`.
     pub fn submit(&self, partition: i32, now: Now, request: S::Request) -> Submitted<S::Response> {
         match self.slot(partition) {
-            Some(slot) => slot.submit(self.acting(now), request),
+            Some(slot) => slot.submit(self.effect_context(now), request),
             None => Submitted::Done(Err(ErrorCode::NotCoordinator)),
         }
     }
@@ -78,7 +78,7 @@ impl<S: Shard> Runtime<S> {
         append: impl FnOnce() -> Result<Offset, ErrorCode>,
     ) -> Result<Offset, ErrorCode> {
         let slot = self.slot(partition).ok_or(ErrorCode::NotCoordinator)?;
-        slot.end_transaction(self.acting(now), producer, is_commit, append)
+        slot.end_transaction(self.effect_context(now), producer, is_commit, append)
     }
 
     /// Starts loading `shard` because this broker leads `partition` in `leader_epoch`. Returns the load,
@@ -114,7 +114,7 @@ impl<S: Shard> Runtime<S> {
 
     /// Drops every shard, when the topic is deleted or the broker stops.
     pub fn unload_all(&self) {
-        self.slots().iter().for_each(|slot| slot.unload_for_good());
+        self.slots().iter().for_each(|slot| slot.unload_and_reset_epoch());
     }
 
     /// Returns the partitions that this broker leads, whether loaded or still loading, in order.
@@ -141,14 +141,14 @@ impl<S: Shard> Runtime<S> {
         self.slots.read().clone()
     }
 
-    fn acting(&self, now: Now) -> Acting<'_> {
-        Acting { topic: self.topic, compression: self.compression, alarm: &self.alarm, now }
+    fn effect_context(&self, now: Now) -> EffectContext<'_> {
+        EffectContext { topic: self.topic, compression: self.compression, alarm: &self.alarm, now }
     }
 }
 
 /// The context that a slot needs to execute effects.
 #[derive(Clone, Copy, Debug)]
-struct Acting<'a> {
+struct EffectContext<'a> {
     topic: &'static str,
     compression: Compression,
     alarm: &'a Alarm,

@@ -43,7 +43,7 @@ use tokio::time::Instant;
 use crate::share::{DeliveryState, StateBatch, combine};
 
 pub use acknowledge::{AcknowledgeBatch, AcknowledgeType};
-pub use acquire::{AcquireMode, AcquiredRecords, Fetched, FetchedBatch, Wish};
+pub use acquire::{AcquireMode, AcquireOptions, AcquiredRecords, Fetched, FetchedBatch};
 pub use config::{RetryDelay, SharePartitionConfig};
 pub use effect::{DeadLetter, DeadLetterCause, Effect, StateWrite};
 pub use retry_delay::DelayedRecords;

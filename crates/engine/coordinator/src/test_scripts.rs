@@ -42,14 +42,14 @@ pub(crate) fn names(directory: &str) -> Vec<String> {
 }
 
 /// Runs a script and compares its output with the output recorded in the file.
-pub(crate) fn run(directory: &str, name: &str, mut obey: impl FnMut(&str) -> Vec<String>) {
+pub(crate) fn run(directory: &str, name: &str, mut execute: impl FnMut(&str) -> Vec<String>) {
     let path = path(directory).join(name).with_extension("txt");
     let expected = std::fs::read_to_string(&path).unwrap();
     let mut actual = String::new();
     for line in expected.lines().filter(|line| !line.starts_with(' ')) {
         writeln!(actual, "{line}").unwrap();
         if !line.is_empty() && !line.starts_with('#') {
-            for output in obey(line) {
+            for output in execute(line) {
                 writeln!(actual, "    {output}").unwrap();
             }
         }

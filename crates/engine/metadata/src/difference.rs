@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_that_differs_is_named_once() {
+    fn delta_lists_each_difference_once() {
         let mut older = MetadataImage::default();
         older.apply(&[topic("a", 1), topic("b", 2), topic("c", 3)].concat(), Offset(0)).unwrap();
         let config = ConfigRecord {

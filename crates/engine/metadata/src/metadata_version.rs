@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_a_way_back_where_no_records_are_new() {
+    fn downgrade_is_possible_without_new_record_types() {
         let is_closed = |from, to| {
             let [from, to] = [from, to].map(|level| MetadataVersion::at(level).unwrap());
             from.may_have_records_unknown_to(to)

@@ -195,14 +195,14 @@ mod tests {
     }
 
     #[test]
-    fn records_of_one_command_are_read_back_as_they_were_written() {
+    fn records_of_one_command_round_trip() {
         let records = vec![topic("a"), MetadataRecord::NoOp(NoOpRecord::default()), topic("b")];
         let value = MetadataRecord::encode_all(&records).unwrap();
         assert_eq!(MetadataRecord::decode_all(value).unwrap(), records);
     }
 
     #[test]
-    fn the_frame_is_kafkas() {
+    fn frame_format_matches_kafka() {
         let record = FeatureLevelRecord { name: "x".into(), feature_level: 30, ..Default::default() };
         let value = MetadataRecord::encode_all(&[record.into()]).unwrap();
         assert_eq!(&value[..], [1, 12, 0, 2, b'x', 0, 30, 0]);
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_is_refused() {
+    fn unknown_types_and_versions_are_rejected() {
         let decode =
             |bytes: &'static [u8]| MetadataRecord::decode_all(Bytes::from_static(bytes)).unwrap_err();
         assert_eq!(decode(&[0, 2, 0]), RecordError::FrameVersion(0));

@@ -216,7 +216,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn what_is_too_large_or_no_message_is_refused_without_much_memory() {
+    fn oversized_or_malformed_push_is_rejected_with_bounded_memory() {
         let zeros = compress(Compression::Zstd, None, &vec![0; 50 << 20]).unwrap();
         let zstd = Compression::Zstd.id().try_into().unwrap();
         assert_eq!(decode(zstd, &zeros, 1 << 20), Err(ErrorCode::TelemetryTooLarge));

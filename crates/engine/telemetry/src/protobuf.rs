@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_short_or_claims_too_much_is_an_error_and_the_end() {
+    fn truncated_field_is_an_error_and_ends_iteration() {
         for bytes in [
             &[0x12, 200][..],
             &[0x12, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 0],

@@ -13,7 +13,7 @@ use model::{ErrorCode, Uuid};
 use timebase::Monotonic;
 
 use super::otlp::{Attribute, Point, Pushed};
-use super::subscription::{Details, Subscription, Wanted};
+use super::subscription::{Details, RequestedMetrics, Subscription};
 
 /// Maximum number of tracked clients.
 const CLIENTS_MAX: usize = 16_384;
@@ -24,7 +24,7 @@ const POINT_BYTES: usize = 100;
 /// Estimated memory per attribute, excluding its strings.
 const ATTRIBUTE_BYTES: usize = 100;
 /// A client is evicted after being idle for this long or for three push intervals, whichever is longer.
-const SILENCE_MS_MIN: i64 = 60_000;
+const IDLE_TIMEOUT_MS_MIN: i64 = 60_000;
 
 /// The client that sent a request, and its connection.
 #[derive(Clone, Debug)]
@@ -61,7 +61,7 @@ pub struct Client {
     connection: u64,
     /// Version of the subscription set from which `wanted` was computed.
     version: u64,
-    wanted: Wanted,
+    wanted: RequestedMetrics,
     subscribed_at: Option<Monotonic>,
     pushed_at: Option<Monotonic>,
     is_terminating: bool,
@@ -118,7 +118,7 @@ impl Receiver {
             return Err(ErrorCode::ThrottlingQuotaExceeded);
         }
         client.last_error = ErrorCode::None;
-        let Wanted { metrics, interval_ms } = client.wanted.clone();
+        let RequestedMetrics { metrics, interval_ms } = client.wanted.clone();
         Ok(Subscribed { client_instance_id: id, subscription_id: client.wanted.id(id), interval_ms, metrics })
     }
 
@@ -149,12 +149,12 @@ impl Receiver {
                 return;
             }
         };
-        add_up(&client.points, &mut pushed.points);
+        accumulate_deltas(&client.points, &mut pushed.points);
         self.bytes -= client.bytes;
         client.bytes = 0;
         let room = BYTES_MAX.saturating_sub(self.bytes);
-        let of_resource = text_len(&pushed.resource);
-        client.resource = if of_resource <= room { pushed.resource } else { Vec::new() };
+        let resource_attributes = text_len(&pushed.resource);
+        client.resource = if resource_attributes <= room { pushed.resource } else { Vec::new() };
         client.bytes += text_len(&client.resource);
         let fitting = pushed.points.iter().take_while(|point| {
             let len = POINT_BYTES + point.name.len() + text_len(&point.attributes);
@@ -187,7 +187,7 @@ impl Receiver {
         let client = clients.entry(id).or_insert_with(|| Client::new(caller.clone(), now));
         let is_new = client.version != *version || client.connection != caller.connection;
         if is_new {
-            let wanted = Wanted::of(subscriptions, id, &caller.details);
+            let wanted = RequestedMetrics::of(subscriptions, id, &caller.details);
             // Reset the client's state, but keep exposing the metrics that it already pushed.
             let (resource, points) =
                 (std::mem::take(&mut client.resource), std::mem::take(&mut client.points));
@@ -201,7 +201,7 @@ impl Receiver {
 
     fn forget_silent(&mut self, now: Monotonic) {
         let silent: Vec<Uuid> =
-            self.clients.iter().filter(|(_, client)| client.is_silent(now)).map(|(id, _)| *id).collect();
+            self.clients.iter().filter(|(_, client)| client.is_idle(now)).map(|(id, _)| *id).collect();
         silent.into_iter().for_each(|id| self.forget(id));
     }
 
@@ -220,7 +220,7 @@ impl Client {
             points: Vec::new(),
             connection: caller.connection,
             version: u64::MAX,
-            wanted: Wanted { metrics: Vec::new(), interval_ms: i32::MAX },
+            wanted: RequestedMetrics { metrics: Vec::new(), interval_ms: i32::MAX },
             subscribed_at: None,
             pushed_at: None,
             is_terminating: false,
@@ -255,14 +255,14 @@ impl Client {
         last.is_none_or(|last| now.0.saturating_sub(last.0) >= self.wanted.interval_ms.into())
     }
 
-    fn is_silent(&self, now: Monotonic) -> bool {
-        let patience_ms = (3 * i64::from(self.wanted.interval_ms)).max(SILENCE_MS_MIN);
+    fn is_idle(&self, now: Monotonic) -> bool {
+        let patience_ms = (3 * i64::from(self.wanted.interval_ms)).max(IDLE_TIMEOUT_MS_MIN);
         now.0.saturating_sub(self.seen_at.0) > patience_ms
     }
 }
 
 /// Turns delta values into running totals by adding the previously stored values.
-fn add_up(before: &[Point], points: &mut [Point]) {
+fn accumulate_deltas(before: &[Point], points: &mut [Point]) {
     if !points.iter().any(|point| point.is_delta) {
         return;
     }
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_an_old_subscription_may_ask_for_the_new_one_at_once() {
+    fn client_with_a_stale_subscription_can_resubscribe_immediately() {
         let mut receiver = receiver();
         let old = receiver.subscribe(ID, caller(1), Monotonic(0)).unwrap();
         assert_eq!(receiver.subscribe(ID, caller(1), Monotonic(10)), Err(ErrorCode::ThrottlingQuotaExceeded));
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_push_is_kept_and_what_was_added_is_added() {
+    fn latest_push_is_kept_and_deltas_accumulate() {
         let mut receiver = receiver();
         receiver.subscribe(ID, caller(1), Monotonic(0)).unwrap();
         let mut keep = |temporality, value| {
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_and_what_is_kept_of_them_are_bounded() {
+    fn client_count_and_stored_bytes_are_bounded() {
         let mut receiver = receiver();
         let large = Pushed {
             points: vec![

@@ -32,7 +32,7 @@ pub struct Details {
 
 /// The metrics and push interval requested from one client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Wanted {
+pub(crate) struct RequestedMetrics {
     pub(crate) metrics: Vec<String>,
     pub(crate) interval_ms: i32,
 }
@@ -67,7 +67,7 @@ impl Subscription {
     }
 }
 
-impl Wanted {
+impl RequestedMetrics {
     /// Merges the subscriptions that match a client: the union of their metrics, at the shortest interval.
     pub(crate) fn of(subscriptions: &[Subscription], id: Uuid, client: &Details) -> Self {
         let (mut metrics, mut interval_ms) = (Vec::new(), INTERVAL_MS_DEFAULT);
@@ -105,11 +105,11 @@ mod tests {
     }
 
     #[test]
-    fn a_client_is_asked_for_what_all_fitting_subscriptions_want() {
+    fn client_gets_the_union_of_matching_subscriptions() {
         let client = Details { client_id: "app-1".to_owned(), port: 7, ..Details::default() };
         let id = Uuid::from_u128(1 << 100);
         let wanted = |subscriptions: &[Subscription]| {
-            let wanted = Wanted::of(subscriptions, id, &client);
+            let wanted = RequestedMetrics::of(subscriptions, id, &client);
             (wanted.metrics.join(","), wanted.interval_ms)
         };
         assert_eq!(wanted(&[]), (String::new(), 300_000));
@@ -121,8 +121,8 @@ mod tests {
     }
 
     #[test]
-    fn an_id_stands_for_a_client_and_what_it_is_asked_for() {
-        let wanted = |name: &str| Wanted { metrics: vec![name.to_owned()], interval_ms: 1 };
+    fn subscription_id_depends_on_client_and_metrics() {
+        let wanted = |name: &str| RequestedMetrics { metrics: vec![name.to_owned()], interval_ms: 1 };
         let id = |name, client| wanted(name).id(Uuid::from_u128(client));
         assert_eq!(id("a", 1), id("a", 1));
         assert!(id("a", 1) != id("b", 1) && id("a", 1) != id("a", 2));

@@ -18,7 +18,6 @@
 //! `TRACE=word` prints matching trace lines.
 
 mod admin;
-mod chance;
 mod clients;
 mod committers;
 mod coordinators;
@@ -29,6 +28,7 @@ mod nodes;
 mod oracle;
 mod process;
 mod quorum;
+mod rng;
 mod share_states;
 mod shared;
 mod sharers;
@@ -49,7 +49,6 @@ use model::{BrokerId, ErrorCode, SeededRandom};
 use storage::sim_fs::SimFs;
 use tokio::runtime::Runtime;
 
-use chance::{seed_ids, set_clock};
 use clients::Stream;
 use committers::Committer;
 use deliveries::Deliveries;
@@ -57,7 +56,8 @@ use faults::Fault;
 use nodes::Timer;
 use oracle::Oracle;
 use process::{Process, Settings};
-use sharers::{ShareGroup, Sharer, SharerTold};
+use rng::{seed_ids, set_clock};
+use sharers::{ShareGroup, Sharer, SharerResponse};
 use trace::Trace;
 use transactors::Transactor;
 use wire::{Message, Produced, Reply};
@@ -68,22 +68,22 @@ const COMMITTERS: i32 = 3;
 const SHARERS: usize = 3;
 
 /// Identifies a process: its node and its incarnation number.
-type Place = (usize, u64);
+type ProcessId = (usize, u64);
 
 #[derive(Debug)]
 enum Event {
-    Message { from: Place, to: Place, message: Message },
-    Timer { node: usize, life: u64, timer: Timer },
+    Message { from: ProcessId, to: ProcessId, message: Message },
+    Timer { node: usize, incarnation: u64, timer: Timer },
     Produced { to: Reply, produced: Produced },
     Coordinated { client: usize, number: u64, answer: Result<TxnResponse, ErrorCode> },
     GroupAnswered { client: usize, number: u64, leads: bool, answer: Result<GroupResponse, ErrorCode> },
-    SharerTold { client: usize, number: u64, told: SharerTold },
+    SharerResponse { client: usize, number: u64, told: SharerResponse },
     ShareInitialized { number: u64, answer: Result<ShareResponse, ErrorCode> },
     Clients,
     Quorum,
     Admin,
-    Disturb,
-    Mend(Fault),
+    InjectFault,
+    Repair(Fault),
 }
 
 struct Node {
@@ -91,7 +91,7 @@ struct Node {
     disk: SimFs,
     process: Option<Process>,
     /// Incarnation number, incremented for each new process.
-    life: u64,
+    incarnation: u64,
     /// Clock skew in milliseconds.
     skew_ms: i64,
     frozen_until: i64,
@@ -101,7 +101,7 @@ struct Node {
 
 struct World {
     settings: Settings,
-    chance: SeededRandom,
+    rng: SeededRandom,
     now: i64,
     events: BTreeMap<(i64, u64), Event>,
     /// Counter that numbers events and requests.
@@ -127,28 +127,28 @@ struct World {
     /// without its data.
     replaced: Option<usize>,
     /// Fault injection has ended.
-    is_calm: bool,
+    faults_stopped: bool,
     runtime: Runtime,
 }
 
 impl World {
     fn new(seed: u64, settings: Settings) -> Self {
-        let mut chance = SeededRandom::new(seed);
-        seed_ids(chance.next_u64());
+        let mut rng = SeededRandom::new(seed);
+        seed_ids(rng.next_u64());
         set_clock(START, 0);
-        let count = 3 + chance.below(2_usize);
+        let count = 3 + rng.below(2_usize);
         let node = |id| Node {
             id: BrokerId(id),
             disk: faults::new_disk(),
             process: None,
-            life: 0,
+            incarnation: 0,
             skew_ms: 0,
             frozen_until: 0,
             boot: 0,
         };
         let mut world = Self {
             settings,
-            chance,
+            rng,
             now: START,
             events: BTreeMap::new(),
             number: 0,
@@ -167,14 +167,14 @@ impl World {
             oracle: Oracle::new(),
             trace: Trace::new(),
             replaced: None,
-            is_calm: false,
+            faults_stopped: false,
             runtime: tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap(),
         };
         (0..count).for_each(|node| world.start(node));
         for event in [Event::Quorum, Event::Admin, Event::Clients] {
             world.after(1, event);
         }
-        world.after(3_000, Event::Disturb);
+        world.after(3_000, Event::InjectFault);
         world
     }
 
@@ -184,8 +184,8 @@ impl World {
     }
 
     fn after(&mut self, ms: i64, event: Event) {
-        let place = (self.now + ms.max(0), self.next_number());
-        self.events.insert(place, event);
+        let process_id = (self.now + ms.max(0), self.next_number());
+        self.events.insert(process_id, event);
     }
 
     fn run_until(&mut self, end: i64) {
@@ -200,41 +200,41 @@ impl World {
     fn handle(&mut self, event: Event) {
         match event {
             Event::Message { from, to, message } => self.deliver(from, to, message),
-            Event::Timer { node, life, timer } => self.timer(node, life, timer),
+            Event::Timer { node, incarnation, timer } => self.timer(node, incarnation, timer),
             Event::Produced { to, produced } => self.produced(to, produced),
             Event::Coordinated { client, number, answer } => self.coordinated(client, number, answer),
             Event::GroupAnswered { client, number, leads, answer } => {
                 self.group_answered(client, number, leads, answer);
             }
-            Event::SharerTold { client, number, told } => self.sharer_told(client, number, told),
+            Event::SharerResponse { client, number, told } => self.on_sharer_response(client, number, told),
             Event::ShareInitialized { number, answer } => self.share_initialized(number, &answer),
             Event::Clients => self.clients(),
-            Event::Quorum => self.look_at_quorum(),
+            Event::Quorum => self.check_quorum(),
             Event::Admin => self.administrate(),
-            Event::Disturb => self.disturb(),
-            Event::Mend(fault) => self.mend(fault),
+            Event::InjectFault => self.inject_fault(),
+            Event::Repair(fault) => self.repair(fault),
         }
         self.observe();
     }
 
-    fn place(&self, node: usize) -> Place {
-        (node, self.nodes[node].life)
+    fn process_id(&self, node: usize) -> ProcessId {
+        (node, self.nodes[node].incarnation)
     }
 
     /// Sends a message over a connection, which ends with either process.
-    fn send(&mut self, from: Place, to: Place, message: Message) {
+    fn send(&mut self, from: ProcessId, to: ProcessId, message: Message) {
         if from == to {
             return self.after(0, Event::Message { from, to, message });
         }
-        let is_lost = self.cut[from.0][to.0] || !self.is_calm && self.chance.one_in(150);
+        let is_lost = self.cut[from.0][to.0] || !self.faults_stopped && self.rng.one_in(150);
         if is_lost {
             return;
         }
-        if !self.is_calm && self.chance.one_in(100) {
-            let delay = self.chance.between(1, 800);
+        if !self.faults_stopped && self.rng.one_in(100) {
+            let delay = self.rng.between(1, 800);
             self.after(delay, Event::Message { from, to, message: message.clone() });
         }
-        let delay = self.chance.between(1, self.delay_max_ms + 1);
+        let delay = self.rng.between(1, self.delay_max_ms + 1);
         self.after(delay, Event::Message { from, to, message });
     }
 }

@@ -67,7 +67,7 @@ fn judge(
     if target.kind != ConfigResourceKind::Broker || context.on_controller {
         return Ok(());
     }
-    context.node.controller.judge_settings(target, settings)
+    context.node.controller.validate_config_replacement(target, settings)
 }
 
 /// Returns whether this broker rejects the new settings, which are its own or the cluster-wide defaults.

@@ -78,7 +78,7 @@ fn judge(
     if target.kind != ConfigResourceKind::Broker || context.on_controller {
         return Ok(());
     }
-    context.node.controller.judge_incremental_changes(target, changes)
+    context.node.controller.validate_config_changes(target, changes)
 }
 
 /// Returns whether this broker rejects a change of its own settings or of the cluster-wide defaults.

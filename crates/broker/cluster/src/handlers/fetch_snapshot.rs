@@ -6,7 +6,7 @@
 
 use std::ops::RangeInclusive;
 
-use controller::{Controller, SnapshotId, SnapshotRefusal};
+use controller::{Controller, FetchSnapshotError, SnapshotId};
 use model::{BrokerId, ErrorCode, LeaderEpoch, Offset};
 use node::context::RequestContext;
 use protocol::Records;
@@ -74,10 +74,10 @@ fn read(
     };
     let piece =
         controller.fetch_snapshot(id, asked.position, bytes_max).map_err(|refusal| match refusal {
-            SnapshotRefusal::NotActive => ErrorCode::NotLeaderOrFollower,
-            SnapshotRefusal::NotFound => ErrorCode::SnapshotNotFound,
-            SnapshotRefusal::PositionOutOfRange => ErrorCode::PositionOutOfRange,
-            SnapshotRefusal::Unreadable(error) => {
+            FetchSnapshotError::NotActive => ErrorCode::NotLeaderOrFollower,
+            FetchSnapshotError::NotFound => ErrorCode::SnapshotNotFound,
+            FetchSnapshotError::PositionOutOfRange => ErrorCode::PositionOutOfRange,
+            FetchSnapshotError::Unreadable(error) => {
                 tracing::error!(?id, %error, "failed to read the metadata snapshot");
                 ErrorCode::KafkaStorageError
             }

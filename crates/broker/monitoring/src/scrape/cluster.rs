@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use config::listeners::host_and_port;
 use config::{CONTROLLER, DynamicBrokerConfigs, TopicConfig, keys};
-use controller::Recent;
+use controller::RecentDurations;
 use metadata::{ConfigResource, MetadataImage};
 use metrics::catalog::{self, Metric};
 use metrics::families::{Families, QUANTILES};
@@ -127,7 +127,7 @@ fn collect_work(node: &Node, families: &mut Families) {
 
 /// Adds quantiles in milliseconds. As in Kafka, they are 0 if there were no observations.
 #[allow(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-fn collect_recent(metric: &'static Metric, recent: &Recent, families: &mut Families) {
+fn collect_recent(metric: &'static Metric, recent: &RecentDurations, families: &mut Families) {
     let sorted = recent.sorted();
     for (text, share) in QUANTILES {
         let rank = (sorted.len() as f64 * share).ceil() as usize;

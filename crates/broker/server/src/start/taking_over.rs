@@ -34,7 +34,7 @@ pub(super) fn take_over(config: &Config, fs: &Arc<dyn Fs>) -> impl FnMut(&Path) 
 fn take_over_metadata(config: &Config, fs: &Arc<dyn Fs>, dir: &Path) -> Result<(), String> {
     let node = former_kafka_node(config);
     if !config.has_role(CONTROLLER) {
-        let kept = node.set_aside_observed_log(&**fs, dir).map_err(|error| error.to_string())?;
+        let kept = node.archive_observed_log(&**fs, dir).map_err(|error| error.to_string())?;
         if let Some(kept) = kept {
             tracing::info!(kept = %kept.display(), "archived Apache Kafka's copy of the metadata log; remove it once you no longer need to roll back");
         }

@@ -19,7 +19,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::share_partition::{AcquireMode, Wish};
+use coordinator::share_partition::{AcquireMode, AcquireOptions};
 use model::{ErrorCode, Uuid};
 use network::connection::Reply;
 use node::counters::waiting::Operation;
@@ -167,9 +167,9 @@ fn acknowledge(
     acknowledgements
 }
 
-fn wish(request: &ShareFetchRequest) -> Wish {
+fn wish(request: &ShareFetchRequest) -> AcquireOptions {
     let is_limited = request.share_acquire_mode == RECORD_LIMIT_MODE;
-    Wish {
+    AcquireOptions {
         mode: if is_limited { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized },
         records_max: request.max_records,
         batch_size: request.batch_size,

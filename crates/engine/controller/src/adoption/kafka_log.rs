@@ -22,7 +22,7 @@ const TEXT_BYTES_MAX: usize = 4096;
 const QUORUM_STATE: &str = "quorum-state";
 
 /// A callback that receives each batch whose checksum is valid.
-pub(super) type Take<'a> = dyn FnMut(&BatchHeader, &[u8]) -> io::Result<()> + 'a;
+pub(super) type BatchCallback<'a> = dyn FnMut(&BatchHeader, &[u8]) -> io::Result<()> + 'a;
 
 /// The files of a Kafka metadata log, identified by their names.
 #[derive(Debug)]
@@ -60,7 +60,7 @@ impl<'a> KafkaLog<'a> {
     }
 
     /// Passes each batch of the latest snapshot to `take`.
-    pub(super) fn snapshot_batches(&self, take: &mut Take<'_>) -> io::Result<()> {
+    pub(super) fn snapshot_batches(&self, take: &mut BatchCallback<'_>) -> io::Result<()> {
         let Some(SnapshotId { end_offset, epoch }) = self.snapshot else { return Ok(()) };
         let path = self.dir.join(format!("{:020}-{:010}.checkpoint", end_offset.0, epoch.0));
         match self.batches(&path, take)? {
@@ -71,7 +71,7 @@ impl<'a> KafkaLog<'a> {
 
     /// Passes each batch from offset `from` on to `take`. Returns the log end offset, or `from` if the log
     /// ends earlier.
-    pub(super) fn batches_from(&self, from: Offset, take: &mut Take<'_>) -> io::Result<Offset> {
+    pub(super) fn batches_from(&self, from: Offset, take: &mut BatchCallback<'_>) -> io::Result<Offset> {
         let mut next = from;
         if self.segments.first().is_some_and(|first| *first > from) {
             return Err(self.gap(from, self.segments[0]));
@@ -107,7 +107,7 @@ impl<'a> KafkaLog<'a> {
         damaged(self.dir, &format!("offset {expected} is missing; the next batch starts at {found}"))
     }
 
-    fn batches(&self, path: &Path, take: &mut Take<'_>) -> io::Result<Option<Damage>> {
+    fn batches(&self, path: &Path, take: &mut BatchCallback<'_>) -> io::Result<Option<Damage>> {
         let file = self.fs.open(path, Open::Read)?;
         let mut reader = Reader::new(&*file);
         loop {

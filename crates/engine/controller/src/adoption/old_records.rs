@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use storage::fs::{Fs, Open};
 
-use super::some_names::named;
+use super::name_list::named;
 
 /// Length of the header up to and including the magic byte, in both batches and legacy messages.
 const HEADER_BYTES: usize = 17;

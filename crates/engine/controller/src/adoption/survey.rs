@@ -10,11 +10,11 @@ use storage::fs::Fs;
 use storage::meta_properties::{META_PROPERTIES, MetaProperties};
 
 use super::kafka_log::KafkaLog;
+use super::name_list::named;
 use super::old_records::old_records;
-use super::some_names::named;
 use super::translation::Translation;
 use super::{FormerKafkaNode, has_static_directory, static_voter_directory};
-use crate::kafka_entry::Meaning;
+use crate::kafka_entry::EntryPayloadKind;
 use crate::raft::AdoptedState;
 use crate::voters::{Voter, VoterListener};
 
@@ -24,7 +24,7 @@ pub(crate) const REMOTE_STORAGE: &str = "remote.storage.enable";
 const FIRST_VOTERS_MAX: Offset = Offset(2);
 /// Until a snapshot contains the voters, a controller may have to roll back to the previous voter set, which
 /// was never in the log.
-const RAISED_LATELY: &str = "kraft.version was raised after Kafka wrote its newest metadata snapshot: run Kafka until it has written another";
+const KRAFT_VERSION_NOT_IN_SNAPSHOT: &str = "kraft.version was raised after Kafka wrote its newest metadata snapshot: run Kafka until it has written another";
 const MIGRATING: &str = "the migration from ZooKeeper is not finished: finalize it under Kafka 3.9 first";
 
 /// The state that a start would adopt.
@@ -69,23 +69,27 @@ pub(super) fn read_all(
     let mut translation = Translation::default();
     let state = snapshot(log, &mut translation, &cluster_id, &[])?;
     let AdoptedState { mut image, end_offset: from, voters: of_snapshot, .. } = state;
-    let mut of_log = None;
+    let mut ids_in_log = None;
     let end_offset = log.batches_from(from, &mut |header, batch| {
         for entry in translation.batch(header, batch)? {
             match entry.meaning {
-                Meaning::Records(records) => drop(image.apply(&records, entry.offset).map_err(invalid)?),
-                Meaning::Voters(voters) if of_log.is_none() => of_log = Some((entry.offset, voters)),
-                Meaning::Voters(_) | Meaning::Nothing => {}
+                EntryPayloadKind::Records(records) => {
+                    drop(image.apply(&records, entry.offset).map_err(invalid)?)
+                }
+                EntryPayloadKind::Voters(voters) if ids_in_log.is_none() => {
+                    ids_in_log = Some((entry.offset, voters))
+                }
+                EntryPayloadKind::Voters(_) | EntryPayloadKind::Nothing => {}
             }
         }
         Ok(())
     })?;
     let electorate = translation.electorate.take().unwrap_or_default();
-    let voters = match of_log {
+    let voters = match ids_in_log {
         _ if !of_snapshot.is_empty() => of_snapshot,
         Some((offset, voters)) => {
             if offset > FIRST_VOTERS_MAX && voters.len() > 1 {
-                obstacles.push(RAISED_LATELY.to_owned());
+                obstacles.push(KRAFT_VERSION_NOT_IN_SNAPSHOT.to_owned());
             }
             voters
         }
@@ -125,9 +129,11 @@ pub(super) fn snapshot(
         time = Millis(header.max_timestamp);
         for entry in translation.batch(header, batch)? {
             match entry.meaning {
-                Meaning::Records(records) => drop(image.apply(&records, end_offset).map_err(invalid)?),
-                Meaning::Voters(of_snapshot) => voters = of_snapshot,
-                Meaning::Nothing => {}
+                EntryPayloadKind::Records(records) => {
+                    drop(image.apply(&records, end_offset).map_err(invalid)?)
+                }
+                EntryPayloadKind::Voters(of_snapshot) => voters = of_snapshot,
+                EntryPayloadKind::Nothing => {}
             }
         }
         Ok(())
@@ -147,11 +153,11 @@ fn static_voters(
         ids = vec![node.node_id];
     }
     ids.sort_unstable();
-    let mut of_log: Vec<BrokerId> = electorate.iter().copied().map(BrokerId).collect();
-    of_log.sort_unstable();
-    if !of_log.is_empty() && of_log != ids {
+    let mut ids_in_log: Vec<BrokerId> = electorate.iter().copied().map(BrokerId).collect();
+    ids_in_log.sort_unstable();
+    if !ids_in_log.is_empty() && ids_in_log != ids {
         let [configured, found] =
-            [&ids, &of_log].map(|ids| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "));
+            [&ids, &ids_in_log].map(|ids| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "));
         obstacles.push(format!(
             "Kafka's voters were {found}, but the configuration lists {configured}: restore the previous value \
              of controller.quorum.voters"

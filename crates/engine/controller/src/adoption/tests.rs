@@ -77,7 +77,7 @@ fn exchanged_at() -> u64 {
 }
 
 #[tokio::test]
-async fn a_controller_goes_on_where_kafka_has_stopped() {
+async fn controller_resumes_from_kafkas_metadata_log() {
     let fs = stopped(0);
     let files = kept(&fs);
     let Adopted { survey, kept: kept_at } = adopt(&fs).unwrap().unwrap();
@@ -97,7 +97,7 @@ async fn a_controller_goes_on_where_kafka_has_stopped() {
 }
 
 #[tokio::test]
-async fn a_start_that_is_killed_at_any_moment_is_finished_by_the_next() {
+async fn interrupted_adoption_completes_on_next_start() {
     for can_exchange in [true, false] {
         let fs = stopped(0);
         let files = kept(&fs);
@@ -127,7 +127,7 @@ async fn a_start_that_is_killed_at_any_moment_is_finished_by_the_next() {
 }
 
 #[test]
-fn directory_ids_that_were_made_up_are_known_again_and_never_given_to_kafka() {
+fn generated_directory_ids_are_recognized_and_never_exported() {
     let fs = SimFs::new();
     let mut kafka = KafkaDirectory::new(&fs, Path::new(DIR), (1, Uuid([4; 16])));
     kafka.elect(&[1, 2, 3]);
@@ -142,7 +142,7 @@ fn directory_ids_that_were_made_up_are_known_again_and_never_given_to_kafka() {
 }
 
 #[test]
-fn a_batch_that_was_being_written_is_not_there() {
+fn torn_last_batch_is_ignored() {
     for torn_bytes in [1, 60, 100] {
         let survey = node().survey(&stopped(torn_bytes), Path::new(DIR)).unwrap().unwrap();
         assert_eq!((survey.end_offset, survey.image.topic_count()), (Offset(5), 1));
@@ -172,19 +172,19 @@ fn write_partition(fs: &SimFs, name: &str, magic: u8) {
 }
 
 #[test]
-fn a_broker_that_is_no_controller_is_not_taken_over_with_old_records_either() {
+fn broker_only_node_with_legacy_records_is_refused() {
     let fs = stopped(0);
     write_partition(&fs, "old-0", 1);
-    let refused = node().set_aside_observed_log(&fs, Path::new(DIR)).unwrap_err().to_string();
+    let refused = node().archive_observed_log(&fs, Path::new(DIR)).unwrap_err().to_string();
     assert!(refused.ends_with("which cannot be read here: old-0"), "{refused}");
     assert!(is_of_kafka(&fs, Path::new(DIR)));
     fs.remove_dir_all(&Path::new(DIR).join("old-0")).unwrap();
-    let kept = node().set_aside_observed_log(&fs, Path::new(DIR)).unwrap().unwrap();
+    let kept = node().archive_observed_log(&fs, Path::new(DIR)).unwrap().unwrap();
     assert!(fs.exists(&kept) && !is_of_kafka(&fs, Path::new(DIR)));
 }
 
 #[test]
-fn what_cannot_be_taken_over_is_named_and_nothing_is_written() {
+fn adoption_reports_all_obstacles_and_writes_nothing() {
     let fs = SimFs::new();
     let mut kafka = KafkaDirectory::new(&fs, Path::new(DIR), (2, Uuid([4; 16])));
     kafka.elect(&[1, 2, 3]);

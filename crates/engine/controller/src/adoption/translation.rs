@@ -21,7 +21,7 @@ use model::{BATCH_HEADER_LEN, BatchHeader, Millis, Offset, Records, Uuid};
 use protocol::Message as _;
 use protocol::records::data::leader_change_message::LeaderChangeMessage;
 
-use crate::kafka_entry::{KafkaEntry, Meaning};
+use crate::kafka_entry::{EntryPayloadKind, KafkaEntry};
 use crate::raft::read_voters;
 use crate::voters::Voter;
 
@@ -65,11 +65,11 @@ impl Translation {
         }
         let entry = |delta: i32| {
             let meaning = match voters.remove(&delta) {
-                Some(voters) => Meaning::Voters(voters),
+                Some(voters) => EntryPayloadKind::Voters(voters),
                 None if delta == header.last_offset_delta && !ready.is_empty() => {
-                    Meaning::Records(std::mem::take(&mut ready))
+                    EntryPayloadKind::Records(std::mem::take(&mut ready))
                 }
-                None => Meaning::Nothing,
+                None => EntryPayloadKind::Nothing,
             };
             // The checksum does not cover the base offset, so it may have any value.
             let offset = Offset(header.base_offset.0.saturating_add(i64::from(delta)));

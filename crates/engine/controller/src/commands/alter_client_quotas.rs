@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_set_is_in_the_image_until_it_is_removed() {
+    fn quota_stays_in_the_image_until_removed() {
         let mut image = MetadataImage::default();
         let alice: &[_] = &[(USER, Some("alice"))];
         for (value, expected) in [(Some(7.0), Some(7.0)), (Some(8.0), Some(8.0)), (None, None)] {
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_written_of_what_is_refused_or_the_same() {
+    fn invalid_or_unchanged_quotas_write_no_records() {
         let image = MetadataImage::default();
         let refused =
             alteration(&[(USER, None)], &[("producer_byte_rate", Some(1.0)), ("no.such", Some(1.0))]);

@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn the_isr_grows_and_shrinks_and_only_the_partitions_epoch_goes_up() {
+    fn isr_change_bumps_only_the_partition_epoch() {
         for isr in [&[1, 2, 3][..], &[1]] {
             let (records, answer) = ask(&change(isr));
             let answer = answer.unwrap();
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_knows_less_or_more_is_told() {
+    fn stale_or_future_epochs_are_rejected() {
         let asked = |leader_epoch, partition_epoch| {
             let change =
                 IsrChange { leader_epoch: LeaderEpoch(leader_epoch), partition_epoch, ..change(&[1]) };
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn only_replicas_that_live_get_in_and_the_leader_stays_in() {
+    fn isr_admits_only_live_replicas_and_keeps_the_leader() {
         assert_eq!(ask(&change(&[1, 2, 4])).1, Err(ErrorCode::IneligibleReplica), "fenced");
         let mut restarted = change(&[1, 2, 3]);
         restarted.isr[2].1 = BrokerEpoch(299);
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_of_an_earlier_life_changes_nothing() {
+    fn stale_broker_epoch_is_rejected() {
         let decision = decide(&image(), &TestRules, (BrokerId(1), BrokerEpoch(99)), &[change(&[1])]);
         assert_eq!(decision.answer.unwrap_err().code, ErrorCode::StaleBrokerEpoch);
         let decision = decide(&image(), &TestRules, (BrokerId(2), BrokerEpoch(200)), &[change(&[1])]);

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_is_changed_once() {
+    fn user_cannot_be_altered_twice_in_one_request() {
         let decision = decide(&MetadataImage::default(), &[set("a", 4096), set("a", 8192), set("c", 4096)]);
         assert_eq!(decision.answer["a"].as_ref().unwrap_err().code, ErrorCode::DuplicateResource);
         assert_eq!(decision.records.len(), 1);

@@ -7,7 +7,7 @@ use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::{PartitionChange, image_with, is_searched};
+use crate::partition_change::{PartitionChange, image_with, is_locating_log};
 
 /// The log directory of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub(crate) fn decide(
         let change = PartitionChange::of(&after, topic_rules, place, partition);
         // A replica without its files starts empty. It must not count as complete if another replica may be.
         let has_others = partition.isr.iter().chain(&partition.elr).any(|other| *other != id);
-        let change = if is_suspect || !works && has_others && was_searched(image, id, *assignment) {
+        let change = if is_suspect || !works && has_others && was_locating_log(image, id, *assignment) {
             change.distrust(id)
         } else if is_lost {
             change.without(id)
@@ -80,10 +80,10 @@ fn drop_reopened_from_elr(
 }
 
 /// Returns whether the broker was searching for the log of a deleted topic that is being restored.
-fn was_searched(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> bool {
+fn was_locating_log(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> bool {
     let topic = image.topic_by_id(assignment.topic_id);
     let partition = topic.and_then(|topic| topic.partition(assignment.partition));
-    partition.is_some_and(|partition| is_searched(partition, id))
+    partition.is_some_and(|partition| is_locating_log(partition, id))
 }
 
 /// Returns whether the replica's previous directory is gone. Its new log may be empty, so it is no eligible leader.

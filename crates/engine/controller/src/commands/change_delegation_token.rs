@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_lasts_until_it_is_renewed_no_more() {
+    fn token_expires_unless_renewed() {
         let mut image = image(14);
         let (id, expires, max) = create(&mut image, -1).unwrap();
         assert_eq!((id.len(), expires, max), (22, 110, 1010));
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn an_old_cluster_has_no_tokens() {
+    fn old_metadata_version_does_not_support_tokens() {
         assert_eq!(create(&mut image(13), -1), Err(ErrorCode::UnsupportedVersion));
     }
 }

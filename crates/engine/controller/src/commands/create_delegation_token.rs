@@ -61,9 +61,9 @@ pub(crate) fn decide(
 }
 
 impl TokenLifetimes {
-    /// Caps `asked_ms` at `longest_ms`. A value of 0 or less means `longest_ms`.
-    pub(crate) fn within(self, longest_ms: i64, asked_ms: i64) -> i64 {
-        if asked_ms > 0 { longest_ms.min(asked_ms) } else { longest_ms }
+    /// Caps `requested_ms` at `longest_ms`. A value of 0 or less means `longest_ms`.
+    pub(crate) fn within(self, longest_ms: i64, requested_ms: i64) -> i64 {
+        if requested_ms > 0 { longest_ms.min(requested_ms) } else { longest_ms }
     }
 }
 

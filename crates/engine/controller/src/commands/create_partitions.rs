@@ -4,7 +4,7 @@ use metadata::{MetadataImage, MetadataRecord, TopicImage};
 use model::{ApiError, BrokerId, ErrorCode};
 
 use super::create_topics::{
-    PARTITIONS_MAX, check_anyone_is_up, check_assignment, partition_record, too_many_partitions,
+    PARTITIONS_MAX, check_any_broker_active, check_assignment, partition_record, too_many_partitions,
 };
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
@@ -83,7 +83,7 @@ fn grow(
             for (index, assignment) in added.clone().zip(assignments) {
                 check_assignment(image, assignment, Some(replication_factor))?;
                 check_not_cordoned(image, assignment)?;
-                check_anyone_is_up(image, index, assignment)?;
+                check_any_broker_active(image, index, assignment)?;
             }
             assignments.clone()
         }

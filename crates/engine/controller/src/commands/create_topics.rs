@@ -62,7 +62,7 @@ pub(crate) fn decide(
         let refuse = |_| Err(too_many_partitions());
         return Decision { records, answer: topics.iter().map(refuse).collect() };
     }
-    let maker = Maker { image, defaults, rules, random };
+    let maker = TopicBuilder { image, defaults, rules, random };
     // As in Kafka, the names within one request are not checked against each other. They are distinct.
     let names = TopicNames::new(image);
     let answer = topics.iter().map(|topic| {
@@ -133,14 +133,14 @@ impl<'a> TopicNames<'a> {
     }
 }
 
-struct Maker<'a> {
+struct TopicBuilder<'a> {
     image: &'a MetadataImage,
     defaults: Defaults,
     rules: &'a dyn ConfigRules,
     random: fn() -> u128,
 }
 
-impl Maker<'_> {
+impl TopicBuilder<'_> {
     fn make(&self, topic: &NewTopic) -> Result<(Vec<MetadataRecord>, CreatedTopic), ApiError> {
         let replicas = if topic.assignments.is_empty() { self.place(topic)? } else { self.assigned(topic)? };
         let configs = self.configs(topic)?;
@@ -216,7 +216,7 @@ impl Maker<'_> {
             }
             check_assignment(self.image, replicas, factor)?;
             check_not_cordoned(self.image, replicas)?;
-            check_anyone_is_up(self.image, *partition, replicas)?;
+            check_any_broker_active(self.image, *partition, replicas)?;
             factor = Some(replicas.len());
             assignments.insert(*partition, replicas);
         }
@@ -292,7 +292,7 @@ pub(crate) fn check_assignment(
 }
 
 /// Checks that a replica is active, because a new partition needs a leader.
-pub(crate) fn check_anyone_is_up(
+pub(crate) fn check_any_broker_active(
     image: &MetadataImage,
     partition: i32,
     replicas: &[BrokerId],

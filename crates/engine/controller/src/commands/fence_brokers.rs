@@ -15,10 +15,10 @@ pub(crate) fn decide(
     rules: &dyn ConfigRules,
     brokers: &[(BrokerId, BrokerEpoch)],
 ) -> Decision<()> {
-    let is_meant = |(id, epoch): &&(BrokerId, BrokerEpoch)| {
+    let is_selected = |(id, epoch): &&(BrokerId, BrokerEpoch)| {
         image.broker(*id).is_some_and(|broker| broker.epoch == *epoch && !broker.fenced)
     };
-    let fenced: Vec<BrokerId> = brokers.iter().filter(is_meant).map(|(id, _)| *id).collect();
+    let fenced: Vec<BrokerId> = brokers.iter().filter(is_selected).map(|(id, _)| *id).collect();
     let epoch = |id: &BrokerId| image.broker(*id).map(|broker| (*id, broker.epoch));
     let mut records: Vec<MetadataRecord> =
         fenced.iter().filter_map(epoch).map(|broker| change(broker, FENCE)).collect();

@@ -103,7 +103,7 @@ fn hand_over<'a>(
     stopped_cleanly: bool,
 ) -> PartitionChange<'a> {
     let id = broker.id;
-    let is_trusted = stopped_cleanly || has_what_it_acknowledged(&change, broker);
+    let is_trusted = stopped_cleanly || has_acknowledged_records(&change, broker);
     let change = if is_trusted { change } else { change.distrust(id) };
     if broker.is_fenced {
         change.without(id)
@@ -154,7 +154,7 @@ fn is_second_process(registered: &BrokerImage, broker: &BrokerRegistration) -> b
 
 /// Returns whether the broker still has everything it acknowledged despite an unclean shutdown. A sole
 /// replica is always trusted.
-fn has_what_it_acknowledged(change: &PartitionChange<'_>, broker: &BrokerRegistration) -> bool {
+fn has_acknowledged_records(change: &PartitionChange<'_>, broker: &BrokerRegistration) -> bool {
     let partition = change.before();
     let directory = partition.directory(broker.id).filter(|directory| !directory.is_reserved());
     let has_its_log = directory.is_some_and(|directory| broker.log_dirs.contains(&directory));

@@ -181,7 +181,7 @@ fn more_replicas_than_racks_take_every_broker_once() {
 }
 
 #[test]
-fn a_topic_only_grows() {
+fn partition_count_can_only_increase() {
     let mut world = World::with_brokers(&[None]);
     assert_eq!(world.grow(2, None).unwrap_err(), ErrorCode::UnknownTopicOrPartition.into());
     world.create(topic("t", 1, 1)).unwrap();
@@ -236,7 +236,7 @@ fn configs_are_set_appended_and_removed() {
 }
 
 #[test]
-fn a_controller_that_is_no_broker_has_settings_of_its_own() {
+fn controller_only_node_has_its_own_configs() {
     let world = World::with_brokers(&[None]);
     let nodes = Nodes { image: &world.image, controllers: &[BrokerId(7)] };
     let change = ConfigChange {
@@ -257,7 +257,7 @@ fn a_controller_that_is_no_broker_has_settings_of_its_own() {
 }
 
 #[test]
-fn a_restarted_broker_takes_its_place_and_a_second_one_does_not() {
+fn restarted_broker_reregisters_but_duplicate_id_is_rejected() {
     let mut world = World::with_brokers(&[None]);
     world.create(topic("t", 1, 1)).unwrap();
     let again = broker(1, 99, None);
@@ -272,7 +272,7 @@ fn a_restarted_broker_takes_its_place_and_a_second_one_does_not() {
 }
 
 #[test]
-fn deleted_topics_are_gone_and_unknown_ids_are_told() {
+fn delete_removes_topics_and_reports_unknown_ids() {
     let mut world = World::with_brokers(&[None]);
     let id = world.create(topic("t", 1, 1)).unwrap().id;
     let results = world.run(|image| delete_topics::decide(image, &TestRules, NOW, &[id, Uuid([1; 16])]));
@@ -291,7 +291,7 @@ fn the_settings_of_deleted_topics_do_not_count_against_the_number_kept() {
 }
 
 #[test]
-fn a_deleted_topic_comes_back_as_it_was_until_its_time_is_over() {
+fn deleted_topic_can_be_restored_until_the_delay_expires() {
     let mut world = World::with_brokers(&[None, None]);
     let configs = vec![("k".to_owned(), Some("1".to_owned()))];
     let id = world.create(NewTopic { configs, ..topic("kept", 2, 2) }).unwrap().id;
@@ -328,7 +328,7 @@ fn a_deleted_topic_comes_back_as_it_was_until_its_time_is_over() {
 }
 
 #[test]
-fn who_has_lost_the_files_of_a_deleted_topic_leaves_it_to_who_has_them() {
+fn restored_topic_is_led_by_a_replica_that_kept_its_files() {
     let mut world = World::with_brokers(&[None, None]);
     let id = world.create(topic("kept.min2", 1, 2)).unwrap().id;
     let says = |world: &mut World, broker, directory| {
@@ -348,7 +348,7 @@ fn who_has_lost_the_files_of_a_deleted_topic_leaves_it_to_who_has_them() {
 }
 
 #[test]
-fn a_failed_directory_takes_the_leadership_of_its_partitions_until_it_works_again() {
+fn failed_directory_loses_leadership_until_it_recovers() {
     let [good, bad] = [Uuid([1; 16]), Uuid([2; 16])];
     let with = |log_dirs: &[Uuid], incarnation| BrokerRegistration {
         log_dirs: log_dirs.to_vec(),

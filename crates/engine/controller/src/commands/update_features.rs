@@ -49,7 +49,7 @@ impl UpgradeType {
 
 /// Facts about the deciding controller that are not in the image.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Here {
+pub(crate) struct LocalController {
     pub(crate) node_id: BrokerId,
     /// The level of `kraft.version`. It has no metadata record; the caller raises it through the quorum.
     pub(crate) kraft_version: i16,
@@ -59,7 +59,7 @@ pub(crate) struct Here {
 pub(crate) fn decide(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
-    here: Here,
+    here: LocalController,
     updates: &[FeatureUpdate],
 ) -> Decision<Result<(), ApiError>> {
     // If a feature is listed twice, the last entry wins.
@@ -69,7 +69,7 @@ pub(crate) fn decide(
     let metadata_version = level_after(METADATA_VERSION);
     let mut records = Vec::new();
     for update in by_name.into_values() {
-        match judge(image, here, metadata_version, update) {
+        match validate_update(image, here, metadata_version, update) {
             Ok(record) => records.extend(record),
             Err(why) => {
                 let message = format!(
@@ -90,14 +90,14 @@ pub(crate) fn decide(
         records.extend(one_min_insync_replicas(image, rules));
     }
     if records.iter().any(|record| raises(record, false)) {
-        records.splice(0..0, forget_eligible(image));
+        records.splice(0..0, clear_eligible_replicas(image));
     }
     Decision { records, answer: Ok(()) }
 }
 
 /// Returns the records that clear all ELRs. A partition with an empty ISR gets its eligible replicas as the
 /// ISR, because they have all committed records.
-fn forget_eligible(image: &MetadataImage) -> Vec<MetadataRecord> {
+fn clear_eligible_replicas(image: &MetadataImage) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     for topic in image.topics() {
         let waiting = |(_, partition): &(i32, &Arc<PartitionImage>)| {
@@ -119,9 +119,9 @@ fn forget_eligible(image: &MetadataImage) -> Vec<MetadataRecord> {
 }
 
 /// Validates an update. Returns its record, `None` if none is needed, or Kafka's error message.
-fn judge(
+fn validate_update(
     image: &MetadataImage,
-    here: Here,
+    here: LocalController,
     metadata_version: i16,
     update: &FeatureUpdate,
 ) -> Result<Option<MetadataRecord>, String> {
@@ -173,7 +173,12 @@ fn judge(
 }
 
 /// Returns a message naming a node that does not support the level, if there is one.
-fn not_supported(image: &MetadataImage, here: Here, known: &Feature, level: i16) -> Option<String> {
+fn not_supported(
+    image: &MetadataImage,
+    here: LocalController,
+    known: &Feature,
+    level: i16,
+) -> Option<String> {
     let why = |who: String, min: i16, max: i16| match max {
         _ if (min..=max).contains(&level) => None,
         0 => Some(format!("{who} does not support this feature.")),
@@ -211,7 +216,8 @@ mod tests {
 
     use super::*;
 
-    const HERE: Here = Here { node_id: BrokerId(1), kraft_version: 0, levels: FeatureLevels::Final };
+    const HERE: LocalController =
+        LocalController { node_id: BrokerId(1), kraft_version: 0, levels: FeatureLevels::Final };
 
     fn level(name: &str, feature_level: i16) -> MetadataRecord {
         let record = FeatureLevelRecord { name: name.into(), feature_level, ..FeatureLevelRecord::default() };
@@ -232,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn the_metadata_version_goes_up_and_down_to_where_its_records_are_known() {
+    fn metadata_version_downgrades_only_without_record_changes() {
         use UpgradeType::{SafeDowngrade, UnsafeDowngrade, Upgrade};
         let update = |from, to, kind| answer(from, METADATA_VERSION, to, kind);
         assert_eq!(update(7, 30, Upgrade), Ok(()));
@@ -263,12 +269,12 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_knows_cannot_even_be_off() {
+    fn unknown_feature_cannot_be_disabled() {
         assert!(answer(30, "no.such", 0, UpgradeType::SafeDowngrade).is_err());
     }
 
     #[test]
-    fn no_broker_is_left_behind() {
+    fn feature_level_must_be_supported_by_every_broker() {
         let mut image = MetadataImage::default();
         let broker = protocol::records::metadata::register_broker_record::RegisterBrokerRecord {
             broker_id: 2,
@@ -292,9 +298,9 @@ mod tests {
     }
 
     #[test]
-    fn the_level_of_the_quorum_goes_up_alone_and_is_no_record() {
+    fn kraft_version_is_raised_alone_and_writes_no_record() {
         let change = |kraft_version, level, upgrade_type| {
-            let here = Here { kraft_version, ..HERE };
+            let here = LocalController { kraft_version, ..HERE };
             let update =
                 FeatureUpdate { name: KRAFT_VERSION.to_owned(), level, upgrade_type: Some(upgrade_type) };
             let rules = &crate::test_rules::TestRules;

@@ -13,7 +13,7 @@ use crate::commands::alter_scram_credentials::{self, ScramAlteration};
 use crate::commands::elect_leaders::{self, ElectionType};
 use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::unregister_broker;
-use crate::commands::update_features::{self, FeatureUpdate, Here};
+use crate::commands::update_features::{self, FeatureUpdate, LocalController};
 use crate::decision::Decision;
 use crate::limits::{CommandSize, ENTRIES_MAX};
 
@@ -105,7 +105,7 @@ impl Controller {
         updates: &[FeatureUpdate],
         validate_only: bool,
     ) -> Result<(), ApiError> {
-        let here = Here {
+        let here = LocalController {
             node_id: self.options.node_id,
             kraft_version: self.kraft_version(),
             levels: self.options.feature_levels,

@@ -3,7 +3,7 @@
 use metadata::MetadataImage;
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
 
-use super::{Controller, not_done};
+use super::{Controller, to_api_error};
 use crate::commands::alter_partition::{self, IsrChange, IsrChanged};
 use crate::commands::register_broker::{self, BrokerRegistration};
 use crate::commands::{
@@ -14,7 +14,7 @@ use crate::limits::check_node_lists;
 
 /// The controller's view of a broker, returned for a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HeartbeatAnswer {
+pub struct HeartbeatReply {
     /// Whether the broker has applied the metadata up to its own registration.
     pub is_caught_up: bool,
     pub is_fenced: bool,
@@ -68,8 +68,8 @@ impl Controller {
     ///
     /// # Errors
     /// STALE_BROKER_EPOCH, NOT_CONTROLLER; or the records could not be committed.
-    pub async fn broker_heartbeat(&self, heartbeat: &BrokerHeartbeat) -> Result<HeartbeatAnswer, ApiError> {
-        let term = self.node.term().map_err(not_done)?;
+    pub async fn broker_heartbeat(&self, heartbeat: &BrokerHeartbeat) -> Result<HeartbeatReply, ApiError> {
+        let term = self.node.term().map_err(to_api_error)?;
         let image = self.image();
         check_node_lists(&[
             heartbeat.offline_log_dirs.len(),
@@ -124,7 +124,7 @@ impl Controller {
             }
         }
         let image = self.image();
-        Ok(HeartbeatAnswer {
+        Ok(HeartbeatReply {
             is_caught_up: heartbeat.metadata_offset.0 >= epoch.0,
             is_fenced: image.broker(id).is_none_or(|broker| broker.fenced),
             should_shut_down: transition == Transition::ShutDown,

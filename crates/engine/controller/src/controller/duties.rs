@@ -27,8 +27,8 @@ pub struct DutyOptions {
 
 /// Upper bound on the check interval, which is otherwise a tenth of the session timeout. An expired session
 /// is detected up to one interval late.
-const LOOK_INTERVAL_MAX: Duration = Duration::from_millis(500);
-const LOOK_INTERVAL_MIN: Duration = Duration::from_millis(50);
+const POLL_INTERVAL_MAX: Duration = Duration::from_millis(500);
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(50);
 /// Interval of the check for leaderless partitions whose topic allows an unclean election.
 const UNCLEAN_ELECTION_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval of the check for brokers that could host the missing replicas of internal topics.
@@ -41,29 +41,29 @@ impl Controller {
         let options = &self.options.duties;
         let session_timeout_ms = u64::try_from(options.broker_session_timeout_ms).unwrap_or(0);
         let interval =
-            Duration::from_millis(session_timeout_ms / 10).clamp(LOOK_INTERVAL_MIN, LOOK_INTERVAL_MAX);
-        let mut balance = Due::every(options.leader_imbalance_check_interval.unwrap_or(Duration::MAX));
-        let mut unclean = Due::every(UNCLEAN_ELECTION_INTERVAL);
-        let mut internal = Due::every(INTERNAL_TOPICS_INTERVAL);
-        let mut tokens = Due::every(options.expired_tokens_check_interval);
+            Duration::from_millis(session_timeout_ms / 10).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
+        let mut balance = Ticker::every(options.leader_imbalance_check_interval.unwrap_or(Duration::MAX));
+        let mut unclean = Ticker::every(UNCLEAN_ELECTION_INTERVAL);
+        let mut internal = Ticker::every(INTERNAL_TOPICS_INTERVAL);
+        let mut tokens = Ticker::every(options.expired_tokens_check_interval);
         loop {
             tokio::time::sleep(interval).await;
             if !self.is_active() {
                 continue;
             }
-            self.fence_silent_brokers().await;
-            self.forget_deleted_topics().await;
-            if balance.has_come(interval) {
+            self.fence_expired_brokers().await;
+            self.purge_deleted_topics().await;
+            if balance.advance_and_check(interval) {
                 self.balance_leaders().await;
             }
-            if unclean.has_come(interval) {
+            if unclean.advance_and_check(interval) {
                 let elected = self.urgent_command(|image| elect_uncleanly::decide(image, self.rules())).await;
                 report("elected leaders for leaderless partitions", elected);
             }
-            if tokens.has_come(interval) {
+            if tokens.advance_and_check(interval) {
                 self.remove_expired_delegation_tokens().await;
             }
-            if internal.has_come(interval) {
+            if internal.advance_and_check(interval) {
                 let (wanted, random) = (&options.internal_topics, self.options.random);
                 let raised = self.urgent_command(|image| {
                     raise_internal_topics::decide(image, self.rules(), wanted, random)
@@ -81,7 +81,7 @@ impl Controller {
 
     /// Purges deleted topics whose grace period has expired. They can no longer be restored, and brokers
     /// remove their files.
-    async fn forget_deleted_topics(&self) {
+    async fn purge_deleted_topics(&self) {
         let now = self.expiry_time(UNDELETE_STEP_DELAY_MS);
         if self.image().deleted_topics().any(|deleted| deleted.until <= now) {
             let forgotten = self.urgent_command(|image| undelete_topic::forget(image, now)).await;
@@ -94,7 +94,7 @@ impl Controller {
     }
 
     /// Fences the brokers whose sessions have expired, if this node is the active controller.
-    pub async fn fence_silent_brokers(&self) {
+    pub async fn fence_expired_brokers(&self) {
         let Ok(term) = self.node.term() else { return };
         let image = self.image();
         let now = (self.options.monotonic_clock)();
@@ -104,7 +104,7 @@ impl Controller {
         // until that session expires.
         let expired = self.with_sessions(term, &image, |sessions| {
             let mut expired = sessions.expired(now, &image);
-            expired.retain(|(id, _)| *id != me || !sessions.was_heard(*id));
+            expired.retain(|(id, _)| *id != me || !sessions.has_heartbeated(*id));
             expired
         });
         if expired.is_empty() {
@@ -132,22 +132,22 @@ fn report(what: &str, done: Result<usize, ApiError>) {
 }
 
 /// A periodic timer that is advanced by the caller's sleep intervals.
-struct Due {
+struct Ticker {
     every: Duration,
     passed: Duration,
 }
 
-impl Due {
+impl Ticker {
     fn every(every: Duration) -> Self {
         Self { every, passed: Duration::ZERO }
     }
 
-    fn has_come(&mut self, step: Duration) -> bool {
+    fn advance_and_check(&mut self, step: Duration) -> bool {
         self.passed += step;
-        let has_come = self.passed >= self.every;
-        if has_come {
+        let advance_and_check = self.passed >= self.every;
+        if advance_and_check {
             self.passed = Duration::ZERO;
         }
-        has_come
+        advance_and_check
     }
 }

@@ -16,7 +16,7 @@ use tokio::sync::Semaphore;
 
 use super::{Controller, ControllerOptions, ReplicaProgress};
 use crate::ImagePublisher;
-use crate::measured::Measured;
+use crate::measured::ControllerStats;
 use crate::node::{Node, Observer};
 use crate::published::Published;
 use crate::raft::{CommittedEntry, SnapshotId, read_entries};
@@ -66,7 +66,7 @@ impl Observers {
 
 impl Controller {
     /// Creates a node that is not a voter. It receives metadata through [`Self::apply_fetched`] and learns
-    /// the active controller through [`Self::leader_told`].
+    /// the active controller through [`Self::record_reported_leader`].
     #[must_use]
     pub fn observer(options: ControllerOptions, publisher: Arc<dyn ImagePublisher>) -> Arc<Self> {
         let published = Arc::new(Published::new(MetadataImage::new(&*options.cluster_id), publisher));
@@ -75,11 +75,11 @@ impl Controller {
             published,
             options,
             first_records: Vec::new(),
-            one_at_a_time: Arc::new(Semaphore::new(1)),
+            command_lock: Arc::new(Semaphore::new(1)),
             ordinary_queue: Semaphore::new(1),
             sessions: Mutex::new(None),
             observers: Observers::default(),
-            measured: Measured::default(),
+            measured: ControllerStats::default(),
         })
     }
 
@@ -117,9 +117,9 @@ impl Controller {
     }
 
     /// Records the active controller as reported to this observer.
-    pub fn leader_told(&self, leader: Option<(BrokerId, LeaderEpoch)>) {
+    pub fn record_reported_leader(&self, leader: Option<(BrokerId, LeaderEpoch)>) {
         if let Node::Observer(observer) = &self.node {
-            observer.told(leader);
+            observer.record_leader(leader);
         }
     }
 
@@ -144,7 +144,7 @@ impl Controller {
 }
 
 #[test]
-fn observers_are_known_by_their_fetches_and_forgotten_after_a_while() {
+fn observers_are_tracked_by_fetches_and_expire() {
     let observers = Observers::default();
     let at = |ms| Now { wall: Millis(ms), monotonic: Monotonic(ms) };
     observers.fetched((BrokerId(4), Uuid::ZERO), Offset(3), Offset(9), at(1_000));

@@ -10,7 +10,7 @@ use super::observing::Observers;
 use super::{Controller, ControllerError, ControllerOptions};
 use crate::ImagePublisher;
 use crate::bootstrap::first_records;
-use crate::measured::Measured;
+use crate::measured::ControllerStats;
 use crate::node::Node;
 use crate::published::Published;
 use crate::sim_quorum::{SimQuorum, SimVoter};
@@ -40,11 +40,11 @@ impl Controller {
             published,
             options,
             first_records,
-            one_at_a_time: Arc::new(Semaphore::new(1)),
+            command_lock: Arc::new(Semaphore::new(1)),
             ordinary_queue: Semaphore::new(1),
             sessions: Mutex::new(None),
             observers: Observers::default(),
-            measured: Measured::default(),
+            measured: ControllerStats::default(),
         })
     }
 

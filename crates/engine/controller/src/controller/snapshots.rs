@@ -13,7 +13,7 @@ use crate::raft::{SnapshotId, SnapshotReader};
 
 /// A chunk of a snapshot, with the snapshot's total size.
 #[derive(Clone, Debug)]
-pub struct SnapshotPiece {
+pub struct SnapshotChunk {
     pub bytes: Bytes,
     pub size_bytes: u64,
 }
@@ -28,7 +28,7 @@ pub struct NewestSnapshot {
 
 /// The reason why a snapshot chunk cannot be served.
 #[derive(Debug)]
-pub enum SnapshotRefusal {
+pub enum FetchSnapshotError {
     NotActive,
     /// The snapshot does not exist, or has been deleted.
     NotFound,
@@ -76,25 +76,25 @@ impl Controller {
     /// Reads a chunk of a snapshot on the active controller.
     ///
     /// # Errors
-    /// See [`SnapshotRefusal`].
+    /// See [`FetchSnapshotError`].
     pub fn fetch_snapshot(
         &self,
         id: SnapshotId,
         position: i64,
         bytes_max: usize,
-    ) -> Result<SnapshotPiece, SnapshotRefusal> {
-        let Node::Voter(node) = &self.node else { return Err(SnapshotRefusal::NotActive) };
+    ) -> Result<SnapshotChunk, FetchSnapshotError> {
+        let Node::Voter(node) = &self.node else { return Err(FetchSnapshotError::NotActive) };
         if !self.is_active() {
-            return Err(SnapshotRefusal::NotActive);
+            return Err(FetchSnapshotError::NotActive);
         }
         let is_before = position < 0;
         let position = u64::try_from(position).unwrap_or(0);
-        let read = node.read_snapshot(id, position, bytes_max).map_err(SnapshotRefusal::Unreadable)?;
-        let (bytes, size_bytes) = read.ok_or(SnapshotRefusal::NotFound)?;
+        let read = node.read_snapshot(id, position, bytes_max).map_err(FetchSnapshotError::Unreadable)?;
+        let (bytes, size_bytes) = read.ok_or(FetchSnapshotError::NotFound)?;
         if is_before || position >= size_bytes {
-            return Err(SnapshotRefusal::PositionOutOfRange);
+            return Err(FetchSnapshotError::PositionOutOfRange);
         }
-        Ok(SnapshotPiece { bytes, size_bytes })
+        Ok(SnapshotChunk { bytes, size_bytes })
     }
 
     /// Checks the disk for the latest snapshot. Returns `None` if there is none, it cannot be read, or this

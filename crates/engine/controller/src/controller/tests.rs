@@ -16,15 +16,15 @@ mod export;
 mod snapshots;
 
 #[derive(Default)]
-struct Seen(Mutex<Vec<(Offset, usize, usize)>>);
+struct RecordingPublisher(Mutex<Vec<(Offset, usize, usize)>>);
 
-impl ImagePublisher for Seen {
+impl ImagePublisher for RecordingPublisher {
     fn publish(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
         self.0.lock().push((image.offset(), delta.topics_created.len(), delta.topics_deleted.len()));
     }
 }
 
-async fn start(dir: &Path) -> (Arc<Controller>, Arc<Seen>, BrokerEpoch) {
+async fn start(dir: &Path) -> (Arc<Controller>, Arc<RecordingPublisher>, BrokerEpoch) {
     start_on(Arc::new(RealFs::default()), dir).await
 }
 
@@ -34,7 +34,7 @@ pub(crate) async fn test_start(fs: Arc<dyn Fs>, dir: &Path) -> (Arc<Controller>,
     (controller, epoch)
 }
 
-async fn start_on(fs: Arc<dyn Fs>, dir: &Path) -> (Arc<Controller>, Arc<Seen>, BrokerEpoch) {
+async fn start_on(fs: Arc<dyn Fs>, dir: &Path) -> (Arc<Controller>, Arc<RecordingPublisher>, BrokerEpoch) {
     start_with(fs, dir, SnapshotOptions::DEFAULT).await
 }
 
@@ -42,8 +42,8 @@ async fn start_with(
     fs: Arc<dyn Fs>,
     dir: &Path,
     snapshots: SnapshotOptions,
-) -> (Arc<Controller>, Arc<Seen>, BrokerEpoch) {
-    let seen = Arc::new(Seen::default());
+) -> (Arc<Controller>, Arc<RecordingPublisher>, BrokerEpoch) {
+    let seen = Arc::new(RecordingPublisher::default());
     let options = ControllerOptions { snapshots, ..options(fs, dir) };
     let controller = Controller::start(options, seen.clone()).await.unwrap();
     let broker = BrokerRegistration {
@@ -95,7 +95,7 @@ fn options(fs: Arc<dyn Fs>, dir: &Path) -> ControllerOptions {
 }
 
 #[tokio::test]
-async fn what_was_decided_is_there_after_a_restart() {
+async fn committed_metadata_survives_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let (controller, seen, epoch) = start(dir.path()).await;
     let created = controller
@@ -127,7 +127,7 @@ async fn what_was_decided_is_there_after_a_restart() {
 }
 
 #[tokio::test]
-async fn without_a_clean_stop_nothing_is_lost_that_was_answered() {
+async fn acknowledged_metadata_survives_an_unclean_shutdown() {
     let dir = tempfile::tempdir().unwrap();
     for round in 0..3 {
         let (controller, _, _) = start(dir.path()).await;
@@ -140,7 +140,7 @@ async fn without_a_clean_stop_nothing_is_lost_that_was_answered() {
 }
 
 #[tokio::test]
-async fn a_power_cut_at_any_moment_of_the_first_starts_loses_nothing_that_was_answered() {
+async fn power_cut_during_first_starts_loses_nothing_acknowledged() {
     let dir = Path::new("/data");
     let mut disk = SimFs::new();
     disk.create_dir_all(dir).unwrap();
@@ -174,7 +174,7 @@ async fn a_power_cut_at_any_moment_of_the_first_starts_loses_nothing_that_was_an
 }
 
 #[tokio::test]
-async fn what_the_disk_did_not_sync_is_not_answered_with_success() {
+async fn unsynced_metadata_is_not_acknowledged() {
     let (dir, disk) = (Path::new("/data"), SimFs::new());
     disk.create_dir_all(dir).unwrap();
     let (controller, _, _) = start_on(Arc::new(disk.clone()), dir).await;
@@ -185,7 +185,7 @@ async fn what_the_disk_did_not_sync_is_not_answered_with_success() {
 }
 
 #[tokio::test]
-async fn commands_that_overlap_do_not_meet_each_other() {
+async fn concurrent_commands_are_serialized() {
     let dir = tempfile::tempdir().unwrap();
     let (controller, _, _) = start(dir.path()).await;
     let create = |_| {
@@ -218,7 +218,7 @@ async fn ten_thousand_partitions_are_one_command() {
 }
 
 #[tokio::test]
-async fn a_command_goes_on_when_whoever_asked_is_gone() {
+async fn command_completes_after_its_caller_is_cancelled() {
     let dir = tempfile::tempdir().unwrap();
     let (controller, _, _) = start(dir.path()).await;
     for round in 0..20 {

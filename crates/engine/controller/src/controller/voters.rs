@@ -107,7 +107,7 @@ impl Controller {
 
     /// Records a controller address that was reported to this observer. It applies until the log provides
     /// one.
-    pub fn controller_told(&self, id: BrokerId, host: String, port: u16) {
+    pub fn record_reported_controller(&self, id: BrokerId, host: String, port: u16) {
         if let Node::Observer(observer) = &self.node {
             observer.meet(id, host, port);
         }

@@ -36,7 +36,7 @@ pub(super) fn batches(state: &LastState, now: Millis) -> io::Result<SnapshotBatc
     }
     let compatibility = Compatibility::of(&state.image);
     let records = state.image.records().filter(move |record| compatibility.allows(record));
-    let batches = SnapshotBatches::with_header((state.id.epoch, now), control, records.map(as_kafka_has_it));
+    let batches = SnapshotBatches::with_header((state.id.epoch, now), control, records.map(to_kafka_format));
     Ok(batches.at_metadata_version(compatibility.metadata_version))
 }
 
@@ -61,7 +61,7 @@ fn voter_data(voter: &Voter) -> VoterData {
 }
 
 /// Removes Ottla's tagged fields and Ottla-specific directory ids from a record.
-fn as_kafka_has_it(mut record: MetadataRecord) -> MetadataRecord {
+fn to_kafka_format(mut record: MetadataRecord) -> MetadataRecord {
     if let MetadataRecord::Partition(partition) = &mut record {
         partition.unknown_tags = UnknownTags::default();
         let searched = partition.directories.iter_mut().filter(|dir| **dir == Uuid::DELETED_DIR);

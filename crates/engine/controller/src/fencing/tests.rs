@@ -42,7 +42,7 @@ fn transition(
 }
 
 #[test]
-fn who_is_silent_for_the_whole_time_out_has_expired() {
+fn session_expires_after_a_full_timeout_without_heartbeats() {
     let image = image(&[1, 2, 3]);
     let mut sessions = Sessions::new(900, Monotonic(0), &image);
     let mut expired = Vec::new();
@@ -59,7 +59,7 @@ fn who_is_silent_for_the_whole_time_out_has_expired() {
 }
 
 #[test]
-fn time_in_which_the_controller_itself_stood_still_does_not_count() {
+fn controller_pause_does_not_expire_sessions() {
     let image = image(&[1]);
     let mut sessions = Sessions::new(900, Monotonic(0), &image);
     assert!(sessions.expired(Monotonic(100), &image).is_empty());
@@ -96,7 +96,7 @@ fn a_new_registration_is_a_new_session() {
 }
 
 #[test]
-fn a_broker_is_unfenced_when_it_knows_of_its_registration() {
+fn broker_is_unfenced_once_it_has_applied_its_registration() {
     let mut image = image(&[1, 3]);
     let mut sessions = Sessions::new(900, Monotonic(0), &image);
     assert_eq!(transition(&mut sessions, &image, &heartbeat(3, 29), false), Transition::Stay);
@@ -111,7 +111,7 @@ fn a_broker_is_unfenced_when_it_knows_of_its_registration() {
 }
 
 #[test]
-fn a_broker_stops_when_everybody_knows_who_leads_now() {
+fn shutdown_waits_until_all_brokers_know_the_new_leaders() {
     let mut image = image(&[1, 2]);
     let mut sessions = Sessions::new(900, Monotonic(0), &image);
     sessions.contact(Monotonic(0), &heartbeat(2, 100));

@@ -53,7 +53,7 @@ fn applied(
 }
 
 #[test]
-fn no_change_is_no_record() {
+fn unchanged_partition_writes_no_record() {
     let image = image();
     assert_eq!(applied(&image, |change| change), None);
     assert_eq!(applied(&image, |change| change.election(Election::Preferred)), None);
@@ -68,7 +68,7 @@ fn a_shrink_keeps_the_leader_and_its_epoch() {
 }
 
 #[test]
-fn a_removed_replica_ends_the_leadership_that_knew_it() {
+fn removing_a_replica_bumps_the_leader_epoch() {
     let stay = vec![BrokerId(1), BrokerId(2)];
     let after = applied(&image(), |change| change.replicas(stay.clone(), Vec::new(), Vec::new())).unwrap();
     assert_eq!((after.replicas, after.isr), (stay.clone(), stay));
@@ -77,7 +77,7 @@ fn a_removed_replica_ends_the_leadership_that_knew_it() {
 }
 
 #[test]
-fn a_move_with_nobody_left_in_sync_is_not_over() {
+fn reassignment_does_not_complete_with_an_empty_isr() {
     let image = image();
     let started = applied(&image, |change| {
         change.isr(vec![BrokerId(1)]).replicas(
@@ -91,7 +91,7 @@ fn a_move_with_nobody_left_in_sync_is_not_over() {
 }
 
 #[test]
-fn a_leader_that_has_recovered_says_so() {
+fn recovered_leader_updates_the_recovery_state() {
     let mut image = image();
     let unclean = applied(&image, |change| change.isr(Vec::new()).election(Election::Unclean));
     let unclean = unclean.unwrap();
@@ -108,7 +108,7 @@ fn a_leader_that_has_recovered_says_so() {
 }
 
 #[test]
-fn nobody_leads_uncleanly_while_one_that_had_everything_looks_for_its_files() {
+fn no_unclean_election_while_a_complete_replica_locates_its_log() {
     let directories = vec![Uuid::DELETED_DIR, Uuid::UNASSIGNED_DIR, Uuid::UNASSIGNED_DIR];
     let change = PartitionChangeRecord {
         topic_id: TOPIC,

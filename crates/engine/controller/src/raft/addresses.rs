@@ -18,41 +18,43 @@ use super::types::{ReplicaKey, VoterInfo};
 use crate::voters::{Voter, VoterListener};
 
 /// Maximum number of non-member controllers whose addresses are kept.
-const STRANGERS_MAX: usize = 100;
+const UNKNOWN_CONTROLLERS_MAX: usize = 100;
 
 /// Clones share the same state.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Addresses(Arc<Mutex<Known>>);
+pub(super) struct Addresses(Arc<Mutex<AddressBook>>);
 
 #[derive(Debug, Default)]
-struct Known {
-    by_log: BTreeMap<ReplicaKey, Vec<VoterListener>>,
-    by_itself: BTreeMap<ReplicaKey, Vec<VoterListener>>,
+struct AddressBook {
+    from_log: BTreeMap<ReplicaKey, Vec<VoterListener>>,
+    self_reported: BTreeMap<ReplicaKey, Vec<VoterListener>>,
 }
 
 impl Addresses {
     /// Records the address that a controller reports for itself.
-    pub(super) fn tells(&self, controller: &Voter) {
+    pub(super) fn record_self_reported(&self, controller: &Voter) {
         let (key, mut known) = (key_of(controller), self.0.lock());
-        let is_member = known.by_log.contains_key(&key) || known.by_itself.contains_key(&key);
-        if !controller.listeners.is_empty() && (is_member || known.by_itself.len() < STRANGERS_MAX) {
-            known.by_itself.insert(key, controller.listeners.clone());
+        let is_member = known.from_log.contains_key(&key) || known.self_reported.contains_key(&key);
+        if !controller.listeners.is_empty()
+            && (is_member || known.self_reported.len() < UNKNOWN_CONTROLLERS_MAX)
+        {
+            known.self_reported.insert(key, controller.listeners.clone());
         }
     }
 
     /// Updates the addresses from a new membership in the log.
     pub(super) fn learn(&self, members: &Members) {
         let mut known = self.0.lock();
-        let by_log: BTreeMap<_, _> =
+        let from_log: BTreeMap<_, _> =
             members.nodes().map(|(key, info)| (*key, info.listeners.clone())).collect();
-        let Known { by_log: before, by_itself } = &mut *known;
-        by_itself.retain(|key, _| before.get(key).is_none_or(|before| by_log.get(key) == Some(before)));
-        *before = by_log;
+        let AddressBook { from_log: before, self_reported } = &mut *known;
+        self_reported.retain(|key, _| before.get(key).is_none_or(|before| from_log.get(key) == Some(before)));
+        *before = from_log;
     }
 
     /// Records the address of a controller that first appears in an uncommitted entry.
-    pub(super) fn meets(&self, key: ReplicaKey, info: &VoterInfo) {
-        self.0.lock().by_log.entry(key).or_insert_with(|| info.listeners.clone());
+    pub(super) fn record_uncommitted(&self, key: ReplicaKey, info: &VoterInfo) {
+        self.0.lock().from_log.entry(key).or_insert_with(|| info.listeners.clone());
     }
 
     /// Returns the address of `key` for a listener name, if known.
@@ -63,14 +65,14 @@ impl Addresses {
         static_voters: &[(BrokerId, String, u16)],
     ) -> Option<(String, u16)> {
         let known = self.0.lock();
-        let by_log = known.by_log.get(&key).filter(|listeners| !listeners.is_empty());
+        let from_log = known.from_log.get(&key).filter(|listeners| !listeners.is_empty());
         let configured = static_voters.iter().find(|(id, ..)| *id == key.id);
-        if by_log.is_none()
+        if from_log.is_none()
             && let Some((_, host, port)) = configured
         {
             return Some((host.clone(), *port));
         }
-        let listeners = known.by_itself.get(&key).or(by_log)?.clone();
+        let listeners = known.self_reported.get(&key).or(from_log)?.clone();
         let controller = voter(key, Some(&VoterInfo::at(listeners)));
         controller.address(listener_name).map(|(host, port)| (host.to_owned(), port))
     }
@@ -97,13 +99,13 @@ mod tests {
     }
 
     #[test]
-    fn a_controller_knows_best_where_it_is_until_the_log_says_something_new() {
+    fn self_reported_address_wins_until_the_log_changes() {
         let addresses = Addresses::default();
         let port = |id| addresses.of(key(id), "CONTROLLER", &[]).map(|(_, port)| port);
         assert_eq!(port(2), None);
         addresses.learn(&members(&at(2)));
         assert_eq!((port(1), port(2)), (Some(1), Some(2)));
-        addresses.tells(&voter(key(2), Some(&at(20))));
+        addresses.record_self_reported(&voter(key(2), Some(&at(20))));
         addresses.learn(&members(&at(2)));
         assert_eq!(port(2), Some(20), "an entry about somebody else says nothing about it");
         addresses.learn(&members(&at(30)));
@@ -111,14 +113,14 @@ mod tests {
     }
 
     #[test]
-    fn the_configuration_counts_as_long_as_the_log_names_no_address() {
+    fn configured_address_applies_until_the_log_has_one() {
         let addresses = Addresses::default();
         let configured = [(BrokerId(2), "host".to_owned(), 5)];
         let port = |id| addresses.of(key(id), "CONTROLLER", &configured).map(|(_, port)| port);
         addresses.learn(&members(&VoterInfo::default()));
-        addresses.tells(&voter(key(2), Some(&at(20))));
+        addresses.record_self_reported(&voter(key(2), Some(&at(20))));
         assert_eq!(port(2), Some(5));
-        addresses.tells(&voter(key(3), Some(&at(30))));
+        addresses.record_self_reported(&voter(key(3), Some(&at(30))));
         assert_eq!(port(3), Some(30), "a controller that is none of the voters");
         addresses.learn(&members(&at(6)));
         assert_eq!(port(2), Some(6));

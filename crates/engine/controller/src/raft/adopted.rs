@@ -27,7 +27,7 @@ use super::members::{Members, decode_members, info_of, key_of, voters};
 use super::quorum_state::{QuorumState, State};
 use super::snapshot::{ImageSnapshot, SnapshotFiles, SnapshotId};
 use super::types::{Entry, ReplicaKey, StoredMembership, Vote};
-use crate::kafka_entry::{KafkaEntry, Meaning};
+use crate::kafka_entry::{EntryPayloadKind, KafkaEntry};
 use crate::voters::Voter;
 
 /// A file next to the log, present if the node votes with a directory id other than its directory's own.
@@ -84,16 +84,16 @@ impl AdoptedLog {
     pub(crate) fn append(&mut self, entry: KafkaEntry) -> io::Result<()> {
         let KafkaEntry { offset, epoch, time, meaning } = entry;
         let payload = match meaning {
-            Meaning::Records(records) => {
+            EntryPayloadKind::Records(records) => {
                 EntryPayload::Normal(MetadataBatch::encode(&records).map_err(invalid)?)
             }
-            Meaning::Voters(voters) => {
+            EntryPayloadKind::Voters(voters) => {
                 let nodes: BTreeMap<_, _> =
                     voters.iter().map(|voter| (key_of(voter), info_of(voter))).collect();
                 let members = Members::new(vec![nodes.keys().copied().collect()], nodes);
                 EntryPayload::Membership(members.map_err(invalid)?)
             }
-            Meaning::Nothing => EntryPayload::Blank,
+            EntryPayloadKind::Nothing => EntryPayload::Blank,
         };
         let batch = encode(&Entry::new(log_id(epoch, offset.0 + 1)?, payload), time)?;
         self.0.append_as_follower(batch, time).map(drop).map_err(io::Error::other)

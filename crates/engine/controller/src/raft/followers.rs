@@ -14,14 +14,14 @@ use super::types::ReplicaKey;
 use crate::voters::{Voter, kraft_version};
 
 /// The same time for which Kafka remembers an observer.
-const FORGET_AFTER: Duration = Duration::from_secs(300);
+const FOLLOWER_EXPIRY: Duration = Duration::from_secs(300);
 
 /// How long each follower has been silent.
-pub(super) type Silences = BTreeMap<ReplicaKey, Duration>;
+pub(super) type IdleTimes = BTreeMap<ReplicaKey, Duration>;
 
 impl RaftNode {
     /// Returns the time since the leader last heard from each other member.
-    fn heard_ago(&self) -> BTreeMap<ReplicaKey, Option<Duration>> {
+    fn since_last_contact(&self) -> BTreeMap<ReplicaKey, Option<Duration>> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let acked = metrics.heartbeat.iter().flatten();
@@ -31,7 +31,7 @@ impl RaftNode {
     /// Returns whether a member is alive, as far as the leader knows.
     pub(super) fn is_alive(&self, key: ReplicaKey) -> bool {
         let alive_within = self.network.options.fetch_timeout;
-        self.heard_ago().get(&key).copied().flatten().is_some_and(|ago| ago < alive_within)
+        self.since_last_contact().get(&key).copied().flatten().is_some_and(|ago| ago < alive_within)
     }
 
     /// Returns a live member that has the id of `stranger` but a different directory.
@@ -57,11 +57,11 @@ impl RaftNode {
                 tracing::debug!(%error, "failed to add controller {key} as an observer");
                 return;
             }
-            node.say_how_it_votes(key);
+            node.log_voter_status(key);
         });
     }
 
-    fn say_how_it_votes(&self, key: ReplicaKey) {
+    fn log_voter_status(&self, key: ReplicaKey) {
         let voters = self.voter_set();
         let is_listed = self.configured_voters().contains(&key.id);
         let (id, old) = (key.id, voters.iter().find(|voter| voter.id == key.id));
@@ -86,15 +86,18 @@ impl RaftNode {
     }
 
     /// Removes the learners that have been silent for too long. `passed` is the time since the last call.
-    pub(super) async fn forget_silent_followers(&self, silences: &mut Silences, passed: Duration) {
+    pub(super) async fn remove_inactive_followers(&self, silences: &mut IdleTimes, passed: Duration) {
         let followers: BTreeSet<ReplicaKey> = self.raft.learner_ids().collect();
         silences.retain(|key, _| followers.contains(key));
         for key in followers {
             let silence = silences.entry(key).or_default();
             *silence = if self.is_alive(key) { Duration::ZERO } else { *silence + passed };
         }
-        let gone: BTreeSet<ReplicaKey> =
-            silences.iter().filter(|(_, silence)| **silence >= FORGET_AFTER).map(|(key, _)| *key).collect();
+        let gone: BTreeSet<ReplicaKey> = silences
+            .iter()
+            .filter(|(_, silence)| **silence >= FOLLOWER_EXPIRY)
+            .map(|(key, _)| *key)
+            .collect();
         if gone.is_empty() {
             return;
         }

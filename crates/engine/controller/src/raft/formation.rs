@@ -20,18 +20,18 @@ use model::BrokerId;
 use protocol::quorum::HelloAnswer;
 
 use super::RaftNode;
-use super::followers::Silences;
+use super::followers::IdleTimes;
 use super::members::voter;
 use super::messages::listeners_from_wire;
 use super::types::{ReplicaKey, VoterInfo};
 use crate::quorum::QuorumOrigin;
 
-const BETWEEN_ROUNDS: Duration = Duration::from_millis(100);
+const ROUND_INTERVAL: Duration = Duration::from_millis(100);
 /// Interval at which a controller logs what it is waiting for.
 const NOTICE_AFTER: Duration = Duration::from_secs(5);
 /// Number of times per `controller.quorum.fetch.timeout.ms` that a controller checks that it still has its
 /// leader.
-const LOOKS_PER_FETCH_TIMEOUT: u32 = 2;
+const POLLS_PER_FETCH_TIMEOUT: u32 = 2;
 
 /// The outcome of contacting all known controllers.
 enum Round {
@@ -48,19 +48,19 @@ enum Round {
 impl RaftNode {
     /// Runs for the node's lifetime. Contacts the other controllers whenever there is no leader and, on the
     /// leader, checks the learners.
-    pub(super) async fn stay_in_touch(self) {
-        let follow_up = self.network.options.fetch_timeout / LOOKS_PER_FETCH_TIMEOUT;
+    pub(super) async fn run_discovery(self) {
+        let follow_up = self.network.options.fetch_timeout / POLLS_PER_FETCH_TIMEOUT;
         let (mut heard, mut unled) = (0, Duration::ZERO);
-        let (mut has_leader, mut silences) = (false, Silences::new());
+        let (mut has_leader, mut silences) = (false, IdleTimes::new());
         loop {
-            let interval = if has_leader { follow_up.max(BETWEEN_ROUNDS) } else { BETWEEN_ROUNDS };
+            let interval = if has_leader { follow_up.max(ROUND_INTERVAL) } else { ROUND_INTERVAL };
             tokio::select! {
                 () = tokio::time::sleep(interval) => {}
                 () = self.stopping.notified() => return,
             }
             let Ok(is_initialized) = self.raft.is_initialized().await else { return };
             if self.raft.is_leader() {
-                self.forget_silent_followers(&mut silences, interval).await;
+                self.remove_inactive_followers(&mut silences, interval).await;
             }
             let had_leader = std::mem::replace(&mut has_leader, self.has_leader(&mut heard));
             if has_leader || had_leader {
@@ -69,13 +69,15 @@ impl RaftNode {
             }
             let is_notice = unled >= NOTICE_AFTER;
             unled = if is_notice { Duration::ZERO } else { unled + interval };
-            match self.ask_round(is_initialized).await {
+            match self.discovery_round(is_initialized).await {
                 Round::Complete(voters) => self.found(voters).await,
                 Round::Refused(reason) if is_notice => {
                     tracing::warn!("rejected by another controller: {reason}");
                 }
-                Round::Missing(missing) if is_notice => self.say_what_is_missing(is_initialized, &missing),
-                Round::Exists if is_notice => self.say_what_is_missing(true, &[]),
+                Round::Missing(missing) if is_notice => {
+                    self.log_missing_controllers(is_initialized, &missing)
+                }
+                Round::Exists if is_notice => self.log_missing_controllers(true, &[]),
                 Round::Exists | Round::Refused(_) | Round::Missing(_) => {}
             }
         }
@@ -97,7 +99,7 @@ impl RaftNode {
         }
     }
 
-    fn say_what_is_missing(&self, is_initialized: bool, missing: &[String]) {
+    fn log_missing_controllers(&self, is_initialized: bool, missing: &[String]) {
         let missing = if missing.is_empty() { "none".to_owned() } else { missing.join(", ") };
         match &self.network.options.origin {
             QuorumOrigin::Voters(_) if !is_initialized => tracing::warn!(
@@ -115,7 +117,7 @@ impl RaftNode {
     }
 
     /// Sends this controller's address to all known controllers.
-    async fn ask_round(&self, is_initialized: bool) -> Round {
+    async fn discovery_round(&self, is_initialized: bool) -> Round {
         let me = self.key();
         let options = &self.network.options;
         let members: BTreeSet<ReplicaKey> =
@@ -123,18 +125,18 @@ impl RaftNode {
         let configured = options.static_voters().iter().filter(|(id, ..)| *id != me.id);
         let by_address = configured.map(|(_, host, port)| (host.clone(), *port));
         let by_address = by_address.chain(options.bootstrap_servers.iter().cloned());
-        let mut places: BTreeSet<(String, u16)> = by_address.collect();
+        let mut host_ports: BTreeSet<(String, u16)> = by_address.collect();
         for (host, port) in &options.bootstrap_servers {
-            places.extend(options.transport.alternatives(host, *port).await);
+            host_ports.extend(options.transport.alternatives(host, *port).await);
         }
-        places.extend(members.iter().filter_map(|key| self.network.address(*key)));
-        let asked = places.into_iter().map(async |place| {
-            let answer = self.greet(place.clone()).await;
-            (format!("{}:{}", place.0, place.1), answer)
+        host_ports.extend(members.iter().filter_map(|key| self.network.address(*key)));
+        let asked = host_ports.into_iter().map(async |host_port| {
+            let answer = self.send_hello(host_port.clone()).await;
+            (format!("{}:{}", host_port.0, host_port.1), answer)
         });
         let mut found = BTreeMap::from([(me, VoterInfo::default())]);
         let (mut missing, mut refused, mut exists) = (Vec::new(), None, is_initialized);
-        for (place, answer) in futures_util::future::join_all(asked).await {
+        for (host_port, answer) in futures_util::future::join_all(asked).await {
             match answer {
                 Ok(answer) => {
                     exists |= answer.is_initialized;
@@ -144,7 +146,7 @@ impl RaftNode {
                 Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                     refused = Some(error.to_string());
                 }
-                Err(_) => missing.push(place),
+                Err(_) => missing.push(host_port),
             }
         }
         let voters = options.static_voters();
@@ -161,14 +163,14 @@ impl RaftNode {
         }
     }
 
-    /// Sends a hello to `place`, and then to the leader that the response names.
-    async fn greet(&self, place: (String, u16)) -> io::Result<HelloAnswer> {
-        let answer = self.network.peer_at(place.clone()).hello().await?;
+    /// Sends a hello to `host_port`, and then to the leader that the response names.
+    async fn send_hello(&self, host_port: (String, u16)) -> io::Result<HelloAnswer> {
+        let answer = self.network.peer_at(host_port.clone()).hello().await?;
         let id = BrokerId(answer.id);
         let info = VoterInfo::at(listeners_from_wire(&answer.listeners));
         self.network
             .addresses
-            .tells(&voter(ReplicaKey { id, directory_id: answer.directory_id }, Some(&info)));
+            .record_self_reported(&voter(ReplicaKey { id, directory_id: answer.directory_id }, Some(&info)));
         let leader = ReplicaKey { id: BrokerId(answer.leader_id), directory_id: answer.leader_directory };
         if leader.id.0 >= 0 && leader.id != id && leader != self.key() {
             let listeners = listeners_from_wire(&answer.leader_listeners);

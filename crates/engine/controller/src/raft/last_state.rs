@@ -53,12 +53,12 @@ impl LastState {
         let config = LogConfig::default();
         let options = LogStoreOptions { fs: Arc::clone(fs), dir: dir.to_owned(), clock, config };
         let store = LogStore::open(options)?;
-        let state = Self::add_up(&store, &SnapshotFiles::new(Arc::clone(fs), log_dir), cluster_id);
+        let state = Self::replay_entries(&store, &SnapshotFiles::new(Arc::clone(fs), log_dir), cluster_id);
         store.close()?;
         state
     }
 
-    pub(super) fn add_up(
+    pub(super) fn replay_entries(
         store: &LogStore,
         files: &SnapshotFiles,
         cluster_id: &str,

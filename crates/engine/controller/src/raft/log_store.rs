@@ -32,7 +32,7 @@ pub(crate) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
 /// Size limit of one read for a follower. At least one entry is always read.
 const READ_BYTES_MAX: usize = 1 << 20;
 /// Retry interval while the disk is full.
-const BETWEEN_WRITES: Duration = Duration::from_millis(200);
+const WRITE_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Debug)]
 pub(super) struct LogStoreOptions {
@@ -140,7 +140,7 @@ impl LogStore {
                 tracing::error!(%error, "failed to write to the metadata log; retrying");
             }
             has_waited = true;
-            tokio::time::sleep(BETWEEN_WRITES).await;
+            tokio::time::sleep(WRITE_RETRY_INTERVAL).await;
         }
         if has_waited {
             tracing::info!("writes to the metadata log have resumed");

@@ -165,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_membership_is_the_same_when_it_is_read_again() {
+    fn membership_round_trips() {
         let key = |id: i32| ReplicaKey { id: BrokerId(id), directory_id: Uuid([7; 16]) };
         let info = |port| {
             let listener = VoterListener { name: "CONTROLLER".into(), host: "host".into(), port };

@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_the_same_on_the_other_side() {
+    fn messages_round_trip() {
         let members = Membership::new(
             vec![[key(1), key(2)].into()],
             std::collections::BTreeMap::from([
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_that_are_damaged_on_the_way_are_refused() {
+    fn entries_corrupted_in_transit_are_rejected() {
         let append = AppendEntriesRequest {
             vote: Vote::new_committed(1, key(1)),
             prev_log_id: None,

@@ -23,7 +23,7 @@ use super::activity::Contact;
 use super::addresses::Addresses;
 use super::generation::Generation;
 use super::messages::{OnWire, listeners_to_wire, transfer_to_wire};
-use super::snapshot::{ImageSnapshot, Piece, StateSnapshot, answer_from_wire, pieces};
+use super::snapshot::{Chunk, ImageSnapshot, StateSnapshot, answer_from_wire, pieces};
 use super::types::{Meta, ReplicaKey, Vote, VoterInfo};
 use crate::quorum::{QuorumConnection, QuorumOptions};
 
@@ -50,20 +50,20 @@ impl RaftNetworkFactory<Meta> for Network {
     type Network = Peer;
 
     async fn new_client(&mut self, target: ReplicaKey, info: &VoterInfo) -> Peer {
-        self.addresses.meets(target, info);
+        self.addresses.record_uncommitted(target, info);
         self.peer(target)
     }
 }
 
 impl Network {
     pub(super) fn peer(&self, to: ReplicaKey) -> Peer {
-        Peer { network: self.clone(), to, place: None, open: Mutex::default(), refusal: Mutex::default() }
+        Peer { network: self.clone(), to, host_port: None, open: Mutex::default(), refusal: Mutex::default() }
     }
 
-    /// Returns a client for whichever controller listens at `place`.
-    pub(super) fn peer_at(&self, place: (String, u16)) -> Peer {
+    /// Returns a client for whichever controller listens at `host_port`.
+    pub(super) fn peer_at(&self, host_port: (String, u16)) -> Peer {
         let to = ReplicaKey { id: BrokerId(-1), directory_id: Uuid::ZERO };
-        Peer { place: Some(place), ..self.peer(to) }
+        Peer { host_port: Some(host_port), ..self.peer(to) }
     }
 
     pub(super) fn address(&self, of: ReplicaKey) -> Option<(String, u16)> {
@@ -76,29 +76,29 @@ pub(super) struct Peer {
     network: Network,
     to: ReplicaKey,
     /// A fixed address. `None` follows the controller's current address.
-    place: Option<(String, u16)>,
+    host_port: Option<(String, u16)>,
     open: Mutex<Option<Open>>,
     /// The reason for the last rejection, so that it is logged only once.
     refusal: Mutex<String>,
 }
 
 struct Open {
-    place: (String, u16),
+    host_port: (String, u16),
     connection: Arc<dyn QuorumConnection>,
 }
 
 impl Peer {
     /// Returns a connection to the controller's current address, reconnecting if that has changed.
     fn connection(&self) -> io::Result<Arc<dyn QuorumConnection>> {
-        let place = self.place.clone().or_else(|| self.network.address(self.to));
-        let place = place
+        let host_port = self.host_port.clone().or_else(|| self.network.address(self.to));
+        let host_port = host_port
             .ok_or_else(|| io::Error::other(format!("no known address for controller {}", self.to.id)))?;
         let mut open = self.open.lock();
-        if let Some(open) = open.as_ref().filter(|open| open.place == place) {
+        if let Some(open) = open.as_ref().filter(|open| open.host_port == host_port) {
             return Ok(Arc::clone(&open.connection));
         }
-        let connection = self.network.options.transport.connect(&place.0, place.1);
-        *open = Some(Open { place, connection: Arc::clone(&connection) });
+        let connection = self.network.options.transport.connect(&host_port.0, host_port.1);
+        *open = Some(Open { host_port, connection: Arc::clone(&connection) });
         Ok(connection)
     }
 
@@ -142,10 +142,10 @@ impl Peer {
             && error.kind() == io::ErrorKind::PermissionDenied
         {
             let reason = error.to_string();
-            let mut said = self.refusal.lock();
-            if *said != reason {
+            let mut last_logged = self.refusal.lock();
+            if *last_logged != reason {
                 tracing::warn!(controller = %self.to.id, "refused: {reason}");
-                *said = reason;
+                *last_logged = reason;
             }
         }
         S::from_wire(answer?)
@@ -159,7 +159,7 @@ impl Peer {
     ) -> io::Result<SnapshotResponse<Meta>> {
         let request_timeout = self.network.options.request_timeout;
         for piece in pieces(vote, snapshot)? {
-            let Piece { body, is_last } = piece?;
+            let Chunk { body, is_last } = piece?;
             let timeout = if is_last { INSTALL_TIMEOUT.max(request_timeout) } else { request_timeout };
             let answer = answer_from_wire(self.exchange_within(kind::SNAPSHOT, body, timeout).await?)?;
             if is_last || answer.vote > *vote {

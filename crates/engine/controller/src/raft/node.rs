@@ -1,9 +1,9 @@
 //! This controller's Raft node: start-up, appends and shutdown.
 
 mod contact;
-mod gone_leader;
+mod leader_failover;
 mod restored;
-mod snapshot_keeper;
+mod snapshot_maintenance;
 mod ticks;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -35,9 +35,9 @@ use super::state_machine::StateMachine;
 use super::types::{Meta, ReplicaKey};
 use crate::published::Published;
 use crate::quorum::QuorumOptions;
-use gone_leader::GoneLeader;
+use leader_failover::LeaderFailover;
 use restored::StartState;
-use snapshot_keeper::Keeper;
+use snapshot_maintenance::SnapshotTask;
 
 /// Allows for replaying a large log. The single-node election itself is instant.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
@@ -91,11 +91,11 @@ pub(crate) struct RaftNode {
     pub(super) state_machine: StateMachine,
     /// Number of messages received from the leader so far.
     pub(super) heard: Arc<AtomicU64>,
-    pub(super) gone_leader: Arc<GoneLeader>,
+    pub(super) leader_failover: Arc<LeaderFailover>,
     pub(super) stopping: Arc<Notify>,
     /// Serialises voter changes.
     pub(super) voter_changes: Arc<Semaphore>,
-    pub(super) keeper: Arc<Keeper>,
+    pub(super) snapshot_task: Arc<SnapshotTask>,
     pub(super) incoming: Arc<Incoming>,
     /// The latest voters that this node removed while they were down; they can still be unregistered.
     pub(super) removed_voters: Arc<Mutex<VecDeque<BrokerId>>>,
@@ -115,7 +115,7 @@ impl RaftNode {
     pub(crate) async fn start(options: NodeOptions, published: Arc<Published>) -> Result<Self, RaftError> {
         let node = Self::open(options, published).await?;
         let key = node.key();
-        node.keeper.start(node.clone());
+        node.snapshot_task.start(node.clone());
         let is_new = !node.raft.is_initialized().await.map_err(raft_error)?;
         // Evaluate this before initialising the quorum, because the membership is briefly unknown afterwards.
         let alone = node.network.options.founds_alone();
@@ -129,7 +129,7 @@ impl RaftNode {
         if is_alone {
             node.wait_until_active().await?;
         }
-        let (in_touch, watching) = (node.clone().stay_in_touch(), node.clone().replace_gone_leaders());
+        let (in_touch, watching) = (node.clone().run_discovery(), node.clone().run_leader_failover());
         let ticking = node.clone().tick_while_needed();
         let (contact, voters) = (node.clone().monitor_contact(), Box::pin(node.clone().sync_voters()));
         tokio::spawn(async move {
@@ -182,10 +182,10 @@ impl RaftNode {
             log,
             state_machine,
             heard: Arc::default(),
-            gone_leader: Arc::default(),
+            leader_failover: Arc::default(),
             stopping: Arc::default(),
             voter_changes: Arc::new(Semaphore::new(1)),
-            keeper: Keeper::new(files, snapshots, clock),
+            snapshot_task: SnapshotTask::new(files, snapshots, clock),
             incoming: Arc::default(),
             removed_voters: Arc::default(),
             lost_entries,
@@ -324,7 +324,7 @@ impl RaftNode {
         position: u64,
         bytes_max: usize,
     ) -> io::Result<Option<(Bytes, u64)>> {
-        self.keeper.files().read(id, position, bytes_max)
+        self.snapshot_task.files().read(id, position, bytes_max)
     }
 
     pub(crate) fn log_start_offset(&self) -> Offset {
@@ -350,14 +350,14 @@ impl RaftNode {
     pub(crate) async fn stop_abruptly(&self) {
         self.stopping.notify_one();
         self.raft.shutdown().await.unwrap();
-        self.keeper.stop().await;
+        self.snapshot_task.stop().await;
     }
 
     /// Stops the node. Everything that was appended is durable on return.
     pub(crate) async fn shutdown(&self) -> Result<(), RaftError> {
         self.stopping.notify_one();
         self.raft.shutdown().await.map_err(raft_error)?;
-        self.keeper.stop().await;
+        self.snapshot_task.stop().await;
         Ok(self.log.close()?)
     }
 }
@@ -377,7 +377,7 @@ fn config(fetch_timeout: Duration) -> Result<Config, RaftError> {
         enable_leader_restore: Some(false),
         // A follower that was restored from an older backup is sent the missing entries again.
         allow_log_reversion: Some(true),
-        // `snapshot_keeper` decides when to snapshot and when to purge.
+        // `snapshot_maintenance` decides when to snapshot and when to purge.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         api_channel_size: Some(CHANNEL_SIZE),

@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_stored_is_found_again() {
+    fn stored_state_survives_reopening() {
         let fs = SimFs::new();
         let dir = Path::new("/d/__cluster_metadata-0");
         let mut file = QuorumState::open(&fs, dir).unwrap();
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_outlives_a_power_cut() {
+    fn vote_survives_a_power_cut() {
         let fs = SimFs::new();
         fs.create_dir_all(Path::new("/d")).unwrap();
         fs.sync_all();

@@ -32,10 +32,10 @@ const ENDLESS: Duration = Duration::from_secs(600);
 
 /// A simulated network that maps ports to nodes.
 #[derive(Clone, Default)]
-struct World(Arc<Mutex<Places>>);
+struct World(Arc<Mutex<Topology>>);
 
 #[derive(Default)]
-struct Places {
+struct Topology {
     nodes: BTreeMap<u16, RaftNode>,
     cut_off: BTreeSet<u16>,
     /// The `(from, to)` port pairs whose connections are refused, even if a node listens there.
@@ -43,35 +43,35 @@ struct Places {
 }
 
 /// The network as seen from one port.
-struct Seen {
+struct NodeTransport {
     world: World,
     from: u16,
     to: u16,
 }
 
-impl QuorumTransport for Seen {
+impl QuorumTransport for NodeTransport {
     fn connect(&self, _: &str, port: u16) -> Arc<dyn QuorumConnection> {
         Arc::new(Self { world: self.world.clone(), from: self.from, to: port })
     }
 
     fn is_refused<'a>(&'a self, _: &'a str, port: u16) -> BoxFuture<'a, bool> {
-        let places = self.world.0.lock();
-        let is_refused = places.refused.contains(&(self.from, port)) || !places.nodes.contains_key(&port);
+        let topology = self.world.0.lock();
+        let is_refused = topology.refused.contains(&(self.from, port)) || !topology.nodes.contains_key(&port);
         Box::pin(std::future::ready(is_refused))
     }
 }
 
-impl QuorumConnection for Seen {
+impl QuorumConnection for NodeTransport {
     fn send(
         &self,
         request: QuorumRequest,
         _: Duration,
     ) -> BoxFuture<'_, Result<QuorumResponse, QuorumUnreachable>> {
-        let places = self.world.0.lock();
-        let is_cut = places.cut_off.contains(&self.from)
-            || places.cut_off.contains(&self.to)
-            || places.refused.contains(&(self.from, self.to));
-        let node = places.nodes.get(&self.to).filter(|_| !is_cut).cloned();
+        let topology = self.world.0.lock();
+        let is_cut = topology.cut_off.contains(&self.from)
+            || topology.cut_off.contains(&self.to)
+            || topology.refused.contains(&(self.from, self.to));
+        let node = topology.nodes.get(&self.to).filter(|_| !is_cut).cloned();
         Box::pin(async move {
             let node = node.ok_or_else(|| QuorumUnreachable("nobody is there".to_owned()))?;
             Ok(node.handle(request).await)
@@ -79,9 +79,9 @@ impl QuorumConnection for Seen {
     }
 }
 
-struct Nobody;
+struct NoopPublisher;
 
-impl ImagePublisher for Nobody {
+impl ImagePublisher for NoopPublisher {
     fn publish(&self, _: &Arc<MetadataImage>, _: &MetadataDelta) {}
 }
 
@@ -105,7 +105,7 @@ fn options(world: &World, me: &Voter, origin: QuorumOrigin, disk: &SimFs) -> Nod
             origin,
             listeners: me.listeners.clone(),
             bootstrap_servers: vec![("host".to_owned(), 1), ("host".to_owned(), 2), ("host".to_owned(), 3)],
-            transport: Arc::new(Seen { world: world.clone(), from: port, to: port }),
+            transport: Arc::new(NodeTransport { world: world.clone(), from: port, to: port }),
             fetch_timeout: FETCH_TIMEOUT,
             request_timeout: Duration::from_secs(2),
         },
@@ -119,7 +119,7 @@ fn options(world: &World, me: &Voter, origin: QuorumOrigin, disk: &SimFs) -> Nod
 
 async fn run(world: &World, options: NodeOptions) -> RaftNode {
     let port = options.quorum.listeners[0].port;
-    let published = Arc::new(Published::new(MetadataImage::new(CLUSTER), Arc::new(Nobody)));
+    let published = Arc::new(Published::new(MetadataImage::new(CLUSTER), Arc::new(NoopPublisher)));
     let node = RaftNode::start(options, published).await.unwrap();
     world.0.lock().nodes.insert(port, node.clone());
     node
@@ -192,7 +192,7 @@ fn code(result: &Result<(), ApiError>) -> ErrorCode {
 }
 
 #[tokio::test]
-async fn a_quorum_grows_from_one_and_goes_on_without_the_first() {
+async fn quorum_grows_from_one_voter_and_survives_its_loss() {
     let world = World::default();
     let [first, second, third] = three(&world).await;
     let written = write(&first).await;
@@ -207,7 +207,7 @@ async fn a_quorum_grows_from_one_and_goes_on_without_the_first() {
 }
 
 #[tokio::test]
-async fn a_leader_whose_process_is_gone_is_replaced_whatever_the_fetch_timeout() {
+async fn crashed_leader_is_replaced_before_the_fetch_timeout() {
     let world = World::default();
     let [first, second, third] = three_with(&world, ENDLESS).await;
     let written = write(&first).await;
@@ -218,7 +218,7 @@ async fn a_leader_whose_process_is_gone_is_replaced_whatever_the_fetch_timeout()
 }
 
 #[tokio::test]
-async fn a_leader_that_others_hear_stays_when_connections_break() {
+async fn leader_reachable_by_others_survives_broken_connections() {
     let world = World::default();
     let [first, second, third] = three_with(&world, ENDLESS).await;
     let before = first.leader();
@@ -238,7 +238,7 @@ async fn a_leader_that_others_hear_stays_when_connections_break() {
 }
 
 #[tokio::test]
-async fn a_leader_that_is_removed_hands_over_and_goes_on_to_follow() {
+async fn removed_leader_hands_over_and_keeps_following() {
     let world = World::default();
     let [first, second, third] = three(&world).await;
     let asked = first.remove_voter(BrokerId(1), Uuid([1; 16]), DEADLINE).await;
@@ -253,7 +253,7 @@ async fn a_leader_that_is_removed_hands_over_and_goes_on_to_follow() {
 }
 
 #[tokio::test]
-async fn a_lost_disk_costs_the_vote_until_the_old_voter_is_removed_and_the_new_one_added() {
+async fn node_with_a_new_disk_votes_only_after_voter_replacement() {
     let world = World::default();
     let [first, _, third] = three(&world).await;
     kill(&world, &third, 3).await;
@@ -269,7 +269,7 @@ async fn a_lost_disk_costs_the_vote_until_the_old_voter_is_removed_and_the_new_o
 }
 
 #[tokio::test]
-async fn a_second_controller_with_an_id_that_lives_is_refused() {
+async fn duplicate_id_of_a_live_controller_is_rejected() {
     let world = World::default();
     let [first, ..] = three(&world).await;
     let _twin = start(&world, &voter(3, 9, 4)).await;
@@ -288,7 +288,7 @@ async fn a_second_controller_with_an_id_that_lives_is_refused() {
 }
 
 #[tokio::test]
-async fn a_controller_of_another_cluster_is_told_so() {
+async fn controller_of_another_cluster_is_rejected() {
     let world = World::default();
     let first = start(&world, &voter(1, 1, 1)).await;
     let mut network = first.network.clone();
@@ -298,7 +298,7 @@ async fn a_controller_of_another_cluster_is_told_so() {
 }
 
 #[tokio::test]
-async fn who_is_added_must_be_where_it_is_said_to_be() {
+async fn added_voter_must_be_at_the_given_address() {
     let world = World::default();
     let first = start(&world, &voter(1, 1, 1)).await;
     let _second = start(&world, &voter(2, 2, 2)).await;
@@ -310,7 +310,7 @@ async fn who_is_added_must_be_where_it_is_said_to_be() {
 }
 
 #[tokio::test]
-async fn a_leader_without_a_majority_changes_nothing_and_follows_when_it_is_back() {
+async fn isolated_leader_commits_nothing_and_rejoins_as_follower() {
     let world = World::default();
     let [first, second, third] = three(&world).await;
     world.0.lock().cut_off.insert(1);
@@ -325,11 +325,11 @@ async fn a_leader_without_a_majority_changes_nothing_and_follows_when_it_is_back
 }
 
 #[tokio::test]
-async fn voters_of_the_configuration_can_change_once_kraft_version_is_raised() {
+async fn static_voters_can_change_once_kraft_version_is_raised() {
     let world = World::default();
-    let places: Vec<_> =
+    let topology: Vec<_> =
         (1..=2).map(|id| (BrokerId(id), "host".to_owned(), id.unsigned_abs() as u16)).collect();
-    let origin = QuorumOrigin::Voters(places);
+    let origin = QuorumOrigin::Voters(topology);
     let first = run(&world, options(&world, &voter(1, 1, 1), origin.clone(), &disk())).await;
     let second = run(&world, options(&world, &voter(2, 2, 2), origin, &disk())).await;
     let third = start(&world, &voter(3, 3, 3)).await;
@@ -343,7 +343,7 @@ async fn voters_of_the_configuration_can_change_once_kraft_version_is_raised() {
 }
 
 #[tokio::test]
-async fn voters_that_were_written_into_their_logs_find_together_wherever_they_are() {
+async fn formatted_initial_voters_find_each_other_at_any_address() {
     let world = World::default();
     let disks = [disk(), disk(), disk()];
     let voters = [voter(1, 1, 11), voter(2, 2, 12), voter(3, 3, 13)];

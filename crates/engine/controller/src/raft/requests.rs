@@ -48,7 +48,7 @@ impl RaftNode {
     ///
     /// # Errors
     /// The chunk does not follow the previous ones.
-    async fn take_snapshot_piece(&self, body: Bytes) -> io::Result<Bytes> {
+    async fn receive_snapshot_chunk(&self, body: Bytes) -> io::Result<Bytes> {
         let piece = SnapshotRequest::from_bytes(body, 0).map_err(io::Error::other)?;
         let vote = vote_from_wire(&piece.vote)?;
         self.note_leader_message(vote);
@@ -89,7 +89,7 @@ impl RaftNode {
                 }
                 answer.to_wire()
             }
-            kind::SNAPSHOT => self.take_snapshot_piece(body).await,
+            kind::SNAPSHOT => self.receive_snapshot_chunk(body).await,
             kind::TRANSFER_LEADER => {
                 let request = transfer_from_wire(body, self.key()).map_err(malformed)?;
                 let transferred = self.raft.handle_transfer_leader(request).await.map_err(failed)?;
@@ -163,7 +163,7 @@ impl RaftNode {
     async fn hello(&self, from: ReplicaKey, body: Bytes) -> Result<io::Result<Bytes>, Refused> {
         let hello = Hello::from_bytes(body, 0).map_err(|error| malformed(io::Error::other(error)))?;
         let other = voter(from, Some(&VoterInfo::at(listeners_from_wire(&hello.listeners))));
-        self.network.addresses.tells(&other);
+        self.network.addresses.record_self_reported(&other);
         if self.raft.is_leader() && from != self.key() {
             if let Some(alive) = self.alive_with_id_of(from) {
                 return Err(self.same_id(from, alive.directory_id));

@@ -30,7 +30,7 @@ pub(crate) use batches::{SnapshotBatches, SnapshotReader};
 pub(crate) use files::{SnapshotFiles, parse as parse_snapshot_name, snapshot_ids};
 pub use limits::SnapshotOptions;
 pub(crate) use limits::StoredSnapshot;
-pub(super) use transfer::{Incoming, Piece, answer_from_wire, pieces};
+pub(super) use transfer::{Chunk, Incoming, answer_from_wire, pieces};
 
 /// Identifies a snapshot, in the same way as Kafka does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

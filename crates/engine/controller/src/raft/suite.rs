@@ -21,9 +21,9 @@ use super::state_machine::StateMachine;
 use super::types::{Entry, Meta};
 use crate::published::{ImagePublisher, Published};
 
-struct Nobody;
+struct NoopPublisher;
 
-impl ImagePublisher for Nobody {
+impl ImagePublisher for NoopPublisher {
     fn publish(&self, _: &Arc<MetadataImage>, _: &MetadataDelta) {}
 }
 
@@ -40,7 +40,7 @@ impl StoreBuilder<Meta, LogStore, StateMachine, tempfile::TempDir> for Builder {
         };
         let files = SnapshotFiles::new(Arc::clone(&options.fs), dir.path().join(METADATA_LOG_DIR));
         let log = LogStore::open(options).unwrap();
-        let published = Arc::new(Published::new(MetadataImage::default(), Arc::new(Nobody)));
+        let published = Arc::new(Published::new(MetadataImage::default(), Arc::new(NoopPublisher)));
         let state_machine = StateMachine::new(published, || Millis(0), files, None, Addresses::default());
         Ok((dir, log, state_machine))
     }
@@ -49,7 +49,7 @@ impl StoreBuilder<Meta, LogStore, StateMachine, tempfile::TempDir> for Builder {
 /// openraft assumes that the entries it finds are durable, including any written by a process that died
 /// before syncing.
 #[tokio::test]
-async fn what_a_killed_controller_had_not_synced_is_durable_once_the_log_is_open_again() {
+async fn reopening_the_log_syncs_entries_of_a_killed_controller() {
     let disk = SimFs::new();
     disk.create_dir_all(Path::new("/data")).unwrap();
     disk.sync_all();
@@ -70,6 +70,6 @@ async fn what_a_killed_controller_had_not_synced_is_durable_once_the_log_is_open
 }
 
 #[tokio::test]
-async fn the_store_does_what_openraft_asks_of_it() {
+async fn store_passes_the_openraft_suite() {
     Suite::test_all(Builder).await.unwrap();
 }

@@ -24,7 +24,7 @@ use super::members::{Members, info_of, key_of, voter, voters};
 use super::types::{Meta, ReplicaKey, StoredMembership, VoterInfo};
 use crate::voters::{Voter, VoterListener, check_add, check_remove, check_update, kraft_version};
 
-const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(20);
+const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 const REMOVED_VOTERS_MAX: usize = 16;
 const BUSY: &str = "Request timed out waiting for leader to handle previous voter change request";
 
@@ -195,7 +195,7 @@ impl RaftNode {
         let _turn = self.turn(deadline).await?;
         check_update(&self.voter_set(), &changed, self.network.options.listener_name(), supported)?;
         // Use the new address right away, because committing the entry may require this very voter.
-        self.network.addresses.tells(&changed);
+        self.network.addresses.record_self_reported(&changed);
         let nodes = || [(key_of(&changed), info_of(&changed))].into();
         let change = || self.raft.change_membership(ChangeMembers::SetNodes(nodes()), true);
         self.until_done(deadline, change).await
@@ -297,10 +297,10 @@ impl RaftNode {
             };
             match written {
                 Ok(_) => return Ok(()),
-                Err(error) if is_for_now(&error) && Instant::now() < deadline => {
-                    tokio::time::sleep(BETWEEN_ATTEMPTS).await;
+                Err(error) if is_transient(&error) && Instant::now() < deadline => {
+                    tokio::time::sleep(RETRY_INTERVAL).await;
                 }
-                Err(error) if is_for_now(&error) => return Err(timed_out(BUSY.to_owned())),
+                Err(error) if is_transient(&error) => return Err(timed_out(BUSY.to_owned())),
                 Err(OpenRaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
                     return Err(ErrorCode::NotController.into());
                 }
@@ -316,12 +316,12 @@ async fn wait_until(deadline: Instant, condition: impl Fn() -> bool) -> bool {
         if Instant::now() >= deadline {
             return false;
         }
-        tokio::time::sleep(BETWEEN_ATTEMPTS).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
     true
 }
 
-fn is_for_now(error: &OpenRaftError<Meta, ClientWriteError<Meta>>) -> bool {
+fn is_transient(error: &OpenRaftError<Meta, ClientWriteError<Meta>>) -> bool {
     use ChangeMembershipError::{InProgress, UncommittedLeaderLog};
     matches!(
         error,

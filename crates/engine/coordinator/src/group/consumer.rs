@@ -19,8 +19,8 @@
 //!      others have not yet released its new partitions
 //! ```
 //!
-//! The hard (persisted) state is [`group::Hard`], which only replay changes. A request applies its changes to
-//! a copy ([`draft`]) and writes them as records. The soft (in-memory) state is the deadlines ([`served`]).
+//! The hard (persisted) state is [`group::HardState`], which only replay changes. A request applies its changes to
+//! a copy ([`draft`]) and writes them as records. The soft (in-memory) state is the deadlines ([`live_group`]).
 //!
 //! Intentional differences from Kafka:
 //! - A member that rejoins under its id is accepted whatever its epoch was. Kafka fences it until its session
@@ -41,15 +41,15 @@ pub(super) mod draft;
 pub(super) mod group;
 pub(super) mod heartbeat;
 pub(super) mod leave;
+pub(super) mod live_group;
 pub(super) mod member;
 pub(super) mod pattern;
 mod reconcile;
 pub(super) mod record;
-pub(super) mod served;
 mod validate;
 
 pub(super) use draft::Draft;
-pub(super) use group::Hard;
+pub(super) use group::HardState;
+pub(super) use live_group::ConsumerGroup;
 pub(super) use record::Change;
-pub(super) use served::ConsumerGroup;
 pub(super) use validate::validate;

@@ -28,7 +28,7 @@ use super::{GroupConfig, GroupEffect};
 use crate::shard::{Replay, ReplayContent, Shard, Ticket};
 
 /// A source of random bits for member ids.
-pub(super) type Chance = Box<dyn FnMut() -> u128 + Send>;
+pub(super) type RandomSource = Box<dyn FnMut() -> u128 + Send>;
 
 /// The groups and offsets of one partition of `__consumer_offsets`.
 pub struct GroupShard {
@@ -40,7 +40,7 @@ pub struct GroupShard {
     /// The id and log offset of the last consumer group tombstone that was replayed. If a classic group
     /// record with that id follows directly, the group was downgraded.
     ended_consumer_group: Option<(Arc<str>, Offset)>,
-    pub(super) chance: Chance,
+    pub(super) rng: RandomSource,
     pub(super) groups: HashMap<Arc<str>, Group>,
     pub(super) offsets: Offsets,
     pub(super) timers: Timers,
@@ -55,14 +55,14 @@ pub struct GroupShard {
 type Expired = BTreeMap<Arc<str>, BTreeSet<Arc<str>>>;
 
 impl GroupShard {
-    /// `chance` supplies random bits.
-    pub fn new(config: GroupConfig, chance: impl FnMut() -> u128 + Send + 'static) -> Self {
+    /// `rng` supplies random bits.
+    pub fn new(config: GroupConfig, rng: impl FnMut() -> u128 + Send + 'static) -> Self {
         Self {
             config,
             cluster: Cluster::default(),
             topics_version: 1,
             ended_consumer_group: None,
-            chance: Box::new(chance),
+            rng: Box::new(rng),
             groups: HashMap::new(),
             offsets: Offsets::default(),
             timers: Timers::default(),
@@ -162,7 +162,7 @@ impl GroupShard {
     fn fire(&mut self, now: Now, entry: &Entry, expired: &mut Expired, effects: &mut Vec<GroupEffect>) {
         let group_id = Arc::clone(&entry.group_id);
         if let Some(group) = self.groups.get_mut(&group_id).and_then(Group::modern_mut) {
-            if group.has_to_go(entry, (now, &self.cluster), &mut self.timers)
+            if group.should_evict(entry, (now, &self.cluster), &mut self.timers)
                 && let Timer::Session(member_id) | Timer::Rebalance(member_id) = &entry.timer
             {
                 let is_silent = matches!(entry.timer, Timer::Session(_));
@@ -172,7 +172,7 @@ impl GroupShard {
             }
             return;
         }
-        self.with_group(now, &group_id, effects, |group, step| group.entry_came_up(step, entry));
+        self.with_group(now, &group_id, effects, |group, step| group.on_timer(step, entry));
         self.maybe_forget(&group_id);
     }
 
@@ -250,7 +250,7 @@ impl GroupShard {
                 self.replay_modern::<ConsumerGroup>(now, &group_id, &change);
                 if matches!(change, consumer::Change::Epoch(Some(_)))
                     && self.offsets_expire_at.is_some()
-                    && self.consumer(&group_id).is_some_and(|group| group.hard.has_to_be_assigned())
+                    && self.consumer(&group_id).is_some_and(|group| group.hard.needs_assignment())
                 {
                     self.rebalances.count_consumer();
                 }

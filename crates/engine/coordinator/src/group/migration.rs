@@ -12,8 +12,8 @@ use super::assignor::Partitions;
 use super::classic::member::{Member as InClassic, Protocol, Waiting};
 use super::classic::{ClassicGroup, State, record};
 use super::consumer::classic_members::embedded;
-use super::consumer::member::{About, ClassicMember, Current, MemberState};
-use super::consumer::{Change, Draft, Hard};
+use super::consumer::member::{ClassicMember, Current, MemberInfo, MemberState};
+use super::consumer::{Change, Draft, HardState};
 use super::modern::{Context, GroupEpoch, Owned};
 use super::records;
 use super::timers::Deadline;
@@ -39,7 +39,7 @@ pub(super) fn upgrade(
     config: &GroupConfig,
     image: &MetadataImage,
 ) -> Result<Draft, ApiError> {
-    let mut draft = Draft::new(Hard::new(Arc::clone(&group.group_id)));
+    let mut draft = Draft::new(HardState::new(Arc::clone(&group.group_id)));
     if group.state == State::Empty {
         if group.recorded_generation_id.is_some() {
             draft.records.push(records::group_tombstone(&group.group_id));
@@ -89,7 +89,7 @@ fn put_members(draft: &mut Draft, members: Vec<(&Arc<str>, Upgraded)>, epoch: i3
     // group.
     draft.put(&Change::Epoch(Some(GroupEpoch { epoch, metadata_hash: 0 })));
     draft.put(&Change::TargetEpoch(Some((epoch, model::Millis(0)))));
-    for (member_id, Upgraded { about, assigned, owned, .. }) in members {
+    for (member_id, Upgraded { info, assigned, owned, .. }) in members {
         let (_, mut all) =
             Owned::since(epoch, &owned).split(|topic_id, partition| taken.contains(topic_id, partition));
         all.extend(&Owned::since(epoch, &assigned));
@@ -99,14 +99,14 @@ fn put_members(draft: &mut Draft, members: Vec<(&Arc<str>, Upgraded)>, epoch: i3
         let target = Arc::new(assigned.partitions());
         let (state, revoking) = (MemberState::Stable, Owned::default());
         let current = Current { epoch, previous_epoch: epoch, state, assigned, revoking };
-        draft.put(&Change::Member(Arc::clone(member_id), Some(about)));
+        draft.put(&Change::Member(Arc::clone(member_id), Some(info)));
         draft.put(&Change::Target(Arc::clone(member_id), Some(target)));
         draft.put(&Change::Current(Arc::clone(member_id), Some(current)));
     }
 }
 
 struct Upgraded {
-    about: About,
+    info: MemberInfo,
     /// The partitions assigned by the last leader.
     assigned: Partitions,
     /// The partitions that the member reported in its last JoinGroup. It may not have received its assignment
@@ -119,15 +119,15 @@ struct Upgraded {
 fn upgraded(group: &ClassicGroup, member: &InClassic, image: &MetadataImage) -> Option<Upgraded> {
     let chosen = member.metadata(group.protocol_name.as_deref());
     let metadata = if chosen.is_empty() { member.protocols.first()?.metadata.clone() } else { chosen };
-    let said = embedded::subscription(&metadata, image)?;
+    let subscribed = embedded::subscription(&metadata, image)?;
     let protocols =
         member.protocols.iter().map(|protocol| (Arc::clone(&protocol.name), protocol.metadata.clone()));
-    let about = About {
+    let info = MemberInfo {
         instance_id: member.group_instance_id.clone(),
-        rack_id: said.rack_id,
+        rack_id: subscribed.rack_id,
         client_id: Arc::from(&*member.client_id),
         client_host: Arc::clone(&member.client_host),
-        subscription: Arc::new(said.subscription),
+        subscription: Arc::new(subscribed.subscription),
         rebalance_timeout_ms: member.rebalance_timeout_ms,
         server_assignor: None,
         classic: Some(Arc::new(ClassicMember {
@@ -139,13 +139,13 @@ fn upgraded(group: &ClassicGroup, member: &InClassic, image: &MetadataImage) -> 
     let has_known_assignor =
         group.protocol_name.as_deref().is_some_and(|name| KNOWN_ASSIGNORS.contains(&name));
     let needs_its_assignor = assigned.has_user_data && !has_known_assignor;
-    Some(Upgraded { about, assigned: assigned.partitions, owned: said.owned, needs_its_assignor })
+    Some(Upgraded { info, assigned: assigned.partitions, owned: subscribed.owned, needs_its_assignor })
 }
 
 /// Returns the writes that remove members from a consumer group. Each write leaves the group consistent; the
 /// last may downgrade it to a classic group.
 pub(super) fn removals(
-    group: &Hard,
+    group: &HardState,
     context: &Context<'_>,
     member_ids: &[Arc<str>],
 ) -> Vec<Vec<CoordinatorRecord>> {
@@ -170,7 +170,7 @@ pub(super) fn maybe_downgrade(draft: &mut Draft, context: &Context<'_>) {
     let members = draft.group.member_count();
     if members == 0
         || draft.group.classic_members() < members
-        || !draft.group.is_in_one_epoch()
+        || !draft.group.are_all_at_target_epoch()
         || !context.config.consumer_migration.downgrades
         || members > context.config.max_size
     {
@@ -181,11 +181,11 @@ pub(super) fn maybe_downgrade(draft: &mut Draft, context: &Context<'_>) {
     classic.generation_id = draft.group.target_epoch();
     classic.protocol_type = Some(Arc::from("consumer"));
     for (member_id, member) in draft.group.members() {
-        if let Some(speaks) = &member.about.classic {
+        if let Some(speaks) = &member.info.classic {
             let assigned = &member.current.assigned;
             let metadata = speaks.protocols.first().map(|(_, metadata)| metadata.clone()).unwrap_or_default();
             let assignment = embedded::encode_assignment(assigned, &metadata, &context.cluster.image);
-            classic.insert(member_id, downgraded(&member.about, speaks, assignment));
+            classic.insert(member_id, downgraded(&member.info, speaks, assignment));
         }
     }
     classic.protocol_name = classic.select_protocol().map(Arc::from);
@@ -199,22 +199,22 @@ pub(super) fn maybe_downgrade(draft: &mut Draft, context: &Context<'_>) {
     }
 }
 
-fn downgraded(about: &About, speaks: &ClassicMember, assignment: Bytes) -> InClassic {
+fn downgraded(info: &MemberInfo, speaks: &ClassicMember, assignment: Bytes) -> InClassic {
     let protocol = |(name, metadata): &(Arc<str>, Bytes)| Protocol {
         name: Arc::clone(name),
         metadata: metadata.clone(),
     };
     InClassic {
-        group_instance_id: about.instance_id.clone(),
-        client_id: Box::from(&*about.client_id),
-        client_host: Arc::clone(&about.client_host),
-        rebalance_timeout_ms: about.rebalance_timeout_ms,
+        group_instance_id: info.instance_id.clone(),
+        client_id: Box::from(&*info.client_id),
+        client_host: Arc::clone(&info.client_host),
+        rebalance_timeout_ms: info.rebalance_timeout_ms,
         session_timeout_ms: speaks.session_timeout_ms,
         protocols: speaks.protocols.iter().map(protocol).collect(),
         assignment,
         waits_for: Waiting::Nothing,
         is_new: false,
-        owes_sync: false,
+        is_sync_pending: false,
         session: Deadline::default(),
     }
 }
@@ -245,7 +245,7 @@ mod tests {
             protocols: vec![(Arc::clone(&name), embedded(&subscription))],
         };
         let mut group = ClassicGroup::new(Arc::from("g"), timebase::Now::default());
-        group.insert(&Arc::from("a"), downgraded(&About::default(), &speaks, embedded(&assignment)));
+        group.insert(&Arc::from("a"), downgraded(&MemberInfo::default(), &speaks, embedded(&assignment)));
         group.protocol_type = Some(Arc::from("consumer"));
         group.protocol_name = Some(name);
         group.state = State::Stable;
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn only_words_for_an_assignor_of_their_own_keep_members_from_an_upgrade() {
+    fn only_custom_assignor_user_data_blocks_an_upgrade() {
         let upgraded =
             |assignor| upgrade(&group_with(assignor), &GroupConfig::default(), &MetadataImage::default());
         for assignor in KNOWN_ASSIGNORS {

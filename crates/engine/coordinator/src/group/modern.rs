@@ -4,17 +4,17 @@
 mod context;
 pub(super) mod deadlines;
 pub(super) mod epoch;
+mod live_group;
 pub(super) mod member_id;
 pub(super) mod metadata_hash;
 pub(super) mod owned;
 pub(super) mod record;
-mod served;
 pub(super) mod subscription;
 pub(super) mod target;
 
 pub(super) use context::Context;
 pub(super) use deadlines::MemberDeadlines;
 pub(super) use epoch::GroupEpoch;
+pub(super) use live_group::{GroupChange, ModernGroup, Replayed};
 pub(super) use owned::Owned;
-pub(super) use served::{GroupChange, ModernGroup, Replayed};
 pub(super) use target::Target;

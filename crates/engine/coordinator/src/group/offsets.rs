@@ -81,8 +81,8 @@ impl Offsets {
 impl GroupOffsets {
     pub(super) fn get(&self, topic: &str, partition: i32) -> Option<&CommittedOffset> {
         let partitions = self.topics.get(topic)?;
-        let place = partitions.binary_search_by_key(&partition, |(partition, _)| *partition).ok()?;
-        Some(&partitions[place].1)
+        let idx = partitions.binary_search_by_key(&partition, |(partition, _)| *partition).ok()?;
+        Some(&partitions[idx].1)
     }
 
     fn put(&mut self, topic: &str, partition: i32, offset: CommittedOffset) {
@@ -91,15 +91,15 @@ impl GroupOffsets {
         }
         let Some(partitions) = self.topics.get_mut(topic) else { return };
         match partitions.binary_search_by_key(&partition, |(partition, _)| *partition) {
-            Ok(place) => partitions[place].1 = offset,
-            Err(place) => partitions.insert(place, (partition, offset)),
+            Ok(idx) => partitions[idx].1 = offset,
+            Err(idx) => partitions.insert(idx, (partition, offset)),
         }
     }
 
     fn remove(&mut self, topic: &str, partition: i32) {
         let Some(partitions) = self.topics.get_mut(topic) else { return };
-        if let Ok(place) = partitions.binary_search_by_key(&partition, |(partition, _)| *partition) {
-            partitions.remove(place);
+        if let Ok(idx) = partitions.binary_search_by_key(&partition, |(partition, _)| *partition) {
+            partitions.remove(idx);
         }
         if partitions.is_empty() {
             self.topics.remove(topic);

@@ -16,7 +16,7 @@ use protocol::messages::list_groups::ListedGroup;
 use protocol::messages::sync_group::SyncGroupRequest;
 use timebase::Now;
 
-use super::classic::leave::nobody_is_there;
+use super::classic::leave::unknown_group_response;
 use super::classic::{ClassicGroup, State};
 use super::group_shard::GroupShard;
 use super::join::Join;
@@ -36,7 +36,7 @@ use model::{ProducerEpoch, ProducerId};
 const TOMBSTONES_MAX: usize = 1_000;
 /// Maximum length of a member id's prefix. A client id can be as long as any protocol string, and the member
 /// id must still fit in one after the suffix is added.
-const MEMBER_ID_FRONT_BYTES_MAX: usize = 32_000;
+const MEMBER_ID_PREFIX_BYTES_MAX: usize = 32_000;
 
 impl GroupShard {
     #[expect(clippy::too_many_lines, reason = "a table")]
@@ -150,13 +150,13 @@ impl GroupShard {
             return effects.push(Effect::Reply(join.ticket, response));
         }
         // A member without an id may need a generated one.
-        let random = if member_id.is_empty() { (self.chance)() } else { 0 };
+        let random = if member_id.is_empty() { (self.rng)() } else { 0 };
         if self.consumer(group_id).is_some_and(|group| group.hard.member_count() > 0) {
             let front = request.group_instance_id.as_ref().unwrap_or(&join.client.client_id);
             return self.join_consumer_group(now, join, &new_member_id(front, random), effects);
         }
         let is_new = self.classic(group_id).is_none();
-        self.empty_group_gives_way(now, group_id, effects);
+        self.delete_empty_modern_group(now, group_id, effects);
         self.group_key(now, group_id);
         self.with_group(now, group_id, effects, |group, step| {
             group.join(step, join, |front| new_member_id(front, random));
@@ -218,7 +218,7 @@ impl GroupShard {
         }
         let done = self.with_group(now, group_id, effects, |group, step| group.leave(step, ticket, request));
         if done.is_none() {
-            effects.push(Effect::Reply(ticket, GroupResponse::LeaveGroup(nobody_is_there(request))));
+            effects.push(Effect::Reply(ticket, GroupResponse::LeaveGroup(unknown_group_response(request))));
         }
         self.maybe_forget(group_id);
     }
@@ -235,7 +235,7 @@ impl GroupShard {
             Some(Group::Consumer(group)) => {
                 let is_valid = group.hard.validate_commit(request, producer.is_some());
                 if is_valid.is_ok() && producer.is_none() {
-                    group.heard_of(&request.member.member_id, (now, &self.cluster), &mut self.timers);
+                    group.renew_session(&request.member.member_id, (now, &self.cluster), &mut self.timers);
                 }
                 Some(is_valid)
             }
@@ -261,7 +261,7 @@ impl GroupShard {
             Ok(None) => commit::validate_without_group(request),
             Ok(Some(group)) => commit::validate(group, request, producer.is_some()).inspect(|()| {
                 if producer.is_none() {
-                    group.heard_of(&mut step, &request.member.member_id);
+                    group.renew_session(&mut step, &request.member.member_id);
                 }
             }),
         };
@@ -404,7 +404,7 @@ impl GroupShard {
 
 /// `<client id>-<uuid>`, or `<instance id>-<uuid>`.
 fn new_member_id(front: &str, random: u128) -> String {
-    let mut end = front.len().min(MEMBER_ID_FRONT_BYTES_MAX);
+    let mut end = front.len().min(MEMBER_ID_PREFIX_BYTES_MAX);
     while !front.is_char_boundary(end) {
         end -= 1;
     }

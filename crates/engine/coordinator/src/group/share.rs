@@ -15,9 +15,9 @@
 //! Epochs work as in a consumer group ([`super::consumer`]), but no member waits for another, because a
 //! partition can have many readers.
 //!
-//! The hard (persisted) state is [`group::Hard`], which only replay changes. A request applies its changes to
+//! The hard (persisted) state is [`group::HardState`], which only replay changes. A request applies its changes to
 //! a copy ([`draft`]) and writes them as records. The soft (in-memory) state is the deadlines and the time
-//! since which initialisation has been pending ([`served`]).
+//! since which initialisation has been pending ([`live_group`]).
 //!
 //! Intentional differences from Kafka:
 //! - If some partitions cannot be initialised, the others are still assigned.
@@ -29,17 +29,17 @@ mod draft;
 mod group;
 mod heartbeat;
 mod leave;
+mod live_group;
 mod member;
 mod offsets;
 mod record;
-mod served;
 mod states;
 mod validate;
 
 pub(super) use draft::Draft;
-pub(super) use group::Hard;
+pub(super) use group::HardState;
+pub(super) use live_group::ShareGroup;
 pub(super) use record::Change;
-pub(super) use served::ShareGroup;
 #[cfg(test)]
 pub(super) use states::Topics;
 pub(super) use validate::validate;

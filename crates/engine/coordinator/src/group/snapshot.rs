@@ -57,7 +57,7 @@ mod tests {
     use crate::group::offsets::CommittedOffset;
 
     #[test]
-    fn a_shard_is_copied_in_pieces_and_what_is_gone_is_passed_over() {
+    fn snapshot_is_paged_and_skips_deleted_groups() {
         let mut shard = GroupShard::new(GroupConfig::default(), || 0);
         let group_ids: Vec<Arc<str>> = ["a", "gone", "b", "c"].map(Arc::from).to_vec();
         for group_id in ["a", "b", "c"] {

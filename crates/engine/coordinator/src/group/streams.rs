@@ -6,8 +6,8 @@
 //! (see [`crate::group::consumer`]). A task is active on one member; others may hold replicas of its state
 //! (standby tasks).
 //!
-//! The hard (persisted) state is [`group::Hard`], which only replay changes. A request applies its changes to
-//! a copy ([`draft`]) and writes them as records. The soft (in-memory) state is the deadlines ([`served`])
+//! The hard (persisted) state is [`group::HardState`], which only replay changes. A request applies its changes to
+//! a copy ([`draft`]) and writes them as records. The soft (in-memory) state is the deadlines ([`live_group`])
 //! and the data that members send again ([`soft`]).
 //!
 //! Intentional differences from Kafka:
@@ -27,11 +27,11 @@ mod endpoints;
 pub(super) mod group;
 pub(super) mod heartbeat;
 mod java_order;
+pub(super) mod live_group;
 pub(super) mod member;
 mod membership;
 mod reconcile;
 pub(super) mod record;
-pub(super) mod served;
 pub(super) mod soft;
 mod status;
 pub(super) mod task;
@@ -39,7 +39,7 @@ pub(super) mod topology;
 mod validate;
 
 pub(super) use draft::Draft;
-pub(super) use group::Hard;
+pub(super) use group::HardState;
+pub(super) use live_group::StreamsGroup;
 pub(super) use record::Change;
-pub(super) use served::StreamsGroup;
 pub(super) use validate::validate;

@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deadline_that_moves_on_costs_one_entry_and_fires_once() {
+    fn postponed_deadline_uses_one_entry_and_fires_once() {
         let (mut timers, mut deadline) = (Timers::default(), Deadline::default());
         for at in 10..1_000 {
             set(&mut timers, &mut deadline, at);
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deadline_that_moves_forward_fires_in_time_and_not_again() {
+    fn deadline_moved_earlier_fires_on_time_and_once() {
         let (mut timers, mut deadline) = (Timers::default(), Deadline::default());
         set(&mut timers, &mut deadline, 300);
         set(&mut timers, &mut deadline, 10);

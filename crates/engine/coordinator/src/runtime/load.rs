@@ -67,7 +67,7 @@ impl<S: Shard> Load<S> {
         };
         let active = Active::new(self.shard, self.writer, loaded.end);
         let now = clock();
-        let is_active = self.slot.activate(self.runtime.acting(now), self.number, active);
+        let is_active = self.slot.activate(self.runtime.effect_context(now), self.number, active);
         let took_ms = now.monotonic.ms_since(started.monotonic);
         self.runtime.load_times.add(took_ms);
         if is_active && loaded.records > 0 {

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use timebase::Monotonic;
 use tokio::sync::oneshot;
 
-use super::Acting;
+use super::EffectContext;
 use super::answer::{Answer, AnswerSender, Pending, Submitted};
 use crate::shard::{Effects, ReplayContent};
 use crate::{CoordinatorRecord, Effect, PartitionWriter, Replay, Shard, Ticket, Write, WriteError};
@@ -56,7 +56,7 @@ pub(super) struct Active<S: Shard> {
 }
 
 /// The request being handled, and its response if that is immediate, in which case no channel is allocated.
-struct Own<Response> {
+struct CurrentRequest<Response> {
     ticket: Option<Ticket>,
     answer: Option<Result<Answer<Response>, ErrorCode>>,
 }
@@ -67,14 +67,18 @@ impl<S: Shard> Slot<S> {
         Self { partition, state: Mutex::new(state) }
     }
 
-    pub(super) fn submit(&self, acting: Acting<'_>, request: S::Request) -> Submitted<S::Response> {
+    pub(super) fn submit(
+        &self,
+        effect_context: EffectContext<'_>,
+        request: S::Request,
+    ) -> Submitted<S::Response> {
         let mut state = self.state.lock();
         match &mut state.stage {
             Stage::Absent | Stage::Failed => Submitted::Done(Err(ErrorCode::NotCoordinator)),
             Stage::Loading => Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress)),
             Stage::Active(active) => {
-                let submitted = active.submit(acting, request);
-                acting.alarm.set(active.shard.next_deadline());
+                let submitted = active.submit(effect_context, request);
+                effect_context.alarm.set(active.shard.next_deadline());
                 submitted
             }
         }
@@ -83,7 +87,7 @@ impl<S: Shard> Slot<S> {
     /// See [`super::Runtime::end_transaction`].
     pub(super) fn end_transaction(
         &self,
-        acting: Acting<'_>,
+        effect_context: EffectContext<'_>,
         producer: (ProducerId, ProducerEpoch),
         is_commit: bool,
         append: impl FnOnce() -> Result<Offset, ErrorCode>,
@@ -97,8 +101,8 @@ impl<S: Shard> Slot<S> {
         active.end = append()?;
         let content = ReplayContent::EndTransaction { is_commit };
         let offset = Offset(active.end.0 - 1);
-        active.shard.replay(acting.now, Replay { offset, producer: Some(producer), content });
-        acting.alarm.set(active.shard.next_deadline());
+        active.shard.replay(effect_context.now, Replay { offset, producer: Some(producer), content });
+        effect_context.alarm.set(active.shard.next_deadline());
         Ok(active.end)
     }
 
@@ -125,14 +129,19 @@ impl<S: Shard> Slot<S> {
     }
 
     /// Activates a fully replayed shard. Drops it and returns false if the leadership has already been lost.
-    pub(super) fn activate(&self, acting: Acting<'_>, load: u64, mut active: Active<S>) -> bool {
+    pub(super) fn activate(
+        &self,
+        effect_context: EffectContext<'_>,
+        load: u64,
+        mut active: Active<S>,
+    ) -> bool {
         let mut state = self.state.lock();
         if !state.is_loading(load) {
             return false;
         }
-        let effects = active.shard.loaded(acting.now);
-        active.carry_out(acting, &mut Own::nobody(), effects);
-        acting.alarm.set(active.shard.next_deadline());
+        let effects = active.shard.loaded(effect_context.now);
+        active.apply_effects(effect_context, &mut CurrentRequest::no_request(), effects);
+        effect_context.alarm.set(active.shard.next_deadline());
         state.stage = Stage::Active(active);
         true
     }
@@ -158,7 +167,7 @@ impl<S: Shard> Slot<S> {
 
     /// Like [`Self::unload`], but also resets the epoch, because a recreated topic starts again at the first
     /// epoch.
-    pub(super) fn unload_for_good(&self) {
+    pub(super) fn unload_and_reset_epoch(&self) {
         let mut state = self.state.lock();
         (state.leader_epoch, state.stage) = (LeaderEpoch::NONE, Stage::Absent);
     }
@@ -168,12 +177,12 @@ impl<S: Shard> Slot<S> {
     }
 
     /// Fires the due timers and returns the next deadline.
-    pub(super) fn expire(&self, acting: Acting<'_>) -> Option<Monotonic> {
+    pub(super) fn expire(&self, effect_context: EffectContext<'_>) -> Option<Monotonic> {
         let mut state = self.state.lock();
         let Stage::Active(active) = &mut state.stage else { return None };
-        if active.shard.next_deadline().is_some_and(|deadline| deadline <= acting.now.monotonic) {
-            let effects = active.shard.expire(acting.now);
-            active.carry_out(acting, &mut Own::nobody(), effects);
+        if active.shard.next_deadline().is_some_and(|deadline| deadline <= effect_context.now.monotonic) {
+            let effects = active.shard.expire(effect_context.now);
+            active.apply_effects(effect_context, &mut CurrentRequest::no_request(), effects);
         }
         active.shard.next_deadline()
     }
@@ -191,13 +200,13 @@ impl<S: Shard> Active<S> {
         Self { shard, writer, end, waiting: HashMap::new(), next_ticket: 0 }
     }
 
-    fn submit(&mut self, acting: Acting<'_>, request: S::Request) -> Submitted<S::Response> {
+    fn submit(&mut self, effect_context: EffectContext<'_>, request: S::Request) -> Submitted<S::Response> {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
-        let effects = self.shard.handle(acting.now, ticket, request);
-        let mut own = Own { ticket: Some(ticket), answer: None };
-        self.carry_out(acting, &mut own, effects);
-        match own.answer {
+        let effects = self.shard.handle(effect_context.now, ticket, request);
+        let mut current_request = CurrentRequest { ticket: Some(ticket), answer: None };
+        self.apply_effects(effect_context, &mut current_request, effects);
+        match current_request.answer {
             Some(Err(error)) => Submitted::Done(Err(error)),
             Some(Ok((response, Some(end)))) if !self.writer.is_committed(end) => {
                 Submitted::Later(Pending::answered(Arc::clone(&self.writer), response, end))
@@ -211,7 +220,12 @@ impl<S: Shard> Active<S> {
         }
     }
 
-    fn carry_out(&mut self, acting: Acting<'_>, own: &mut Own<S::Response>, effects: Effects<S>) {
+    fn apply_effects(
+        &mut self,
+        effect_context: EffectContext<'_>,
+        current_request: &mut CurrentRequest<S::Response>,
+        effects: Effects<S>,
+    ) {
         // A stack, so that the effects of a failed write run before the effects that followed the write.
         let mut rest = vec![effects.into_iter()];
         let mut failed_writes = 0;
@@ -221,19 +235,24 @@ impl<S: Shard> Active<S> {
                 continue;
             };
             match effect {
-                Effect::Reply(ticket, response) => self.answer(own, ticket, Ok((response, None))),
+                Effect::Reply(ticket, response) => self.answer(current_request, ticket, Ok((response, None))),
                 Effect::ReplyWhenCommitted(ticket, response) => {
-                    let end = self.rests_on();
-                    self.answer(own, ticket, Ok((response, end)));
+                    let end = self.required_commit_offset();
+                    self.answer(current_request, ticket, Ok((response, end)));
                 }
                 Effect::Write(write) => {
-                    let Err((error, tag)) = self.write(acting, own, write) else { continue };
+                    let Err((error, tag)) = self.write(effect_context, current_request, write) else {
+                        continue;
+                    };
                     failed_writes += 1;
-                    tracing::warn!(topic = acting.topic, %error, "failed to write coordinator records");
+                    tracing::warn!(topic = effect_context.topic, %error, "failed to write coordinator records");
                     if failed_writes <= FAILED_WRITES_MAX {
-                        rest.push(self.shard.write_failed(acting.now, tag).into_iter());
+                        rest.push(self.shard.write_failed(effect_context.now, tag).into_iter());
                     } else {
-                        tracing::error!(topic = acting.topic, "coordinator writes keep failing; giving up");
+                        tracing::error!(
+                            topic = effect_context.topic,
+                            "coordinator writes keep failing; giving up"
+                        );
                     }
                 }
             }
@@ -241,26 +260,26 @@ impl<S: Shard> Active<S> {
     }
 
     /// Returns the offset that must be committed for a response that depends on all writes so far.
-    fn rests_on(&self) -> Option<Offset> {
+    fn required_commit_offset(&self) -> Option<Offset> {
         (self.end > Offset::ZERO).then_some(self.end)
     }
 
     fn write(
         &mut self,
-        acting: Acting<'_>,
-        own: &mut Own<S::Response>,
+        effect_context: EffectContext<'_>,
+        current_request: &mut CurrentRequest<S::Response>,
         write: Write<S::Response, S::Tag>,
     ) -> Result<(), (WriteError, S::Tag)> {
-        match self.append(acting, &write.records, write.producer) {
+        match self.append(effect_context, &write.records, write.producer) {
             Ok(()) => {
                 for (ticket, response) in write.replies {
-                    self.answer(own, ticket, Ok((response, Some(self.end))));
+                    self.answer(current_request, ticket, Ok((response, Some(self.end))));
                 }
                 Ok(())
             }
             Err(error) => {
                 for (ticket, _) in write.replies {
-                    self.answer(own, ticket, Err(error.coordinator_error()));
+                    self.answer(current_request, ticket, Err(error.coordinator_error()));
                 }
                 Err((error, write.tag))
             }
@@ -271,36 +290,36 @@ impl<S: Shard> Active<S> {
     /// ten thousand members does.
     fn append(
         &mut self,
-        acting: Acting<'_>,
+        effect_context: EffectContext<'_>,
         records: &[CoordinatorRecord],
         producer: Option<(ProducerId, ProducerEpoch)>,
     ) -> Result<(), WriteError> {
-        let batch = batch(acting, records, producer);
+        let batch = batch(effect_context, records, producer);
         let bytes_max = self.writer.batch_bytes_max();
         // If one record is too large by itself, nothing is written.
         if batch.len() > bytes_max && records.len() > 1 && records.iter().all(|it| fits(it, bytes_max)) {
             let (first, second) = records.split_at(records.len() / 2);
-            self.append(acting, first, producer)?;
-            return self.append(acting, second, producer);
+            self.append(effect_context, first, producer)?;
+            return self.append(effect_context, second, producer);
         }
-        self.end = self.writer.append(batch, acting.now.wall)?;
+        self.end = self.writer.append(batch, effect_context.now.wall)?;
         let first = self.end.0 - i64::try_from(records.len()).unwrap_or(0);
         for (offset, record) in (first..).zip(records) {
             let content = ReplayContent::Record { key: &record.key, value: record.value.as_deref() };
-            self.shard.replay(acting.now, Replay { offset: Offset(offset), producer, content });
+            self.shard.replay(effect_context.now, Replay { offset: Offset(offset), producer, content });
         }
         Ok(())
     }
 
     fn answer(
         &mut self,
-        own: &mut Own<S::Response>,
+        current_request: &mut CurrentRequest<S::Response>,
         ticket: Ticket,
         answer: Result<Answer<S::Response>, ErrorCode>,
     ) {
-        if own.ticket == Some(ticket) {
-            assert!(own.answer.is_none(), "{ticket:?} is answered once");
-            own.answer = Some(answer);
+        if current_request.ticket == Some(ticket) {
+            assert!(current_request.answer.is_none(), "{ticket:?} is answered once");
+            current_request.answer = Some(answer);
         } else {
             let sender = self.waiting.remove(&ticket);
             assert!(sender.is_some(), "{ticket:?} waits for its answer");
@@ -310,9 +329,9 @@ impl<S: Shard> Active<S> {
     }
 }
 
-impl<Response> Own<Response> {
+impl<Response> CurrentRequest<Response> {
     /// For effects that come from a timer or a load instead of a request.
-    fn nobody() -> Self {
+    fn no_request() -> Self {
         Self { ticket: None, answer: None }
     }
 }
@@ -323,17 +342,17 @@ fn fits(record: &CoordinatorRecord, bytes_max: usize) -> bool {
 }
 
 fn batch(
-    acting: Acting<'_>,
+    effect_context: EffectContext<'_>,
     records: &[CoordinatorRecord],
     producer: Option<(ProducerId, ProducerEpoch)>,
 ) -> Bytes {
     assert!(!records.is_empty(), "a write has records");
-    let mut builder = BatchBuilder::new().with_compression(acting.compression, None);
+    let mut builder = BatchBuilder::new().with_compression(effect_context.compression, None);
     if let Some((id, epoch)) = producer {
         builder = builder.with_producer(id, epoch, -1).transactional();
     }
     for record in records {
-        builder.push(acting.now.wall.0, Some(&record.key), record.value.as_deref(), &[]);
+        builder.push(effect_context.now.wall.0, Some(&record.key), record.value.as_deref(), &[]);
     }
     builder.build()
 }

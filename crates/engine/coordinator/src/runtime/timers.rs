@@ -43,8 +43,8 @@ impl<S: Shard> Runtime<S> {
         // After this reset, any new deadline is earlier and wakes the task, so none is lost while the slots
         // are scanned.
         self.alarm.earliest.store(i64::MAX, Ordering::Release);
-        let acting = self.acting(now);
-        let earliest = self.slots().into_iter().filter_map(|slot| slot.expire(acting)).min();
+        let effect_context = self.effect_context(now);
+        let earliest = self.slots().into_iter().filter_map(|slot| slot.expire(effect_context)).min();
         if let Some(Monotonic(deadline)) = earliest {
             self.alarm.earliest.fetch_min(deadline, Ordering::AcqRel);
         }

@@ -40,14 +40,14 @@ pub struct StateBatch {
 }
 
 /// The precedence of overlapping batches: the higher delivery count wins, then the later state.
-type Knowledge = (i16, DeliveryState);
+type Precedence = (i16, DeliveryState);
 
 /// Merges newer batches over older ones. The result is sorted, has no overlaps and nothing before
 /// `start_offset`, and equal adjacent batches are joined.
 #[must_use]
 pub fn combine(batches: impl IntoIterator<Item = StateBatch>, start_offset: Offset) -> Vec<StateBatch> {
     // Sweep-line events: +1 at the offset where a batch begins, -1 at the offset after its end.
-    let mut changes: BTreeMap<Offset, Vec<(Knowledge, i32)>> = BTreeMap::new();
+    let mut changes: BTreeMap<Offset, Vec<(Precedence, i32)>> = BTreeMap::new();
     for batch in batches {
         let first_offset = batch.first_offset.max(start_offset);
         if batch.last_offset < first_offset || batch.last_offset.0 == i64::MAX {
@@ -58,7 +58,7 @@ pub fn combine(batches: impl IntoIterator<Item = StateBatch>, start_offset: Offs
         changes.entry(Offset(batch.last_offset.0 + 1)).or_default().push((knowledge, -1));
     }
     let mut combined: Vec<StateBatch> = Vec::new();
-    let mut open: BTreeMap<Knowledge, i32> = BTreeMap::new();
+    let mut open: BTreeMap<Precedence, i32> = BTreeMap::new();
     let mut from = start_offset;
     for (offset, changes) in changes {
         if let Some(((delivery_count, state), _)) = open.last_key_value() {

@@ -23,7 +23,7 @@ pub(super) const FENCED_STATE_EPOCH: &str =
 pub struct ShareShard {
     pub(super) config: ShareConfig,
     host: Box<dyn ShareHost>,
-    pub(super) partitions: BTreeMap<SharePartitionKey, Known>,
+    pub(super) partitions: BTreeMap<SharePartitionKey, PartitionEntry>,
     /// Log offset of the latest snapshot or tombstone.
     newest_snapshot_at: Offset,
     next_cold_check: Monotonic,
@@ -31,7 +31,7 @@ pub struct ShareShard {
 
 /// A share partition that is initialised.
 #[derive(Debug)]
-pub(super) struct Known {
+pub(super) struct PartitionEntry {
     pub(super) state: ShareState,
     /// The highest epochs seen. A request with a lower one is fenced.
     pub(super) leader_epoch_max: LeaderEpoch,
@@ -86,7 +86,7 @@ impl ShareShard {
         self.newest_snapshot_at = offset;
         let before = self.partitions.remove(&key);
         let Some(state) = state else { return };
-        let known = Known {
+        let known = PartitionEntry {
             leader_epoch_max: before
                 .as_ref()
                 .map_or(state.leader_epoch, |b| b.leader_epoch_max.max(state.leader_epoch)),

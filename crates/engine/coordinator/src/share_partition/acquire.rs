@@ -6,7 +6,7 @@ use std::sync::Arc;
 use model::Offset;
 use tokio::time::Instant;
 
-use super::key_order::Busy;
+use super::key_order::BlockedKeys;
 use super::run::{Lock, Run, State};
 use super::{Effect, SharePartition, SharePartitionConfig};
 
@@ -35,7 +35,7 @@ pub struct FetchedBatch {
 
 /// A member's limits for one acquisition.
 #[derive(Clone, Copy, Debug)]
-pub struct Wish {
+pub struct AcquireOptions {
     pub mode: AcquireMode,
     pub records_max: i32,
     /// Approximate number of records per reported range.
@@ -71,7 +71,7 @@ impl SharePartition {
     /// nothing can be acquired now, whatever the log contains.
     #[must_use]
     pub fn next_read(&self, now: Instant, records_max: i32) -> Option<Range<Offset>> {
-        let mut busy = Busy::new(&self.config, &self.window);
+        let mut busy = BlockedKeys::new(&self.config, &self.window);
         let (mut first, mut wanted) = (None, i64::from(records_max));
         let end = self.window.end();
         for (range, run) in self.window.within(self.window.start()..end) {
@@ -100,17 +100,17 @@ impl SharePartition {
         &mut self,
         now: Instant,
         member_id: &Arc<str>,
-        wish: &Wish,
+        acquire_options: &AcquireOptions,
         fetched: &Fetched<'_>,
     ) -> Vec<AcquiredRecords> {
         // The end offset may have moved back during the read, which would leave an unread gap before these
         // batches.
         let is_late = fetched.fetch_offset > self.end_offset();
-        if wish.records_max <= 0 || fetched.batches.is_empty() || is_late {
+        if acquire_options.records_max <= 0 || fetched.batches.is_empty() || is_late {
             return Vec::new();
         }
-        self.take_in(wish.mode, fetched);
-        let (picks, looked_at) = self.pick(now, wish, fetched.batches);
+        self.add_to_window(acquire_options.mode, fetched);
+        let (picks, looked_at) = self.pick(now, acquire_options, fetched.batches);
         let deadline = self.config.lock_deadline(now);
         for pick in &picks {
             self.window.change(pick.range.clone(), |_, run| {
@@ -123,7 +123,7 @@ impl SharePartition {
         }
         self.window.forget_new(looked_at);
         self.window.advance();
-        told(&picks, fetched.batches, wish)
+        acquired_ranges(&picks, fetched.batches, acquire_options)
     }
 
     /// Undoes [`Self::acquire`] for records that were never sent to the member, so that the delivery does not count.
@@ -142,7 +142,7 @@ impl SharePartition {
     }
 
     /// Adds the fetched batches to the window.
-    fn take_in(&mut self, mode: AcquireMode, fetched: &Fetched<'_>) {
+    fn add_to_window(&mut self, mode: AcquireMode, fetched: &Fetched<'_>) {
         let [first, ..] = fetched.batches else { return };
         let done = |_: Range<i64>, run: &mut Run| {
             if matches!(run.state, State::Available { .. }) {
@@ -177,12 +177,17 @@ impl SharePartition {
     }
 
     /// Selects the records for the member. Also returns the offset up to which records were considered.
-    fn pick(&self, now: Instant, wish: &Wish, batches: &[FetchedBatch]) -> (Vec<Pick>, i64) {
+    fn pick(
+        &self,
+        now: Instant,
+        acquire_options: &AcquireOptions,
+        batches: &[FetchedBatch],
+    ) -> (Vec<Pick>, i64) {
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return (Vec::new(), 0) };
         let fetched = first.first_offset.0..(last.last_offset.0 + 1).min(self.window.end());
-        let mut busy = Busy::new(&self.config, &self.window);
+        let mut busy = BlockedKeys::new(&self.config, &self.window);
         let (mut picks, mut count) = (Vec::new(), 0);
-        let records_max = i64::from(wish.records_max);
+        let records_max = i64::from(acquire_options.records_max);
         // Number of records that would normally be delivered together.
         let together = (last.last_offset.0 + 1 - first.first_offset.0).min(records_max);
         let from = if self.config.is_ordered_by_key { self.window.start() } else { fetched.start };
@@ -191,23 +196,23 @@ impl SharePartition {
                 busy.add(run);
                 continue;
             }
-            let alone_max = alone_max(&self.config, run.delivery_count, together);
-            if alone_max.is_some() && count > 0 {
+            let isolation_limit = isolation_limit(&self.config, run.delivery_count, together);
+            if isolation_limit.is_some() && count > 0 {
                 return (picks, range.start);
             }
-            let limit = alone_max.unwrap_or(records_max - count);
+            let limit = isolation_limit.unwrap_or(records_max - count);
             let mut end = range.end;
             if busy.claim(run.key) {
                 end = range.start + 1;
             } else if range.end - range.start > limit {
                 end = range.start + limit;
-                if wish.mode == AcquireMode::BatchOptimized && alone_max.is_none() {
+                if acquire_options.mode == AcquireMode::BatchOptimized && isolation_limit.is_none() {
                     end = batch_end(batches, end - 1).min(range.end);
                 }
             }
             count += end - range.start;
             picks.push(Pick { range: range.start..end, delivery_count: run.delivery_count + 1 });
-            if count >= records_max || alone_max.is_some() {
+            if count >= records_max || isolation_limit.is_some() {
                 return (picks, end);
             }
         }
@@ -223,7 +228,7 @@ struct Pick {
 /// Returns the limit on records delivered together, or `None` if there is none. A poison record can make the
 /// others in its delivery fail too, so often-redelivered records go out in ever smaller groups, and alone on
 /// their last attempt.
-fn alone_max(config: &SharePartitionConfig, delivery_count: i16, together: i64) -> Option<i64> {
+fn isolation_limit(config: &SharePartitionConfig, delivery_count: i16, together: i64) -> Option<i64> {
     let limit = config.delivery_count_limit;
     let often = ((limit + 1) / 2).max(2);
     if limit > 2 && delivery_count >= limit - 1 {
@@ -244,29 +249,33 @@ fn batch_end(batches: &[FetchedBatch], offset: i64) -> i64 {
 
 /// Builds the ranges for the response. Adjacent records with equal delivery counts are merged, and long
 /// ranges are split at log batch boundaries.
-fn told(picks: &[Pick], batches: &[FetchedBatch], wish: &Wish) -> Vec<AcquiredRecords> {
-    let mut told: Vec<AcquiredRecords> = Vec::new();
+fn acquired_ranges(
+    picks: &[Pick],
+    batches: &[FetchedBatch],
+    acquire_options: &AcquireOptions,
+) -> Vec<AcquiredRecords> {
+    let mut acquired_ranges: Vec<AcquiredRecords> = Vec::new();
     for pick in picks {
-        match told.last_mut() {
+        match acquired_ranges.last_mut() {
             Some(last)
                 if (last.last_offset.0 + 1, last.delivery_count)
                     == (pick.range.start, pick.delivery_count) =>
             {
                 last.last_offset = Offset(pick.range.end - 1);
             }
-            _ => told.push(AcquiredRecords {
+            _ => acquired_ranges.push(AcquiredRecords {
                 first_offset: Offset(pick.range.start),
                 last_offset: Offset(pick.range.end - 1),
                 delivery_count: pick.delivery_count,
             }),
         }
     }
-    if wish.mode == AcquireMode::RecordLimit {
-        return told;
+    if acquire_options.mode == AcquireMode::RecordLimit {
+        return acquired_ranges;
     }
-    let size = i64::from(wish.batch_size.max(1));
-    let mut cut = Vec::with_capacity(told.len());
-    for mut records in told {
+    let size = i64::from(acquire_options.batch_size.max(1));
+    let mut cut = Vec::with_capacity(acquired_ranges.len());
+    for mut records in acquired_ranges {
         let from = batches.partition_point(|batch| batch.first_offset <= records.first_offset);
         for batch in batches[from..].iter().take_while(|batch| batch.first_offset <= records.last_offset) {
             if batch.first_offset.0 - records.first_offset.0 >= size {

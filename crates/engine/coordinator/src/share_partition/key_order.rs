@@ -11,14 +11,14 @@ use super::{SharePartition, SharePartitionConfig};
 
 /// Keys whose records cannot be acquired: those of acquired records anywhere in the window, and those of the unfinished records
 /// that a scan has passed.
-pub(super) struct Busy {
+pub(super) struct BlockedKeys {
     is_ordered: bool,
     keys: HashSet<u64>,
     /// Whether a blocking record has an unknown key, which may equal any key.
     is_any: bool,
 }
 
-impl Busy {
+impl BlockedKeys {
     pub(super) fn new(config: &SharePartitionConfig, window: &Window) -> Self {
         let mut busy = Self { is_ordered: config.is_ordered_by_key, keys: HashSet::new(), is_any: false };
         if busy.is_ordered {

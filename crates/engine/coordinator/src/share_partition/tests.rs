@@ -15,8 +15,8 @@ use model::{ErrorCode, Offset};
 use tokio::time::Instant;
 
 use super::{
-    AcknowledgeBatch, AcknowledgeType, AcquireMode, AcquiredRecords, Effect, Fetched, FetchedBatch,
-    SharePartition, SharePartitionConfig, StateWrite, Wish,
+    AcknowledgeBatch, AcknowledgeType, AcquireMode, AcquireOptions, AcquiredRecords, Effect, Fetched,
+    FetchedBatch, SharePartition, SharePartitionConfig, StateWrite,
 };
 use crate::share::{DeliveryState, StateBatch};
 
@@ -43,7 +43,7 @@ fn batches(of: &[(i64, i64)]) -> Vec<FetchedBatch> {
 }
 
 /// Returns each range's first offset, last offset and delivery count.
-fn told(records: &[AcquiredRecords]) -> Vec<(i64, i64, i16)> {
+fn as_tuples(records: &[AcquiredRecords]) -> Vec<(i64, i64, i16)> {
     records.iter().map(|of| (of.first_offset.0, of.last_offset.0, of.delivery_count)).collect()
 }
 
@@ -57,19 +57,25 @@ fn state(first: i64, last: i64, state: DeliveryState, delivery_count: i16) -> St
 
 impl Reader {
     /// Reads `log` at the next fetch offset and acquires the available records.
-    fn acquire_with(&mut self, member: &str, wish: Wish, log: &[FetchedBatch]) -> Vec<(i64, i64, i16)> {
+    fn acquire_with(
+        &mut self,
+        member: &str,
+        acquire_options: AcquireOptions,
+        log: &[FetchedBatch],
+    ) -> Vec<(i64, i64, i16)> {
         let fetch_offset = self.partition.next_fetch_offset(self.now);
         let fetched: Vec<FetchedBatch> =
             log.iter().filter(|batch| batch.last_offset >= fetch_offset).cloned().collect();
         let fetched = Fetched { fetch_offset, batches: &fetched };
-        let records = self.partition.acquire(self.now, &Arc::from(member), &wish, &fetched);
+        let records = self.partition.acquire(self.now, &Arc::from(member), &acquire_options, &fetched);
         self.partition.check();
-        told(&records)
+        as_tuples(&records)
     }
 
     fn acquire(&mut self, member: &str, records_max: i32, log: &[(i64, i64)]) -> Vec<(i64, i64, i16)> {
-        let wish = Wish { mode: AcquireMode::BatchOptimized, records_max, batch_size: 500 };
-        self.acquire_with(member, wish, &batches(log))
+        let acquire_options =
+            AcquireOptions { mode: AcquireMode::BatchOptimized, records_max, batch_size: 500 };
+        self.acquire_with(member, acquire_options, &batches(log))
     }
 
     /// Acknowledges records and completes the resulting write.

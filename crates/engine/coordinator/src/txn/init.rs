@@ -29,7 +29,7 @@ impl TxnShard {
         if current.state.is_prepared() {
             return refused(ErrorCode::ConcurrentTransactions);
         }
-        if request.expected.is_some_and(|expected| !may_be(current, expected)) {
+        if request.expected.is_some_and(|expected| !may_own_id(current, expected)) {
             return refused(ErrorCode::ProducerFenced);
         }
         if current.state == TransactionState::Ongoing {
@@ -116,7 +116,7 @@ pub(super) struct OutOfProducerIds;
 
 /// Returns whether the claimed producer may own the transactional id: it has the current producer id, or it
 /// has the previous one with an exhausted epoch and has not received its new id.
-fn may_be(current: &Transaction, (producer_id, epoch): Producer) -> bool {
+fn may_own_id(current: &Transaction, (producer_id, epoch): Producer) -> bool {
     producer_id == current.producer_id || (producer_id == current.previous_producer_id && is_exhausted(epoch))
 }
 

@@ -65,7 +65,7 @@ impl TransactionState {
     }
 
     /// Returns whether no transaction is open or completing.
-    pub(super) fn is_at_rest(self) -> bool {
+    pub(super) fn is_idle(self) -> bool {
         matches!(self, Self::Empty | Self::CompleteCommit | Self::CompleteAbort)
     }
 }

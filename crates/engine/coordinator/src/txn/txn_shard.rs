@@ -106,7 +106,7 @@ impl TxnShard {
             let prepared = transaction.state.is_prepared();
             assert_eq!(prepared, queued != sent, "{transactional_id} {transaction:?}");
             assert!(transaction.producer_epoch.0 >= 0, "{transactional_id} {transaction:?}");
-            assert!(!transaction.state.is_at_rest() || transaction.partitions.is_empty(), "{transaction:?}");
+            assert!(!transaction.state.is_idle() || transaction.partitions.is_empty(), "{transaction:?}");
         }
         let known = |id: &Arc<str>| self.transactions.contains_key(id);
         assert!(self.markers.unsent.iter().all(known) && self.markers.sent.keys().all(known));
@@ -183,7 +183,7 @@ impl Shard for TxnShard {
         if let Some(transactional_id) = tag.0 {
             self.last_epochs.remove(&transactional_id);
             // The request that was to receive its markers got the error instead.
-            self.forget_given_out(&transactional_id);
+            self.clear_dispatched(&transactional_id);
         }
         Vec::new()
     }

@@ -102,7 +102,7 @@ fn an_isr_change_alone_leaves_the_leader_epoch() {
 }
 
 #[test]
-fn a_deleted_topic_takes_its_configs_along_and_its_name_is_free_again() {
+fn deleting_a_topic_removes_its_configs_and_frees_its_name() {
     let mut image = MetadataImage::default();
     let other = Uuid([8; 16]);
     applied(
@@ -121,7 +121,7 @@ fn a_deleted_topic_takes_its_configs_along_and_its_name_is_free_again() {
 }
 
 #[test]
-fn records_that_do_not_fit_change_nothing() {
+fn inapplicable_records_change_nothing() {
     let mut image = MetadataImage::default();
     applied(&mut image, &[topic("a", ID), partition(ID, 0)]);
     let bad = [topic("b", Uuid([1; 16])), partition(ID, 2)];
@@ -155,7 +155,7 @@ fn a_config_set_to_null_is_gone() {
 }
 
 #[test]
-fn topics_come_in_name_order_from_a_name_on() {
+fn topics_from_iterates_in_name_order() {
     let mut image = MetadataImage::default();
     applied(&mut image, &[topic("c", Uuid([3; 16])), topic("a", Uuid([1; 16])), topic("b", Uuid([2; 16]))]);
     let names = |topics: Vec<&Arc<TopicImage>>| topics.iter().map(|t| t.name.to_string()).collect::<Vec<_>>();

@@ -18,15 +18,15 @@ const FIXED: usize = 4;
 
 impl World {
     pub(super) fn administrate(&mut self) {
-        let wait = self.chance.between(300, 2_500);
+        let wait = self.rng.between(300, 2_500);
         self.after(wait, Event::Admin);
         let Some(leader) = self.quorum.leader().map(|leader| leader.0 as usize) else { return };
         let Some(process) = &self.nodes[leader].process else { return };
         let controller = Arc::clone(&process.controller);
         self.set_clock_of(leader);
         let count = self.oracle.image().topic_count();
-        match self.chance.below(10) {
-            _ if self.is_calm => {}
+        match self.rng.below(10) {
+            _ if self.faults_stopped => {}
             _ if count < FIXED => self.create_fixed(&controller),
             _ if count == FIXED => self.create_topic(&controller),
             0 | 1 if count < TOPICS_MAX + FIXED => self.create_topic(&controller),
@@ -63,13 +63,13 @@ impl World {
 
     fn create_topic(&mut self, controller: &controller::Controller) {
         // Topic names are reused.
-        let name = format!("t{}", self.chance.below(TOPICS_MAX));
-        let partitions = 1 + self.chance.below(2_i32);
+        let name = format!("t{}", self.rng.below(TOPICS_MAX));
+        let partitions = 1 + self.rng.below(2_i32);
         let topic = NewTopic { partitions, replication_factor: 3, ..NewTopic::with_defaults(name.into()) };
         let created = self.runtime.block_on(controller.create_topics(vec![topic], false)).remove(0);
         let Ok(created) = created else { return };
         for index in 0..partitions {
-            let producers = 1 + self.chance.below(2_usize);
+            let producers = 1 + self.rng.below(2_usize);
             for _ in 0..producers {
                 self.streams.push(Stream::new((created.id, index), self.streams.len() as i64));
             }
@@ -83,23 +83,23 @@ impl World {
             .topics()
             .filter(|topic| topic.name.starts_with("t") && &*topic.name != TRANSACTED);
         let ids: Vec<Uuid> = topics.map(|topic| topic.id).collect();
-        let id = self.chance.pick(&ids).unwrap();
+        let id = self.rng.pick(&ids).unwrap();
         drop(self.runtime.block_on(controller.delete_topics(vec![id])));
     }
 
     fn reassign(&mut self, controller: &controller::Controller) {
         let topics: Vec<_> = self.oracle.image().topics().cloned().collect();
-        let topic = &topics[self.chance.below(topics.len())];
+        let topic = &topics[self.rng.below(topics.len())];
         let mut replicas: Vec<BrokerId> = self.nodes.iter().map(|node| node.id).collect();
         while replicas.len() > 3 {
-            replicas.remove(self.chance.below(replicas.len()));
+            replicas.remove(self.rng.below(replicas.len()));
         }
-        let turn = self.chance.below(3_usize);
+        let turn = self.rng.below(3_usize);
         replicas.rotate_left(turn);
         let wanted = Reassignment {
             topic: topic.name.to_string(),
-            partition: self.chance.below(topic.partitions.len()) as i32,
-            replicas: (!self.chance.one_in(5)).then_some(replicas),
+            partition: self.rng.below(topic.partitions.len()) as i32,
+            replicas: (!self.rng.one_in(5)).then_some(replicas),
         };
         let moved =
             self.runtime.block_on(controller.reassign_partitions(std::slice::from_ref(&wanted), false));

@@ -11,8 +11,8 @@ use storage::validate::{ValidationRules, validate};
 use testkit::raw_batch::RawBatch;
 use tokio::time::Instant;
 
-use super::chance::clock;
 use super::process::{Batch, Waiting, log_config};
+use super::rng::clock;
 use super::wire::{Message, PartitionKey, Produced, Reply};
 use super::{Event, World};
 
@@ -51,7 +51,7 @@ impl Stream {
     /// Returns whether another batch may be sent. The first batch is sent alone: as in Kafka, a leader
     /// accepts any sequence number from an unknown producer, so after a leader change a later in-flight batch
     /// could overtake the first.
-    fn may_go_on(&self) -> bool {
+    fn can_continue(&self) -> bool {
         if self.unacked.front().is_some_and(|first| first.number == 0) {
             return false;
         }
@@ -79,30 +79,30 @@ impl Stream {
 
 impl World {
     pub(super) fn clients(&mut self) {
-        let is_writing = !self.is_calm;
+        let is_writing = !self.faults_stopped;
         for index in 0..self.streams.len() {
             if !self.oracle.exists(self.streams[index].key) {
                 continue;
             }
-            if is_writing && self.streams[index].may_go_on() && self.chance.one_in(3) {
-                let count = 1 + self.chance.below(4_i32);
+            if is_writing && self.streams[index].can_continue() && self.rng.one_in(3) {
+                let count = 1 + self.rng.below(4_i32);
                 let now = self.now;
                 self.streams[index].produce(count, now);
             }
             self.send_batches(index);
-            if self.chance.one_in(6) {
+            if self.rng.one_in(6) {
                 self.consume(index);
             }
         }
         self.transact();
         self.commit_offsets();
         self.share();
-        let wait = self.chance.between(5, 30);
+        let wait = self.rng.between(5, 30);
         self.after(wait, Event::Clients);
     }
 
     fn send_batches(&mut self, index: usize) {
-        let asked = self.chance.below(self.nodes.len());
+        let asked = self.rng.below(self.nodes.len());
         let key = self.streams[index].key;
         let Some(leader) = self.known_leader(asked, key) else { return };
         let now = self.now;
@@ -169,10 +169,10 @@ impl World {
     }
 
     pub(super) fn answer_producer(&mut self, to: Reply, produced: Produced) {
-        if !self.is_calm && self.chance.one_in(50) {
+        if !self.faults_stopped && self.rng.one_in(50) {
             return;
         }
-        let delay = self.chance.between(1, 5);
+        let delay = self.rng.between(1, 5);
         self.after(delay, Event::Produced { to, produced });
     }
 
@@ -211,7 +211,7 @@ impl World {
     fn consume(&mut self, index: usize) {
         let key = self.streams[index].key;
         let offset = self.streams[index].read_up_to;
-        let asked = self.chance.below(self.nodes.len());
+        let asked = self.rng.below(self.nodes.len());
         let Some(partition) = self.opened(asked, key) else { return };
         self.set_clock_of(asked);
         let request = ReadRequest {

@@ -9,11 +9,11 @@ use coordinator::group::{
 };
 use model::{ErrorCode, LeaderEpoch, Offset, Uuid};
 
-use super::chance::clocks;
 use super::coordinators::outcome;
+use super::rng::clocks;
 use super::transactors::PARTITIONS;
 use super::wire::Message;
-use super::{Event, Place, World};
+use super::{Event, ProcessId, World};
 
 pub(super) const CONSUMER_OFFSETS: &str = "__consumer_offsets";
 /// The topic whose offset is committed. Its existence is not checked.
@@ -37,7 +37,7 @@ pub(super) struct Committer {
 }
 
 /// A request that the coordinator has received but not answered yet.
-pub(super) struct AskedGroup {
+pub(super) struct PendingGroupRequest {
     client: usize,
     number: u64,
     answer: Pin<Box<dyn Future<Output = Result<GroupResponse, ErrorCode>>>>,
@@ -98,22 +98,22 @@ impl World {
         for client in 0..self.committers.len() {
             let is_waiting =
                 self.committers[client].asked.is_some_and(|(_, since)| now - since < REQUEST_TIMEOUT_MS);
-            let commits = !self.is_calm && self.chance.one_in(2);
-            if is_waiting || !self.is_calm && !self.chance.one_in(3) {
+            let commits = !self.faults_stopped && self.rng.one_in(2);
+            if is_waiting || !self.faults_stopped && !self.rng.one_in(3) {
                 continue;
             }
-            let asked = self.chance.below(self.nodes.len());
+            let asked = self.rng.below(self.nodes.len());
             let partition = self.committers[client].partition;
             let Some(leader) = self.known_leader(asked, (topic, partition)) else { continue };
             let number = self.next_number();
             let committer = &mut self.committers[client];
             committer.asked = Some((number, now));
             let request = Box::new(if commits { committer.commit() } else { committer.fetch() });
-            if !self.is_calm && self.chance.one_in(50) {
+            if !self.faults_stopped && self.rng.one_in(50) {
                 continue;
             }
             // Sent over a connection, so never duplicated.
-            let (to, delay) = (self.place(leader), self.chance.between(1, 5));
+            let (to, delay) = (self.process_id(leader), self.rng.between(1, 5));
             let message = Message::AskGroup { partition, request, client, number };
             self.after(delay, Event::Message { from: to, to, message });
         }
@@ -139,28 +139,30 @@ impl World {
         let leads = topic.zip(epoch).is_some_and(|(topic, epoch)| {
             self.oracle.leads(self.nodes[node].id, (topic.id, partition), epoch)
         });
-        let asked = AskedGroup { client, number, answer: Box::pin(outcome(asked)), leads };
-        self.process(node).asked_groups.push(asked);
+        let asked = PendingGroupRequest { client, number, answer: Box::pin(outcome(asked)), leads };
+        self.process(node).pending_group_requests.push(asked);
     }
 
     /// Sends the responses that are ready.
-    pub(super) fn settle_groups(&mut self, (node, _): Place) {
+    pub(super) fn settle_groups(&mut self, (node, _): ProcessId) {
         let mut context = Context::from_waker(Waker::noop());
         let mut answers = Vec::new();
         {
             let _entered = self.runtime.enter();
             let process = self.nodes[node].process.as_mut().unwrap();
-            process.asked_groups.retain_mut(|asked| match asked.answer.as_mut().poll(&mut context) {
-                Poll::Pending => true,
-                Poll::Ready(answer) => {
-                    answers.push((asked.client, asked.number, asked.leads, answer));
-                    false
+            process.pending_group_requests.retain_mut(|asked| {
+                match asked.answer.as_mut().poll(&mut context) {
+                    Poll::Pending => true,
+                    Poll::Ready(answer) => {
+                        answers.push((asked.client, asked.number, asked.leads, answer));
+                        false
+                    }
                 }
             });
         }
         for (client, number, leads, answer) in answers {
             self.trace.note(self.now, format_args!("{node} to group {client}: {answer:?}"));
-            let delay = self.chance.between(1, 5);
+            let delay = self.rng.between(1, 5);
             self.after(delay, Event::GroupAnswered { client, number, leads, answer });
         }
     }

@@ -26,31 +26,31 @@ use storage::log::AppendError;
 use storage::validate::ValidBatch;
 use tokio::time::Instant;
 
-use super::chance::{clock, clocks, random};
 use super::committers::CONSUMER_OFFSETS;
 use super::process::{Live, Process};
+use super::rng::{clock, clocks, random};
 use super::transactors::TRANSACTED;
 use super::wire::{Asker, Message};
-use super::{Event, Place, World};
+use super::{Event, ProcessId, World};
 
 pub(super) const TRANSACTION_STATE: &str = "__transaction_state";
 pub(super) const SHARE_GROUP_STATE: &str = "__share_group_state";
-const FOR_EVER: Duration = Duration::from_secs(100_000);
+const FOREVER: Duration = Duration::from_secs(100_000);
 const MARKER_TIMEOUT_MS: i64 = 600;
 
-pub(super) type Asked = Pin<Box<dyn Future<Output = Result<TxnResponse, ErrorCode>>>>;
+pub(super) type PendingRequest = Pin<Box<dyn Future<Output = Result<TxnResponse, ErrorCode>>>>;
 
 /// The purpose of a pending coordinator request.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Purpose {
-    Answer(Asker, Place),
+    Answer(Asker, ProcessId),
     /// Fetches the next markers to write for this partition of `__transaction_state`.
     NextMarkers(i32),
 }
 
 /// A decided transaction whose markers are being written.
 #[derive(Debug)]
-pub(super) struct Ending {
+pub(super) struct PendingMarkers {
     partition: i32,
     markers: Markers,
     left: Vec<TopicPartition>,
@@ -60,7 +60,7 @@ pub(super) struct Ending {
 /// A marker that is written and not committed yet.
 pub(super) struct AppendedMarker {
     committed: Pin<Box<dyn Future<Output = Result<(), PartitionError>>>>,
-    to: Place,
+    to: ProcessId,
     id: TopicPartition,
     markers: MarkersId,
 }
@@ -138,8 +138,8 @@ impl World {
     /// Delivers a request to the transaction coordinator, from a client or from a leader on its behalf.
     pub(super) fn coordinate(
         &mut self,
-        to: Place,
-        from: Place,
+        to: ProcessId,
+        from: ProcessId,
         (partition, request): (i32, TxnRequest),
         asker: Asker,
     ) {
@@ -151,7 +151,7 @@ impl World {
     /// Sends the responses that are ready and continues writing markers.
     pub(super) fn settle_coordination(&mut self, node: usize) {
         self.follow_coordination(node);
-        let place = self.place(node);
+        let process_id = self.process_id(node);
         let mut context = Context::from_waker(Waker::noop());
         let mut answers = Vec::new();
         let mut marked = Vec::new();
@@ -181,22 +181,22 @@ impl World {
             });
         }
         for (to, id, markers, is_done) in marked {
-            self.send(place, to, Message::Marked { id, markers, is_done });
+            self.send(process_id, to, Message::Marked { id, markers, is_done });
         }
         for (purpose, answer) in answers {
             self.trace.note(self.now, format_args!("{node} {purpose:?}: {answer:?}"));
             match (purpose, answer) {
                 (Purpose::Answer(Asker::Client { client, number }, _), answer) => {
-                    let delay = self.chance.between(1, 5);
+                    let delay = self.rng.between(1, 5);
                     self.after(delay, Event::Coordinated { client, number, answer });
                 }
                 (Purpose::Answer(Asker::Leader { number }, to), answer) => {
-                    self.send(place, to, Message::Coordinated { number, answer });
+                    self.send(process_id, to, Message::Coordinated { number, answer });
                 }
                 // A newer request has replaced this one.
                 (Purpose::NextMarkers(_), Ok(TxnResponse::NextMarkers(all))) if all.is_empty() => {}
                 (Purpose::NextMarkers(partition), Ok(TxnResponse::NextMarkers(all))) => {
-                    let endings = all.into_iter().map(|markers| Ending {
+                    let endings = all.into_iter().map(|markers| PendingMarkers {
                         partition,
                         left: markers.partitions.clone(),
                         markers,
@@ -208,13 +208,13 @@ impl World {
                 (Purpose::NextMarkers(partition), _) => self.ask_for_markers(node, partition),
             }
         }
-        self.write_markers(place);
-        self.settle_groups(place);
+        self.write_markers(process_id);
+        self.settle_groups(process_id);
     }
 
-    fn write_markers(&mut self, place: Place) {
+    fn write_markers(&mut self, process_id: ProcessId) {
         let now = self.now;
-        let process = self.process(place.0);
+        let process = self.process(process_id.0);
         let image = process.live.image();
         let mut messages = Vec::new();
         let transactions = Arc::clone(&process.transactions);
@@ -236,13 +236,13 @@ impl World {
             true
         });
         for (leader, id, markers) in messages {
-            let to = self.place(leader);
-            self.send(place, to, Message::Mark { id, markers: Box::new(markers) });
+            let to = self.process_id(leader);
+            self.send(process_id, to, Message::Mark { id, markers: Box::new(markers) });
         }
     }
 
     /// Writes a marker on the partition's leader.
-    pub(super) fn mark(&mut self, to: Place, from: Place, id: TopicPartition, markers: &Markers) {
+    pub(super) fn mark(&mut self, to: ProcessId, from: ProcessId, id: TopicPartition, markers: &Markers) {
         let process = self.process(to.0);
         let partition = process.replicas.topic(&id.topic).and_then(|topic| topic.partition(id.partition));
         let Some(partition) = partition.filter(|_| process.is_live) else { return };
@@ -306,7 +306,7 @@ fn follow<S: Shard>(
 }
 
 pub(super) async fn outcome<R>(asked: Submitted<R>) -> Result<R, ErrorCode> {
-    asked.outcome(FOR_EVER.as_millis() as u64).await
+    asked.outcome(FOREVER.as_millis() as u64).await
 }
 
 /// A partition of an internal topic, like the server's `InternalPartition`.

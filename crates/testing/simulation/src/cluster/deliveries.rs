@@ -37,7 +37,7 @@ struct Delivery {
 
 #[derive(Debug)]
 struct Held {
-    by: Opening,
+    by: ServingPeriod,
     client: usize,
     delivery_count: i16,
     until: i64,
@@ -45,7 +45,7 @@ struct Held {
 
 /// One period during which a leader serves a partition to the group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Opening {
+pub(super) struct ServingPeriod {
     pub(super) partition: i32,
     pub(super) leader_epoch: LeaderEpoch,
     pub(super) number: u64,
@@ -54,7 +54,7 @@ pub(super) struct Opening {
 impl Deliveries {
     pub(super) fn delivered(
         &mut self,
-        by: Opening,
+        by: ServingPeriod,
         client: usize,
         (now, until): (i64, i64),
         records: &[AcquiredRecords],
@@ -77,7 +77,7 @@ impl Deliveries {
     /// Offsets below `start` are already finished.
     pub(super) fn acknowledged(
         &mut self,
-        by: Opening,
+        by: ServingPeriod,
         client: usize,
         start: Offset,
         batches: &[AcknowledgeBatch],
@@ -94,7 +94,7 @@ impl Deliveries {
     }
 
     /// Records that the share coordinator has persisted these states.
-    pub(super) fn written(&mut self, by: Opening, batches: &[StateBatch]) {
+    pub(super) fn written(&mut self, by: ServingPeriod, batches: &[StateBatch]) {
         for batch in batches {
             for offset in offsets(batch.first_offset, batch.last_offset) {
                 let delivery = self.records.entry((by.partition, offset)).or_default();
@@ -112,7 +112,7 @@ impl Deliveries {
         }
     }
 
-    pub(super) fn dead_lettered(&mut self, by: Opening, letter: &DeadLetter) {
+    pub(super) fn dead_lettered(&mut self, by: ServingPeriod, letter: &DeadLetter) {
         for offset in offsets(letter.first_offset, letter.last_offset) {
             self.records.entry((by.partition, offset)).or_default().is_dead_letter = true;
         }

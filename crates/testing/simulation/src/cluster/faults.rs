@@ -40,14 +40,14 @@ fn boot(disk: &SimFs, number: u64) {
 }
 
 impl World {
-    pub(super) fn disturb(&mut self) {
-        if self.is_calm {
+    pub(super) fn inject_fault(&mut self) {
+        if self.faults_stopped {
             return;
         }
-        let wait = self.chance.between(100, 3_000);
-        self.after(wait, Event::Disturb);
-        let node = self.chance.below(self.nodes.len());
-        let kind = self.chance.below(21_usize);
+        let wait = self.rng.between(100, 3_000);
+        self.after(wait, Event::InjectFault);
+        let node = self.rng.below(self.nodes.len());
+        let kind = self.rng.below(21_usize);
         self.trace.note(self.now, format_args!("fault {kind} at {node}"));
         match kind {
             0..=3 => self.kill(node),
@@ -56,29 +56,29 @@ impl World {
             7 => (0..self.nodes.len()).for_each(|node| self.cut_power(node)),
             8..=11 => self.cut_links(node),
             12 => {
-                self.delay_max_ms = self.chance.between(20, 400);
-                self.mend_later(Fault::Links);
+                self.delay_max_ms = self.rng.between(20, 400);
+                self.schedule_repair(Fault::Links);
             }
             13 => {
-                let bytes = self.chance.below(3_000_u64);
+                let bytes = self.rng.below(3_000_u64);
                 self.nodes[node].disk.set_capacity(Some(self.nodes[node].disk.used_bytes() + bytes));
-                self.mend_later(Fault::FullDisk(node));
+                self.schedule_repair(Fault::FullDisk(node));
             }
             14 => {
-                let after = self.chance.below(4_u64);
+                let after = self.rng.below(4_u64);
                 self.nodes[node].disk.fail_sync(after, Errno::IO);
             }
             15 => {
-                let after = self.chance.below(6_u64);
+                let after = self.rng.below(6_u64);
                 self.nodes[node].disk.fail_write(after, Errno::IO);
             }
             16 => {
-                self.nodes[node].skew_ms = self.chance.between(-3_600_000, 3_600_000);
-                self.mend_later(Fault::Clock(node));
+                self.nodes[node].skew_ms = self.rng.between(-3_600_000, 3_600_000);
+                self.schedule_repair(Fault::Clock(node));
             }
             17 | 18 => {
-                self.nodes[node].frozen_until = self.now + self.chance.between(50, 4_000);
-                self.look_at_leader();
+                self.nodes[node].frozen_until = self.now + self.rng.between(50, 4_000);
+                self.check_leader();
             }
             19 => self.replace_disk(node),
             _ => {
@@ -89,12 +89,12 @@ impl World {
         }
     }
 
-    fn mend_later(&mut self, fault: Fault) {
-        let wait = self.chance.between(100, 4_000);
-        self.after(wait, Event::Mend(fault));
+    fn schedule_repair(&mut self, fault: Fault) {
+        let wait = self.rng.between(100, 4_000);
+        self.after(wait, Event::Repair(fault));
     }
 
-    pub(super) fn mend(&mut self, fault: Fault) {
+    pub(super) fn repair(&mut self, fault: Fault) {
         match fault {
             Fault::Links => {
                 self.cut.iter_mut().for_each(|from| from.fill(false));
@@ -107,8 +107,8 @@ impl World {
 
     /// Cuts the node's links in both directions or in one, or cuts a single link.
     fn cut_links(&mut self, node: usize) {
-        let kind = self.chance.below(4_usize);
-        let only = self.chance.below(self.nodes.len());
+        let kind = self.rng.below(4_usize);
+        let only = self.rng.below(self.nodes.len());
         for other in 0..self.nodes.len() {
             if kind == 3 && other != only || other == node {
                 continue;
@@ -116,8 +116,8 @@ impl World {
             self.cut[node][other] |= kind != 1;
             self.cut[other][node] |= kind != 2;
         }
-        self.look_at_leader();
-        self.mend_later(Fault::Links);
+        self.check_leader();
+        self.schedule_repair(Fault::Links);
     }
 
     /// Kills the process. Its writes survive.
@@ -137,7 +137,7 @@ impl World {
             // loss.
             return self.kill(node);
         }
-        let seed = self.chance.next_u64();
+        let seed = self.rng.next_u64();
         let disk = self.nodes[node].disk.crash(seed);
         self.nodes[node].boot += 1;
         boot_again(&disk, self.nodes[node].boot);
@@ -168,19 +168,19 @@ impl World {
     fn gone(&mut self, node: usize) {
         self.nodes[node].process = None;
         self.nodes[node].frozen_until = 0;
-        self.look_at_leader();
-        let (place, delay) = (self.place(node), self.chance.between(20, 3_000));
-        self.timer_after(delay, place, Timer::Restart);
+        self.check_leader();
+        let (process_id, delay) = (self.process_id(node), self.rng.between(20, 3_000));
+        self.timer_after(delay, process_id, Timer::Restart);
     }
 
     /// Repairs all faults and stops injecting new ones.
     pub(super) fn calm(&mut self) {
-        self.is_calm = true;
-        self.mend(Fault::Links);
+        self.faults_stopped = true;
+        self.repair(Fault::Links);
         for node in 0..self.nodes.len() {
             self.nodes[node].disk.heal();
-            self.mend(Fault::FullDisk(node));
-            self.mend(Fault::Clock(node));
+            self.repair(Fault::FullDisk(node));
+            self.repair(Fault::Clock(node));
             self.nodes[node].frozen_until = 0;
         }
     }

@@ -9,10 +9,10 @@ use replication::fetcher::Answer;
 use replication::follower::FetchPosition;
 use replication::{FetchIsolation, LeaderOffsets, Partition, PartitionError, ReadRequest, ReplicaState};
 
-use super::chance::clock;
 use super::process::Followed;
+use super::rng::clock;
 use super::wire::{Message, PartitionKey};
-use super::{Place, World};
+use super::{ProcessId, World};
 
 const FETCH_TIMEOUT_MS: i64 = 400;
 /// One or a few batches, so that followers sometimes lag.
@@ -20,20 +20,20 @@ const FETCH_BYTES_MAX: usize = 700;
 
 impl World {
     /// Fetches every partition that this node follows.
-    pub(super) fn fetch_all(&mut self, place: Place) -> Option<i64> {
-        let node = place.0;
+    pub(super) fn fetch_all(&mut self, process_id: ProcessId) -> Option<i64> {
+        let node = process_id.0;
         let partitions = self.process(node).partitions();
         for partition in &partitions {
-            self.fetch(place, partition);
+            self.fetch(process_id, partition);
         }
-        Some(self.chance.between(4, 12))
+        Some(self.rng.between(4, 12))
     }
 
-    fn fetch(&mut self, place: Place, partition: &Arc<Partition>) {
-        let node = place.0;
+    fn fetch(&mut self, process_id: ProcessId, partition: &Arc<Partition>) {
+        let node = process_id.0;
         let key = (partition.topic_id(), partition.id().partition);
         let (now, number, counts_durable) = (self.now, self.next_number(), self.settings.flush_messages == 1);
-        let (id, is_hasty) = (self.nodes[node].id, self.chance.one_in(8));
+        let (id, is_hasty) = (self.nodes[node].id, self.rng.one_in(8));
         let process = self.nodes[node].process.as_mut().unwrap();
         let Some((leader, leader_epoch)) = partition.followed_leader() else {
             process.followed.remove(&key);
@@ -63,8 +63,8 @@ impl World {
         }
         followed.asked = Some((number, now));
         let broker = (id, process.epoch.unwrap_or(BrokerEpoch(-1)));
-        let to = self.place(leader.0 as usize);
-        self.send(place, to, Message::Fetch { number, key, broker, position });
+        let to = self.process_id(leader.0 as usize);
+        self.send(process_id, to, Message::Fetch { number, key, broker, position });
     }
 
     pub(super) fn answer_fetch(

@@ -10,10 +10,10 @@ use model::{ApiError, BrokerEpoch, ErrorCode, Offset};
 use replication::{IsrAnswer, IsrProposal, Partition};
 use storage::log_manager::Placed;
 
-use super::chance::set_clock;
 use super::process::{LAG_TIME_MAX_MS, Process};
+use super::rng::set_clock;
 use super::wire::{Message, Produced};
-use super::{Event, Place, World};
+use super::{Event, ProcessId, World};
 
 /// A process's timer events.
 #[derive(Clone, Copy, Debug)]
@@ -22,8 +22,8 @@ pub(super) enum Timer {
     Register,
     Heartbeat,
     Fetch,
-    KeepHouse,
-    LookForLagging,
+    Maintenance,
+    CheckLagging,
     Sync,
     Flushed,
     /// Restarts a process that has ended or failed to start.
@@ -39,22 +39,22 @@ impl World {
         if self.nodes[node].process.is_some() {
             return;
         }
-        self.nodes[node].life += 1;
+        self.nodes[node].incarnation += 1;
         self.set_clock_of(node);
-        let place = self.place(node);
+        let process_id = self.process_id(node);
         let (id, disk) = (self.nodes[node].id, self.nodes[node].disk.clone());
         match Process::start(id, &disk, &self.quorum, self.settings) {
             Ok(process) => {
                 self.trace.note(self.now, format_args!("{node} starts"));
                 self.nodes[node].process = Some(process);
                 for timer in [Timer::Learn, Timer::Register] {
-                    self.timer_after(0, place, timer);
+                    self.timer_after(0, process_id, timer);
                 }
             }
             Err(error) => {
                 self.trace.note(self.now, format_args!("{node} failed to start: {error}"));
-                assert!(!self.is_calm, "a node must start when there are no faults: {error}");
-                self.timer_after(500, place, Timer::Restart);
+                assert!(!self.faults_stopped, "a node must start when there are no faults: {error}");
+                self.timer_after(500, process_id, Timer::Restart);
             }
         }
     }
@@ -63,8 +63,8 @@ impl World {
         set_clock(self.now, self.nodes[node].skew_ms);
     }
 
-    pub(super) fn timer_after(&mut self, ms: i64, (node, life): Place, timer: Timer) {
-        self.after(ms, Event::Timer { node, life, timer });
+    pub(super) fn timer_after(&mut self, ms: i64, (node, incarnation): ProcessId, timer: Timer) {
+        self.after(ms, Event::Timer { node, incarnation, timer });
     }
 
     pub(super) fn process(&mut self, node: usize) -> &mut Process {
@@ -73,8 +73,8 @@ impl World {
 
     /// Returns whether the process is alive and can handle the event now. If it is frozen, the event is
     /// rescheduled.
-    fn can_act(&mut self, (node, life): Place, event: impl FnOnce() -> Event) -> bool {
-        if self.nodes[node].life != life || self.nodes[node].process.is_none() {
+    fn can_act(&mut self, (node, incarnation): ProcessId, event: impl FnOnce() -> Event) -> bool {
+        if self.nodes[node].incarnation != incarnation || self.nodes[node].process.is_none() {
             return false;
         }
         if self.nodes[node].frozen_until > self.now {
@@ -85,25 +85,25 @@ impl World {
         true
     }
 
-    pub(super) fn timer(&mut self, node: usize, life: u64, timer: Timer) {
-        let place = (node, life);
+    pub(super) fn timer(&mut self, node: usize, incarnation: u64, timer: Timer) {
+        let process_id = (node, incarnation);
         if matches!(timer, Timer::Restart) {
-            if self.nodes[node].life == life {
+            if self.nodes[node].incarnation == incarnation {
                 self.start(node);
             }
             return;
         }
-        if !self.can_act(place, || Event::Timer { node, life, timer }) {
+        if !self.can_act(process_id, || Event::Timer { node, incarnation, timer }) {
             return;
         }
         let next = match timer {
             Timer::Learn => self.learn(node),
-            Timer::Register => self.register(place),
-            Timer::Heartbeat => self.heartbeat(place),
-            Timer::Fetch => self.fetch_all(place),
-            Timer::KeepHouse => self.keep_house(place),
-            Timer::LookForLagging => {
-                let now = super::chance::clock();
+            Timer::Register => self.register(process_id),
+            Timer::Heartbeat => self.heartbeat(process_id),
+            Timer::Fetch => self.fetch_all(process_id),
+            Timer::Maintenance => self.run_maintenance(process_id),
+            Timer::CheckLagging => {
+                let now = super::rng::clock();
                 self.process(node).partitions().iter().for_each(|partition| partition.look_for_lagging(now));
                 Some(LAG_TIME_MAX_MS / 2)
             }
@@ -111,8 +111,8 @@ impl World {
                 if let Some(round) = &mut self.process(node).flushing {
                     round.sync();
                 }
-                let delay = self.chance.between(0, 3);
-                self.timer_after(delay, place, Timer::Flushed);
+                let delay = self.rng.between(0, 3);
+                self.timer_after(delay, process_id, Timer::Flushed);
                 None
             }
             Timer::Flushed => {
@@ -124,7 +124,7 @@ impl World {
             Timer::Restart => None,
         };
         if let Some(ms) = next {
-            self.timer_after(ms, place, timer);
+            self.timer_after(ms, process_id, timer);
         }
         self.settle(node);
     }
@@ -135,8 +135,8 @@ impl World {
         let is_told = leader
             .is_some_and(|leader| !self.cut[leader.0 as usize][node] && !self.cut[node][leader.0 as usize]);
         let is_leader = leader == Some(self.nodes[node].id);
-        let steps = if is_leader { usize::MAX } else { 1 + self.chance.below(4) };
-        let wait = self.chance.between(2, 30);
+        let steps = if is_leader { usize::MAX } else { 1 + self.rng.below(4) };
+        let wait = self.rng.between(2, 30);
         let now = self.now;
         let process = self.process(node);
         if is_told {
@@ -151,17 +151,17 @@ impl World {
         if is_registered && !process.is_live {
             (process.is_live, process.live_since) = (true, now);
             process.controller.go_live();
-            let place = self.place(node);
-            for timer in [Timer::Heartbeat, Timer::Fetch, Timer::KeepHouse, Timer::LookForLagging] {
-                self.timer_after(0, place, timer);
+            let process_id = self.process_id(node);
+            for timer in [Timer::Heartbeat, Timer::Fetch, Timer::Maintenance, Timer::CheckLagging] {
+                self.timer_after(0, process_id, timer);
             }
             self.check_returned(node);
         }
         Some(if is_leader { 1 } else { wait })
     }
 
-    fn register(&mut self, place: Place) -> Option<i64> {
-        let node = place.0;
+    fn register(&mut self, process_id: ProcessId) -> Option<i64> {
+        let node = process_id.0;
         let leader = self.quorum.leader().map(|leader| leader.0 as usize);
         let process = self.nodes[node].process.as_ref()?;
         if process.epoch.is_some() {
@@ -178,13 +178,13 @@ impl World {
             is_fenced: leader != Some(node),
         };
         if let Some(leader) = leader {
-            self.send(place, self.place(leader), Message::Register(registration));
+            self.send(process_id, self.process_id(leader), Message::Register(registration));
         }
         Some(REQUEST_TIMEOUT_MS)
     }
 
-    fn heartbeat(&mut self, place: Place) -> Option<i64> {
-        let node = place.0;
+    fn heartbeat(&mut self, process_id: ProcessId) -> Option<i64> {
+        let node = process_id.0;
         let process = self.nodes[node].process.as_ref()?;
         let dirs = process.log_manager.dirs().iter();
         let heartbeat = BrokerHeartbeat {
@@ -205,14 +205,14 @@ impl World {
             return None;
         }
         if let Some(leader) = self.quorum.leader() {
-            self.send(place, self.place(leader.0 as usize), Message::Heartbeat(heartbeat));
+            self.send(process_id, self.process_id(leader.0 as usize), Message::Heartbeat(heartbeat));
         }
         Some(if is_eager { 50 } else { 300 })
     }
 
-    fn keep_house(&mut self, place: Place) -> Option<i64> {
-        let node = place.0;
-        let writes_checkpoints = self.chance.one_in(3);
+    fn run_maintenance(&mut self, process_id: ProcessId) -> Option<i64> {
+        let node = process_id.0;
+        let writes_checkpoints = self.rng.one_in(3);
         let id = self.nodes[node].id;
         let process = self.process(node);
         let image = process.live.image();
@@ -221,15 +221,15 @@ impl World {
             // Exit if an earlier process's late registration has replaced ours, or if all log directories
             // have failed.
             self.kill(node);
-            self.timer_after(700, place, Timer::Restart);
+            self.timer_after(700, process_id, Timer::Restart);
             return None;
         }
         process.replicas.flush_leftovers();
         process.log_manager.remove_deleted();
         process.placed.extend(process.log_manager.take_placed());
-        process.transactions.expire(super::chance::clocks());
-        process.groups.expire(super::chance::clocks());
-        process.share_states.expire(super::chance::clocks());
+        process.transactions.expire(super::rng::clocks());
+        process.groups.expire(super::rng::clocks());
+        process.share_states.expire(super::rng::clocks());
         if process.transactions.has_failed_loads()
             || process.groups.has_failed_loads()
             || process.share_states.has_failed_loads()
@@ -239,14 +239,14 @@ impl World {
         if writes_checkpoints {
             process.log_manager.write_checkpoints();
         }
-        self.tell_placed(place);
+        self.report_placements(process_id);
         Some(400)
     }
 
     /// Reports replica placements to the controller until the metadata reflects them.
-    fn tell_placed(&mut self, place: Place) {
-        let id = self.nodes[place.0].id;
-        let process = self.process(place.0);
+    fn report_placements(&mut self, process_id: ProcessId) {
+        let id = self.nodes[process_id.0].id;
+        let process = self.process(process_id.0);
         let image = process.live.image();
         process.placed.retain(|placed| {
             let topic = image.topic_by_id(placed.topic_id);
@@ -261,8 +261,8 @@ impl World {
         };
         let assignments: Vec<_> = process.placed.iter().map(assignment).collect();
         if let Some(leader) = self.quorum.leader().filter(|_| !assignments.is_empty()) {
-            let to = self.place(leader.0 as usize);
-            self.send(place, to, Message::Placed { broker: id, assignments });
+            let to = self.process_id(leader.0 as usize);
+            self.send(process_id, to, Message::Placed { broker: id, assignments });
         }
     }
 
@@ -272,12 +272,12 @@ impl World {
         self.trace.note(self.now, format_args!("{node} stops"));
         process.log_manager.close(process.epoch.map_or(-1, |epoch| epoch.0));
         self.nodes[node].disk = self.nodes[node].disk.crash_of_process();
-        self.look_at_leader();
-        let (place, delay) = (self.place(node), self.chance.between(50, 1_500));
-        self.timer_after(delay, place, Timer::Restart);
+        self.check_leader();
+        let (process_id, delay) = (self.process_id(node), self.rng.between(50, 1_500));
+        self.timer_after(delay, process_id, Timer::Restart);
     }
 
-    pub(super) fn deliver(&mut self, from: Place, to: Place, message: Message) {
+    pub(super) fn deliver(&mut self, from: ProcessId, to: ProcessId, message: Message) {
         let node = to.0;
         if !self.can_act(to, || Event::Message { from, to, message: message.clone() }) {
             return;
@@ -297,9 +297,9 @@ impl World {
             }
             Message::Heartbeat(heartbeat) => {
                 let answer = self.runtime.block_on(controller.broker_heartbeat(&heartbeat));
-                self.send(to, from, Message::HeartbeatAnswer(answer));
+                self.send(to, from, Message::HeartbeatReply(answer));
             }
-            Message::HeartbeatAnswer(answer) => {
+            Message::HeartbeatReply(answer) => {
                 if answer.is_ok_and(|answer| answer.should_shut_down) {
                     self.stop(node);
                 }
@@ -353,20 +353,20 @@ impl World {
 
     /// Runs the follow-up work of whatever the node has just done.
     pub(super) fn settle(&mut self, node: usize) {
-        let place = self.place(node);
+        let process_id = self.process_id(node);
         let Some(process) = &mut self.nodes[node].process else { return };
         if process.flushing.is_none()
             && let Some(round) = process.log_manager.dirs()[0].flusher().begin_round()
         {
             process.flushing = Some(round);
-            let delay = self.chance.between(0, 4);
-            self.timer_after(delay, place, Timer::Sync);
+            let delay = self.rng.between(0, 4);
+            self.timer_after(delay, process_id, Timer::Sync);
         }
         self.answer_producers(node);
         self.settle_coordination(node);
-        self.settle_share_states(place);
-        self.settle_shared(place);
-        self.propose(place);
+        self.settle_share_states(process_id);
+        self.settle_shared(process_id);
+        self.propose(process_id);
     }
 
     fn answer_producers(&mut self, node: usize) {
@@ -388,8 +388,8 @@ impl World {
     }
 
     /// Sends proposed ISR changes to the controller, one request at a time.
-    fn propose(&mut self, place: Place) {
-        let node = place.0;
+    fn propose(&mut self, process_id: ProcessId) {
+        let node = process_id.0;
         let (now, number) = (self.now, self.next_number());
         let Some(leader) = self.quorum.leader() else { return };
         let id = self.nodes[node].id;
@@ -428,8 +428,8 @@ impl World {
         });
         let changes = changes.collect();
         process.altering = Some((number, now, proposals));
-        let to = self.place(leader.0 as usize);
-        self.send(place, to, Message::AlterPartition { number, broker: (id, epoch), changes });
+        let to = self.process_id(leader.0 as usize);
+        self.send(process_id, to, Message::AlterPartition { number, broker: (id, epoch), changes });
     }
 
     fn altered(

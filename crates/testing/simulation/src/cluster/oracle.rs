@@ -13,8 +13,8 @@ use metadata::{MetadataImage, PartitionImage};
 use model::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
 use super::World;
-use super::chance::clock;
 use super::process::{Batch, Process};
+use super::rng::clock;
 use super::wire::PartitionKey;
 
 /// All logs are flushed within this time after a start.
@@ -133,7 +133,7 @@ impl World {
         );
         let elsewhere =
             self.nodes.iter().enumerate().filter(|(_, node)| !partition.replicas.contains(&node.id));
-        self.oracle.moved_away.extend(elsewhere.map(|(index, node)| (index, node.life, key)));
+        self.oracle.moved_away.extend(elsewhere.map(|(index, node)| (index, node.incarnation, key)));
         let Some(leader) = partition.leader else { return };
         let known = self.oracle.leaders.insert((key, partition.leader_epoch), leader);
         assert!(known.is_none_or(|known| known == leader), "{known:?} and {leader} lead in one epoch");
@@ -155,12 +155,12 @@ impl World {
                 let Some(status) = partition.status().filter(|status| status.segment_count > 0) else {
                     continue;
                 };
-                let life = self.nodes[node].life;
-                let place = (node, life, key);
-                if self.oracle.moved_away.contains(&place) {
+                let incarnation = self.nodes[node].incarnation;
+                let process_id = (node, incarnation, key);
+                if self.oracle.moved_away.contains(&process_id) {
                     continue;
                 }
-                let known = self.oracle.high_watermarks.insert(place, status.high_watermark);
+                let known = self.oracle.high_watermarks.insert(process_id, status.high_watermark);
                 assert!(
                     known.is_none_or(|known| known <= status.high_watermark),
                     "the high watermark of {partition:?} at {node} goes back from {known:?} to {}",
@@ -240,7 +240,7 @@ impl World {
 
     /// Checks that all replicas are identical below their high watermarks, and at the end that they are
     /// complete.
-    pub(super) fn check_replicas(&mut self, is_calm: bool) {
+    pub(super) fn check_replicas(&mut self, faults_stopped: bool) {
         for key in self.oracle.keys() {
             let (partition, name) = (self.oracle.partition(key).unwrap(), self.oracle.name(key).unwrap());
             let mut first: Option<Vec<Batch>> = None;
@@ -251,13 +251,13 @@ impl World {
                 let Some(status) = replica.status() else { continue };
                 let mut log = process.batches(&name, Offset(0)).unwrap_or_default();
                 log.retain(|batch| batch.last_offset < status.high_watermark);
-                if is_calm {
+                if faults_stopped {
                     self.oracle.check_has_all(process, key, "a replica in the end");
                 }
                 let known = first.get_or_insert_with(|| log.clone());
                 let shared = known.len().min(log.len());
                 assert_eq!(known[..shared], log[..shared], "{name}: {id} has other committed records");
-                assert!(!is_calm || known.len() == log.len(), "{name}: {id} is missing records");
+                assert!(!faults_stopped || known.len() == log.len(), "{name}: {id} is missing records");
             }
         }
     }

@@ -29,10 +29,12 @@ use storage::log::LogConfig;
 use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Placed};
 use storage::sim_fs::SimFs;
 
-use super::chance::{RandomIds, clock, monotonic_clock, random};
-use super::committers::{AskedGroup, CONSUMER_OFFSETS};
-use super::coordinators::{AppendedMarker, Asked, Ending, Purpose, SHARE_GROUP_STATE, TRANSACTION_STATE};
-use super::share_states::AskedState;
+use super::committers::{CONSUMER_OFFSETS, PendingGroupRequest};
+use super::coordinators::{
+    AppendedMarker, PendingMarkers, PendingRequest, Purpose, SHARE_GROUP_STATE, TRANSACTION_STATE,
+};
+use super::rng::{RandomIds, clock, monotonic_clock, random};
+use super::share_states::PendingStateRequest;
 use super::shared::Shared;
 use super::transactors::Unverified;
 use super::wire::{PartitionKey, Reply};
@@ -74,12 +76,12 @@ pub(super) struct Process {
     pub(super) share_states: Arc<Runtime<ShareShard>>,
     /// The metadata offset whose leader changes the coordinators have applied.
     pub(super) coordinated_at: Offset,
-    pub(super) asked: Vec<(Purpose, Asked)>,
-    pub(super) asked_groups: Vec<AskedGroup>,
-    pub(super) asked_states: Vec<AskedState>,
+    pub(super) asked: Vec<(Purpose, PendingRequest)>,
+    pub(super) pending_group_requests: Vec<PendingGroupRequest>,
+    pub(super) pending_state_requests: Vec<PendingStateRequest>,
     /// Share partitions, by partition of the topic that the share group reads.
     pub(super) shared: BTreeMap<i32, Shared>,
-    pub(super) endings: Vec<Ending>,
+    pub(super) endings: Vec<PendingMarkers>,
     pub(super) appended_markers: Vec<AppendedMarker>,
     pub(super) unverified: Vec<Unverified>,
     /// The number, start time and proposals of the AlterPartition request in flight.
@@ -159,8 +161,8 @@ impl Process {
             share_states: Arc::new(Runtime::new(SHARE_GROUP_STATE, Compression::None)),
             coordinated_at: Offset::NONE,
             asked: Vec::new(),
-            asked_groups: Vec::new(),
-            asked_states: Vec::new(),
+            pending_group_requests: Vec::new(),
+            pending_state_requests: Vec::new(),
             shared: BTreeMap::new(),
             endings: Vec::new(),
             appended_markers: Vec::new(),

@@ -3,7 +3,7 @@
 
 use super::{Event, World};
 
-const LOOK_INTERVAL_MS: i64 = 100;
+const CHECK_INTERVAL_MS: i64 = 100;
 
 impl World {
     fn hears_majority(&self, node: usize) -> bool {
@@ -17,7 +17,7 @@ impl World {
 
     /// Deposes a leader that has lost its majority. Call this after a fault, since nothing may be committed
     /// without one.
-    pub(super) fn look_at_leader(&mut self) {
+    pub(super) fn check_leader(&mut self) {
         if self.quorum.leader().is_some_and(|leader| !self.hears_majority(leader.0 as usize)) {
             self.quorum.elect(None);
             self.leaderless_since = Some(self.now);
@@ -25,13 +25,13 @@ impl World {
         }
     }
 
-    pub(super) fn look_at_quorum(&mut self) {
-        self.look_at_leader();
+    pub(super) fn check_quorum(&mut self) {
+        self.check_leader();
         if let Some(since) = self.leaderless_since {
-            let patience = self.chance.between(200, 1_500);
+            let patience = self.rng.between(200, 1_500);
             let able: Vec<usize> = (0..self.nodes.len()).filter(|node| self.hears_majority(*node)).collect();
             if self.now - since >= patience
-                && let Some(leader) = self.chance.pick(&able)
+                && let Some(leader) = self.rng.pick(&able)
             {
                 self.quorum.elect(Some(self.nodes[leader].id));
                 self.leaderless_since = None;
@@ -39,7 +39,7 @@ impl World {
             }
         }
         self.fence();
-        self.after(LOOK_INTERVAL_MS, Event::Quorum);
+        self.after(CHECK_INTERVAL_MS, Event::Quorum);
     }
 
     /// Has the active controller fence brokers whose sessions have expired.
@@ -48,7 +48,7 @@ impl World {
         let Some(process) = &self.nodes[leader].process else { return };
         let controller = std::sync::Arc::clone(&process.controller);
         self.set_clock_of(leader);
-        self.runtime.block_on(controller.fence_silent_brokers());
+        self.runtime.block_on(controller.fence_expired_brokers());
         self.settle(leader);
     }
 }

@@ -6,21 +6,21 @@ use std::time::Duration;
 
 use coordinator::share::{ShareRequest, ShareResponse, WriteState, combine};
 use coordinator::share_partition::{
-    AcquireMode, AcquiredRecords, DeadLetter, Effect, Fetched, FetchedBatch, SharePartition,
-    SharePartitionConfig, StateWrite, Wish,
+    AcquireMode, AcquireOptions, AcquiredRecords, DeadLetter, Effect, Fetched, FetchedBatch, SharePartition,
+    SharePartitionConfig, StateWrite,
 };
 use metadata::TopicImage;
 use model::{ApiError, BrokerId, ErrorCode, Offset, Uuid};
 use replication::{FetchIsolation, Partition, ReadRequest};
 use tokio::time::Instant;
 
-use super::chance::clock;
 use super::coordinators::SHARE_GROUP_STATE;
-use super::deliveries::Opening;
-use super::sharers::{SharerAsks, SharerTold, key_of};
+use super::deliveries::ServingPeriod;
+use super::rng::clock;
+use super::sharers::{SharerRequest, SharerResponse, key_of};
 use super::transactors::TRANSACTED;
 use super::wire::{Message, StateAsker};
-use super::{Place, World};
+use super::{ProcessId, World};
 
 const LOCK_MS: i64 = 1_000;
 const ANSWER_MAX_MS: i64 = 600;
@@ -32,10 +32,10 @@ const RETRY_MS: i64 = 50;
 #[derive(Debug)]
 pub(super) struct Shared {
     topic_id: Uuid,
-    opening: Opening,
+    opening: ServingPeriod,
     /// `None` until the share coordinator has returned the group's state.
     open: Option<Open>,
-    asked: Option<Asked>,
+    asked: Option<PendingRequest>,
 }
 
 #[derive(Debug)]
@@ -55,7 +55,7 @@ struct Queued {
 
 /// A pending request to the share coordinator.
 #[derive(Debug)]
-struct Asked {
+struct PendingRequest {
     request: ShareRequest,
     about: Vec<Queued>,
     since: i64,
@@ -118,7 +118,7 @@ impl Shared {
 impl Open {
     /// Queues the effects. `reply` identifies the request that waits for the write. Returns true if there is
     /// nothing to write.
-    fn carry_out(&mut self, effects: Vec<Effect>, reply: Option<(usize, u64)>) -> bool {
+    fn apply_effects(&mut self, effects: Vec<Effect>, reply: Option<(usize, u64)>) -> bool {
         self.core.check();
         let mut is_done = true;
         for effect in effects {
@@ -144,9 +144,9 @@ impl Open {
         let Some(range) = self.core.next_read(now, records_max) else { return Vec::new() };
         let batches = read(log, range.start).unwrap_or_default();
         let mode = if records_max % 2 == 0 { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized };
-        let wish = Wish { mode, records_max, batch_size: 3 };
+        let acquire_options = AcquireOptions { mode, records_max, batch_size: 3 };
         let fetched = Fetched { fetch_offset: range.start, batches: &batches };
-        self.core.acquire(now, &member_id.into(), &wish, &fetched)
+        self.core.acquire(now, &member_id.into(), &acquire_options, &fetched)
     }
 }
 
@@ -177,71 +177,71 @@ impl World {
     /// node.
     pub(super) fn serve_sharer(
         &mut self,
-        place: Place,
-        (partition, asks): (i32, SharerAsks),
+        process_id: ProcessId,
+        (partition, asks): (i32, SharerRequest),
         (client, number): (usize, u64),
     ) {
-        let (now, id, opening) = (self.now, self.nodes[place.0].id, self.next_number());
-        let process = self.nodes[place.0].process.as_mut().unwrap();
+        let (now, id, opening) = (self.now, self.nodes[process_id.0].id, self.next_number());
+        let process = self.nodes[process_id.0].process.as_mut().unwrap();
         let log = process.replicas.topic(TRANSACTED).and_then(|topic| topic.partition(partition));
         let Some(log) = log.filter(|log| process.is_live && log.leader().0 == Some(id)) else { return };
         let shared = process.shared.entry(partition).or_insert_with(|| {
-            let opening = Opening { partition, leader_epoch: log.leader().1, number: opening };
+            let opening = ServingPeriod { partition, leader_epoch: log.leader().1, number: opening };
             Shared { topic_id: log.topic_id(), opening, open: None, asked: None }
         });
         let (opening, Some(open)) = (shared.opening, &mut shared.open) else { return };
         let member_id = format!("sharer-{client}");
-        self.trace.note(now, format_args!("{member_id} to {opening:?} at {place:?}: {asks:?}"));
+        self.trace.note(now, format_args!("{member_id} to {opening:?} at {process_id:?}: {asks:?}"));
         let told = match asks {
-            SharerAsks::Records { records_max } => {
+            SharerRequest::Records { records_max } => {
                 let records = open.acquire(instant(now), &member_id, records_max, &log);
                 self.deliveries.delivered(opening, client, (now, now + LOCK_MS), &records);
-                Some(SharerTold::Records { from: place, partition, records })
+                Some(SharerResponse::Records { from: process_id, partition, records })
             }
-            SharerAsks::Acknowledges(batches) => {
+            SharerRequest::Acknowledges(batches) => {
                 let start = open.core.start_offset();
                 let is_done = match open.core.acknowledge(instant(now), &member_id, &batches) {
                     Ok(effects) => {
                         self.deliveries.acknowledged(opening, client, start, &batches);
-                        open.carry_out(effects, Some((client, number)))
+                        open.apply_effects(effects, Some((client, number)))
                     }
                     Err(_) => true,
                 };
-                is_done.then_some(SharerTold::Done)
+                is_done.then_some(SharerResponse::Done)
             }
-            SharerAsks::Leaves => {
+            SharerRequest::Leaves => {
                 let effects = open.core.release(instant(now), &member_id);
-                open.carry_out(effects, None);
-                Some(SharerTold::Done)
+                open.apply_effects(effects, None);
+                Some(SharerResponse::Done)
             }
         };
         if let Some(told) = told {
-            self.tell_sharer((client, number), told);
+            self.reply_to_sharer((client, number), told);
         }
     }
 
     /// Runs the work that is due and sends requests to the share coordinator.
-    pub(super) fn settle_shared(&mut self, place: Place) {
+    pub(super) fn settle_shared(&mut self, process_id: ProcessId) {
         let now = self.now;
-        let process = self.nodes[place.0].process.as_mut().unwrap();
+        let process = self.nodes[process_id.0].process.as_mut().unwrap();
         let (mut requests, mut is_given_up) = (Vec::new(), Vec::new());
         for (index, shared) in &mut process.shared {
             if let Some(open) = &mut shared.open {
                 let effects = open.core.expire(instant(now));
                 if !effects.is_empty() {
-                    open.carry_out(effects, None);
+                    open.apply_effects(effects, None);
                 }
-                if !open.letters.is_empty() && self.chance.one_in(20) {
+                if !open.letters.is_empty() && self.rng.one_in(20) {
                     let letter = open.letters.remove(0);
                     self.deliveries.dead_lettered(shared.opening, &letter);
                     let effects = open.core.dead_lettered(&letter);
-                    open.carry_out(effects, None);
+                    open.apply_effects(effects, None);
                 }
             }
             if shared.asked.is_none()
                 && let Some((request, about)) = shared.next_request()
             {
-                shared.asked = Some(Asked { request, about, since: now, number: 0, until: now });
+                shared.asked = Some(PendingRequest { request, about, since: now, number: 0, until: now });
             }
             let Some(asked) = shared.asked.as_mut().filter(|asked| asked.until <= now) else { continue };
             if now - asked.since > ASK_MAX_MS {
@@ -253,30 +253,32 @@ impl World {
             requests.push((Box::new(asked.request.clone()), asked.number));
         }
         for (request, number) in requests {
-            let image = self.process(place.0).live.image();
+            let image = self.process(process_id.0).live.image();
             let coordinator = image.topic(SHARE_GROUP_STATE).and_then(|topic| topic.partitions[0].leader);
             if let Some(coordinator) = coordinator {
                 let message = Message::AskShareState { request, asker: StateAsker::Leader, number };
-                self.send(place, self.place(coordinator.0 as usize), message);
+                self.send(process_id, self.process_id(coordinator.0 as usize), message);
             }
         }
         let error = ErrorCode::CoordinatorNotAvailable;
-        is_given_up.into_iter().for_each(|index| self.share_state_told(place, index, Err(error.into())));
+        is_given_up
+            .into_iter()
+            .for_each(|index| self.on_share_state_response(process_id, index, Err(error.into())));
     }
 
     /// Handles the share coordinator's response to a leader.
     pub(super) fn share_state_answered(
         &mut self,
-        place: Place,
+        process_id: ProcessId,
         number: u64,
         answer: Result<ShareResponse, ErrorCode>,
     ) {
         let retry_at = self.now + RETRY_MS;
-        let shared = &mut self.process(place.0).shared;
+        let shared = &mut self.process(process_id.0).shared;
         let is_asked = |shared: &Shared| shared.asked.as_ref().is_some_and(|asked| asked.number == number);
         let Some(index) = shared.iter().find(|(_, it)| is_asked(it)).map(|(index, _)| *index) else { return };
         match answer {
-            Ok(answer) => self.share_state_told(place, index, Ok(answer)),
+            Ok(answer) => self.on_share_state_response(process_id, index, Ok(answer)),
             Err(_) => {
                 let asked = shared.get_mut(&index).and_then(|shared| shared.asked.as_mut()).unwrap();
                 asked.until = retry_at;
@@ -284,11 +286,16 @@ impl World {
         }
     }
 
-    fn share_state_told(&mut self, place: Place, index: i32, answer: Result<ShareResponse, ApiError>) {
-        self.trace.note(self.now, format_args!("{place:?} shares {index}: {answer:?}"));
-        let process = self.nodes[place.0].process.as_mut().unwrap();
+    fn on_share_state_response(
+        &mut self,
+        process_id: ProcessId,
+        index: i32,
+        answer: Result<ShareResponse, ApiError>,
+    ) {
+        self.trace.note(self.now, format_args!("{process_id:?} shares {index}: {answer:?}"));
+        let process = self.nodes[process_id.0].process.as_mut().unwrap();
         let shared = process.shared.get_mut(&index).unwrap();
-        let Asked { about, .. } = shared.asked.take().unwrap();
+        let PendingRequest { about, .. } = shared.asked.take().unwrap();
         let written = match answer {
             Ok(ShareResponse::Read(Ok(state))) => {
                 let (core, effects) =
@@ -296,7 +303,7 @@ impl World {
                 let (unwritten, letters) = (Vec::new(), Vec::new());
                 let open =
                     shared.open.insert(Open { core, state_epoch: state.state_epoch, unwritten, letters });
-                open.carry_out(effects, None);
+                open.apply_effects(effects, None);
                 return;
             }
             Ok(ShareResponse::Done(written)) => written,
@@ -310,7 +317,7 @@ impl World {
         let mut replies = Vec::new();
         for Queued { write, reply } in about {
             let effects = open.core.written(&write, written.is_ok());
-            open.carry_out(effects, None);
+            open.apply_effects(effects, None);
             if written.is_ok() {
                 self.deliveries.written(opening, &write.batches);
             }
@@ -320,6 +327,6 @@ impl World {
         if written.is_err_and(|error| error.code == ErrorCode::FencedLeaderEpoch) {
             process.shared.remove(&index);
         }
-        replies.into_iter().for_each(|to| self.tell_sharer(to, SharerTold::Done));
+        replies.into_iter().for_each(|to| self.reply_to_sharer(to, SharerResponse::Done));
     }
 }

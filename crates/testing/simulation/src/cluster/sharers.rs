@@ -9,7 +9,7 @@ use model::{ErrorCode, Offset, Uuid};
 use super::coordinators::SHARE_GROUP_STATE;
 use super::transactors::{PARTITIONS, TRANSACTED};
 use super::wire::{Message, StateAsker};
-use super::{Event, Place, World};
+use super::{Event, ProcessId, World};
 
 const REQUEST_TIMEOUT_MS: i64 = 900;
 
@@ -18,20 +18,20 @@ const REQUEST_TIMEOUT_MS: i64 = 900;
 pub(super) struct Sharer {
     /// The number and start time of the request in flight.
     asked: Option<(u64, i64)>,
-    has: Option<Has>,
+    has: Option<HeldRecords>,
 }
 
 /// Acquired records, and the leader that delivered them.
 #[derive(Debug)]
-struct Has {
-    from: Place,
+struct HeldRecords {
+    from: ProcessId,
     partition: i32,
     records: Vec<AcquiredRecords>,
 }
 
 /// A member's request to a partition's leader.
 #[derive(Clone, Debug)]
-pub(super) enum SharerAsks {
+pub(super) enum SharerRequest {
     Records { records_max: i32 },
     Acknowledges(Vec<AcknowledgeBatch>),
     Leaves,
@@ -39,8 +39,8 @@ pub(super) enum SharerAsks {
 
 /// The leader's response to a member.
 #[derive(Debug)]
-pub(super) enum SharerTold {
-    Records { from: Place, partition: i32, records: Vec<AcquiredRecords> },
+pub(super) enum SharerResponse {
+    Records { from: ProcessId, partition: i32, records: Vec<AcquiredRecords> },
     Done,
 }
 
@@ -73,28 +73,32 @@ impl World {
         for client in 0..self.sharers.len() {
             let asked = self.sharers[client].asked;
             let is_waiting = asked.is_some_and(|(_, since)| now - since < REQUEST_TIMEOUT_MS);
-            if is_waiting || !self.is_calm && !self.chance.one_in(8) {
+            if is_waiting || !self.faults_stopped && !self.rng.one_in(8) {
                 continue;
             }
             if let Some(has) = self.sharers[client].has.take() {
-                self.deal_with(client, &has);
+                self.process_records(client, &has);
                 continue;
             }
-            let (asked, partition) = (self.chance.below(self.nodes.len()), self.chance.below(2_i32));
+            let (asked, partition) = (self.rng.below(self.nodes.len()), self.rng.below(2_i32));
             if let Some(leader) = self.known_leader(asked, (topic, partition)) {
-                let records_max = 1 + self.chance.below(6_i32);
-                self.say(client, self.place(leader), (partition, SharerAsks::Records { records_max }));
+                let records_max = 1 + self.rng.below(6_i32);
+                self.say(
+                    client,
+                    self.process_id(leader),
+                    (partition, SharerRequest::Records { records_max }),
+                );
             }
         }
     }
 
-    fn deal_with(&mut self, client: usize, has: &Has) {
-        let asks = match self.chance.below(12) {
-            _ if self.is_calm => SharerAsks::Acknowledges(self.decide(&has.records)),
+    fn process_records(&mut self, client: usize, has: &HeldRecords) {
+        let asks = match self.rng.below(12) {
+            _ if self.faults_stopped => SharerRequest::Acknowledges(self.decide(&has.records)),
             // The member goes silent and starts over later.
             0 => return,
-            1 => SharerAsks::Leaves,
-            _ => SharerAsks::Acknowledges(self.decide(&has.records)),
+            1 => SharerRequest::Leaves,
+            _ => SharerRequest::Acknowledges(self.decide(&has.records)),
         };
         self.say(client, has.from, (has.partition, asks));
     }
@@ -102,8 +106,8 @@ impl World {
     fn decide(&mut self, records: &[AcquiredRecords]) -> Vec<AcknowledgeBatch> {
         let mut batches = Vec::new();
         for &AcquiredRecords { first_offset, last_offset, .. } in records {
-            let types = (first_offset.0..=last_offset.0).map(|_| match self.chance.below(10) {
-                _ if self.is_calm => AcknowledgeType::Accept,
+            let types = (first_offset.0..=last_offset.0).map(|_| match self.rng.below(10) {
+                _ if self.faults_stopped => AcknowledgeType::Accept,
                 0 | 1 => AcknowledgeType::Release,
                 2 => AcknowledgeType::Reject,
                 _ => AcknowledgeType::Accept,
@@ -113,37 +117,37 @@ impl World {
         batches
     }
 
-    fn say(&mut self, client: usize, to: Place, (partition, asks): (i32, SharerAsks)) {
+    fn say(&mut self, client: usize, to: ProcessId, (partition, asks): (i32, SharerRequest)) {
         let number = self.next_number();
         self.sharers[client].asked = Some((number, self.now));
-        if self.is_calm || !self.chance.one_in(50) {
-            let delay = self.chance.between(1, 5);
+        if self.faults_stopped || !self.rng.one_in(50) {
+            let delay = self.rng.between(1, 5);
             let message = Message::Share { partition, asks, client, number };
             self.after(delay, Event::Message { from: to, to, message });
         }
     }
 
-    pub(super) fn tell_sharer(&mut self, (client, number): (usize, u64), told: SharerTold) {
-        if self.is_calm || !self.chance.one_in(50) {
-            let delay = self.chance.between(1, 5);
-            self.after(delay, Event::SharerTold { client, number, told });
+    pub(super) fn reply_to_sharer(&mut self, (client, number): (usize, u64), told: SharerResponse) {
+        if self.faults_stopped || !self.rng.one_in(50) {
+            let delay = self.rng.between(1, 5);
+            self.after(delay, Event::SharerResponse { client, number, told });
         }
     }
 
-    pub(super) fn sharer_told(&mut self, client: usize, number: u64, told: SharerTold) {
+    pub(super) fn on_sharer_response(&mut self, client: usize, number: u64, told: SharerResponse) {
         let sharer = &mut self.sharers[client];
         if sharer.asked.take_if(|(asked, _)| *asked == number).is_some()
-            && let SharerTold::Records { from, partition, records } = told
+            && let SharerResponse::Records { from, partition, records } = told
             && !records.is_empty()
         {
-            sharer.has = Some(Has { from, partition, records });
+            sharer.has = Some(HeldRecords { from, partition, records });
         }
     }
 
     fn initialize_share(&mut self, topic_id: Uuid) {
         let Some(states) = self.oracle.image().topic(SHARE_GROUP_STATE).map(|topic| topic.id) else { return };
         let now = self.now;
-        let asked = self.chance.below(self.nodes.len());
+        let asked = self.rng.below(self.nodes.len());
         let Some(leader) = self.known_leader(asked, (states, 0)) else { return };
         if self.share_group.asked.is_some_and(|(_, since)| now - since < REQUEST_TIMEOUT_MS) {
             return;
@@ -152,7 +156,7 @@ impl World {
         self.share_group.asked = Some((number, now));
         let key = key_of(topic_id, self.share_group.initialized);
         let request = ShareRequest::Initialize { key, state_epoch: 1, start_offset: Some(Offset(0)) };
-        let (to, delay) = (self.place(leader), self.chance.between(1, 5));
+        let (to, delay) = (self.process_id(leader), self.rng.between(1, 5));
         let message = Message::AskShareState { request: Box::new(request), asker: StateAsker::Group, number };
         self.after(delay, Event::Message { from: to, to, message });
     }

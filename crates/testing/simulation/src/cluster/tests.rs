@@ -10,9 +10,9 @@ use super::wire::PartitionKey;
 use super::{START, World};
 
 /// Duration of fault injection, in simulated time.
-const DISTURBED_MS: i64 = 25_000;
+const FAULT_PHASE_MS: i64 = 25_000;
 /// The cluster must fully recover within this time.
-const CALM_MAX_MS: i64 = 60_000;
+const RECOVERY_MAX_MS: i64 = 60_000;
 /// Number of fixed seeds in every test run. `FRESH`, the default number of fresh seeds, is 0 so that the
 /// result does not depend on the commit hash.
 const SEEDS: u64 = 60;
@@ -42,15 +42,15 @@ fn settings(seed: u64) -> Settings {
 fn run(seed: u64) -> Outcome {
     let mut world = World::new(seed, settings(seed));
     let played = catch_unwind(AssertUnwindSafe(|| {
-        let end = START + DISTURBED_MS;
+        let end = START + FAULT_PHASE_MS;
         for until in (START..=end).step_by(1_000) {
             world.run_until(until);
             world.check_replicas(false);
         }
         world.calm();
-        world.run_until_whole(end + CALM_MAX_MS);
+        world.run_until_recovered(end + RECOVERY_MAX_MS);
         world.streams.iter_mut().for_each(|stream| stream.produce(1, end));
-        world.run_until_whole(end + 2 * CALM_MAX_MS);
+        world.run_until_recovered(end + 2 * RECOVERY_MAX_MS);
         world.check_replicas(true);
         world.check_transactions();
         world.check_deliveries();
@@ -88,10 +88,10 @@ fn run_on_all_cores(seeds: impl Iterator<Item = u64> + Send) -> Vec<Outcome> {
 }
 
 impl World {
-    fn run_until_whole(&mut self, deadline: i64) {
+    fn run_until_recovered(&mut self, deadline: i64) {
         loop {
             self.run_until(self.now + 100);
-            match self.what_lacks() {
+            match self.unrecovered_reason() {
                 None => return,
                 Some(lacks) => assert!(self.now < deadline, "without faults, and still {lacks}"),
             }
@@ -99,7 +99,7 @@ impl World {
     }
 
     /// Returns the reason the cluster has not fully recovered yet, if any.
-    fn what_lacks(&self) -> Option<String> {
+    fn unrecovered_reason(&self) -> Option<String> {
         if let Some(node) = self.nodes.iter().find(|node| !node.process.as_ref().is_some_and(|it| it.is_live))
         {
             return Some(format!("node {} is not there", node.id));
@@ -126,7 +126,7 @@ impl World {
         if let Some(committer) = self.committers.iter().find(|committer| !committer.is_sure) {
             return Some(format!("{committer:?} has no answer"));
         }
-        if let Some(lacks) = self.what_is_not_shared() {
+        if let Some(lacks) = self.undelivered_reason() {
             return Some(lacks);
         }
         let waits =
@@ -137,7 +137,7 @@ impl World {
 
 impl World {
     /// Describes a partition with records that may still be delivered to the share group.
-    fn what_is_not_shared(&self) -> Option<String> {
+    fn undelivered_reason(&self) -> Option<String> {
         let topic = self.oracle.image().topic(TRANSACTED)?;
         (0..).zip(&topic.partitions).find_map(|(index, partition)| {
             let leader = &self.nodes[partition.leader?.0 as usize];

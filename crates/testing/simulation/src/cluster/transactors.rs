@@ -100,7 +100,7 @@ impl Transactor {
     }
 
     /// Restarts as a new producer instance.
-    fn begin_anew(&mut self) {
+    fn reinitialize(&mut self) {
         self.end(Fate::Unknown);
         (self.producer, self.step, self.asked) = (None, Step::Init, None);
     }
@@ -132,8 +132,8 @@ impl World {
         }
         let now = self.now;
         for client in 0..self.transactors.len() {
-            let starts = !self.is_calm && self.chance.one_in(4);
-            let is_commit = !self.chance.one_in(4);
+            let starts = !self.faults_stopped && self.rng.one_in(4);
+            let is_commit = !self.rng.one_in(4);
             let transactor = &mut self.transactors[client];
             let is_waiting = transactor.asked.is_some_and(|(_, since)| now - since < REQUEST_TIMEOUT_MS);
             match transactor.step {
@@ -154,7 +154,7 @@ impl World {
     }
 
     fn ask_coordinator(&mut self, client: usize) {
-        let asked = self.chance.below(self.nodes.len());
+        let asked = self.rng.below(self.nodes.len());
         let Some(topic) = self.oracle.image().topic(TRANSACTION_STATE).map(|topic| topic.id) else { return };
         let transactor = &self.transactors[client];
         let Some(leader) = self.known_leader(asked, (topic, transactor.partition)) else { return };
@@ -199,7 +199,7 @@ impl World {
             {
                 let what = format_args!("{} failed to end a transaction: {error}", transactor.id);
                 self.trace.note(now, what);
-                transactor.begin_anew();
+                transactor.reinitialize();
             }
             // Retry shortly.
             _ => transactor.asked = Some((0, now - REQUEST_TIMEOUT_MS + 50)),
@@ -207,7 +207,7 @@ impl World {
     }
 
     fn write(&mut self, client: usize, topic: model::Uuid) {
-        let asked = self.chance.below(self.nodes.len());
+        let asked = self.rng.below(self.nodes.len());
         let now = self.now;
         for index in 0..self.transactors[client].writes.len() {
             let key = (topic, self.transactors[client].writes[index].partition);
@@ -244,7 +244,7 @@ impl World {
         };
         match produced {
             Produced::At(_) => write.is_done = true,
-            Produced::Fenced if write.attempt == attempt => transactor.begin_anew(),
+            Produced::Fenced if write.attempt == attempt => transactor.reinitialize(),
             Produced::Failed | Produced::OutOfOrder if write.attempt == attempt => write.sent_at = None,
             _ => {}
         }
@@ -262,10 +262,10 @@ impl World {
         let Reply::Transactor { client, .. } = to else { return Some(batch) };
         let header = BatchHeader::parse(&batch).unwrap();
         let number = self.next_number();
-        let place = self.place(node);
+        let process_id = self.process_id(node);
         let process = self.process(node);
         let partition = process.partition(key)?;
-        let guard = match partition.begin_verification(&header, true, super::chance::clock()) {
+        let guard = match partition.begin_verification(&header, true, super::rng::clock()) {
             Ok(Some(guard)) => guard,
             // Either no verification is needed, or the append will fail anyway.
             Ok(None) | Err(_) => return Some(batch),
@@ -283,9 +283,9 @@ impl World {
         self.process(node).unverified.push(Unverified { number, guard, key, batch, to });
         if let Some(leader) = leader {
             let asker = Asker::Leader { number };
-            let to = self.place(leader);
+            let to = self.process_id(leader);
             let message = Message::Coordinate { partition: coordinating, request: Box::new(request), asker };
-            self.send(place, to, message);
+            self.send(process_id, to, message);
         }
         None
     }
@@ -306,12 +306,7 @@ impl World {
         if code == ErrorCode::None || is_fenced {
             let producer_id = BatchHeader::parse(&batch).unwrap().producer_id;
             if let Some(partition) = process.partition(key) {
-                partition.end_verification(
-                    producer_id,
-                    guard,
-                    code == ErrorCode::None,
-                    super::chance::clock(),
-                );
+                partition.end_verification(producer_id, guard, code == ErrorCode::None, super::rng::clock());
             }
         }
         match code {
@@ -322,16 +317,16 @@ impl World {
     }
 
     pub(super) fn send_from_client(&mut self, node: usize, message: Message) {
-        let is_lost = !self.is_calm && self.chance.one_in(50);
+        let is_lost = !self.faults_stopped && self.rng.one_in(50);
         if is_lost {
             return;
         }
-        let to = self.place(node);
-        if !self.is_calm && self.chance.one_in(60) {
-            let delay = self.chance.between(5, 2_000);
+        let to = self.process_id(node);
+        if !self.faults_stopped && self.rng.one_in(60) {
+            let delay = self.rng.between(5, 2_000);
             self.after(delay, Event::Message { from: to, to, message: message.clone() });
         }
-        let delay = self.chance.between(1, 5);
+        let delay = self.rng.between(1, 5);
         self.after(delay, Event::Message { from: to, to, message });
     }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use controller::{
-    BrokerHeartbeat, BrokerRegistration, DirectoryAssignment, HeartbeatAnswer, IsrChange, IsrChanged,
+    BrokerHeartbeat, BrokerRegistration, DirectoryAssignment, HeartbeatReply, IsrChange, IsrChanged,
 };
 use coordinator::group::GroupRequest;
 use coordinator::share::{ShareRequest, ShareResponse};
@@ -11,7 +11,7 @@ use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Top
 use replication::fetcher::Answer;
 use replication::follower::FetchPosition;
 
-use super::sharers::SharerAsks;
+use super::sharers::SharerRequest;
 
 pub(super) type PartitionKey = (Uuid, i32);
 
@@ -49,7 +49,7 @@ pub(super) enum Message {
     Register(BrokerRegistration),
     Registered(Result<BrokerEpoch, ApiError>),
     Heartbeat(BrokerHeartbeat),
-    HeartbeatAnswer(Result<HeartbeatAnswer, ApiError>),
+    HeartbeatReply(Result<HeartbeatReply, ApiError>),
     /// The directories in which the broker has placed its replicas. There is no response.
     Placed {
         broker: BrokerId,
@@ -110,7 +110,7 @@ pub(super) enum Message {
     /// A share group member's request for a partition of the topic that it reads.
     Share {
         partition: i32,
-        asks: SharerAsks,
+        asks: SharerRequest,
         client: usize,
         number: u64,
     },

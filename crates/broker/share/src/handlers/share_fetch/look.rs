@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use coordinator::share_partition::Wish;
+use coordinator::share_partition::AcquireOptions;
 use model::ErrorCode;
 use parking_lot::Mutex;
 use protocol::messages::share_fetch::ShareFetchRequest;
@@ -39,7 +39,7 @@ pub(super) struct Looking {
 
 #[derive(Debug)]
 struct Limits {
-    wish: Wish,
+    wish: AcquireOptions,
     bytes_max: usize,
     bytes_min: usize,
     may_wait: bool,
@@ -124,7 +124,10 @@ impl Looking {
         }
         while let Some((key, partition)) = self.partitions.get(self.next) {
             let (key, partition) = (*key, Arc::clone(partition));
-            let wish = Wish { records_max: self.limits.wish.records_max - self.records, ..self.limits.wish };
+            let wish = AcquireOptions {
+                records_max: self.limits.wish.records_max - self.records,
+                ..self.limits.wish
+            };
             let bytes_left = self.limits.bytes_max.saturating_sub(self.bytes);
             if wish.records_max <= 0 || bytes_left == 0 {
                 partition.pass_on();

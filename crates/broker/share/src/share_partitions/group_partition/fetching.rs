@@ -5,7 +5,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use coordinator::share_partition::{Fetched, Wish};
+use coordinator::share_partition::{AcquireOptions, Fetched};
 use model::{ErrorCode, LeaderEpoch, Offset};
 use node::clock;
 use replication::{PartitionError, PartitionRead, ReadRequest};
@@ -25,7 +25,7 @@ const READS_MAX: u32 = 4;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Asked<'a> {
     pub member_id: &'a Arc<str>,
-    pub wish: Wish,
+    pub wish: AcquireOptions,
     pub bytes_max: usize,
     /// Whether the first batch is read even if it exceeds `bytes_max`.
     pub needs_one_batch: bool,

@@ -28,7 +28,7 @@ fn read(batches: &[&[MetadataRecord]]) -> (Vec<(i64, Vec<i16>)>, Translation) {
         for entry in entries {
             assert_eq!((entry.offset, entry.epoch, entry.time), (next, LeaderEpoch(2), Millis(7)));
             next.0 += 1;
-            if let Meaning::Records(records) = entry.meaning {
+            if let EntryPayloadKind::Records(records) = entry.meaning {
                 let level = |record: &MetadataRecord| match record {
                     MetadataRecord::FeatureLevel(level) => level.feature_level,
                     other => panic!("{other:?}"),
@@ -41,7 +41,7 @@ fn read(batches: &[&[MetadataRecord]]) -> (Vec<(i64, Vec<i16>)>, Translation) {
 }
 
 #[test]
-fn the_records_of_a_batch_count_together_at_its_last_offset() {
+fn batch_applies_atomically_at_its_last_offset() {
     let no_op = || MetadataRecord::NoOp(NoOpRecord::default());
     let controller = || MetadataRecord::RegisterController(RegisterControllerRecord::default());
     let (found, _) = read(&[
@@ -54,7 +54,7 @@ fn the_records_of_a_batch_count_together_at_its_last_offset() {
 }
 
 #[test]
-fn a_transaction_counts_when_it_ends_and_not_at_all_without_an_end() {
+fn transaction_applies_only_when_it_ends() {
     let begin = || MetadataRecord::BeginTransaction(BeginTransactionRecord::default());
     let end = || MetadataRecord::EndTransaction(EndTransactionRecord::default());
     let abort = || MetadataRecord::AbortTransaction(AbortTransactionRecord::default());
@@ -70,7 +70,7 @@ fn a_transaction_counts_when_it_ends_and_not_at_all_without_an_end() {
 }
 
 #[test]
-fn a_record_that_is_not_known_is_named() {
+fn unknown_records_are_reported() {
     let mut batch = BatchBuilder::new();
     for value in [[1, 99, 0], [1, 99, 0], [1, 29, 0], [1, 20, 9]] {
         batch.push(7, None, Some(&value), &[]);
@@ -91,7 +91,7 @@ fn a_record_that_is_not_known_is_named() {
 }
 
 #[test]
-fn an_offset_that_nobody_checks_may_be_the_last_there_is() {
+fn unchecked_maximum_offset_does_not_overflow() {
     let mut batch = BatchBuilder::new().with_base_offset(Offset(i64::MAX));
     for level in 0..2 {
         batch.push(7, None, Some(&MetadataRecord::encode_all(&[feature("a", level)]).unwrap()), &[]);

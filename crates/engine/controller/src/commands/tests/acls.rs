@@ -34,7 +34,7 @@ fn create(image: &mut MetadataImage, wanted: &[AccessControlEntryRecord]) -> Vec
 }
 
 #[test]
-fn an_acl_is_there_once_until_a_filter_deletes_it() {
+fn acl_is_stored_once_until_a_filter_deletes_it() {
     let mut image = MetadataImage::default();
     let all_well = vec![Ok(()); 3];
     assert_eq!(create(&mut image, &[acl("t", "*"), acl("t", "*"), acl("u", "h")]), all_well);
@@ -49,7 +49,7 @@ fn an_acl_is_there_once_until_a_filter_deletes_it() {
 }
 
 #[test]
-fn what_is_no_acl_is_refused_in_kafkas_words() {
+fn invalid_acls_get_kafkas_error_messages() {
     let mut image = MetadataImage::default();
     let wrong = [
         AccessControlEntryRecord { resource_type: 1, ..acl("t", "*") },

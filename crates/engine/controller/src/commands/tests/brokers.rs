@@ -44,7 +44,7 @@ impl World {
             level: 30,
             upgrade_type: Some(UpgradeType::Upgrade),
         };
-        let here = update_features::Here {
+        let here = update_features::LocalController {
             node_id: BrokerId(1),
             kraft_version: 0,
             levels: metadata::FeatureLevels::Final,
@@ -90,7 +90,7 @@ impl World {
 }
 
 #[test]
-fn the_partitions_of_a_silent_broker_are_led_by_others() {
+fn fenced_broker_loses_its_leaderships() {
     let mut world = World::of("t", &[1, 2, 3]);
     assert_eq!(world.state(), "1/0 isr 1,2,3 elr  last ");
     world.silent(&[3]);
@@ -106,7 +106,7 @@ fn the_partitions_of_a_silent_broker_are_led_by_others() {
 }
 
 #[test]
-fn brokers_that_fall_silent_together_do_not_follow_each_other() {
+fn brokers_fenced_together_do_not_succeed_each_other() {
     let mut world = World::of("t", &[1, 2, 3]);
     world.silent(&[1, 2]);
     assert_eq!(world.state(), "3/1 isr 3 elr  last ");
@@ -116,7 +116,7 @@ fn brokers_that_fall_silent_together_do_not_follow_each_other() {
 }
 
 #[test]
-fn a_broker_that_stops_gives_its_leadership_away_before_it_is_gone() {
+fn controlled_shutdown_hands_over_leadership() {
     let mut world = World::of("t", &[1, 2]);
     world.stops(1);
     assert_eq!(world.state(), "2/1 isr 2 elr  last ");
@@ -130,7 +130,7 @@ fn a_broker_that_stops_gives_its_leadership_away_before_it_is_gone() {
 }
 
 #[test]
-fn below_the_minimum_who_leaves_the_isr_stays_eligible() {
+fn replica_leaving_isr_below_min_isr_stays_eligible() {
     let mut world = World::with_elr("min2", &[1, 2, 3]);
     world.silent(&[3]);
     assert_eq!(world.state(), "1/0 isr 1,2 elr  last ", "two are enough");
@@ -145,7 +145,7 @@ fn below_the_minimum_who_leaves_the_isr_stays_eligible() {
 }
 
 #[test]
-fn who_may_have_lost_its_page_cache_is_not_eligible_any_more() {
+fn unclean_shutdown_removes_replica_from_elr() {
     let mut world = World::with_elr("cached-min2", &[1, 2]);
     world.silent(&[2]);
     world.silent(&[1]);
@@ -170,7 +170,7 @@ fn acknowledgements_that_were_on_disk_survive_an_unclean_stop() {
 }
 
 #[test]
-fn a_restart_before_anybody_noticed_moves_leadership_at_once() {
+fn restart_before_fencing_moves_leadership_immediately() {
     let mut world = World::of("cached", &[1, 2]);
     world.restarts(1, None);
     assert_eq!(world.state(), "2/1 isr 2 elr  last ");
@@ -182,7 +182,7 @@ fn a_restart_before_anybody_noticed_moves_leadership_at_once() {
 }
 
 #[test]
-fn a_broker_with_the_controller_in_it_leads_on_with_a_new_epoch() {
+fn combined_node_keeps_leadership_with_a_new_epoch() {
     let mut world = World::of("t", &[1, 2]);
     world.register(&broker(1, 50, None)).unwrap();
     assert_eq!(world.state(), "1/1 isr 1,2 elr  last ");
@@ -198,7 +198,7 @@ fn a_broker_with_the_controller_in_it_leads_on_with_a_new_epoch() {
 }
 
 #[test]
-fn the_last_member_of_an_isr_leads_on_whatever_it_may_have_lost() {
+fn last_isr_member_keeps_leadership_after_unclean_shutdown() {
     let mut world = World::of("cached", &[1, 2]);
     world.silent(&[2]);
     // The broker shares its process with the controller, so it does not start fenced.
@@ -211,7 +211,7 @@ fn the_last_member_of_an_isr_leads_on_whatever_it_may_have_lost() {
 }
 
 #[test]
-fn a_registration_that_comes_twice_is_one() {
+fn repeated_registration_is_idempotent() {
     let mut world = World::with_brokers(&[None, None]);
     let epoch = world.register(&broker(2, 99, None)).unwrap();
     assert_eq!(world.register(&broker(2, 99, None)), Ok(epoch));
@@ -231,7 +231,7 @@ fn unclean_elections_happen_where_the_topic_allows_them() {
 }
 
 #[test]
-fn leadership_returns_to_who_is_preferred() {
+fn leadership_returns_to_the_preferred_replica() {
     let mut world = World::of("t", &[1, 2]);
     world.silent(&[1]);
     world.catches_up(1);
@@ -262,7 +262,7 @@ impl World {
 }
 
 #[test]
-fn a_move_is_over_when_the_new_replicas_are_in_sync() {
+fn reassignment_completes_when_new_replicas_are_in_sync() {
     let mut world = World::of("t", &[1, 2]);
     let target = crate::Reassignment {
         topic: "t".into(),
@@ -280,7 +280,7 @@ fn a_move_is_over_when_the_new_replicas_are_in_sync() {
 }
 
 #[test]
-fn registrations_that_do_not_fit_are_refused() {
+fn invalid_registrations_are_rejected() {
     let mut world = World::with_brokers(&[None, None]);
     let refused = |result: Result<BrokerEpoch, ApiError>| result.unwrap_err().code;
     let moved = BrokerRegistration { id: BrokerId(3), ..broker(2, 9, None) };
@@ -328,7 +328,7 @@ fn topics_are_created_while_a_broker_is_away() {
 }
 
 #[test]
-fn who_is_forgotten_leaves_no_trace() {
+fn unregistered_broker_leaves_no_trace() {
     let mut world = World::with_elr("min2", &[1, 2]);
     world.silent(&[2]);
     assert_eq!(world.state(), "1/0 isr 1 elr 2 last ");
@@ -380,7 +380,7 @@ fn internal_topics_stay_where_an_operator_has_moved_them() {
 }
 
 #[test]
-fn the_minimum_is_the_clusters_where_eligible_replicas_are_kept() {
+fn min_isr_is_cluster_wide_when_elr_is_enabled() {
     let mut world = World::with_elr("min2", &[1, 2]);
     let cluster = ConfigResource::default_broker();
     let minimum = |world: &World| {

@@ -191,14 +191,14 @@ fn run(name: &'static str, keeps_eligible: bool) -> usize {
 }
 
 #[test]
-fn what_is_fsynced_before_it_is_committed_is_never_lost() {
+fn records_fsynced_before_commit_are_never_lost() {
     assert_eq!(run("t", false), 0);
     assert_eq!(run("min2", false), 0);
     assert_eq!(run("min2", true), 0);
 }
 
 #[test]
-fn what_was_in_the_page_cache_is_lost_only_where_the_partition_says_so() {
+fn unflushed_records_are_lost_only_when_the_partition_shows_it() {
     let losses = run("cached-min2", true);
     assert!(losses > 0, "the test would notice");
 }

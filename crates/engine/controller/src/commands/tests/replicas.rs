@@ -55,7 +55,7 @@ fn world(replicas: &[i32]) -> World {
 }
 
 #[test]
-fn a_move_adds_first_and_can_be_taken_back() {
+fn reassignment_adds_replicas_first_and_can_be_cancelled() {
     let mut world = world(&[1]);
     world.reassign(Some(&[2]), true).unwrap();
     assert_eq!(world.shown(), "2,1 +2 -1 isr 1 leader 1");
@@ -66,7 +66,7 @@ fn a_move_adds_first_and_can_be_taken_back() {
 }
 
 #[test]
-fn a_move_that_needs_no_copy_is_over_at_once() {
+fn reassignment_without_new_replicas_completes_immediately() {
     let mut world = world(&[1, 2]);
     world.reassign(Some(&[2]), true).unwrap();
     assert_eq!(world.shown(), "2 + - isr 2 leader 2");
@@ -75,7 +75,7 @@ fn a_move_that_needs_no_copy_is_over_at_once() {
 }
 
 #[test]
-fn the_first_replica_becomes_the_leader_if_it_can() {
+fn preferred_election_picks_the_first_replica_if_possible() {
     let mut world = world(&[1, 2]);
     assert_eq!(world.elect(ElectionType::Preferred), Err(ErrorCode::ElectionNotNeeded));
     world.reassign(Some(&[2, 1]), true).unwrap();
@@ -87,7 +87,7 @@ fn the_first_replica_becomes_the_leader_if_it_can() {
 }
 
 #[test]
-fn a_partition_without_a_leader_gets_one_that_may_have_lost_records() {
+fn unclean_election_gives_a_leaderless_partition_a_leader() {
     let mut world = world(&[1, 2]);
     world.reassign(Some(&[1]), true).unwrap();
     world.reassign(Some(&[1, 2]), true).unwrap();
@@ -100,7 +100,7 @@ fn a_partition_without_a_leader_gets_one_that_may_have_lost_records() {
 }
 
 #[test]
-fn who_is_unregistered_leaves_its_partitions() {
+fn unregistered_broker_leaves_its_partitions() {
     let mut world = world(&[1, 2]);
     world.run(|image| unregister_broker::decide(image, &TestRules, BrokerId(1))).unwrap();
     assert_eq!(world.shown(), "1,2 + - isr 2 leader 2");

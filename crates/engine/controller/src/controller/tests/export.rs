@@ -43,7 +43,7 @@ fn checkpoint(dir: &str, id: SnapshotId) -> String {
 }
 
 #[tokio::test]
-async fn kafka_gets_a_snapshot_of_all_that_was_decided_and_a_term_that_nobody_voted_in() {
+async fn export_writes_a_full_snapshot_and_an_unused_term() {
     let (fs, image) = stopped().await;
     let export = read(&fs).unwrap().unwrap();
     assert_eq!(export.id().end_offset, Offset(image.offset().0 + 1));
@@ -73,11 +73,11 @@ async fn kafka_gets_a_snapshot_of_all_that_was_decided_and_a_term_that_nobody_vo
         state.starts_with(&format!("{{\"leaderId\":-1,\"leaderEpoch\":{epoch},\"votedId\":-1,")),
         "{state}"
     );
-    assert!(matches!(read(&fs), Err(ExportError::OfKafka(_))));
+    assert!(matches!(read(&fs), Err(ExportError::AlreadyKafkaFormat(_))));
 }
 
 #[tokio::test]
-async fn a_crash_at_any_moment_leaves_what_one_of_the_two_programs_starts_on() {
+async fn crash_during_export_leaves_a_log_for_ottla_or_kafka() {
     let (fs, image) = stopped().await;
     fs.sync_all();
     let export = read(&fs).unwrap().unwrap();
@@ -100,7 +100,7 @@ async fn a_crash_at_any_moment_leaves_what_one_of_the_two_programs_starts_on() {
 }
 
 #[tokio::test]
-async fn a_controller_takes_the_snapshot_of_another_unless_it_has_more_itself() {
+async fn export_accepts_another_controllers_snapshot_unless_it_is_older() {
     let (fs, _) = stopped().await;
     let export = read(&fs).unwrap().unwrap();
     fs.create_dir_all(Path::new("/copy")).unwrap();
@@ -120,7 +120,7 @@ async fn a_controller_takes_the_snapshot_of_another_unless_it_has_more_itself() 
 }
 
 #[tokio::test]
-async fn a_topic_that_is_coming_back_is_not_left_to_kafka() {
+async fn export_is_refused_while_a_topic_is_being_restored() {
     let fs = SimFs::new();
     let (controller, ..) = start_on(Arc::new(fs.clone()), Path::new("/d")).await;
     let created = controller.create_topics(vec![NewTopic::with_defaults("kept".into())], false).await;

@@ -9,7 +9,9 @@ use model::Offset;
 use protocol::quorum::{QuorumRequest, QuorumResponse};
 
 use super::*;
-use crate::{BoxFuture, QuorumConnection, QuorumTransport, QuorumUnreachable, SnapshotId, SnapshotRefusal};
+use crate::{
+    BoxFuture, FetchSnapshotError, QuorumConnection, QuorumTransport, QuorumUnreachable, SnapshotId,
+};
 
 /// Minimal limits, which produce many snapshots.
 const MANY: SnapshotOptions = SnapshotOptions {
@@ -49,7 +51,7 @@ fn log_start(controller: &Controller) -> Offset {
 }
 
 #[tokio::test]
-async fn a_restart_finds_everything_though_the_log_was_cut() {
+async fn restart_recovers_everything_after_the_log_was_purged() {
     let dir = tempfile::tempdir().unwrap();
     let mut topics = 0;
     for _ in 0..3 {
@@ -70,7 +72,7 @@ async fn a_restart_finds_everything_though_the_log_was_cut() {
 }
 
 #[tokio::test]
-async fn without_its_quorum_state_a_log_that_was_cut_has_everything() {
+async fn purged_log_recovers_without_quorum_state() {
     let dir = tempfile::tempdir().unwrap();
     let small_segments = SnapshotOptions { segment_bytes: 1000, ..MANY };
     for round in 0..3 {
@@ -89,7 +91,7 @@ async fn without_its_quorum_state_a_log_that_was_cut_has_everything() {
 }
 
 #[tokio::test]
-async fn a_damaged_snapshot_is_done_without_if_there_is_an_older_one() {
+async fn corrupt_snapshot_falls_back_to_an_older_one() {
     let dir = tempfile::tempdir().unwrap();
     let keeps_all = SnapshotOptions { retention_bytes: -1, ..MANY };
     let (controller, ..) = start_with(Arc::new(RealFs::default()), dir.path(), keeps_all).await;
@@ -129,7 +131,7 @@ async fn run_with_until_cut(options: SnapshotOptions, dir: &Path, topics: std::o
 }
 
 #[tokio::test]
-async fn a_lost_snapshot_is_named_and_that_of_another_controller_takes_its_place() {
+async fn lost_snapshot_is_reported_and_can_be_copied_from_a_peer() {
     let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     run_until_cut(dir.path(), 0..40).await;
     let (here, there) = (dir.path().join("__cluster_metadata-0"), other.path().join("__cluster_metadata-0"));
@@ -144,7 +146,8 @@ async fn a_lost_snapshot_is_named_and_that_of_another_controller_takes_its_place
         fs::write(path, b"nothing").unwrap();
     }
     let options = options(Arc::new(RealFs::default()), dir.path());
-    let error = Controller::start(options, Arc::new(Seen::default())).await.unwrap_err().to_string();
+    let error =
+        Controller::start(options, Arc::new(RecordingPublisher::default())).await.unwrap_err().to_string();
     assert!(
         error.contains("the log begins at offset") && error.contains("the snapshot is truncated"),
         "{error}"
@@ -160,7 +163,7 @@ async fn a_lost_snapshot_is_named_and_that_of_another_controller_takes_its_place
 }
 
 #[tokio::test]
-async fn a_power_cut_at_any_moment_leaves_a_snapshot_and_the_log_behind_it() {
+async fn power_cut_leaves_a_snapshot_and_the_log_after_it() {
     let dir = Path::new("/data");
     let disk = SimFs::new();
     disk.create_dir_all(dir).unwrap();
@@ -239,7 +242,7 @@ impl Wires {
         let directory_id = Uuid([u8::try_from(id).unwrap(); 16]);
         let options =
             ControllerOptions { node_id: BrokerId(id), directory_id, quorum, snapshots: MANY, ..base };
-        let controller = Controller::start(options, Arc::new(Seen::default())).await.unwrap();
+        let controller = Controller::start(options, Arc::new(RecordingPublisher::default())).await.unwrap();
         self.0.lock().insert(BrokerId(id), controller.clone());
         controller
     }
@@ -265,7 +268,7 @@ fn broker(id: i32) -> BrokerRegistration {
 }
 
 #[tokio::test]
-async fn a_controller_and_an_observer_that_were_away_for_long_begin_with_a_snapshot() {
+async fn lagging_controller_and_observer_catch_up_from_a_snapshot() {
     let dir = tempfile::tempdir().unwrap();
     let wires = Wires::default();
     for id in 1..=3 {
@@ -287,7 +290,7 @@ async fn a_controller_and_an_observer_that_were_away_for_long_begin_with_a_snaps
     until("its log begins with the snapshot", || log_start(&back) > last_seen).await;
 
     let base = options(Arc::new(RealFs::default()), dir.path());
-    let observer = Controller::observer(base, Arc::new(Seen::default()));
+    let observer = Controller::observer(base, Arc::new(RecordingPublisher::default()));
     let fetched = active.fetch_metadata((BrokerId(7), Uuid::ZERO), Offset(0), 1 << 20).unwrap().unwrap();
     assert!(fetched.batches.is_empty());
     let id = fetched.snapshot.unwrap();
@@ -298,7 +301,7 @@ async fn a_controller_and_an_observer_that_were_away_for_long_begin_with_a_snaps
         snapshot.push(&piece.bytes).unwrap();
         if snapshot.position() == piece.size_bytes {
             let behind = active.fetch_snapshot(id, position + 777, 777).unwrap_err();
-            assert!(matches!(behind, SnapshotRefusal::PositionOutOfRange), "{behind:?}");
+            assert!(matches!(behind, FetchSnapshotError::PositionOutOfRange), "{behind:?}");
             break;
         }
     }
@@ -310,7 +313,7 @@ async fn a_controller_and_an_observer_that_were_away_for_long_begin_with_a_snaps
     observer.apply_fetched(&rest.batches).unwrap();
     assert_eq!(observer.image(), active.image());
     let other = SnapshotId { end_offset: Offset(1), ..id };
-    assert!(matches!(active.fetch_snapshot(other, 0, 1), Err(SnapshotRefusal::NotFound)));
+    assert!(matches!(active.fetch_snapshot(other, 0, 1), Err(FetchSnapshotError::NotFound)));
     let controllers = std::mem::take(&mut *wires.0.lock());
     for controller in controllers.into_values() {
         controller.shutdown().await;

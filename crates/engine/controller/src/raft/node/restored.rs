@@ -34,7 +34,7 @@ pub(super) fn load(options: &NodeOptions, log: &LogStore, files: &SnapshotFiles)
     let snapshot = files.load_newest(&options.cluster_id, log.start())?;
     let mut start = StartState { key, snapshot, lost_entries: 0 };
     if let Some(committed) = log.missing_commit(start.snapshot.as_ref().map(|(id, _)| *id)) {
-        match LastState::add_up(log, files, &options.cluster_id)? {
+        match LastState::replay_entries(log, files, &options.cluster_id)? {
             Some(state) if state.voters.iter().map(key_of).eq([key]) => {
                 write_snapshot(files, &state, key, (options.clock)())?;
                 start.snapshot = files.load_newest(&options.cluster_id, log.start())?;

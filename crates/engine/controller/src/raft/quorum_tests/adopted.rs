@@ -47,7 +47,7 @@ fn topics(node: &RaftNode) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn controllers_of_kafka_agree_on_what_a_majority_had_whatever_their_logs_end_in() {
+async fn adopted_controllers_keep_majority_entries_despite_divergent_tails() {
     // Controller 1 led, wrote an entry that was never replicated, and was partitioned. The others continued
     // without it.
     let cut_off: Tail = |kafka| kafka.write(&topic("nowhere"));

@@ -60,10 +60,10 @@ impl<'a> SnapshotBatches<'a> {
         let mut header =
             SnapshotHeaderRecord { last_contained_log_timestamp: time.0, ..SnapshotHeaderRecord::default() };
         if let Some(entry) = voters.log_id() {
-            let mut place = BytesMut::new();
-            place.put_u64(term(entry));
-            place.put_u64(entry.index());
-            header.unknown_tags.push(VOTERS_ENTRY_TAG, place.freeze());
+            let mut raw_position = BytesMut::new();
+            raw_position.put_u64(term(entry));
+            raw_position.put_u64(entry.index());
+            header.unknown_tags.push(VOTERS_ENTRY_TAG, raw_position.freeze());
         }
         let header = vec![
             (ControlRecordType::SnapshotHeader, header.to_bytes(0).map_err(invalid)?),
@@ -256,13 +256,13 @@ impl SnapshotReader {
     }
 }
 
-fn voters_entry(place: &Bytes) -> io::Result<LogId> {
-    let mut place = &place[..];
-    if place.len() < 16 {
+fn voters_entry(raw_position: &Bytes) -> io::Result<LogId> {
+    let mut raw_position = &raw_position[..];
+    if raw_position.len() < 16 {
         return Err(damaged("truncated log id in the voters record"));
     }
-    let term = i32::try_from(place.get_u64()).map_err(invalid)?;
-    log_id(LeaderEpoch(term), i64::try_from(place.get_u64()).map_err(invalid)?)
+    let term = i32::try_from(raw_position.get_u64()).map_err(invalid)?;
+    log_id(LeaderEpoch(term), i64::try_from(raw_position.get_u64()).map_err(invalid)?)
 }
 
 fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {

@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_goes_when_there_is_too_much_or_it_is_too_old() {
+    fn oldest_snapshot_is_removed_by_size_or_age() {
         let start = |times: &[i64], log_bytes, now| {
             OPTIONS.next_start(&snapshots(times), log_bytes, Millis(now)).map(|id| id.end_offset.0)
         };

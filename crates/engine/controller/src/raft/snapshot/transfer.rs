@@ -18,7 +18,7 @@ use crate::raft::messages::{id_from_wire, id_to_wire, vote_from_wire, vote_to_wi
 use crate::raft::types::{LogId, Meta, Vote};
 
 /// An encoded chunk, and whether it is the last.
-pub(in crate::raft) struct Piece {
+pub(in crate::raft) struct Chunk {
     pub(in crate::raft) body: Bytes,
     pub(in crate::raft) is_last: bool,
 }
@@ -27,7 +27,7 @@ pub(in crate::raft) struct Piece {
 pub(in crate::raft) fn pieces<'a>(
     vote: &'a Vote,
     snapshot: &'a StateSnapshot,
-) -> io::Result<impl Iterator<Item = io::Result<Piece>> + Send + 'a> {
+) -> io::Result<impl Iterator<Item = io::Result<Chunk>> + Send + 'a> {
     let last =
         snapshot.meta.last_log_id.ok_or_else(|| io::Error::other("the snapshot has no last log id"))?;
     let id =
@@ -48,7 +48,7 @@ pub(in crate::raft) fn pieces<'a>(
                 ..wire::SnapshotRequest::default()
             };
             position += i64::try_from(len).map_err(io::Error::other)?;
-            Ok(Piece { body: message.to_bytes(0).map_err(io::Error::other)?, is_last })
+            Ok(Chunk { body: message.to_bytes(0).map_err(io::Error::other)?, is_last })
         });
         Some(piece)
     }))
@@ -61,10 +61,10 @@ pub(in crate::raft) fn answer_from_wire(body: Bytes) -> io::Result<SnapshotRespo
 
 /// The snapshot that this voter is receiving.
 #[derive(Debug, Default)]
-pub(in crate::raft) struct Incoming(Mutex<Option<Arriving>>);
+pub(in crate::raft) struct Incoming(Mutex<Option<PartialSnapshot>>);
 
 #[derive(Debug)]
-struct Arriving {
+struct PartialSnapshot {
     vote: Vote,
     last: LogId,
     position: i64,
@@ -87,7 +87,7 @@ impl Incoming {
         let mut slot = self.0.lock();
         if piece.position == 0 {
             let reader = SnapshotReader::new(cluster_id, id);
-            *slot = Some(Arriving { vote, last, position: 0, reader });
+            *slot = Some(PartialSnapshot { vote, last, position: 0, reader });
         }
         // The partial snapshot is put back only if this chunk is accepted. Without the chunk it is useless.
         let mut arriving = slot.take().ok_or_else(|| refused("the first chunk is missing"))?;

@@ -40,12 +40,12 @@ pub(in crate::group) fn assign(
             let has = |(_, (topic_id, partition)): &(usize, &(Uuid, i32))| {
                 member.assigned.get(topic_id).is_some_and(|partitions| partitions.contains(partition))
             };
-            partitions.iter().enumerate().filter(has).map(|(place, _)| place).collect()
+            partitions.iter().enumerate().filter(has).map(|(idx, _)| idx).collect()
         };
         let had = subscribers.iter().map(|(_, member)| has(member)).collect();
         for ((member_id, _), has) in subscribers.iter().zip(Shares::new(partitions.len(), had).shared_out()) {
             let Some(of_member) = assigned.get_mut(*member_id) else { continue };
-            for (topic_id, partition) in has.into_iter().filter_map(|place| partitions.get(place)) {
+            for (topic_id, partition) in has.into_iter().filter_map(|idx| partitions.get(idx)) {
                 of_member.entry(*topic_id).or_default().insert(*partition);
             }
         }
@@ -95,13 +95,13 @@ impl Shares {
                 self.members[member].remove(&partition);
             }
         }
-        self.give_out_the_rest();
+        self.assign_remaining();
         self.members
     }
 
     /// Assigns partitions round-robin to members that are below their quota. Stops if a full round assigns
     /// nothing; every partition has at least one reader by then.
-    fn give_out_the_rest(&mut self) {
+    fn assign_remaining(&mut self) {
         let has_room = |member: &usize| self.members[*member].len() < self.quota(*member);
         let mut with_room: Vec<usize> = (0..self.members.len()).filter(has_room).collect();
         let (mut next, mut has_given) = (0, false);

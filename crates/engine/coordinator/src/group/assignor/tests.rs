@@ -37,7 +37,7 @@ fn a_group_without_members_is_assigned_nothing() {
 }
 
 #[test]
-fn a_topic_that_is_not_there_is_left_out() {
+fn missing_topic_is_skipped() {
     let members = Members::from([("a".into(), member(&[1, 2])), ("b".into(), member(&[2]))]);
     for assignor in [Assignor::Uniform, Assignor::Range] {
         let assigned = assignor.assign(&members, &|topic| (topic.as_u128() == 1).then_some(2));
@@ -47,7 +47,7 @@ fn a_topic_that_is_not_there_is_left_out() {
 }
 
 #[test]
-fn whoever_has_one_more_keeps_it() {
+fn member_with_an_extra_partition_keeps_it() {
     let mut members = Members::from([("a".into(), member(&[1])), ("b".into(), member(&[1]))]);
     members.get_mut("b").unwrap().assigned = partitions(&[(1, &[0, 2])]);
     let assigned = Assignor::Uniform.assign(&members, &|_| Some(3));
@@ -56,7 +56,7 @@ fn whoever_has_one_more_keeps_it() {
 }
 
 #[test]
-fn what_two_members_claim_or_what_is_not_there_is_assigned_once_or_not_at_all() {
+fn duplicate_claims_are_assigned_once_and_missing_partitions_never() {
     for topics_of_b in [&[1][..], &[1, 2]] {
         let mut members = Members::from([("a".into(), member(&[1])), ("b".into(), member(topics_of_b))]);
         for spec in members.values_mut() {

@@ -38,11 +38,11 @@ struct Group {
     /// The partition count of each member.
     sizes: Vec<usize>,
     /// Sorted by partitions per subscriber, descending.
-    topics: Vec<Shared>,
+    topics: Vec<TopicOwners>,
 }
 
 /// A topic with its subscribers and partition owners.
-struct Shared {
+struct TopicOwners {
     topic_id: Uuid,
     /// Member indexes, ascending.
     subscribers: Vec<usize>,
@@ -58,9 +58,9 @@ impl Group {
                 subscribers.entry(*topic_id).or_default().push(member);
             }
         }
-        let mut shared: Vec<Shared> = subscribers
+        let mut shared: Vec<TopicOwners> = subscribers
             .into_iter()
-            .map(|(topic_id, subscribers)| Shared {
+            .map(|(topic_id, subscribers)| TopicOwners {
                 topic_id,
                 subscribers,
                 owners: vec![None; topics.0[&topic_id].partitions],

@@ -21,7 +21,7 @@ pub(super) fn assign(
     let (quota_min, mut extra) = (total / members.len().max(1), total % members.len().max(1));
 
     let mut owned = Owned::of(members, topics);
-    let mut unassigned = owned.by_nobody();
+    let mut unassigned = owned.unowned();
     let mut assigned = BTreeMap::new();
     let mut unfilled = Vec::new();
     for (index, (member_id, member)) in members.iter().enumerate() {
@@ -91,7 +91,7 @@ impl Owned {
         self.get_mut(topic_id, partition).is_some_and(std::mem::take)
     }
 
-    fn by_nobody(&self) -> Vec<(Uuid, i32)> {
+    fn unowned(&self) -> Vec<(Uuid, i32)> {
         let topics = self.0.iter();
         let partitions = topics.flat_map(|(topic_id, owned)| {
             owned.iter().enumerate().map(|(partition, is_owned)| (*topic_id, number(partition), *is_owned))

@@ -39,14 +39,14 @@ impl ClassicGroup {
         let id = &self.group_id;
         let count = |is: fn(&Member) -> bool| self.members.values().filter(|member| is(member)).count();
         assert_eq!(self.awaiting_joins, count(Member::is_awaiting_join), "{id}: awaiting joins");
-        assert_eq!(self.owed_syncs, count(|member| member.owes_sync), "{id}: owed syncs");
+        assert_eq!(self.pending_syncs, count(|member| member.is_sync_pending), "{id}: owed syncs");
         assert_eq!(self.static_members.len(), count(Member::is_static), "{id}: static members");
-        let mut speakers: HashMap<Arc<str>, usize> = HashMap::new();
+        let mut protocol_counts: HashMap<Arc<str>, usize> = HashMap::new();
         for protocol in self.members.values().flat_map(|member| &member.protocols) {
-            *speakers.entry(Arc::clone(&protocol.name)).or_default() += 1;
+            *protocol_counts.entry(Arc::clone(&protocol.name)).or_default() += 1;
         }
-        assert_eq!(self.speakers, speakers, "{id}: wrong member counts per protocol");
-        let has_common = self.speakers.values().any(|&count| count == self.members.len());
+        assert_eq!(self.protocol_counts, protocol_counts, "{id}: wrong member counts per protocol");
+        let has_common = self.protocol_counts.values().any(|&count| count == self.members.len());
         assert!(self.members.is_empty() || has_common, "{id}: members without a protocol in common");
     }
 
@@ -58,12 +58,12 @@ impl ClassicGroup {
             "{id}: join deadline does not match state {:?}",
             self.state
         );
-        let owes = self.owed_syncs > 0;
+        let owes = self.pending_syncs > 0;
         assert_eq!(
             self.sync_deadline.is_set(),
             owes,
             "{id}: sync deadline does not match {} pending syncs",
-            self.owed_syncs
+            self.pending_syncs
         );
         match self.state {
             State::Empty => assert!(self.members.is_empty(), "{id} is Empty with members"),

@@ -5,7 +5,7 @@ use crate::group::step::Step;
 use crate::group::timers::{Deadline, Entry, Timer};
 
 impl ClassicGroup {
-    pub(in crate::group) fn entry_came_up(&mut self, step: &mut Step<'_>, entry: &Entry) {
+    pub(in crate::group) fn on_timer(&mut self, step: &mut Step<'_>, entry: &Entry) {
         match &entry.timer {
             Timer::Join => {
                 if self.join_deadline.fires(step.now.monotonic, entry, step.timers) {

@@ -38,9 +38,9 @@ pub(in crate::group) struct ClassicGroup {
     /// Number of members waiting for a JoinGroup response.
     pub(super) awaiting_joins: usize,
     /// Number of members that have yet to send a SyncGroup.
-    pub(super) owed_syncs: usize,
+    pub(super) pending_syncs: usize,
     /// Number of members that support each protocol. Has no zero entries.
-    pub(super) speakers: HashMap<Arc<str>, usize>,
+    pub(super) protocol_counts: HashMap<Arc<str>, usize>,
     pub(super) join_deadline: Deadline,
     pub(super) sync_deadline: Deadline,
     pub(super) initial_delay: InitialDelay,
@@ -73,8 +73,8 @@ impl ClassicGroup {
             static_members: HashMap::new(),
             pending_members: BTreeMap::new(),
             awaiting_joins: 0,
-            owed_syncs: 0,
-            speakers: HashMap::new(),
+            pending_syncs: 0,
+            protocol_counts: HashMap::new(),
             join_deadline: Deadline::default(),
             sync_deadline: Deadline::default(),
             initial_delay: InitialDelay::default(),
@@ -121,7 +121,7 @@ impl ClassicGroup {
 
     /// Returns whether all members support a protocol.
     pub(super) fn is_candidate(&self, protocol_name: &str) -> bool {
-        self.speakers.get(protocol_name).copied().unwrap_or(0) == self.members.len()
+        self.protocol_counts.get(protocol_name).copied().unwrap_or(0) == self.members.len()
     }
 
     /// Returns the protocol that most members prefer among those that all members support.
@@ -158,10 +158,10 @@ impl ClassicGroup {
             self.static_members.insert(Arc::clone(instance_id), Arc::clone(member_id));
         }
         for protocol in &member.protocols {
-            *self.speakers.entry(Arc::clone(&protocol.name)).or_default() += 1;
+            *self.protocol_counts.entry(Arc::clone(&protocol.name)).or_default() += 1;
         }
         self.awaiting_joins += usize::from(member.is_awaiting_join());
-        self.owed_syncs += usize::from(member.owes_sync);
+        self.pending_syncs += usize::from(member.is_sync_pending);
         self.leader.get_or_insert_with(|| Arc::clone(member_id));
         self.pending_members.remove(member_id);
         let before = self.members.insert(Arc::clone(member_id), Box::new(member));
@@ -176,21 +176,21 @@ impl ClassicGroup {
             self.static_members.remove(instance_id);
         }
         for protocol in &member.protocols {
-            self.forget_speaker(&protocol.name);
+            self.uncount_protocols(&protocol.name);
         }
         self.awaiting_joins -= usize::from(member.is_awaiting_join());
-        self.owed_syncs -= usize::from(member.owes_sync);
+        self.pending_syncs -= usize::from(member.is_sync_pending);
         if self.is_leader(member_id) {
             self.leader = self.members.keys().next().cloned();
         }
         Some(member)
     }
 
-    fn forget_speaker(&mut self, protocol_name: &str) {
-        if let Some(count) = self.speakers.get_mut(protocol_name) {
+    fn uncount_protocols(&mut self, protocol_name: &str) {
+        if let Some(count) = self.protocol_counts.get_mut(protocol_name) {
             *count -= 1;
             if *count == 0 {
-                self.speakers.remove(protocol_name);
+                self.protocol_counts.remove(protocol_name);
             }
         }
     }

@@ -15,7 +15,7 @@ impl ClassicGroup {
         if member.generation_or_member_epoch != self.generation_id {
             return ErrorCode::IllegalGeneration;
         }
-        self.heard_of(step, &member.member_id);
+        self.renew_session(step, &member.member_id);
         match self.state {
             State::PreparingRebalance { .. } => ErrorCode::RebalanceInProgress,
             // Also in CompletingRebalance, because members send heartbeats while they wait for their
@@ -26,7 +26,7 @@ impl ClassicGroup {
     }
 
     /// Restarts the session of a member that has shown it is alive.
-    pub(in crate::group) fn heard_of(&mut self, step: &mut Step<'_>, member_id: &str) {
+    pub(in crate::group) fn renew_session(&mut self, step: &mut Step<'_>, member_id: &str) {
         if let Some(member_id) = self.member_key(member_id) {
             self.reset_session(step, &member_id);
         }

@@ -156,7 +156,7 @@ impl ClassicGroup {
             assignment: Bytes::new(),
             waits_for: Waiting::Join(join.ticket),
             is_new: true,
-            owes_sync: false,
+            is_sync_pending: false,
             session,
         };
         self.insert(member_id, member);

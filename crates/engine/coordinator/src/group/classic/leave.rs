@@ -61,7 +61,7 @@ impl ClassicGroup {
 }
 
 /// Builds the LeaveGroup response for a group that does not exist.
-pub(in crate::group) fn nobody_is_there(request: &LeaveGroupRequest) -> LeaveGroupResponse {
+pub(in crate::group) fn unknown_group_response(request: &LeaveGroupRequest) -> LeaveGroupResponse {
     let members = request.members.iter().map(|identity| response(identity, ErrorCode::UnknownMemberId));
     LeaveGroupResponse { members: members.collect(), ..LeaveGroupResponse::default() }
 }

@@ -28,7 +28,7 @@ pub(in crate::group) struct Member {
     /// no heartbeats.
     pub(in crate::group) is_new: bool,
     /// Whether the member has received the current generation but not yet sent its SyncGroup.
-    pub(in crate::group) owes_sync: bool,
+    pub(in crate::group) is_sync_pending: bool,
     pub(in crate::group) session: Deadline,
 }
 

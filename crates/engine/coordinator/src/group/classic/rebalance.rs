@@ -30,7 +30,7 @@ impl ClassicGroup {
         if self.state == State::CompletingRebalance {
             self.refuse_syncs(step, ErrorCode::RebalanceInProgress);
         }
-        self.forget_owed_syncs();
+        self.clear_pending_syncs();
         let is_initial = self.state == State::Empty;
         self.transition_to(State::PreparingRebalance { is_initial }, step.now);
         if is_initial {
@@ -112,10 +112,10 @@ impl ClassicGroup {
             self.reset_session(step, member_id);
             if let Some(member) = self.members.get_mut(member_id) {
                 member.is_new = false;
-                member.owes_sync = true;
+                member.is_sync_pending = true;
             }
         }
-        self.owed_syncs = self.members.len();
+        self.pending_syncs = self.members.len();
         let due = step.now.deadline_in(self.rebalance_timeout_ms());
         step.timers.set(&mut self.sync_deadline, due, &self.group_id, Timer::Sync);
     }
@@ -134,7 +134,7 @@ impl ClassicGroup {
         let late: Vec<_> = self
             .members
             .iter()
-            .filter(|(_, member)| member.owes_sync)
+            .filter(|(_, member)| member.is_sync_pending)
             .map(|(member_id, _)| Arc::clone(member_id))
             .collect();
         if late.is_empty() {
@@ -177,7 +177,7 @@ impl ClassicGroup {
 
     /// Fails all waiting requests before the group changes protocol, so that the members rejoin and find the
     /// new protocol.
-    pub(in crate::group) fn send_everybody_away(&mut self, step: &mut Step<'_>) {
+    pub(in crate::group) fn fail_pending_requests(&mut self, step: &mut Step<'_>) {
         let member_ids: Vec<Arc<str>> = self.members.keys().cloned().collect();
         for member_id in &member_ids {
             self.complete_join(step, member_id, join_error(member_id, ErrorCode::RebalanceInProgress));
@@ -214,12 +214,12 @@ impl ClassicGroup {
         }
     }
 
-    pub(super) fn forget_owed_syncs(&mut self) {
+    pub(super) fn clear_pending_syncs(&mut self) {
         self.sync_deadline.clear();
-        if self.owed_syncs > 0 {
-            self.owed_syncs = 0;
+        if self.pending_syncs > 0 {
+            self.pending_syncs = 0;
             for member in self.members.values_mut() {
-                member.owes_sync = false;
+                member.is_sync_pending = false;
             }
         }
     }

@@ -20,8 +20,8 @@ impl ClassicGroup {
     pub(in crate::group) fn replay(&mut self, value: &GroupMetadataValue) {
         let mut before = std::mem::take(&mut self.members);
         self.static_members = HashMap::new();
-        self.speakers = HashMap::new();
-        (self.awaiting_joins, self.owed_syncs) = (0, 0);
+        self.protocol_counts = HashMap::new();
+        (self.awaiting_joins, self.pending_syncs) = (0, 0);
         self.leader = None;
         for metadata in &value.members {
             let (member_id, old) = match before.remove_entry(&*metadata.member_id) {
@@ -60,7 +60,7 @@ impl ClassicGroup {
 fn member(metadata: &MemberMetadata, value: &GroupMetadataValue, old: Option<Member>) -> Member {
     let session_timeout_ms = metadata.session_timeout;
     let rebalance_timeout_ms = Some(metadata.rebalance_timeout).filter(|&timeout_ms| timeout_ms >= 0);
-    let soft = Soft::of(old, value.protocol.as_deref().unwrap_or_default(), &metadata.subscription);
+    let soft = SoftState::of(old, value.protocol.as_deref().unwrap_or_default(), &metadata.subscription);
     Member {
         group_instance_id: metadata.group_instance_id.as_deref().map(Arc::from),
         client_id: Box::from(&*metadata.client_id),
@@ -72,20 +72,20 @@ fn member(metadata: &MemberMetadata, value: &GroupMetadataValue, old: Option<Mem
         assignment: Bytes::copy_from_slice(&metadata.assignment),
         waits_for: soft.waits_for,
         is_new: false,
-        owes_sync: soft.owes_sync,
+        is_sync_pending: soft.is_sync_pending,
         session: soft.session,
     }
 }
 
 /// The member state that a record does not hold.
-struct Soft {
+struct SoftState {
     protocols: Box<[Protocol]>,
     waits_for: Waiting,
-    owes_sync: bool,
+    is_sync_pending: bool,
     session: Deadline,
 }
 
-impl Soft {
+impl SoftState {
     fn of(old: Option<Member>, protocol_name: &str, subscription: &[u8]) -> Self {
         let only = || {
             let metadata = Bytes::copy_from_slice(subscription);
@@ -95,7 +95,7 @@ impl Soft {
             None => Self {
                 protocols: only(),
                 waits_for: Waiting::Nothing,
-                owes_sync: false,
+                is_sync_pending: false,
                 session: Deadline::default(),
             },
             Some(old) => {
@@ -106,7 +106,7 @@ impl Soft {
                 Self {
                     protocols: if is_known { old.protocols } else { only() },
                     waits_for: old.waits_for,
-                    owes_sync: old.owes_sync,
+                    is_sync_pending: old.is_sync_pending,
                     session: old.session,
                 }
             }

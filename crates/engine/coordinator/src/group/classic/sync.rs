@@ -62,9 +62,9 @@ impl ClassicGroup {
 
     fn settle_sync(&mut self, member_id: &str) {
         if let Some(member) = self.members.get_mut(member_id) {
-            self.owed_syncs -= usize::from(std::mem::take(&mut member.owes_sync));
+            self.pending_syncs -= usize::from(std::mem::take(&mut member.is_sync_pending));
         }
-        if self.owed_syncs == 0 {
+        if self.pending_syncs == 0 {
             self.sync_deadline.clear();
         }
     }

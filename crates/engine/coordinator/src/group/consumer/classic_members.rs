@@ -12,14 +12,18 @@ use std::sync::Arc;
 
 use model::ErrorCode;
 
-use super::group::Hard;
+use super::group::HardState;
 use super::member::{ClassicMember, Member};
 
 /// A validated classic member: its id, its state and its classic protocol metadata.
-type Found = (Arc<str>, Arc<Member>, Arc<ClassicMember>);
+type ValidatedMember = (Arc<str>, Arc<Member>, Arc<ClassicMember>);
 
-impl Hard {
-    fn classic_member(&self, member_id: &str, instance_id: Option<&str>) -> Result<Found, ErrorCode> {
+impl HardState {
+    fn classic_member(
+        &self,
+        member_id: &str,
+        instance_id: Option<&str>,
+    ) -> Result<ValidatedMember, ErrorCode> {
         if let Some(instance_id) = instance_id {
             match self.static_members.get(instance_id) {
                 None => return Err(ErrorCode::UnknownMemberId),
@@ -28,7 +32,7 @@ impl Hard {
             }
         }
         let (member_id, member) = self.members.get_key_value(member_id).ok_or(ErrorCode::UnknownMemberId)?;
-        let classic = member.about.classic.as_ref().ok_or(ErrorCode::UnknownMemberId)?;
+        let classic = member.info.classic.as_ref().ok_or(ErrorCode::UnknownMemberId)?;
         Ok((Arc::clone(member_id), Arc::clone(member), Arc::clone(classic)))
     }
 }

@@ -2,11 +2,11 @@
 
 use model::ErrorCode;
 
-use super::group::Hard;
+use super::group::HardState;
 use super::member::Member;
 use crate::group::request::CommitOffsets;
 
-impl Hard {
+impl HardState {
     /// # Errors
     /// The member is unknown, or did not own the partitions in the given epoch.
     pub(in crate::group) fn validate_commit(

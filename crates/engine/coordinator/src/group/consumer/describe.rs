@@ -10,7 +10,7 @@ use protocol::messages::consumer_group_describe::{
 };
 use protocol::messages::list_groups::ListedGroup;
 
-use super::group::Hard;
+use super::group::HardState;
 use super::member::Member;
 use crate::group::GroupConfig;
 use crate::group::assignor::{Assignor, Partitions};
@@ -18,7 +18,7 @@ use crate::group::assignor::{Assignor, Partitions};
 const CLASSIC: i8 = 0;
 const CONSUMER: i8 = 1;
 
-impl Hard {
+impl HardState {
     pub(in crate::group) fn describe_group(
         &self,
         config: &GroupConfig,
@@ -48,7 +48,7 @@ impl Hard {
     pub(super) fn preferred_assignor(&self) -> Option<Assignor> {
         let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, member) in self.members() {
-            if let Some(name) = &member.about.server_assignor {
+            if let Some(name) = &member.info.server_assignor {
                 *votes.entry(name).or_default() += 1;
             }
         }
@@ -68,21 +68,19 @@ impl Hard {
 }
 
 fn described(member: &Member, image: &MetadataImage) -> DescribedMember {
-    let about = &member.about;
+    let info = &member.info;
     let mut assigned = Partitions::new();
     for (topic_id, partition, _) in member.current.assigned.iter() {
         assigned.entry(topic_id).or_default().insert(partition);
     }
     DescribedMember {
-        instance_id: about.instance_id.as_deref().map(Str::from),
-        rack_id: about.rack_id.as_deref().map(Str::from),
+        instance_id: info.instance_id.as_deref().map(Str::from),
+        rack_id: info.rack_id.as_deref().map(Str::from),
         member_epoch: member.current.epoch,
-        client_id: Str::from(&*about.client_id),
-        client_host: Str::from(&*about.client_host),
-        subscribed_topic_names: about.subscription.topics.iter().map(|topic| Str::from(&**topic)).collect(),
-        subscribed_topic_regex: Some(
-            about.subscription.pattern.as_deref().map(Str::from).unwrap_or_default(),
-        ),
+        client_id: Str::from(&*info.client_id),
+        client_host: Str::from(&*info.client_host),
+        subscribed_topic_names: info.subscription.topics.iter().map(|topic| Str::from(&**topic)).collect(),
+        subscribed_topic_regex: Some(info.subscription.pattern.as_deref().map(Str::from).unwrap_or_default()),
         assignment: named(&assigned, image),
         member_type: if member.is_classic() { CLASSIC } else { CONSUMER },
         ..DescribedMember::default()

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use model::{ApiError, Uuid};
 
-use super::group::Hard;
-use super::member::{About, Current, Subscription};
+use super::group::HardState;
+use super::member::{Current, MemberInfo, Subscription};
 use super::pattern;
 use super::reconcile::Reconciliation;
 use super::record::Change;
@@ -19,7 +19,7 @@ use crate::shard::CoordinatorRecord;
 
 #[derive(Debug)]
 pub(in crate::group) struct Draft {
-    pub(in crate::group) group: Hard,
+    pub(in crate::group) group: HardState,
     pub(in crate::group) records: Vec<CoordinatorRecord>,
 }
 
@@ -27,13 +27,13 @@ pub(in crate::group) struct Draft {
 #[derive(Debug)]
 pub(super) struct Update<'a> {
     pub(super) member_id: Arc<str>,
-    pub(super) about: About,
+    pub(super) info: MemberInfo,
     pub(super) owned: Option<&'a Partitions>,
     pub(super) visible_topics: &'a VisibleTopics,
 }
 
 impl Draft {
-    pub(in crate::group) fn new(group: Hard) -> Self {
+    pub(in crate::group) fn new(group: HardState) -> Self {
         Self { group, records: Vec::new() }
     }
 
@@ -48,21 +48,21 @@ impl Draft {
     /// # Errors
     /// The member's pattern is invalid.
     pub(super) fn update(&mut self, context: &Context<'_>, update: Update<'_>) -> Result<(), ApiError> {
-        let Update { member_id, about, owned, visible_topics } = update;
+        let Update { member_id, info, owned, visible_topics } = update;
         let before = self.group.member(&member_id).cloned().unwrap_or_default();
-        if let Some(pattern) = &about.subscription.pattern
+        if let Some(pattern) = &info.subscription.pattern
             && !self.group.patterns.contains_key(pattern)
         {
             pattern::compile(pattern)?;
         }
-        let is_classic = about.classic.is_some();
-        let subscription = Arc::clone(&about.subscription);
-        let has_resubscribed = about.subscription != before.about.subscription;
+        let is_classic = info.classic.is_some();
+        let subscription = Arc::clone(&info.subscription);
+        let has_resubscribed = info.subscription != before.info.subscription;
         let mut topics_before = has_resubscribed.then(|| self.group.topics());
         let assignor_before =
-            (about.server_assignor != before.about.server_assignor).then(|| self.assignor(context.config));
-        if about != before.about || !self.group.members.contains_key(&member_id) {
-            self.put(&Change::Member(Arc::clone(&member_id), Some(about)));
+            (info.server_assignor != before.info.server_assignor).then(|| self.assignor(context.config));
+        if info != before.info || !self.group.members.contains_key(&member_id) {
+            self.put(&Change::Member(Arc::clone(&member_id), Some(info)));
         }
         if assignor_before.is_some_and(|before| before != self.assignor(context.config)) {
             // The topics are unchanged, but a different assignor has to reassign them.
@@ -162,18 +162,18 @@ impl Draft {
         let image = &context.cluster.image;
         let mut topic_ids: BTreeMap<*const _, Arc<_>> = BTreeMap::new();
         let members = self.group.members.iter().map(|(member_id, member)| {
-            let about = &member.about;
-            let ids = topic_ids.entry(Arc::as_ptr(&about.subscription)).or_insert_with(|| {
+            let info = &member.info;
+            let ids = topic_ids.entry(Arc::as_ptr(&info.subscription)).or_insert_with(|| {
                 let matched =
-                    about.subscription.pattern.as_ref().and_then(|pattern| self.group.patterns.get(pattern));
+                    info.subscription.pattern.as_ref().and_then(|pattern| self.group.patterns.get(pattern));
                 let matched = matched.into_iter().flat_map(|matched| &matched.topics);
-                let names = about.subscription.topics.iter().chain(matched);
+                let names = info.subscription.topics.iter().chain(matched);
                 Arc::new(names.filter_map(|name| Some(image.topic(name)?.id)).collect())
             });
             let assigned = self.group.target.of(member_id).map(|partitions| (**partitions).clone());
             let spec = MemberSpec {
-                instance_id: about.instance_id.clone(),
-                rack_id: about.rack_id.clone(),
+                instance_id: info.instance_id.clone(),
+                rack_id: info.rack_id.clone(),
                 topic_ids: Arc::clone(ids),
                 assigned: assigned.unwrap_or_default(),
             };
@@ -204,7 +204,7 @@ impl Draft {
         let none = Arc::default();
         let is_subscribed = |topic_id: Uuid| {
             let topic = context.cluster.image.topic_by_id(topic_id);
-            topic.is_some_and(|topic| self.group.is_subscribed(&member.about.subscription, &topic.name))
+            topic.is_some_and(|topic| self.group.is_subscribed(&member.info.subscription, &topic.name))
         };
         let next: Current = member.current.reconcile(&Reconciliation {
             target_epoch: self.group.target.epoch,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use model::Uuid;
 use rpds::{HashTrieMapSync, RedBlackTreeMapSync};
 
-use super::member::{About, Current, Member, Subscription};
+use super::member::{Current, Member, MemberInfo, Subscription};
 use super::pattern::Matched;
 use super::record::Change;
 use crate::group::modern::epoch::{FIRST_EPOCH, LEAVE_EPOCH};
@@ -15,7 +15,7 @@ use crate::group::modern::{GroupEpoch, Target};
 /// The hard state of a group. Only [`Self::apply`] changes it, both in drafts and during replay. The maps are
 /// persistent data structures, so a request can cheaply copy the state and try its changes on the copy.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::group) struct Hard {
+pub(in crate::group) struct HardState {
     pub(in crate::group) group_id: Arc<str>,
     pub(in crate::group) epoch: GroupEpoch,
     pub(super) members: RedBlackTreeMapSync<Arc<str>, Arc<Member>>,
@@ -51,7 +51,7 @@ impl State {
     }
 }
 
-impl Hard {
+impl HardState {
     pub(in crate::group) fn new(group_id: Arc<str>) -> Self {
         Self {
             group_id,
@@ -66,14 +66,14 @@ impl Hard {
         }
     }
 
-    pub(in crate::group) fn patterns_are_those_of(&self, other: &Self) -> bool {
+    pub(in crate::group) fn has_same_patterns(&self, other: &Self) -> bool {
         self.patterns == other.patterns
     }
 
     pub(in crate::group) fn state(&self) -> State {
         if self.members.is_empty() {
             State::Empty
-        } else if self.has_to_be_assigned() {
+        } else if self.needs_assignment() {
             State::Assigning
         } else if self.members.values().all(|member| member.is_reconciled_to(self.target.epoch)) {
             State::Stable
@@ -83,7 +83,7 @@ impl Hard {
     }
 
     /// Returns whether the target assignment was computed for an older group epoch.
-    pub(in crate::group) fn has_to_be_assigned(&self) -> bool {
+    pub(in crate::group) fn needs_assignment(&self) -> bool {
         self.epoch.epoch > self.target.epoch
     }
 
@@ -104,7 +104,7 @@ impl Hard {
     }
 
     /// Returns whether all members are at the target assignment's epoch and have nothing to revoke.
-    pub(in crate::group) fn is_in_one_epoch(&self) -> bool {
+    pub(in crate::group) fn are_all_at_target_epoch(&self) -> bool {
         let is_there = |current: &Current| current.epoch == self.target.epoch && current.revoking.is_empty();
         self.members.values().all(|member| is_there(&member.current))
     }
@@ -139,7 +139,7 @@ impl Hard {
     pub(in crate::group) fn apply(&mut self, change: &Change) {
         match change {
             Change::Epoch(epoch) => self.epoch = epoch.unwrap_or_default(),
-            Change::Member(member_id, Some(about)) => self.describe(member_id, about),
+            Change::Member(member_id, Some(info)) => self.describe(member_id, info),
             Change::Member(member_id, None) => self.remove(member_id),
             Change::TargetEpoch(Some((epoch, computed_at))) => {
                 (self.target.epoch, self.target.computed_at) = (*epoch, *computed_at);
@@ -159,22 +159,22 @@ impl Hard {
         }
     }
 
-    fn describe(&mut self, member_id: &Arc<str>, about: &About) {
+    fn describe(&mut self, member_id: &Arc<str>, info: &MemberInfo) {
         let current = self.forget(member_id).unwrap_or_default();
-        let mut about = about.clone();
-        if let Some((known, count)) = self.subscriptions.get_key_value(&about.subscription) {
+        let mut info = info.clone();
+        if let Some((known, count)) = self.subscriptions.get_key_value(&info.subscription) {
             // Most members of a group have the same subscription, so share it.
-            about.subscription = Arc::clone(known);
+            info.subscription = Arc::clone(known);
             let count = count + 1;
-            self.subscriptions.insert_mut(Arc::clone(&about.subscription), count);
+            self.subscriptions.insert_mut(Arc::clone(&info.subscription), count);
         } else {
-            self.subscriptions.insert_mut(Arc::clone(&about.subscription), 1);
+            self.subscriptions.insert_mut(Arc::clone(&info.subscription), 1);
         }
-        if let Some(instance_id) = &about.instance_id {
+        if let Some(instance_id) = &info.instance_id {
             self.static_members.insert_mut(Arc::clone(instance_id), Arc::clone(member_id));
         }
-        self.classic_members += usize::from(about.classic.is_some());
-        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about, current }));
+        self.classic_members += usize::from(info.classic.is_some());
+        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { info, current }));
     }
 
     fn remove(&mut self, member_id: &Arc<str>) {
@@ -187,14 +187,14 @@ impl Hard {
     /// Removes a member's metadata from the counters and indexes. Returns its current assignment.
     fn forget(&mut self, member_id: &Arc<str>) -> Option<Current> {
         let member = Arc::clone(self.members.get(member_id)?);
-        let subscription = &member.about.subscription;
+        let subscription = &member.info.subscription;
         let count = self.subscriptions.get(subscription).copied().unwrap_or(0);
         if count > 1 {
             self.subscriptions.insert_mut(Arc::clone(subscription), count - 1);
         } else {
             self.subscriptions.remove_mut(subscription);
         }
-        if let Some(instance_id) = &member.about.instance_id
+        if let Some(instance_id) = &member.info.instance_id
             && self.static_members.get(instance_id) == Some(member_id)
         {
             self.static_members.remove_mut(instance_id);
@@ -205,15 +205,15 @@ impl Hard {
 
     fn set_current(&mut self, member_id: &Arc<str>, current: Current) {
         if !self.members.contains_key(member_id) {
-            self.describe(member_id, &About::default());
+            self.describe(member_id, &MemberInfo::default());
         }
         let Some(member) = self.members.get(member_id).cloned() else { return };
         self.release(member_id, &member.current);
         for (topic_id, partition, _) in current.assigned.iter().chain(current.revoking.iter()) {
             self.owners.insert_mut((topic_id, partition), Arc::clone(member_id));
         }
-        let about = member.about.clone();
-        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about, current }));
+        let info = member.info.clone();
+        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { info, current }));
     }
 
     /// Releases a member's partitions. In a partly compacted log, another member may already own one of them.
@@ -247,7 +247,7 @@ impl Hard {
         let classic = self.members.values().filter(|member| member.is_classic()).count();
         assert_eq!(self.classic_members, classic, "{id}: classic members");
         for (instance_id, member_id) in &self.static_members {
-            let known = self.members.get(member_id).and_then(|member| member.about.instance_id.as_ref());
+            let known = self.members.get(member_id).and_then(|member| member.info.instance_id.as_ref());
             assert_eq!(known, Some(instance_id), "{id}: {instance_id} is not the instance id of {member_id}");
         }
         for member_id in self.target.member_ids() {

@@ -12,7 +12,7 @@ use protocol::messages::consumer_group_heartbeat::{
 };
 
 use super::draft::{Draft, Update};
-use super::member::{About, Member, Subscription};
+use super::member::{Member, MemberInfo, Subscription};
 use crate::group::assignor::Partitions;
 use crate::group::modern::epoch::{JOIN_EPOCH, LEAVE_STATIC_EPOCH, validate_epoch};
 use crate::group::modern::{Context, Owned};
@@ -32,9 +32,9 @@ impl Draft {
         let owned = request.topic_partitions.as_deref().map(partitions);
         let member_id = self.member_of(context, request, owned.as_ref())?;
         let before = self.group.member(&member_id).cloned().unwrap_or_default();
-        let about = about(&before.about, client, request);
+        let info = info(&before.info, client, request);
         let owned = owned.as_ref();
-        self.update(context, Update { member_id: Arc::clone(&member_id), about, owned, visible_topics })?;
+        self.update(context, Update { member_id: Arc::clone(&member_id), info, owned, visible_topics })?;
         let Some(member) = self.group.member(&member_id) else {
             return Err(ErrorCode::UnknownMemberId.into());
         };
@@ -65,7 +65,7 @@ impl Draft {
         let instance_id = request.instance_id.as_deref();
         let of_instance = instance_id.and_then(|id| self.group.static_members.get(id)).cloned();
         if is_joining && of_instance.is_none() && known.is_none() {
-            self.check_room(context.config.consumer_max_size)?;
+            self.check_capacity(context.config.consumer_max_size)?;
         }
         match (instance_id, of_instance) {
             (Some(instance_id), Some(of_instance)) if *of_instance != *member_id => {
@@ -111,7 +111,7 @@ impl Draft {
 
     /// # Errors
     /// GROUP_MAX_SIZE_REACHED
-    pub(super) fn check_room(&self, max_size: usize) -> Result<(), ApiError> {
+    pub(super) fn check_capacity(&self, max_size: usize) -> Result<(), ApiError> {
         if self.group.member_count() < max_size {
             return Ok(());
         }
@@ -132,15 +132,15 @@ pub(super) fn fenced_instance(member_id: &str, instance_id: &str, by: &str) -> A
 }
 
 /// Builds the member's new metadata. Fields that the request omits keep their values.
-fn about(before: &About, client: &ClientContext, request: &ConsumerGroupHeartbeatRequest) -> About {
-    let said = |new: &Option<Str>, old: &Option<Arc<str>>| match new {
+fn info(before: &MemberInfo, client: &ClientContext, request: &ConsumerGroupHeartbeatRequest) -> MemberInfo {
+    let updated_field = |new: &Option<Str>, old: &Option<Arc<str>>| match new {
         Some(new) if old.as_deref() != Some(&**new) => Some(Arc::from(&**new)),
         _ => old.clone(),
     };
     let same = |new: &str, old: &Arc<str>| if **old == *new { Arc::clone(old) } else { Arc::from(new) };
-    About {
-        instance_id: said(&request.instance_id, &before.instance_id),
-        rack_id: said(&request.rack_id, &before.rack_id),
+    MemberInfo {
+        instance_id: updated_field(&request.instance_id, &before.instance_id),
+        rack_id: updated_field(&request.rack_id, &before.rack_id),
         client_id: same(&client.client_id, &before.client_id),
         client_host: same(&client.client_host, &before.client_host),
         subscription: subscription(before, request),
@@ -148,12 +148,12 @@ fn about(before: &About, client: &ClientContext, request: &ConsumerGroupHeartbea
             -1 => before.rebalance_timeout_ms,
             timeout_ms => timeout_ms,
         },
-        server_assignor: said(&request.server_assignor, &before.server_assignor),
+        server_assignor: updated_field(&request.server_assignor, &before.server_assignor),
         classic: None,
     }
 }
 
-fn subscription(before: &About, request: &ConsumerGroupHeartbeatRequest) -> Arc<Subscription> {
+fn subscription(before: &MemberInfo, request: &ConsumerGroupHeartbeatRequest) -> Arc<Subscription> {
     let (names, pattern) = (&request.subscribed_topic_names, &request.subscribed_topic_regex);
     if names.is_none() && pattern.is_none() {
         return Arc::clone(&before.subscription);
@@ -166,8 +166,12 @@ fn subscription(before: &About, request: &ConsumerGroupHeartbeatRequest) -> Arc<
         Some(pattern) => Some(Arc::from(&**pattern)).filter(|pattern: &Arc<str>| !pattern.is_empty()),
         None => before.subscription.pattern.clone(),
     };
-    let said = Subscription { topics, pattern };
-    if said == *before.subscription { Arc::clone(&before.subscription) } else { Arc::new(said) }
+    let updated_field = Subscription { topics, pattern };
+    if updated_field == *before.subscription {
+        Arc::clone(&before.subscription)
+    } else {
+        Arc::new(updated_field)
+    }
 }
 
 fn partitions(topics: &[RequestTopicPartitions]) -> Partitions {
@@ -198,7 +202,7 @@ impl Draft {
         (current.epoch, current.previous_epoch) = (JOIN_EPOCH, JOIN_EPOCH);
         // The previous incarnation revoked everything when it left.
         (current.state, current.revoking) = Default::default();
-        self.put(&Change::Member(Arc::clone(new_id), Some(old.about.clone())));
+        self.put(&Change::Member(Arc::clone(new_id), Some(old.info.clone())));
         if target.is_some() {
             self.put(&Change::Target(Arc::clone(new_id), target));
         }

@@ -26,7 +26,7 @@ impl Draft {
     ) -> Result<ConsumerGroupHeartbeatResponse, ApiError> {
         let member_id = self.member_to_leave(&request.member_id, request.instance_id.as_deref())?;
         if request.member_epoch == LEAVE_STATIC_EPOCH {
-            self.leave_for_a_while(&member_id);
+            self.leave_temporarily(&member_id);
         } else {
             self.remove_all(context, std::slice::from_ref(&member_id));
         }
@@ -53,7 +53,7 @@ impl Draft {
 
     /// Marks a static member as temporarily away. It keeps its assignment if it returns within its session
     /// timeout.
-    fn leave_for_a_while(&mut self, member_id: &Arc<str>) {
+    fn leave_temporarily(&mut self, member_id: &Arc<str>) {
         let Some(member) = self.group.member(member_id) else { return };
         let current = Current {
             epoch: LEAVE_STATIC_EPOCH,

@@ -10,13 +10,13 @@ use crate::group::modern::Owned;
 /// A member, stored in the group under its id.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Member {
-    pub(in crate::group) about: About,
+    pub(in crate::group) info: MemberInfo,
     pub(in crate::group) current: Current,
 }
 
 /// The metadata that a member reported: a ConsumerGroupMemberMetadata record.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(in crate::group) struct About {
+pub(in crate::group) struct MemberInfo {
     pub(in crate::group) instance_id: Option<Arc<str>>,
     pub(in crate::group) rack_id: Option<Arc<str>>,
     pub(in crate::group) client_id: Arc<str>,
@@ -89,7 +89,7 @@ impl MemberState {
 
 impl Member {
     pub(super) fn is_classic(&self) -> bool {
-        self.about.classic.is_some()
+        self.info.classic.is_some()
     }
 
     /// Returns whether the member has fully converged on the target assignment of this epoch.

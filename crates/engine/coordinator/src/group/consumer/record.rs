@@ -20,7 +20,7 @@ use protocol::records::group::consumer_group_target_assignment_metadata::{
 };
 use protocol::{Message, Str, UnknownTags};
 
-use super::member::{About, ClassicMember, Current, MemberState, Subscription};
+use super::member::{ClassicMember, Current, MemberInfo, MemberState, Subscription};
 use super::pattern::Matched;
 use crate::group::assignor::Partitions;
 use crate::group::modern::record::{record, shared, text};
@@ -39,7 +39,7 @@ const REGULAR_EXPRESSION: i16 = 16;
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) enum Change {
     Epoch(Option<GroupEpoch>),
-    Member(Arc<str>, Option<About>),
+    Member(Arc<str>, Option<MemberInfo>),
     TargetEpoch(Option<(i32, Millis)>),
     Target(Arc<str>, Option<Arc<Partitions>>),
     Current(Arc<str>, Option<Current>),
@@ -80,7 +80,7 @@ impl Change {
             MEMBER_METADATA => {
                 let key = metadata::ConsumerGroupMemberMetadataKey::from_bytes(key, 0).ok()?;
                 let value: Option<metadata::ConsumerGroupMemberMetadataValue> = decode_value(value)?;
-                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(about)))
+                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(info)))
             }
             TARGET_METADATA => {
                 let key = ConsumerGroupTargetAssignmentMetadataKey::from_bytes(key, 0).ok()?;
@@ -126,10 +126,10 @@ impl Change {
                 });
                 record(METADATA, &ConsumerGroupMetadataKey { group_id, unknown_tags }, value)
             }
-            Self::Member(member_id, about) => {
+            Self::Member(member_id, info) => {
                 let member_id = text(member_id);
                 let key = metadata::ConsumerGroupMemberMetadataKey { group_id, member_id, unknown_tags };
-                record(MEMBER_METADATA, &key, about.as_ref().map(about_value))
+                record(MEMBER_METADATA, &key, info.as_ref().map(info_value))
             }
             Self::TargetEpoch(epoch) => {
                 let value = epoch.map(|(epoch, computed_at)| ConsumerGroupTargetAssignmentMetadataValue {
@@ -167,7 +167,7 @@ impl Change {
     }
 }
 
-fn about(value: &metadata::ConsumerGroupMemberMetadataValue) -> About {
+fn info(value: &metadata::ConsumerGroupMemberMetadataValue) -> MemberInfo {
     let classic = value.classic_member_metadata.as_ref().map(|classic| {
         let protocols = classic.supported_protocols.iter();
         let protocols =
@@ -178,7 +178,7 @@ fn about(value: &metadata::ConsumerGroupMemberMetadataValue) -> About {
         })
     });
     let pattern = value.subscribed_topic_regex.as_ref().filter(|pattern| !pattern.is_empty()).map(shared);
-    About {
+    MemberInfo {
         instance_id: value.instance_id.as_ref().map(shared),
         rack_id: value.rack_id.as_ref().map(shared),
         client_id: shared(&value.client_id),
@@ -193,8 +193,8 @@ fn about(value: &metadata::ConsumerGroupMemberMetadataValue) -> About {
     }
 }
 
-fn about_value(about: &About) -> metadata::ConsumerGroupMemberMetadataValue {
-    let classic = about.classic.as_ref().map(|classic| {
+fn info_value(info: &MemberInfo) -> metadata::ConsumerGroupMemberMetadataValue {
+    let classic = info.classic.as_ref().map(|classic| {
         let protocols = classic.protocols.iter().map(|(name, metadata)| metadata::ClassicProtocol {
             name: text(name),
             metadata: metadata.clone(),
@@ -207,14 +207,14 @@ fn about_value(about: &About) -> metadata::ConsumerGroupMemberMetadataValue {
         })
     });
     metadata::ConsumerGroupMemberMetadataValue {
-        instance_id: about.instance_id.as_ref().map(text),
-        rack_id: about.rack_id.as_ref().map(text),
-        client_id: text(&about.client_id),
-        client_host: text(&about.client_host),
-        subscribed_topic_names: about.subscription.topics.iter().map(text).collect(),
-        subscribed_topic_regex: Some(about.subscription.pattern.as_ref().map(text).unwrap_or_default()),
-        rebalance_timeout_ms: about.rebalance_timeout_ms,
-        server_assignor: about.server_assignor.as_ref().map(text),
+        instance_id: info.instance_id.as_ref().map(text),
+        rack_id: info.rack_id.as_ref().map(text),
+        client_id: text(&info.client_id),
+        client_host: text(&info.client_host),
+        subscribed_topic_names: info.subscription.topics.iter().map(text).collect(),
+        subscribed_topic_regex: Some(info.subscription.pattern.as_ref().map(text).unwrap_or_default()),
+        rebalance_timeout_ms: info.rebalance_timeout_ms,
+        server_assignor: info.server_assignor.as_ref().map(text),
         classic_member_metadata: classic,
         unknown_tags: UnknownTags::default(),
     }
@@ -242,9 +242,9 @@ fn assignment(value: &current::ConsumerGroupCurrentMemberAssignmentValue) -> Cur
         let mut owned = Owned::default();
         for topic in topics {
             let epochs = topic.assignment_epochs.as_deref().unwrap_or_default();
-            for (place, partition) in topic.partitions.iter().enumerate() {
+            for (idx, partition) in topic.partitions.iter().enumerate() {
                 // Records from before 4.3 have no assignment epochs. The member's epoch is the safe default.
-                let epoch = epochs.get(place).copied().unwrap_or(value.member_epoch);
+                let epoch = epochs.get(idx).copied().unwrap_or(value.member_epoch);
                 owned.insert(topic.topic_id, *partition, epoch);
             }
         }

@@ -2,10 +2,10 @@
 
 use model::Uuid;
 
-/// Returns a random UUID in Kafka's text format. `chance` supplies random bits.
-pub(in crate::group) fn new_member_id(chance: &mut dyn FnMut() -> u128) -> String {
+/// Returns a random UUID in Kafka's text format. `rng` supplies random bits.
+pub(in crate::group) fn new_member_id(rng: &mut dyn FnMut() -> u128) -> String {
     loop {
-        if let Some(id) = Uuid::from_random(chance()) {
+        if let Some(id) = Uuid::from_random(rng()) {
             return id.to_string();
         }
     }

@@ -10,7 +10,7 @@ use protocol::messages::consumer_group_heartbeat::{
 };
 use timebase::Now;
 
-use crate::group::consumer::{self, ConsumerGroup, Draft, Hard};
+use crate::group::consumer::{self, ConsumerGroup, Draft, HardState};
 use crate::group::group_shard::GroupShard;
 use crate::group::kind::Group;
 use crate::group::migration::{self, maybe_downgrade};
@@ -44,7 +44,7 @@ impl GroupShard {
         match self.try_heartbeat(now, &mut heartbeat) {
             Ok((records, response)) => {
                 self.with_group(now, &heartbeat.request.group_id, effects, |group, step| {
-                    group.send_everybody_away(step);
+                    group.fail_pending_requests(step);
                 });
                 let response = GroupResponse::ConsumerGroupHeartbeat(response);
                 self.write_or_reply(now, records, (ticket, response), effects);
@@ -69,7 +69,7 @@ impl GroupShard {
         let Heartbeat { client, request, requires_member_id, visible_topics, .. } = heartbeat;
         consumer::validate(request, *requires_member_id, &self.config)?;
         if request.member_id.is_empty() {
-            request.member_id = new_member_id(&mut self.chance).into();
+            request.member_id = new_member_id(&mut self.rng).into();
         }
         let group_id = request.group_id.clone();
         let mut draft = self.draft(&group_id, request.member_epoch)?;
@@ -82,12 +82,12 @@ impl GroupShard {
         let response = draft.heartbeat(&context, (client, visible_topics), request)?;
         if let Some(Group::Consumer(group)) = self.groups.get_mut(&*group_id) {
             let is_written = draft.group.epoch.metadata_hash == group.hard.epoch.metadata_hash;
-            if is_written && draft.group.patterns_are_those_of(&group.hard) {
+            if is_written && draft.group.has_same_patterns(&group.hard) {
                 // The effects of the topic changes are already in the log, so no recheck is needed. Records
                 // that are only about to be written could still be lost.
                 group.topics_version = self.topics_version;
             }
-            group.heard_of(&request.member_id, (now, &self.cluster), &mut self.timers);
+            group.renew_session(&request.member_id, (now, &self.cluster), &mut self.timers);
         }
         Ok((draft.records, response))
     }
@@ -98,7 +98,7 @@ impl GroupShard {
         let not_found = |problem: String| ApiError::new(ErrorCode::GroupIdNotFound, problem);
         match self.groups.get(group_id) {
             Some(Group::Consumer(group)) => Ok(Draft::new(group.hard.clone())),
-            None if is_joining => Ok(Draft::new(Hard::new(Arc::from(group_id)))),
+            None if is_joining => Ok(Draft::new(HardState::new(Arc::from(group_id)))),
             None if member_epoch > JOIN_EPOCH => {
                 Err(not_found(format!("Consumer group {group_id} not found.")))
             }
@@ -111,7 +111,12 @@ impl GroupShard {
     }
 
     /// Deletes an empty consumer or streams group so that a classic member can use its id. The offsets stay.
-    pub(super) fn empty_group_gives_way(&mut self, now: Now, group_id: &str, effects: &mut Vec<GroupEffect>) {
+    pub(super) fn delete_empty_modern_group(
+        &mut self,
+        now: Now,
+        group_id: &str,
+        effects: &mut Vec<GroupEffect>,
+    ) {
         let Some(group) = self.modern(group_id) else { return };
         let tombstones = group.tombstones();
         // If the tombstones are lost, the classic group's record has the same effect.

@@ -14,7 +14,7 @@ use crate::group::kind::Group;
 use crate::group::modern::ModernGroup;
 use crate::group::modern::epoch::JOIN_EPOCH;
 use crate::group::request::{ShareHeartbeat, ShareStatesRequest, ShareStatesResponse};
-use crate::group::share::{self, Draft, Hard, ShareGroup};
+use crate::group::share::{self, Draft, HardState, ShareGroup};
 use crate::group::{ClientContext, GroupEffect, GroupResponse};
 use crate::shard::{CoordinatorRecord, Ticket};
 
@@ -65,7 +65,7 @@ impl GroupShard {
                 // that are only about to be written could still be lost.
                 group.topics_version = self.topics_version;
             }
-            group.heard_of(&request.member_id, (now, &self.cluster), &mut self.timers);
+            group.renew_session(&request.member_id, (now, &self.cluster), &mut self.timers);
         }
         Ok((draft.records, response))
     }
@@ -83,7 +83,7 @@ impl GroupShard {
         if self.groups.contains_key(group_id) {
             return Ok(Draft::new(self.share(group_id)?.hard.clone()));
         }
-        Ok(Draft::new(Hard::new(Arc::from(group_id))))
+        Ok(Draft::new(HardState::new(Arc::from(group_id))))
     }
 
     pub(super) fn describe_share_group(&self, group_id: &str) -> DescribedGroup {

@@ -15,9 +15,9 @@ use crate::group::group_shard::GroupShard;
 use crate::group::kind::Group;
 use crate::group::modern::ModernGroup;
 use crate::group::modern::epoch::JOIN_EPOCH;
-use crate::group::streams::heartbeat::Asked;
-use crate::group::streams::soft::Soft;
-use crate::group::streams::{self, Draft, Hard};
+use crate::group::streams::heartbeat::HeartbeatContext;
+use crate::group::streams::soft::SoftState;
+use crate::group::streams::{self, Draft, HardState};
 use crate::group::{ClientContext, GroupEffect, GroupResponse, StreamsHeartbeat, records};
 use crate::shard::{CoordinatorRecord, Ticket};
 
@@ -29,7 +29,7 @@ impl GroupShard {
         request: &StreamsGroupHeartbeatRequest,
         effects: &mut Vec<GroupEffect>,
     ) {
-        let asked = Asked {
+        let asked = HeartbeatContext {
             client,
             knows_missing_tags,
             is_new_group: !matches!(self.groups.get(&*request.group_id), Some(Group::Streams(_))),
@@ -50,7 +50,7 @@ impl GroupShard {
     fn try_streams_heartbeat(
         &mut self,
         now: Now,
-        asked: Asked<'_>,
+        asked: HeartbeatContext<'_>,
         request: &StreamsGroupHeartbeatRequest,
     ) -> Result<(Vec<CoordinatorRecord>, StreamsHeartbeat), ApiError> {
         streams::validate(request)?;
@@ -70,7 +70,7 @@ impl GroupShard {
             }
             group.take_soft(draft.soft, &request.member_id);
             if request.member_epoch >= JOIN_EPOCH {
-                group.heard_of(&request.member_id, (now, &self.cluster), &mut self.timers);
+                group.renew_session(&request.member_id, (now, &self.cluster), &mut self.timers);
             }
         }
         Ok((draft.records, heard))
@@ -79,7 +79,7 @@ impl GroupShard {
     /// Returns a draft of the group, creating the group if needed for a joining member.
     fn streams_draft(&self, group_id: &str, member_epoch: i32) -> Result<Draft, ApiError> {
         let not_found = |message: String| ApiError::new(ErrorCode::GroupIdNotFound, message);
-        let new = || Draft::new(Hard::new(Arc::from(group_id)), Soft::default());
+        let new = || Draft::new(HardState::new(Arc::from(group_id)), SoftState::default());
         match self.groups.get(group_id) {
             Some(Group::Streams(group)) => Ok(Draft::new(group.hard.clone(), group.soft.clone())),
             None if member_epoch == JOIN_EPOCH => Ok(new()),

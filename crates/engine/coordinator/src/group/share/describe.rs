@@ -10,11 +10,11 @@ use protocol::messages::share_group_describe::{
     Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
 };
 
-use super::group::Hard;
+use super::group::HardState;
 use super::member::Member;
 use crate::group::assignor::{Partitions, simple};
 
-impl Hard {
+impl HardState {
     pub(in crate::group) fn describe_group(&self, image: &MetadataImage) -> DescribedGroup {
         let members = self.members().map(|(member_id, member)| DescribedMember {
             member_id: Str::from(&**member_id),
@@ -43,13 +43,13 @@ impl Hard {
 }
 
 fn described(member: &Member, image: &MetadataImage) -> DescribedMember {
-    let about = &member.about;
+    let info = &member.info;
     DescribedMember {
-        rack_id: about.rack_id.as_deref().map(Str::from),
+        rack_id: info.rack_id.as_deref().map(Str::from),
         member_epoch: member.current.epoch,
-        client_id: Str::from(&*about.client_id),
-        client_host: Str::from(&*about.client_host),
-        subscribed_topic_names: about.topics.iter().map(|topic| Str::from(&**topic)).collect(),
+        client_id: Str::from(&*info.client_id),
+        client_host: Str::from(&*info.client_host),
+        subscribed_topic_names: info.topics.iter().map(|topic| Str::from(&**topic)).collect(),
         assignment: named(&member.current.assigned, image),
         ..DescribedMember::default()
     }

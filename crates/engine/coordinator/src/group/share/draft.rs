@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use model::Uuid;
 
-use super::group::Hard;
-use super::member::{About, Current};
+use super::group::HardState;
+use super::member::{Current, MemberInfo};
 use super::record::Change;
 use super::states::States;
 use crate::group::assignor::{MemberSpec, Partitions, simple};
@@ -18,12 +18,12 @@ use crate::shard::CoordinatorRecord;
 
 #[derive(Debug)]
 pub(in crate::group) struct Draft {
-    pub(in crate::group) group: Hard,
+    pub(in crate::group) group: HardState,
     pub(in crate::group) records: Vec<CoordinatorRecord>,
 }
 
 impl Draft {
-    pub(in crate::group) fn new(group: Hard) -> Self {
+    pub(in crate::group) fn new(group: HardState) -> Self {
         Self { group, records: Vec::new() }
     }
 
@@ -34,13 +34,13 @@ impl Draft {
 
     /// Applies a member's update, bumps the group epoch and reassigns if needed, and updates the member's
     /// assignment.
-    pub(super) fn update(&mut self, context: &Context<'_>, member_id: &Arc<str>, about: About) {
+    pub(super) fn update(&mut self, context: &Context<'_>, member_id: &Arc<str>, info: MemberInfo) {
         let before = self.group.member(member_id).cloned().unwrap_or_default();
-        let has_resubscribed = about.topics != before.about.topics;
+        let has_resubscribed = info.topics != before.info.topics;
         let is_assigned = self.group.target.epoch >= self.group.epoch.epoch;
         let is_incomplete = is_assigned && self.group.is_missing_partitions(&context.cluster.image);
-        if about != before.about || self.group.member(member_id).is_none() {
-            self.put(&Change::Member(Arc::clone(member_id), Some(about)));
+        if info != before.info || self.group.member(member_id).is_none() {
+            self.put(&Change::Member(Arc::clone(member_id), Some(info)));
         }
         let epoch_before = self.group.epoch.epoch;
         self.maybe_next_epoch(context, has_resubscribed || is_incomplete);
@@ -78,7 +78,7 @@ impl Draft {
         let image = &context.cluster.image;
         let mut topic_ids: BTreeMap<*const _, Arc<BTreeSet<Uuid>>> = BTreeMap::new();
         let members = self.group.members().map(|(member_id, member)| {
-            let topics = &member.about.topics;
+            let topics = &member.info.topics;
             let ids = topic_ids.entry(Arc::as_ptr(topics)).or_insert_with(|| {
                 Arc::new(topics.iter().filter_map(|name| Some(image.topic(name)?.id)).collect())
             });
@@ -109,7 +109,7 @@ impl Draft {
         let target = self.group.target.of(member_id).cloned().unwrap_or_default();
         let is_wanted = |topic_id: &Uuid| {
             let topic = context.cluster.image.topic_by_id(*topic_id);
-            topic.is_some_and(|topic| member.about.topics.contains(&topic.name))
+            topic.is_some_and(|topic| member.info.topics.contains(&topic.name))
         };
         let assigned = if target.keys().all(is_wanted) {
             target

@@ -7,7 +7,7 @@ use metadata::MetadataImage;
 use model::Uuid;
 use rpds::{HashTrieMapSync, RedBlackTreeMapSync};
 
-use super::member::{About, Current, Member};
+use super::member::{Current, Member, MemberInfo};
 use super::record::Change;
 use super::states::States;
 use crate::group::modern::epoch::{FIRST_EPOCH, LEAVE_EPOCH};
@@ -16,7 +16,7 @@ use crate::group::modern::{GroupEpoch, Target};
 /// The hard state of a group. Only [`Self::apply`] changes it, both in drafts and during replay. The maps are
 /// persistent data structures, so a request can cheaply copy the state and try its changes on the copy.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::group) struct Hard {
+pub(in crate::group) struct HardState {
     pub(in crate::group) group_id: Arc<str>,
     pub(super) epoch: GroupEpoch,
     pub(super) members: RedBlackTreeMapSync<Arc<str>, Arc<Member>>,
@@ -28,7 +28,7 @@ pub(in crate::group) struct Hard {
     readers: HashTrieMapSync<(Uuid, i32), usize>,
 }
 
-impl Hard {
+impl HardState {
     pub(in crate::group) fn new(group_id: Arc<str>) -> Self {
         Self {
             group_id,
@@ -97,7 +97,7 @@ impl Hard {
     pub(in crate::group) fn apply(&mut self, change: &Change) {
         match change {
             Change::Epoch(epoch) => self.epoch = epoch.unwrap_or_default(),
-            Change::Member(member_id, Some(about)) => self.describe(member_id, about),
+            Change::Member(member_id, Some(info)) => self.describe(member_id, info),
             Change::Member(member_id, None) => {
                 self.forget(member_id);
                 self.members.remove_mut(member_id);
@@ -121,37 +121,37 @@ impl Hard {
         }
     }
 
-    fn describe(&mut self, member_id: &Arc<str>, about: &About) {
+    fn describe(&mut self, member_id: &Arc<str>, info: &MemberInfo) {
         let current = self.forget(member_id).unwrap_or_default();
-        let mut about = about.clone();
+        let mut info = info.clone();
         let mut count = 1;
-        if let Some((known, others)) = self.subscriptions.get_key_value(&about.topics) {
+        if let Some((known, others)) = self.subscriptions.get_key_value(&info.topics) {
             // Most members of a group have the same subscription, so share it.
-            (about.topics, count) = (Arc::clone(known), others + 1);
+            (info.topics, count) = (Arc::clone(known), others + 1);
         }
-        self.subscriptions.insert_mut(Arc::clone(&about.topics), count);
-        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about, current }));
+        self.subscriptions.insert_mut(Arc::clone(&info.topics), count);
+        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { info, current }));
     }
 
     /// Removes a member's subscription from the counters. Returns its current assignment.
     fn forget(&mut self, member_id: &Arc<str>) -> Option<Current> {
         let member = self.members.get(member_id)?;
-        let count = self.subscriptions.get(&member.about.topics).copied().unwrap_or(0);
+        let count = self.subscriptions.get(&member.info.topics).copied().unwrap_or(0);
         if count > 1 {
-            self.subscriptions.insert_mut(Arc::clone(&member.about.topics), count - 1);
+            self.subscriptions.insert_mut(Arc::clone(&member.info.topics), count - 1);
         } else {
-            self.subscriptions.remove_mut(&member.about.topics);
+            self.subscriptions.remove_mut(&member.info.topics);
         }
         Some(member.current.clone())
     }
 
     fn set_current(&mut self, member_id: &Arc<str>, current: Current) {
         if !self.members.contains_key(member_id) {
-            self.describe(member_id, &About::default());
+            self.describe(member_id, &MemberInfo::default());
         }
         let Some(member) = self.members.get(member_id) else { return };
-        let about = member.about.clone();
-        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about, current }));
+        let info = member.info.clone();
+        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { info, current }));
     }
 
     fn count_readers(&mut self, member_id: &str, is_reader: bool) {

@@ -11,7 +11,7 @@ use protocol::messages::share_group_heartbeat::{
 };
 
 use super::draft::Draft;
-use super::member::{About, Current};
+use super::member::{Current, MemberInfo};
 use crate::group::ClientContext;
 use crate::group::assignor::Partitions;
 use crate::group::modern::Context;
@@ -32,7 +32,7 @@ impl Draft {
     ) -> Result<ShareHeartbeat, ApiError> {
         let member_id = self.member_of(context, request)?;
         let before = self.group.member(&member_id).cloned().unwrap_or_default();
-        self.update(context, &member_id, about(&before.about, client, request));
+        self.update(context, &member_id, info(&before.info, client, request));
         let initialize = self.initialize(context, is_late).map(Box::new);
         let Some(member) = self.group.member(&member_id) else {
             return Err(ErrorCode::UnknownMemberId.into());
@@ -96,13 +96,13 @@ fn validate_epoch(received: i32, current: &Current) -> Result<(), ApiError> {
 }
 
 /// Builds the member's new metadata. Fields that the request omits keep their values.
-fn about(before: &About, client: &ClientContext, request: &ShareGroupHeartbeatRequest) -> About {
+fn info(before: &MemberInfo, client: &ClientContext, request: &ShareGroupHeartbeatRequest) -> MemberInfo {
     let same = |new: &str, old: &Arc<str>| if **old == *new { Arc::clone(old) } else { Arc::from(new) };
     let topics = request.subscribed_topic_names.as_ref().map(|names| {
         let topics: BTreeSet<Arc<str>> = names.iter().map(|name| Arc::from(&**name)).collect();
         if topics == *before.topics { Arc::clone(&before.topics) } else { Arc::new(topics) }
     });
-    About {
+    MemberInfo {
         rack_id: request.rack_id.as_deref().map(Arc::from).or_else(|| before.rack_id.clone()),
         client_id: same(&client.client_id, &before.client_id),
         client_host: same(&client.client_host, &before.client_host),

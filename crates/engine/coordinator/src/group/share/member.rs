@@ -8,13 +8,13 @@ use crate::group::assignor::Partitions;
 /// A member, stored in the group under its id.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Member {
-    pub(in crate::group) about: About,
+    pub(in crate::group) info: MemberInfo,
     pub(in crate::group) current: Current,
 }
 
 /// The metadata that a member reported: a ShareGroupMemberMetadata record.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(in crate::group) struct About {
+pub(in crate::group) struct MemberInfo {
     pub(in crate::group) rack_id: Option<Arc<str>>,
     pub(in crate::group) client_id: Arc<str>,
     pub(in crate::group) client_host: Arc<str>,

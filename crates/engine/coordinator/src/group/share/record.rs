@@ -16,8 +16,8 @@ use protocol::records::group::share_group_target_assignment_metadata::{
 };
 use protocol::{Message, Str, UnknownTags};
 
-use super::member::{About, Current};
-use super::states::{OfTopic, States, Topics};
+use super::member::{Current, MemberInfo};
+use super::states::{States, TopicStates, Topics};
 use crate::group::assignor::Partitions;
 use crate::group::modern::record::{record, shared, text};
 use crate::group::modern::{GroupChange, GroupEpoch};
@@ -38,7 +38,7 @@ const STABLE: i8 = 0;
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) enum Change {
     Epoch(Option<GroupEpoch>),
-    Member(Arc<str>, Option<About>),
+    Member(Arc<str>, Option<MemberInfo>),
     TargetEpoch(Option<(i32, Millis)>),
     Target(Arc<str>, Option<Arc<Partitions>>),
     Current(Arc<str>, Option<Current>),
@@ -79,7 +79,7 @@ impl Change {
             MEMBER_METADATA => {
                 let key = metadata::ShareGroupMemberMetadataKey::from_bytes(key, 0).ok()?;
                 let value: Option<metadata::ShareGroupMemberMetadataValue> = decode_value(value)?;
-                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(about)))
+                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(info)))
             }
             TARGET_METADATA => {
                 let key = ShareGroupTargetAssignmentMetadataKey::from_bytes(key, 0).ok()?;
@@ -120,10 +120,10 @@ impl Change {
                 });
                 record(METADATA, &ShareGroupMetadataKey { group_id, unknown_tags }, value)
             }
-            Self::Member(member_id, about) => {
+            Self::Member(member_id, info) => {
                 let member_id = text(member_id);
                 let key = metadata::ShareGroupMemberMetadataKey { group_id, member_id, unknown_tags };
-                record(MEMBER_METADATA, &key, about.as_ref().map(about_value))
+                record(MEMBER_METADATA, &key, info.as_ref().map(info_value))
             }
             Self::TargetEpoch(epoch) => {
                 let value = epoch.map(|(epoch, computed_at)| ShareGroupTargetAssignmentMetadataValue {
@@ -157,8 +157,8 @@ fn partitions(topics: impl Iterator<Item = (Uuid, Vec<i32>)>) -> Arc<Partitions>
     Arc::new(topics.map(|(topic_id, partitions)| (topic_id, partitions.into_iter().collect())).collect())
 }
 
-fn about(value: &metadata::ShareGroupMemberMetadataValue) -> About {
-    About {
+fn info(value: &metadata::ShareGroupMemberMetadataValue) -> MemberInfo {
+    MemberInfo {
         rack_id: value.rack_id.as_ref().map(shared),
         client_id: shared(&value.client_id),
         client_host: shared(&value.client_host),
@@ -166,12 +166,12 @@ fn about(value: &metadata::ShareGroupMemberMetadataValue) -> About {
     }
 }
 
-fn about_value(about: &About) -> metadata::ShareGroupMemberMetadataValue {
+fn info_value(info: &MemberInfo) -> metadata::ShareGroupMemberMetadataValue {
     metadata::ShareGroupMemberMetadataValue {
-        rack_id: about.rack_id.as_ref().map(text),
-        client_id: text(&about.client_id),
-        client_host: text(&about.client_host),
-        subscribed_topic_names: about.topics.iter().map(text).collect(),
+        rack_id: info.rack_id.as_ref().map(text),
+        client_id: text(&info.client_id),
+        client_host: text(&info.client_host),
+        subscribed_topic_names: info.topics.iter().map(text).collect(),
         unknown_tags: UnknownTags::default(),
     }
 }
@@ -216,7 +216,7 @@ fn of_topics(value: &states::ShareGroupStatePartitionMetadataValue) -> States {
     let topics = |topics: &[states::TopicPartitionsInfo]| -> Topics {
         let topic = |topic: &states::TopicPartitionsInfo| {
             let partitions = topic.partitions.iter().copied().collect();
-            (topic.topic_id, OfTopic { name: shared(&topic.topic_name), partitions })
+            (topic.topic_id, TopicStates { name: shared(&topic.topic_name), partitions })
         };
         topics.iter().map(topic).collect()
     };
@@ -230,7 +230,7 @@ fn of_topics(value: &states::ShareGroupStatePartitionMetadataValue) -> States {
 
 fn states_value(states: &States) -> states::ShareGroupStatePartitionMetadataValue {
     let topics = |topics: &Topics| {
-        let topic = |(topic_id, of): (&Uuid, &OfTopic)| states::TopicPartitionsInfo {
+        let topic = |(topic_id, of): (&Uuid, &TopicStates)| states::TopicPartitionsInfo {
             topic_id: *topic_id,
             topic_name: text(&of.name),
             partitions: of.partitions.iter().copied().collect(),

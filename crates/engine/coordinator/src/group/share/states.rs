@@ -18,11 +18,11 @@ pub(in crate::group) struct States {
     pub(in crate::group) deleting: BTreeMap<Uuid, Arc<str>>,
 }
 
-pub(in crate::group) type Topics = BTreeMap<Uuid, OfTopic>;
+pub(in crate::group) type Topics = BTreeMap<Uuid, TopicStates>;
 
 /// Partitions of one topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::group) struct OfTopic {
+pub(in crate::group) struct TopicStates {
     pub(in crate::group) name: Arc<str>,
     pub(in crate::group) partitions: BTreeSet<i32>,
 }
@@ -134,7 +134,7 @@ fn add(topics: &mut Topics, partitions: &Partitions, image: &MetadataImage) {
     for (topic_id, partitions) in partitions {
         let of_topic = topics.entry(*topic_id).or_insert_with(|| {
             let name = image.topic_by_id(*topic_id).map(|topic| topic.name.clone());
-            OfTopic { name: name.unwrap_or_else(|| Arc::from("<UNKNOWN>")), partitions: BTreeSet::new() }
+            TopicStates { name: name.unwrap_or_else(|| Arc::from("<UNKNOWN>")), partitions: BTreeSet::new() }
         });
         of_topic.partitions.extend(partitions);
     }

@@ -91,18 +91,18 @@ impl Sticky {
         let members = hash_order(members.iter().map(|member| (&**member.0, member)), 16, false);
         let mut was_active = HashMap::new();
         let mut candidates: HashMap<Task, Vec<(bool, i64, usize)>> = HashMap::new();
-        for (place, (_, member)) in members.iter().enumerate() {
-            was_active.extend(member.active.iter().map(|task| (task.clone(), place)));
+        for (idx, (_, member)) in members.iter().enumerate() {
+            was_active.extend(member.active.iter().map(|task| (task.clone(), idx)));
             let standby = member.standby.iter().map(|task| (task, false));
             let others = member.offsets.keys().filter(|task| !member.standby.contains(*task));
             for (task, is_other) in standby.chain(others.map(|task| (task, true))) {
                 let offsets = member.offsets.get(task).copied().unwrap_or(0);
-                candidates.entry(task.clone()).or_default().push((is_other, offsets, place));
+                candidates.entry(task.clone()).or_default().push((is_other, offsets, idx));
             }
         }
         let had_state = candidates.into_iter().map(|(task, mut candidates)| {
             candidates.sort_by_key(|&(is_other, offsets, _)| (is_other, std::cmp::Reverse(offsets)));
-            (task, candidates.into_iter().map(|(_, _, place)| place).collect())
+            (task, candidates.into_iter().map(|(_, _, idx)| idx).collect())
         });
         Self {
             active: Quota::new(active, members.len()),

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use model::ErrorCode;
 use protocol::Str;
 
-use super::group::Hard;
+use super::group::HardState;
 use super::member::Member;
 use super::task::Task;
 use crate::group::request::{CommitOffsets, OffsetToCommit};
 
-impl Hard {
+impl HardState {
     /// # Errors
     /// The member is unknown, or did not own the partitions' tasks in the given epoch.
     pub(in crate::group) fn validate_commit(
@@ -35,7 +35,10 @@ impl Hard {
         // A commit may be in flight while the member learns its new epoch from a heartbeat.
         let is_owner = epoch < member.current.epoch && {
             let readers = self.topology.as_ref().map(|topology| topology.readers()).unwrap_or_default();
-            commit.partitions.iter().all(|partition| Self::ran_then(&readers, member, epoch, partition))
+            commit
+                .partitions
+                .iter()
+                .all(|partition| Self::owned_task_since(&readers, member, epoch, partition))
         };
         match epoch == member.current.epoch || is_owner {
             true => Ok(()),
@@ -47,7 +50,7 @@ impl Hard {
     }
 
     /// Returns whether the member has owned the partition's task since `epoch` or earlier.
-    fn ran_then(
+    fn owned_task_since(
         readers: &HashMap<&Str, &Str>,
         member: &Member,
         epoch: i32,

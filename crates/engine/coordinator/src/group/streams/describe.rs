@@ -13,15 +13,15 @@ use protocol::records::group::streams_group_topology as record;
 use protocol::{Str, UnknownTags};
 
 use super::assignor::STICKY;
-use super::group::Hard;
+use super::group::HardState;
 use super::member::Member;
-use super::soft::{Offsets, Soft};
+use super::soft::{Offsets, SoftState};
 use super::task::{Task, lists};
 use super::topology::{Configured, ConfiguredSubtopology, Topology};
 use crate::group::request::InternalTopic;
 
-impl Hard {
-    pub(in crate::group) fn describe_group(&self, soft: &Soft, image: &MetadataImage) -> DescribedGroup {
+impl HardState {
+    pub(in crate::group) fn describe_group(&self, soft: &SoftState, image: &MetadataImage) -> DescribedGroup {
         let members = self.members().map(|(member_id, member)| {
             let target = self.target.members.get(member_id);
             let target = target.map(|target| assignment(&target.active, &target.standby, &target.warmup));
@@ -55,20 +55,20 @@ impl Hard {
 }
 
 fn described(member: &Member, offsets: &Offsets) -> DescribedMember {
-    let (about, assigned) = (&member.about, &member.current.assigned);
-    let endpoint = about.endpoint.as_ref().map(|endpoint| {
+    let (info, assigned) = (&member.info, &member.current.assigned);
+    let endpoint = info.endpoint.as_ref().map(|endpoint| {
         Box::new(Endpoint { host: Str::from(&*endpoint.host), port: endpoint.port, ..Endpoint::default() })
     });
     DescribedMember {
         member_epoch: member.current.epoch,
-        instance_id: about.instance_id.as_deref().map(Str::from),
-        rack_id: about.rack_id.as_deref().map(Str::from),
-        client_id: Str::from(&*about.client_id),
-        client_host: Str::from(&*about.client_host),
-        topology_epoch: about.topology_epoch,
-        process_id: Str::from(&*about.process_id),
+        instance_id: info.instance_id.as_deref().map(Str::from),
+        rack_id: info.rack_id.as_deref().map(Str::from),
+        client_id: Str::from(&*info.client_id),
+        client_host: Str::from(&*info.client_host),
+        topology_epoch: info.topology_epoch,
+        process_id: Str::from(&*info.process_id),
         user_endpoint: endpoint,
-        client_tags: about.client_tags.iter().map(key_value).collect(),
+        client_tags: info.client_tags.iter().map(key_value).collect(),
         task_offsets: offsets.current.iter().map(task_offset).collect(),
         task_end_offsets: offsets.end.iter().map(task_offset).collect(),
         assignment: assignment(assigned.active.keys(), &assigned.standby, &assigned.warmup),

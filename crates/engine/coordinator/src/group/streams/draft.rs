@@ -7,10 +7,10 @@ use std::sync::Arc;
 use model::{ApiError, ErrorCode};
 
 use super::assignor::{self, MemberSpec, SubtopologySpec};
-use super::group::Hard;
-use super::reconcile::{Others, Reconciliation};
+use super::group::HardState;
+use super::reconcile::{OtherMembersTasks, Reconciliation};
 use super::record::{Change, GroupEpoch};
-use super::soft::Soft;
+use super::soft::SoftState;
 use super::status::Status;
 use super::task::Tasks;
 use super::topology::{Configured, Topology};
@@ -21,9 +21,9 @@ use crate::shard::CoordinatorRecord;
 
 #[derive(Debug)]
 pub(in crate::group) struct Draft {
-    pub(in crate::group) group: Hard,
+    pub(in crate::group) group: HardState,
     /// Takes effect immediately, because soft state is not written.
-    pub(in crate::group) soft: Soft,
+    pub(in crate::group) soft: SoftState,
     pub(in crate::group) records: Vec<CoordinatorRecord>,
 }
 
@@ -46,7 +46,7 @@ impl Delay {
 }
 
 impl Draft {
-    pub(in crate::group) fn new(group: Hard, soft: Soft) -> Self {
+    pub(in crate::group) fn new(group: HardState, soft: SoftState) -> Self {
         Self { group, soft, records: Vec::new() }
     }
 
@@ -131,7 +131,7 @@ impl Draft {
         let members = self.group.members().map(|(member_id, member)| {
             let assigned = &member.current.assigned;
             let spec = MemberSpec {
-                process_id: Arc::clone(&member.about.process_id),
+                process_id: Arc::clone(&member.info.process_id),
                 active: assigned.active.keys().cloned().collect(),
                 standby: assigned.standby.clone(),
                 offsets: self.soft.offsets_of(member_id).current.clone(),
@@ -170,7 +170,7 @@ impl Draft {
             target_epoch,
             target: if has_target { target } else { &none },
             owned,
-            others: Others::new(&self.group, member_id),
+            others: OtherMembersTasks::new(&self.group, member_id),
         });
         let Some(next) = next else {
             return Err(ApiError::new(

@@ -7,20 +7,20 @@ use metadata::MetadataImage;
 use protocol::Str;
 use protocol::messages::streams_group_heartbeat::{EndpointToPartitions, ResponseEndpoint, TopicPartition};
 
-use super::group::Hard;
+use super::group::HardState;
 use super::task::Task;
 use super::topology::{Configured, ConfiguredSubtopology};
 
 /// One entry for each member that has an endpoint.
 pub(super) fn partitions_by_endpoint(
-    group: &Hard,
+    group: &HardState,
     configured: &Configured,
     image: &MetadataImage,
 ) -> Vec<EndpointToPartitions> {
     let none = BTreeMap::new();
     let subtopologies = configured.subtopologies.as_ref().unwrap_or(&none);
     let of_member = |(_, member): (_, &Arc<super::member::Member>)| {
-        let endpoint = member.about.endpoint.as_ref()?;
+        let endpoint = member.info.endpoint.as_ref()?;
         let assigned = &member.current.assigned;
         let copies = assigned.standby.union(&assigned.warmup);
         Some(EndpointToPartitions {

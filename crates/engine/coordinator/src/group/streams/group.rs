@@ -6,16 +6,16 @@ use std::sync::Arc;
 use model::Millis;
 use rpds::{HashTrieMapSync, RedBlackTreeMapSync};
 
-use super::member::{About, Current, Member};
+use super::member::{Current, Member, MemberInfo};
 use super::record::{Change, GroupEpoch};
-use super::task::{Held, Task, Tasks};
+use super::task::{AssignedTasks, Task, Tasks};
 use super::topology::Topology;
 use crate::group::modern::epoch::LEAVE_EPOCH;
 
 /// The hard state of a group. Only [`Self::apply`] changes it, both in drafts and during replay. The maps are
 /// persistent data structures, so a request can cheaply copy the state and try its changes on the copy.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::group) struct Hard {
+pub(in crate::group) struct HardState {
     pub(in crate::group) group_id: Arc<str>,
     pub(in crate::group) epoch: GroupEpoch,
     pub(super) topology: Option<Arc<Topology>>,
@@ -66,7 +66,7 @@ impl State {
     }
 }
 
-impl Hard {
+impl HardState {
     pub(in crate::group) fn new(group_id: Arc<str>) -> Self {
         Self {
             group_id,
@@ -127,7 +127,7 @@ impl Hard {
         match change {
             Change::Epoch(epoch) => self.epoch = epoch.clone().unwrap_or_default(),
             Change::Topology(topology) => self.topology.clone_from(topology),
-            Change::Member(member_id, Some(about)) => self.describe(member_id, about),
+            Change::Member(member_id, Some(info)) => self.describe(member_id, info),
             Change::Member(member_id, None) => self.remove(member_id),
             Change::TargetEpoch(Some((epoch, computed_at))) => {
                 (self.target.epoch, self.target.computed_at) = (*epoch, *computed_at);
@@ -148,12 +148,12 @@ impl Hard {
         }
     }
 
-    fn describe(&mut self, member_id: &Arc<str>, about: &About) {
+    fn describe(&mut self, member_id: &Arc<str>, info: &MemberInfo) {
         let current = self.forget_instance(member_id).unwrap_or_default();
-        if let Some(instance_id) = &about.instance_id {
+        if let Some(instance_id) = &info.instance_id {
             self.static_members.insert_mut(Arc::clone(instance_id), Arc::clone(member_id));
         }
-        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about: about.clone(), current }));
+        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { info: info.clone(), current }));
     }
 
     fn remove(&mut self, member_id: &Arc<str>) {
@@ -166,7 +166,7 @@ impl Hard {
     /// Releases the member's instance id. Returns its current assignment.
     fn forget_instance(&mut self, member_id: &Arc<str>) -> Option<Current> {
         let member = self.members.get(member_id)?;
-        if let Some(instance_id) = &member.about.instance_id
+        if let Some(instance_id) = &member.info.instance_id
             && self.static_members.get(instance_id) == Some(member_id)
         {
             self.static_members.remove_mut(instance_id);
@@ -180,8 +180,8 @@ impl Hard {
         for task in active(&current) {
             self.owners.insert_mut(task.clone(), Arc::clone(member_id));
         }
-        let about = member.about.clone();
-        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { about, current }));
+        let info = member.info.clone();
+        self.members.insert_mut(Arc::clone(member_id), Arc::new(Member { info, current }));
     }
 
     /// Releases a member's tasks. In a partly compacted log, another member may already own one of them.
@@ -203,7 +203,7 @@ impl Hard {
                 assert_eq!(self.owners.get(task), Some(member_id), "{id}: {task:?} is active on two members");
                 owned += 1;
             }
-            for Held { active, standby, warmup } in [assigned, revoking] {
+            for AssignedTasks { active, standby, warmup } in [assigned, revoking] {
                 let is_copied = |task: &&Task| standby.contains(*task) || warmup.contains(*task);
                 assert_eq!(active.keys().find(is_copied), None, "{id}: {member_id} has a task twice");
                 assert!(standby.is_disjoint(warmup), "{id}: {member_id} has a standby or warm-up task twice");
@@ -213,7 +213,7 @@ impl Hard {
         assert_eq!(self.owners.size(), owned, "{id}: the owner index has tasks that no member owns");
         assert!(self.target.epoch <= self.epoch.epoch, "{id}: the target assignment is ahead of the group");
         for (instance_id, member_id) in &self.static_members {
-            let known = self.members.get(member_id).and_then(|member| member.about.instance_id.as_ref());
+            let known = self.members.get(member_id).and_then(|member| member.info.instance_id.as_ref());
             assert_eq!(known, Some(instance_id), "{id}: {instance_id} is not the instance id of {member_id}");
         }
         for member_id in self.target.members.keys() {

@@ -11,9 +11,9 @@ use protocol::messages::streams_group_heartbeat::{
 
 use super::draft::{Delay, Draft};
 use super::endpoints::partitions_by_endpoint;
-use super::member::{About, Endpoint, Member};
+use super::member::{Endpoint, Member, MemberInfo};
 use super::record::Change;
-use super::status::{Status, Told};
+use super::status::{Status, WireStatus};
 use super::task::{Task, Tasks, lists, tasks};
 use super::topology::{Configured, Topology};
 use crate::group::modern::Context;
@@ -22,7 +22,7 @@ use crate::group::request::{ClientContext, StreamsHeartbeat};
 
 /// The inputs of a heartbeat other than the request.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::group) struct Asked<'a> {
+pub(in crate::group) struct HeartbeatContext<'a> {
     pub(in crate::group) client: &'a ClientContext,
     /// StreamsGroupHeartbeat 1 and later: the member understands the status for missing client tags.
     pub(in crate::group) knows_missing_tags: bool,
@@ -38,7 +38,7 @@ impl Draft {
     pub(in crate::group) fn heartbeat(
         &mut self,
         context: &Context<'_>,
-        asked: Asked<'_>,
+        asked: HeartbeatContext<'_>,
         request: &StreamsGroupHeartbeatRequest,
     ) -> Result<StreamsHeartbeat, ApiError> {
         let is_first = self.group.member_count() == 0;
@@ -46,11 +46,11 @@ impl Draft {
         let owned = owned(request);
         let member_id = self.member_of(context, request, owned.as_ref())?;
         let before = self.group.member(&member_id).cloned().unwrap_or_default();
-        let has_changed = self.describe(&member_id, about(&before.about, asked.client, request), request);
+        let has_changed = self.describe(&member_id, info(&before.info, asked.client, request), request);
         let (topology, is_new, stale) = self.topology_of(&member_id, request)?;
         let (configured, epoch) = self.configure(context, &topology, is_new)?;
         check_tasks(&configured, owned.as_ref())?;
-        self.soft.tell_offsets(
+        self.soft.report_offsets(
             (&member_id, &configured),
             request.task_offsets.as_deref(),
             request.task_end_offsets.as_deref(),
@@ -59,7 +59,7 @@ impl Draft {
         let delay = self.maybe_assign(context, &configured, is_first);
         self.reconcile(&member_id, owned.as_ref(), delay != Some(Delay::InitialRebalance))?;
         if request.shutdown_application {
-            self.soft.ask_for_shutdown(&member_id);
+            self.soft.request_shutdown(&member_id);
         }
         let Some(member) = self.group.member(&member_id).cloned() else {
             return Err(ErrorCode::UnknownMemberId.into());
@@ -73,8 +73,8 @@ impl Draft {
             .then(|| partitions_by_endpoint(&self.group, &configured, &context.cluster.image));
         response.endpoint_information_epoch = if asked.is_new_group { 0 } else { self.soft.endpoint_epoch };
         let mut status: Vec<_> = stale.into_iter().collect();
-        status.extend(delay.map(|delay| Delay::STATUS.told(delay.detail())));
-        status.extend(configured.problem.iter().map(|problem| problem.status.told(&*problem.detail)));
+        status.extend(delay.map(|delay| Delay::STATUS.with_detail(delay.detail())));
+        status.extend(configured.problem.iter().map(|problem| problem.status.with_detail(&*problem.detail)));
         status.extend(self.shutdown_status());
         if asked.knows_missing_tags {
             status.extend(self.missing_tags(context, &member));
@@ -87,21 +87,21 @@ impl Draft {
     fn describe(
         &mut self,
         member_id: &Arc<str>,
-        about: About,
+        info: MemberInfo,
         request: &StreamsGroupHeartbeatRequest,
     ) -> bool {
-        let before = self.group.member(member_id).map(|member| member.about.clone());
-        if before.as_ref() == Some(&about) {
+        let before = self.group.member(member_id).map(|member| member.info.clone());
+        if before.as_ref() == Some(&info) {
             return false;
         }
         let before = before.unwrap_or_default();
         // A static member that returns from another host keeps its tasks.
         let has_changed = request.instance_id.is_none()
-            || about.topology_epoch != before.topology_epoch
-            || about.rack_id != before.rack_id
-            || about.client_tags != before.client_tags
-            || about.process_id != before.process_id;
-        self.put(&Change::Member(Arc::clone(member_id), Some(about)));
+            || info.topology_epoch != before.topology_epoch
+            || info.rack_id != before.rack_id
+            || info.client_tags != before.client_tags
+            || info.process_id != before.process_id;
+        self.put(&Change::Member(Arc::clone(member_id), Some(info)));
         has_changed
     }
 
@@ -110,7 +110,7 @@ impl Draft {
         &mut self,
         member_id: &str,
         request: &StreamsGroupHeartbeatRequest,
-    ) -> Result<(Arc<Topology>, bool, Option<Told>), ApiError> {
+    ) -> Result<(Arc<Topology>, bool, Option<WireStatus>), ApiError> {
         let refuse = |code, message: &str| Err(ApiError::new(code, message));
         let Some(known) = self.group.topology.clone() else {
             let Some(brought) = &request.topology else {
@@ -129,9 +129,9 @@ impl Draft {
         {
             return refuse(ErrorCode::InvalidRequest, "Topology updates are not supported yet.");
         }
-        let member_epoch = self.group.member(member_id).map_or(-1, |member| member.about.topology_epoch);
+        let member_epoch = self.group.member(member_id).map_or(-1, |member| member.info.topology_epoch);
         let stale = (member_epoch < known.epoch()).then(|| {
-            Status::StaleTopology.told(format!(
+            Status::StaleTopology.with_detail(format!(
                 "The member's topology epoch {member_epoch} is behind the group's topology epoch {}.",
                 known.epoch()
             ))
@@ -150,9 +150,7 @@ impl Draft {
         let assigned = &member.current.assigned;
         let has_other_tasks = *assigned != before.current.assigned;
         let is_told = wants_tasks || has_other_tasks;
-        if member.about.endpoint != before.about.endpoint
-            || has_other_tasks && member.about.endpoint.is_some()
-        {
+        if member.info.endpoint != before.info.endpoint || has_other_tasks && member.info.endpoint.is_some() {
             self.soft.endpoint_epoch += 1;
         }
         StreamsGroupHeartbeatResponse {
@@ -168,18 +166,18 @@ impl Draft {
         }
     }
 
-    fn shutdown_status(&self) -> Option<Told> {
+    fn shutdown_status(&self) -> Option<WireStatus> {
         let member_id = self.soft.shutdown_by.as_ref()?;
-        Some(Status::ShutdownApplication.told(format!(
+        Some(Status::ShutdownApplication.with_detail(format!(
             "Streams group member {member_id} encountered a fatal error and requested a shutdown for the entire application."
         )))
     }
 
-    fn missing_tags(&self, context: &Context<'_>, member: &Member) -> Option<Told> {
+    fn missing_tags(&self, context: &Context<'_>, member: &Member) -> Option<WireStatus> {
         let wanted = self.config(context).rack_aware_assignment_tags.iter().map(|tag| tag.trim());
-        let missing: Vec<&str> = wanted.filter(|tag| !member.about.client_tags.contains_key(*tag)).collect();
+        let missing: Vec<&str> = wanted.filter(|tag| !member.info.client_tags.contains_key(*tag)).collect();
         (!missing.is_empty()).then(|| {
-            Status::MissingClientTags.told(format!(
+            Status::MissingClientTags.with_detail(format!(
                 "Missing required client tags for rack-aware standby assignment: [{}]. Configure them via \
                  'client.tag.<tagKey>' in your Streams config.",
                 missing.join(", ")
@@ -190,8 +188,8 @@ impl Draft {
 
 /// Builds the member's new metadata. Omitted fields keep their values, except that a join without an endpoint
 /// clears the endpoint.
-fn about(before: &About, client: &ClientContext, request: &StreamsGroupHeartbeatRequest) -> About {
-    let said = |new: &Option<Str>, old: &Option<Arc<str>>| match new {
+fn info(before: &MemberInfo, client: &ClientContext, request: &StreamsGroupHeartbeatRequest) -> MemberInfo {
+    let updated_field = |new: &Option<Str>, old: &Option<Arc<str>>| match new {
         Some(new) if old.as_deref() != Some(&**new) => Some(Arc::from(&**new)),
         _ => old.clone(),
     };
@@ -203,9 +201,9 @@ fn about(before: &About, client: &ClientContext, request: &StreamsGroupHeartbeat
         let tags = tags.iter().map(|tag| (Arc::from(&*tag.key), Arc::from(&*tag.value)));
         tags.collect::<BTreeMap<Arc<str>, Arc<str>>>()
     });
-    About {
-        instance_id: said(&request.instance_id, &before.instance_id),
-        rack_id: said(&request.rack_id, &before.rack_id),
+    MemberInfo {
+        instance_id: updated_field(&request.instance_id, &before.instance_id),
+        rack_id: updated_field(&request.rack_id, &before.rack_id),
         client_id: same(&client.client_id, &before.client_id),
         client_host: same(&client.client_host, &before.client_host),
         rebalance_timeout_ms: match request.rebalance_timeout_ms {

@@ -42,14 +42,14 @@ impl<K: PartialOrd + Copy, V: Copy> Heap<K, V> {
 
     pub(super) fn push(&mut self, key: K, value: V) {
         self.0.push((key, value));
-        let mut place = self.0.len() - 1;
-        while place > 0 {
-            let parent = (place - 1) / 2;
+        let mut idx = self.0.len() - 1;
+        while idx > 0 {
+            let parent = (idx - 1) / 2;
             if key >= self.0[parent].0 {
                 break;
             }
-            self.0.swap(place, parent);
-            place = parent;
+            self.0.swap(idx, parent);
+            idx = parent;
         }
     }
 
@@ -58,18 +58,18 @@ impl<K: PartialOrd + Copy, V: Copy> Heap<K, V> {
             return None;
         }
         let least = self.0.swap_remove(0);
-        let mut place = 0;
+        let mut idx = 0;
         loop {
-            let (left, right) = (2 * place + 1, 2 * place + 2);
+            let (left, right) = (2 * idx + 1, 2 * idx + 2);
             let Some(mut child) = Some(left).filter(|left| *left < self.0.len()) else { break };
             if right < self.0.len() && self.0[left].0 > self.0[right].0 {
                 child = right;
             }
-            if self.0[place].0 <= self.0[child].0 {
+            if self.0[idx].0 <= self.0[child].0 {
                 break;
             }
-            self.0.swap(place, child);
-            place = child;
+            self.0.swap(idx, child);
+            idx = child;
         }
         Some(least)
     }

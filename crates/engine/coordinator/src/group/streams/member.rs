@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::task::Held;
+use super::task::AssignedTasks;
 
 /// A member, stored in the group under its id.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::group) struct Member {
-    pub(in crate::group) about: About,
+    pub(in crate::group) info: MemberInfo,
     pub(in crate::group) current: Current,
 }
 
 /// The metadata that a member reported: a StreamsGroupMemberMetadata record.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::group) struct About {
+pub(in crate::group) struct MemberInfo {
     pub(in crate::group) instance_id: Option<Arc<str>>,
     pub(in crate::group) rack_id: Option<Arc<str>>,
     pub(in crate::group) client_id: Arc<str>,
@@ -35,7 +35,7 @@ pub(in crate::group) struct Endpoint {
     pub(in crate::group) port: u16,
 }
 
-impl Default for About {
+impl Default for MemberInfo {
     fn default() -> Self {
         Self {
             instance_id: None,
@@ -58,9 +58,9 @@ pub(in crate::group) struct Current {
     pub(in crate::group) epoch: i32,
     pub(in crate::group) previous_epoch: i32,
     pub(in crate::group) state: MemberState,
-    pub(in crate::group) assigned: Held,
+    pub(in crate::group) assigned: AssignedTasks,
     /// Tasks that the member must revoke and has not yet confirmed as revoked.
-    pub(in crate::group) revoking: Held,
+    pub(in crate::group) revoking: AssignedTasks,
 }
 
 /// See the diagram in [`crate::group::consumer`].

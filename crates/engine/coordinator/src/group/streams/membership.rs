@@ -10,7 +10,7 @@ use protocol::messages::streams_group_heartbeat::{
 use super::draft::Draft;
 use super::member::{Current, Member, MemberState};
 use super::record::{Change, GroupEpoch};
-use super::task::{Held, Tasks};
+use super::task::{AssignedTasks, Tasks};
 use crate::group::modern::Context;
 use crate::group::modern::epoch::{JOIN_EPOCH, LEAVE_STATIC_EPOCH, validate_epoch};
 use crate::group::request::StreamsHeartbeat;
@@ -29,7 +29,7 @@ impl Draft {
         let instance_id = request.instance_id.as_deref();
         let of_instance = instance_id.and_then(|id| self.group.static_members.get(id)).cloned();
         if is_joining && of_instance.is_none() && known.is_none() {
-            self.check_room(context.config.streams_max_size)?;
+            self.check_capacity(context.config.streams_max_size)?;
         }
         match (instance_id, of_instance) {
             (Some(instance_id), Some(of_instance)) if *of_instance != *member_id => {
@@ -56,7 +56,7 @@ impl Draft {
         }
     }
 
-    fn check_room(&self, max_size: usize) -> Result<(), ApiError> {
+    fn check_capacity(&self, max_size: usize) -> Result<(), ApiError> {
         if self.group.member_count() < max_size {
             return Ok(());
         }
@@ -83,7 +83,7 @@ impl Draft {
         let target = self.group.target.members.get(old_id).cloned();
         self.remove(old_id);
         let current = Current { epoch: JOIN_EPOCH, previous_epoch: JOIN_EPOCH, ..old.current.clone() };
-        self.put(&Change::Member(Arc::clone(new_id), Some(old.about.clone())));
+        self.put(&Change::Member(Arc::clone(new_id), Some(old.info.clone())));
         self.put(&Change::Target(Arc::clone(new_id), Some(target.unwrap_or_default())));
         self.put(&Change::Current(Arc::clone(new_id), Some(current)));
     }
@@ -98,10 +98,10 @@ impl Draft {
     ) -> Result<StreamsHeartbeat, ApiError> {
         let member_id = self.member_to_leave(&request.member_id, request.instance_id.as_deref())?;
         if request.shutdown_application {
-            self.soft.ask_for_shutdown(&member_id);
+            self.soft.request_shutdown(&member_id);
         }
         if request.instance_id.is_some() && request.member_epoch == LEAVE_STATIC_EPOCH {
-            self.leave_for_a_while(&member_id);
+            self.leave_temporarily(&member_id);
         } else {
             self.remove_all(std::slice::from_ref(&member_id));
         }
@@ -126,7 +126,7 @@ impl Draft {
 
     /// Marks a static member as temporarily away. It keeps its assignment if it returns within its session
     /// timeout.
-    fn leave_for_a_while(&mut self, member_id: &Arc<str>) {
+    fn leave_temporarily(&mut self, member_id: &Arc<str>) {
         let Some(member) = self.group.member(member_id) else { return };
         let mut assigned = member.current.assigned.clone();
         assigned.active.values_mut().for_each(|epoch| *epoch = 0);
@@ -135,7 +135,7 @@ impl Draft {
             previous_epoch: member.current.previous_epoch,
             state: MemberState::Stable,
             assigned,
-            revoking: Held::default(),
+            revoking: AssignedTasks::default(),
         };
         self.put(&Change::Current(Arc::clone(member_id), Some(current)));
     }

@@ -8,9 +8,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::group::Hard;
+use super::group::HardState;
 use super::member::{Current, Member, MemberState};
-use super::task::{Held, Task, TaskSet, Tasks};
+use super::task::{AssignedTasks, Task, TaskSet, Tasks};
 
 /// The input for reconciling one member: its target and the state it reported.
 pub(super) struct Reconciliation<'a> {
@@ -18,22 +18,22 @@ pub(super) struct Reconciliation<'a> {
     pub(super) target: &'a Tasks,
     /// The tasks that the member runs, if it reported them.
     pub(super) owned: Option<&'a Tasks>,
-    pub(super) others: Others<'a>,
+    pub(super) others: OtherMembersTasks<'a>,
 }
 
 /// The tasks of other members, which this member cannot be given yet.
-pub(super) struct Others<'a> {
-    group: &'a Hard,
+pub(super) struct OtherMembersTasks<'a> {
+    group: &'a HardState,
     member_id: &'a str,
     /// The other members of its process.
     process: Vec<&'a Member>,
 }
 
-impl<'a> Others<'a> {
-    pub(super) fn new(group: &'a Hard, member_id: &'a str) -> Self {
-        let process_of = |member: &Arc<Member>| Arc::clone(&member.about.process_id);
+impl<'a> OtherMembersTasks<'a> {
+    pub(super) fn new(group: &'a HardState, member_id: &'a str) -> Self {
+        let process_of = |member: &Arc<Member>| Arc::clone(&member.info.process_id);
         let process_id = group.member(member_id).map(process_of);
-        let is_beside = |member: &Member| Some(&member.about.process_id) == process_id.as_ref();
+        let is_beside = |member: &Member| Some(&member.info.process_id) == process_id.as_ref();
         let process = group.members().filter(|(id, member)| ***id != *member_id && is_beside(member));
         Self { group, member_id, process: process.map(|(_, member)| &**member).collect() }
     }
@@ -82,11 +82,11 @@ impl Current {
         assigned.standby.extend(steps.granted.standby);
         assigned.warmup.extend(steps.granted.warmup);
         let state = if steps.has_to_wait { MemberState::UnreleasedTasks } else { MemberState::Stable };
-        self.next(to.target_epoch, state, assigned, Held::default())
+        self.next(to.target_epoch, state, assigned, AssignedTasks::default())
     }
 
     /// Until the epoch changes again, a member that missed a response may send the previous epoch.
-    fn next(&self, epoch: i32, state: MemberState, assigned: Held, revoking: Held) -> Self {
+    fn next(&self, epoch: i32, state: MemberState, assigned: AssignedTasks, revoking: AssignedTasks) -> Self {
         let previous_epoch = if self.epoch == epoch { self.previous_epoch } else { self.epoch };
         Self { epoch, previous_epoch, state, assigned, revoking }
     }
@@ -94,8 +94,8 @@ impl Current {
 
 /// The changes to a member's tasks in one reconciliation step.
 struct Steps {
-    kept: Held,
-    revoked: Held,
+    kept: AssignedTasks,
+    revoked: AssignedTasks,
     granted: Tasks,
     has_to_revoke: bool,
     /// Whether the member must wait for tasks that other members hold.
@@ -103,7 +103,7 @@ struct Steps {
 }
 
 impl Steps {
-    fn new(has: &Held, to: &Reconciliation<'_>) -> Self {
+    fn new(has: &AssignedTasks, to: &Reconciliation<'_>) -> Self {
         let Tasks { active, standby, warmup } = to.target;
         let (kept_active, revoked_active) = split(&has.active, |task| active.contains(task));
         let mut has_to_wait = false;
@@ -124,8 +124,11 @@ impl Steps {
                 has.active.contains_key(task) || is_taken(task)
             }),
         };
-        let mut kept =
-            Held { active: kept_active, standby: &has.standby & standby, warmup: &has.warmup & warmup };
+        let mut kept = AssignedTasks {
+            active: kept_active,
+            standby: &has.standby & standby,
+            warmup: &has.warmup & warmup,
+        };
         // Tasks that stay on this member but change role to standby or warm-up.
         let changed = |granted: &mut TaskSet, from: &dyn Fn(&Task) -> bool| -> TaskSet {
             let changed: TaskSet = granted.iter().filter(|task| from(task)).cloned().collect();
@@ -138,7 +141,7 @@ impl Steps {
         kept.warmup.extend(changed(&mut granted.warmup, &|task| has.standby.contains(task)));
         let goes_on =
             |task: &Task| active.contains(task) || kept.standby.contains(task) || kept.warmup.contains(task);
-        let revoked = Held {
+        let revoked = AssignedTasks {
             active: revoked_active,
             standby: has.standby.iter().filter(|task| !goes_on(task)).cloned().collect(),
             warmup: has.warmup.iter().filter(|task| !goes_on(task)).cloned().collect(),
@@ -162,7 +165,7 @@ fn split(tasks: &ActiveTasks, is_first: impl Fn(&Task) -> bool) -> (ActiveTasks,
 impl Reconciliation<'_> {
     /// Returns whether the member may still run any of `tasks`. A member that did not report its tasks is
     /// assumed to.
-    fn still_owns(&self, tasks: &Held) -> bool {
+    fn still_owns(&self, tasks: &AssignedTasks) -> bool {
         self.owned.is_none_or(|owned| tasks.has_any_of(owned))
     }
 }

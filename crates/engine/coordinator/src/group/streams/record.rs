@@ -18,7 +18,7 @@ use protocol::records::group::streams_group_target_assignment_metadata::{
 use protocol::records::group::streams_group_topology::StreamsGroupTopologyKey;
 use protocol::{Message, Str, UnknownTags};
 
-use super::member::{About, Current};
+use super::member::{Current, MemberInfo};
 use super::task::Tasks;
 use super::topology::Topology;
 use crate::group::modern::GroupChange;
@@ -37,7 +37,7 @@ const TOPOLOGY: i16 = 23;
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::group) enum Change {
     Epoch(Option<GroupEpoch>),
-    Member(Arc<str>, Option<About>),
+    Member(Arc<str>, Option<MemberInfo>),
     TargetEpoch(Option<(i32, Millis)>),
     Target(Arc<str>, Option<Arc<Tasks>>),
     Current(Arc<str>, Option<Current>),
@@ -110,7 +110,7 @@ impl Change {
             MEMBER_METADATA => {
                 let key = metadata::StreamsGroupMemberMetadataKey::from_bytes(key, 0).ok()?;
                 let value: Option<metadata::StreamsGroupMemberMetadataValue> = decode_value(value)?;
-                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(values::about)))
+                (key.group_id, Self::Member(shared(&key.member_id), value.as_ref().map(values::info)))
             }
             TARGET_METADATA => {
                 let key = StreamsGroupTargetAssignmentMetadataKey::from_bytes(key, 0).ok()?;
@@ -145,13 +145,13 @@ impl Change {
                 let key = StreamsGroupMetadataKey { group_id, unknown_tags };
                 record(METADATA, &key, epoch.as_ref().map(values::epoch_value))
             }
-            Self::Member(member_id, about) => {
+            Self::Member(member_id, info) => {
                 let key = metadata::StreamsGroupMemberMetadataKey {
                     group_id,
                     member_id: text(member_id),
                     unknown_tags,
                 };
-                record(MEMBER_METADATA, &key, about.as_ref().map(values::about_value))
+                record(MEMBER_METADATA, &key, info.as_ref().map(values::info_value))
             }
             Self::TargetEpoch(epoch) => {
                 let key = StreamsGroupTargetAssignmentMetadataKey { group_id, unknown_tags };

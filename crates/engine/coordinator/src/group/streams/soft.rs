@@ -13,7 +13,7 @@ use super::topology::Configured;
 
 /// Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(in crate::group) struct Soft {
+pub(in crate::group) struct SoftState {
     /// The topology, configured with the topics as last checked.
     pub(super) configured: Option<Arc<Configured>>,
     /// The first assignment waits for more members until then.
@@ -33,7 +33,7 @@ pub(in crate::group) struct Offsets {
     pub(super) end: BTreeMap<Task, i64>,
 }
 
-impl Soft {
+impl SoftState {
     pub(super) fn offsets_of(&self, member_id: &str) -> Arc<Offsets> {
         self.offsets.get(member_id).cloned().unwrap_or_default()
     }
@@ -42,7 +42,7 @@ impl Soft {
     ///
     /// # Errors
     /// INVALID_REQUEST if a task is listed twice.
-    pub(super) fn tell_offsets(
+    pub(super) fn report_offsets(
         &mut self,
         (member_id, configured): (&Arc<str>, &Configured),
         current: Option<&[TaskOffset]>,
@@ -62,7 +62,7 @@ impl Soft {
         Ok(())
     }
 
-    pub(super) fn ask_for_shutdown(&mut self, member_id: &str) {
+    pub(super) fn request_shutdown(&mut self, member_id: &str) {
         self.shutdown_by.get_or_insert_with(|| Arc::from(member_id));
     }
 }

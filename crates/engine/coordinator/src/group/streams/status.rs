@@ -1,7 +1,7 @@
 //! The statuses that a heartbeat response reports in addition to the tasks.
 
 use protocol::Str;
-pub(super) use protocol::messages::streams_group_heartbeat::Status as Told;
+pub(super) use protocol::messages::streams_group_heartbeat::Status as WireStatus;
 
 /// The discriminants are Kafka's status codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,7 +16,11 @@ pub(in crate::group) enum Status {
 }
 
 impl Status {
-    pub(super) fn told(self, detail: impl Into<String>) -> Told {
-        Told { status_code: self as i8, status_detail: Str::from(detail.into()), ..Told::default() }
+    pub(super) fn with_detail(self, detail: impl Into<String>) -> WireStatus {
+        WireStatus {
+            status_code: self as i8,
+            status_detail: Str::from(detail.into()),
+            ..WireStatus::default()
+        }
     }
 }

@@ -27,7 +27,7 @@ pub(in crate::group) struct Tasks {
 
 /// The tasks that a member has been assigned.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::group) struct Held {
+pub(in crate::group) struct AssignedTasks {
     /// Each active task with the member epoch in which it was assigned. A commit with an older epoch is not
     /// from its owner.
     pub(in crate::group) active: BTreeMap<Task, i32>,
@@ -35,7 +35,7 @@ pub(in crate::group) struct Held {
     pub(in crate::group) warmup: TaskSet,
 }
 
-impl Held {
+impl AssignedTasks {
     pub(in crate::group) fn tasks(&self) -> Tasks {
         Tasks {
             active: self.active.keys().cloned().collect(),

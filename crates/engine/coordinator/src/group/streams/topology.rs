@@ -99,8 +99,8 @@ pub(super) fn invalid(message: impl Into<String>) -> ApiError {
 
 fn subtopology(subtopology: &heartbeat::Subtopology) -> Result<record::Subtopology, ApiError> {
     let id = &subtopology.subtopology_id;
-    let is_within = |places: &[i16], length: usize| {
-        places.iter().all(|place| usize::try_from(*place).is_ok_and(|place| place < length))
+    let is_within = |indexes: &[i16], length: usize| {
+        indexes.iter().all(|idx| usize::try_from(*idx).is_ok_and(|idx| idx < length))
     };
     let copartition_groups = subtopology.copartition_groups.iter().map(|group| {
         if !is_within(&group.source_topics, subtopology.source_topics.len())

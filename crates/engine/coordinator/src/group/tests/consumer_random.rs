@@ -34,7 +34,7 @@ const SEEDS: u64 = 60;
 const SESSION_TIMEOUT_MS: i32 = 45_000;
 
 #[test]
-fn no_partition_is_read_by_two_and_every_one_is_read_in_the_end() {
+fn partitions_have_at_most_one_owner_and_are_eventually_assigned() {
     let mut seen: Seen = BTreeMap::new();
     for seed in 0..super::random::seeds(SEEDS) {
         match std::panic::catch_unwind(|| run(seed)) {
@@ -78,7 +78,7 @@ fn run(seed: u64) -> Seen {
         test.check();
         test.see();
     }
-    test.calm_down();
+    test.stop_faults();
     test.seen
 }
 
@@ -154,8 +154,8 @@ impl Test {
                 }
             }
             88..90 => {
-                let place = self.random.below(2) as usize;
-                self.topics[place].1 += 1;
+                let idx = self.random.below(2) as usize;
+                self.topics[idx].1 += 1;
                 self.change_topics();
             }
             90..96 => {
@@ -384,7 +384,7 @@ impl Test {
     }
 
     /// Lets all members behave correctly, and checks that every subscribed partition soon has a reader.
-    fn calm_down(&mut self) {
+    fn stop_faults(&mut self) {
         self.world.failing = None;
         if self.members.iter().all(|member| !member.is_alive) {
             self.start(0);
@@ -429,17 +429,16 @@ fn assign(members: &[JoinGroupResponseMember], image: &MetadataImage) -> Vec<Syn
     let mut given = vec![Owned::default(); members.len()];
     for topic in image.topics() {
         for partition in 0..topic.partitions.len() as i32 {
-            let wants = |place: &usize| said[*place].subscription.topics.contains(&topic.name);
-            let has = |place: &usize| {
-                said[*place].owned.get(&topic.id).is_some_and(|owned| owned.contains(&partition))
-            };
+            let wants = |idx: &usize| said[*idx].subscription.topics.contains(&topic.name);
+            let has =
+                |idx: &usize| said[*idx].owned.get(&topic.id).is_some_and(|owned| owned.contains(&partition));
             let candidates: Vec<usize> = (0..members.len()).filter(wants).collect();
             // A revoked partition becomes free in the next rebalance, once no member reports it as owned.
-            let is_owned = (0..members.len()).any(|place| has(&place));
+            let is_owned = (0..members.len()).any(|idx| has(&idx));
             let owner = candidates.iter().copied().find(has);
-            let least = candidates.iter().copied().min_by_key(|place| given[*place].iter().count());
-            if let Some(place) = owner.or(least.filter(|_| !is_owned)) {
-                given[place].insert(topic.id, partition, 0);
+            let least = candidates.iter().copied().min_by_key(|idx| given[*idx].iter().count());
+            if let Some(idx) = owner.or(least.filter(|_| !is_owned)) {
+                given[idx].insert(topic.id, partition, 0);
             }
         }
     }

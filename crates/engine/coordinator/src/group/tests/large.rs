@@ -110,7 +110,7 @@ fn heartbeats_cost_no_timer_entry_each() {
         };
         world.ask_now(GroupRequest::Heartbeat(member));
         let effects = world.shard.expire(world.clocks());
-        world.carry_out(effects);
+        world.apply_effects(effects);
     }
     assert!(world.shard.timers.len() <= before, "{} entries, {before} before", world.shard.timers.len());
 }

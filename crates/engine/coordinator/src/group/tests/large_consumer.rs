@@ -15,13 +15,13 @@ struct Member {
     member_id: String,
     epoch: i32,
     owned: Vec<RequestTopicPartitions>,
-    has_news: bool,
+    has_update: bool,
 }
 
 impl Member {
     fn join(world: &mut World, number: usize) -> Self {
         let member_id = format!("member-{number:05}");
-        let mut member = Self { member_id, epoch: 0, owned: Vec::new(), has_news: true };
+        let mut member = Self { member_id, epoch: 0, owned: Vec::new(), has_update: true };
         member.ask(
             world,
             ConsumerGroupHeartbeatRequest {
@@ -42,7 +42,7 @@ impl Member {
             group_id: "g".into(),
             member_id: self.member_id.as_str().into(),
             member_epoch: self.epoch,
-            topic_partitions: std::mem::take(&mut self.has_news).then(|| self.owned.clone()),
+            topic_partitions: std::mem::take(&mut self.has_update).then(|| self.owned.clone()),
             ..request
         };
         let client = ClientContext { client_id: "c".into(), client_host: "/host".into() };
@@ -61,7 +61,7 @@ impl Member {
                 partitions: topic.partitions,
                 ..Default::default()
             });
-            (self.owned, self.has_news) = (topics.collect(), true);
+            (self.owned, self.has_update) = (topics.collect(), true);
         }
     }
 

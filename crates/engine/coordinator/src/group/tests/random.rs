@@ -27,7 +27,7 @@ const STEPS: usize = 300;
 const SEEDS: u64 = 60;
 
 #[test]
-fn a_shard_keeps_its_promises_whatever_it_is_asked() {
+fn invariants_hold_under_random_requests() {
     let mut seen: BTreeMap<(&'static str, usize), usize> = BTreeMap::new();
     for seed in 0..seeds(SEEDS) {
         match std::panic::catch_unwind(|| run(seed)) {
@@ -210,8 +210,8 @@ impl Test {
 
     /// Picks a group id, usually the client's own.
     fn group_id(&mut self, who: usize) -> Str {
-        let place = if self.random.below(20) == 0 { self.random.below(GROUPS) } else { who as u64 / 4 };
-        Str::from(format!("g{place}"))
+        let idx = if self.random.below(20) == 0 { self.random.below(GROUPS) } else { who as u64 / 4 };
+        Str::from(format!("g{idx}"))
     }
 
     /// Even-numbered clients are static members.
@@ -388,8 +388,8 @@ impl Test {
 fn sorted(shard: &GroupShard) -> (Vec<String>, Vec<String>) {
     let mut committed = Vec::new();
     let mut pending = Vec::new();
-    for place in 0..GROUPS {
-        let group_id = format!("g{place}");
+    for idx in 0..GROUPS {
+        let group_id = format!("g{idx}");
         let of_group = shard.offsets.of_group(&group_id).into_iter().flat_map(|offsets| offsets.sorted());
         committed.extend(of_group.map(|offset| format!("{group_id} {offset:?}")));
         pending

@@ -59,7 +59,7 @@ fn replay(world: &mut World, record: &CoordinatorRecord) {
 }
 
 #[test]
-fn a_group_that_kafka_recorded_is_read_and_written_as_it_was() {
+fn kafka_group_record_round_trips() {
     let mut world = World::new(GroupConfig::default());
     let record = CoordinatorRecord { key: hex(GROUP[0]), value: Some(hex(GROUP[1])) };
     replay(&mut world, &record);
@@ -69,7 +69,7 @@ fn a_group_that_kafka_recorded_is_read_and_written_as_it_was() {
 }
 
 #[test]
-fn an_offset_that_kafka_recorded_is_read_and_written_as_it_was() {
+fn kafka_offset_record_round_trips() {
     let record = CoordinatorRecord { key: hex(OFFSET[0]), value: Some(hex(OFFSET[1])) };
     let Some(GroupRecord::Offset { key, value: Some(value) }) =
         records::decode(&record.key, record.value.as_deref())
@@ -82,7 +82,7 @@ fn an_offset_that_kafka_recorded_is_read_and_written_as_it_was() {
 }
 
 #[test]
-fn tombstones_are_those_of_kafka() {
+fn tombstones_match_kafka() {
     assert_eq!(records::group_tombstone("1795569349-0-g").key, hex(GROUP_TOMBSTONE));
     assert_eq!(records::offset_tombstone("1795570040-3-g", "u", 0).key, hex(OFFSET_TOMBSTONE));
     assert_eq!(
@@ -92,7 +92,7 @@ fn tombstones_are_those_of_kafka() {
 }
 
 #[test]
-fn the_only_version_with_an_expiry_is_written_where_there_is_one() {
+fn offset_with_an_expiry_uses_the_version_that_has_the_field() {
     let Some(GroupRecord::Offset { value: Some(value), .. }) =
         records::decode(&hex(OFFSET[0]), Some(&hex(OFFSET[1])))
     else {
@@ -129,7 +129,7 @@ fn old_versions_are_read() {
 }
 
 #[test]
-fn what_cannot_be_read_is_skipped() {
+fn unreadable_records_are_skipped() {
     for (key, value) in [
         ("", Some("")),
         ("00", None),
@@ -153,7 +153,7 @@ fn what_cannot_be_read_is_skipped() {
 }
 
 #[test]
-fn records_of_share_groups_are_those_of_kafka() {
+fn share_group_records_match_kafka() {
     for [key, value] in SHARE_GROUP {
         let record = CoordinatorRecord { key: hex(key), value: Some(hex(value)) };
         let Some(GroupRecord::Share { group_id, change }) =

@@ -35,7 +35,7 @@ use std::collections::BTreeMap;
 use model::{ErrorCode, ProducerId};
 
 use self::command::Command;
-use self::consumer::Told;
+use self::consumer::MemberView;
 use super::world::{Answer, World};
 use crate::group::{GroupConfig, GroupRequest, GroupResponse};
 use crate::shard::{Shard, Ticket};
@@ -75,7 +75,7 @@ scripts! {
 fn player() -> impl FnMut(&str) -> Vec<String> {
     let mut script = Script::default();
     move |line| {
-        script.obey(line);
+        script.execute(line);
         std::mem::take(&mut script.output)
     }
 }
@@ -87,7 +87,7 @@ struct Script {
     /// The client and request name for each ticket.
     asked: BTreeMap<Ticket, (String, &'static str)>,
     /// Share partition states that the server was asked to initialise.
-    states: share::Asked,
+    states: share::RequestedStates,
     logged: usize,
     output: Vec<String>,
 }
@@ -97,8 +97,8 @@ struct Script {
 struct Client {
     member_id: String,
     generation_id: i32,
-    told: Told,
-    streams: streams::Told,
+    told: MemberView,
+    streams: streams::MemberView,
 }
 
 impl Default for Client {
@@ -106,8 +106,8 @@ impl Default for Client {
         Self {
             member_id: String::new(),
             generation_id: -1,
-            told: Told::default(),
-            streams: streams::Told::default(),
+            told: MemberView::default(),
+            streams: streams::MemberView::default(),
         }
     }
 }
@@ -118,7 +118,7 @@ impl Script {
     }
 
     #[expect(clippy::too_many_lines, reason = "a table")]
-    fn obey(&mut self, line: &str) {
+    fn execute(&mut self, line: &str) {
         let command = Command::parse(line);
         match command.verb {
             "config" => match &mut self.world {

@@ -23,7 +23,7 @@ const STEPS: usize = 300;
 const SEEDS: u64 = 80;
 
 #[test]
-fn every_partition_is_read_in_the_end_and_members_have_equally_much_to_do() {
+fn all_partitions_are_eventually_assigned_and_balanced() {
     let mut seen = BTreeMap::new();
     for seed in 0..super::random::seeds(SEEDS) {
         match std::panic::catch_unwind(|| run(seed)) {
@@ -63,7 +63,7 @@ fn run(seed: u64) -> Seen {
         test.listen();
         test.see();
     }
-    test.calm_down();
+    test.stop_faults();
     test.seen
 }
 
@@ -76,7 +76,7 @@ struct Member {
     reads: Partitions,
     topics: Vec<Str>,
     /// Whether the member has yet to report its subscription.
-    has_news: bool,
+    has_update: bool,
 }
 
 struct Test {
@@ -152,13 +152,13 @@ impl Test {
         let topics = &all[self.random.below(4) as usize];
         let member = &mut self.members[who];
         member.topics = topics.iter().map(|topic| Str::from(*topic)).collect();
-        member.has_news = true;
+        member.has_update = true;
     }
 
     fn beat(&mut self, who: usize) {
         let member = &self.members[who];
         if member.is_alive {
-            let tells = member.epoch == 0 || member.has_news;
+            let tells = member.epoch == 0 || member.has_update;
             let ticket = self.world.ask(heartbeat(member, member.epoch, tells));
             self.asked.insert(ticket, who);
         }
@@ -203,7 +203,7 @@ impl Test {
                 (member.epoch, member.reads) = (0, Partitions::new());
                 continue;
             }
-            (member.epoch, member.has_news) = (response.member_epoch, false);
+            (member.epoch, member.has_update) = (response.member_epoch, false);
             if let Some(assignment) = response.assignment {
                 let topics = assignment.topic_partitions.into_iter();
                 let given = topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect()));
@@ -226,13 +226,13 @@ impl Test {
         *self.seen.entry(what).or_default() += 1;
     }
 
-    fn calm_down(&mut self) {
+    fn stop_faults(&mut self) {
         self.world.failing = None;
         self.start(0);
         let has_equal_subscriptions = self.random.below(2) == 0;
         if has_equal_subscriptions {
             for member in &mut self.members {
-                (member.topics, member.has_news) = (vec!["t".into(), "u".into()], true);
+                (member.topics, member.has_update) = (vec!["t".into(), "u".into()], true);
             }
         }
         for _ in 0..30 {

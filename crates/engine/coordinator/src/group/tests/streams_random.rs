@@ -16,7 +16,7 @@ use super::topics::cluster;
 use super::world::{Answer, World};
 use crate::group::group_shard::GroupShard;
 use crate::group::kind::Group;
-use crate::group::streams::Hard;
+use crate::group::streams::HardState;
 use crate::group::streams::task::{Task, TaskSet, Tasks, lists, tasks};
 use crate::group::{
     ClientContext, Cluster, ConsumerGroupConfig, GroupConfig, GroupConfigs, GroupRequest, GroupResponse,
@@ -30,7 +30,7 @@ const SEEDS: u64 = 60;
 const SESSION_TIMEOUT_MS: i64 = 45_000;
 
 #[test]
-fn no_task_runs_twice_and_every_one_runs_in_the_end() {
+fn tasks_run_at_most_once_and_are_eventually_assigned() {
     let mut shared = 0;
     for seed in 0..super::random::seeds(SEEDS) {
         match std::panic::catch_unwind(|| run(seed)) {
@@ -68,7 +68,7 @@ fn run(seed: u64) -> usize {
         test.step();
         test.check();
     }
-    test.calm_down();
+    test.stop_faults();
     test.shared
 }
 
@@ -230,7 +230,7 @@ impl Test {
     }
 
     /// Lets all threads behave correctly, and checks that every task soon runs.
-    fn calm_down(&mut self) {
+    fn stop_faults(&mut self) {
         self.world.failing = None;
         if self.members.iter().all(|member| !member.is_alive) {
             self.start(0);
@@ -256,7 +256,7 @@ impl Test {
     }
 }
 
-fn group(shard: &GroupShard) -> Option<&Hard> {
+fn group(shard: &GroupShard) -> Option<&HardState> {
     match shard.groups.get("g") {
         Some(Group::Streams(group)) => Some(&group.hard),
         _ => None,

@@ -37,7 +37,7 @@ const RECORDS: [[&str; 2]; 6] = [
 ];
 
 #[test]
-fn what_kafka_recorded_of_streams_groups_is_read_and_written_as_it_was() {
+fn kafka_streams_group_records_round_trip() {
     for [key, value] in RECORDS {
         let record = CoordinatorRecord { key: hex(key), value: Some(hex(value)) };
         let Some(GroupRecord::Streams { group_id, change }) =

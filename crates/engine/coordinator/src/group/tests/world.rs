@@ -69,7 +69,7 @@ impl World {
             next_ticket: 1,
         };
         let effects = world.shard.loaded(world.clocks());
-        world.carry_out(effects);
+        world.apply_effects(effects);
         world
     }
 
@@ -82,14 +82,14 @@ impl World {
         self.next_ticket += 1;
         self.open_tickets.insert(ticket);
         let effects = self.shard.handle(self.clocks(), ticket, request);
-        self.carry_out(effects);
+        self.apply_effects(effects);
         ticket
     }
 
     /// Removes and returns the response for a ticket, if there is one.
     pub(super) fn answer(&mut self, ticket: Ticket) -> Option<Answer> {
-        let place = self.answers.iter().position(|(of, _)| *of == ticket)?;
-        Some(self.answers.remove(place).1)
+        let idx = self.answers.iter().position(|(of, _)| *of == ticket)?;
+        Some(self.answers.remove(idx).1)
     }
 
     pub(super) fn ask_now(&mut self, request: GroupRequest) -> GroupResponse {
@@ -106,7 +106,7 @@ impl World {
         while let Some(deadline) = self.shard.next_deadline().filter(|&deadline| deadline <= end) {
             self.now = deadline.max(self.now);
             let effects = self.shard.expire(self.clocks());
-            self.carry_out(effects);
+            self.apply_effects(effects);
         }
         self.now = end;
     }
@@ -137,7 +137,7 @@ impl World {
         self.shard = self.fresh();
         self.open_tickets.clear();
         let effects = self.shard.loaded(self.clocks());
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     /// Returns a shard that has replayed the log but has not had `loaded` called.
@@ -149,7 +149,7 @@ impl World {
         fresh
     }
 
-    pub(super) fn carry_out(&mut self, effects: Vec<GroupEffect>) {
+    pub(super) fn apply_effects(&mut self, effects: Vec<GroupEffect>) {
         for effect in effects {
             match effect {
                 Effect::Reply(ticket, response) | Effect::ReplyWhenCommitted(ticket, response) => {
@@ -170,7 +170,7 @@ impl World {
                 self.give(ticket, Answer::Failed(error));
             }
             let effects = self.shard.write_failed(self.clocks(), write.tag);
-            return self.carry_out(effects);
+            return self.apply_effects(effects);
         }
         for record in write.records {
             self.log.push(Logged::Record(record, write.producer));

@@ -24,7 +24,7 @@ pub(super) struct Store {
     loaded_at: Option<Monotonic>,
 }
 
-pub(super) enum Ask {
+pub(super) enum TestRequest {
     Ping,
     Get(&'static str),
     Put(&'static str, &'static str),
@@ -39,14 +39,14 @@ pub(super) enum Ask {
     LoadedAt,
 }
 
-pub(super) type Said = Option<String>;
+pub(super) type TestResponse = Option<String>;
 
 fn write(
     key: &str,
     value: Option<&str>,
-    replies: Vec<(Ticket, Said)>,
+    replies: Vec<(Ticket, TestResponse)>,
     tag: &'static str,
-) -> Effect<Said, &'static str> {
+) -> Effect<TestResponse, &'static str> {
     let value = value.map(|value| Bytes::copy_from_slice(value.as_bytes()));
     let records = vec![CoordinatorRecord { key: Bytes::copy_from_slice(key.as_bytes()), value }];
     Effect::Write(Write { records, producer: None, replies, tag })
@@ -57,25 +57,27 @@ fn text(bytes: &[u8]) -> String {
 }
 
 impl Shard for Store {
-    type Request = Ask;
-    type Response = Said;
+    type Request = TestRequest;
+    type Response = TestResponse;
     type Tag = &'static str;
 
-    fn handle(&mut self, _: Now, ticket: Ticket, request: Ask) -> Effects<Self> {
+    fn handle(&mut self, _: Now, ticket: Ticket, request: TestRequest) -> Effects<Self> {
         vec![match request {
-            Ask::Ping => Effect::Reply(ticket, None),
-            Ask::Get(key) => Effect::ReplyWhenCommitted(ticket, self.values.get(key).cloned()),
-            Ask::Put(key, value) => write(key, Some(value), vec![(ticket, Some(value.to_owned()))], "put"),
-            Ask::PutAndWake(key) => {
+            TestRequest::Ping => Effect::Reply(ticket, None),
+            TestRequest::Get(key) => Effect::ReplyWhenCommitted(ticket, self.values.get(key).cloned()),
+            TestRequest::Put(key, value) => {
+                write(key, Some(value), vec![(ticket, Some(value.to_owned()))], "put")
+            }
+            TestRequest::PutAndWake(key) => {
                 let woken = self.waiting.drain(..).map(|(_, ticket)| (ticket, Some("woken".to_owned())));
                 let replies = woken.chain([(ticket, None)]).collect();
                 write(key, Some(""), replies, "wake")
             }
-            Ask::WaitUntil(time) => {
+            TestRequest::WaitUntil(time) => {
                 self.waiting.push((time, ticket));
                 return Vec::new();
             }
-            Ask::PutMany(count, bytes) => {
+            TestRequest::PutMany(count, bytes) => {
                 let record = |number: usize| CoordinatorRecord {
                     key: Bytes::from(format!("{number}")),
                     value: Some(Bytes::from("x".repeat(bytes))),
@@ -83,9 +85,9 @@ impl Shard for Store {
                 let records = (0..count).map(record).collect();
                 Effect::Write(Write { records, producer: None, replies: vec![(ticket, None)], tag: "many" })
             }
-            Ask::PutAgain => write("again", None, vec![(ticket, None)], "again"),
-            Ask::Failed => Effect::Reply(ticket, Some(self.failed.join(","))),
-            Ask::LoadedAt => Effect::Reply(ticket, self.loaded_at.map(|at| at.0.to_string())),
+            TestRequest::PutAgain => write("again", None, vec![(ticket, None)], "again"),
+            TestRequest::Failed => Effect::Reply(ticket, Some(self.failed.join(","))),
+            TestRequest::LoadedAt => Effect::Reply(ticket, self.loaded_at.map(|at| at.0.to_string())),
         }]
     }
 

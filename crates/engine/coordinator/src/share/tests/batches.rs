@@ -25,7 +25,7 @@ fn batches_are_merged_as_apache_kafka_merges_them() {
 }
 
 #[test]
-fn the_last_offset_that_there_is_does_no_harm() {
+fn maximum_offset_does_not_overflow() {
     assert_eq!(combine([batch(0, i64::MAX, DeliveryState::Archived, 1)], Offset(0)), []);
 }
 

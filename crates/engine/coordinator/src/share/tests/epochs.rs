@@ -12,7 +12,7 @@ fn write_as(state_epoch: i32, leader_epoch: i32) -> ShareRequest {
 }
 
 #[test]
-fn only_what_was_initialised_is_read_and_written() {
+fn reads_and_writes_require_initialization() {
     let mut world = World::new(500);
     assert_eq!(error(world.ask(read(0, 0))), Some(ErrorCode::InvalidRequest));
     assert_eq!(error(world.ask(write(0, 0, Vec::new()))), Some(ErrorCode::InvalidRequest));
@@ -54,7 +54,7 @@ fn a_leader_that_reads_again_writes_nothing() {
 }
 
 #[test]
-fn who_does_not_know_that_the_group_began_anew_is_fenced() {
+fn stale_state_epoch_is_fenced() {
     let mut world = World::new(500);
     world.ask(initialize(0, 0, 5));
     world.ask(write(0, 5, vec![batch(5, 9, DeliveryState::Acknowledged, 1)]));
@@ -66,7 +66,7 @@ fn who_does_not_know_that_the_group_began_anew_is_fenced() {
 }
 
 #[test]
-fn partitions_that_are_not_there_and_negative_numbers_are_refused() {
+fn unknown_partitions_and_negative_numbers_are_rejected() {
     let mut world = World::new(500);
     world.ask(initialize(0, 0, 5));
     assert_eq!(error(world.ask(initialize(4, 0, 0))), Some(ErrorCode::UnknownTopicOrPartition));
@@ -87,7 +87,7 @@ fn partitions_that_are_not_there_and_negative_numbers_are_refused() {
 }
 
 #[test]
-fn what_is_deleted_is_uninitialised_again() {
+fn deleted_state_is_uninitialized() {
     let mut world = World::new(500);
     assert_eq!(error(world.ask(ShareRequest::Delete { key: key(0) })), None);
     assert_eq!(world.log.len(), 0);

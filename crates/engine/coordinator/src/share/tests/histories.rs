@@ -7,7 +7,7 @@ use model::Offset;
 
 use super::{World, batch, initialize, read, write};
 use crate::share::{DeliveryState, ShareResponse, StateBatch};
-use crate::test_chance::Chance;
+use crate::test_rng::TestRng;
 
 #[derive(Default)]
 struct Model {
@@ -29,29 +29,29 @@ impl Model {
 }
 
 #[test]
-fn nothing_that_was_written_is_forgotten() {
+fn written_state_is_never_lost() {
     for seed in 1..40 {
-        let mut chance = Chance(seed);
-        let mut world = World::new(chance.below(6));
+        let mut rng = TestRng(seed);
+        let mut world = World::new(rng.below(6));
         let mut models: Vec<Model> = (0..4).map(|_| Model::default()).collect();
         for partition in 0..4 {
             world.ask(initialize(partition, 0, 0));
         }
         for _ in 0..300 {
-            let partition: i32 = chance.below(4);
+            let partition: i32 = rng.below(4);
             let model = &mut models[usize::try_from(partition).unwrap()];
             let states = [DeliveryState::Available, DeliveryState::Acknowledged, DeliveryState::Archived];
-            let batches: Vec<StateBatch> = (0..chance.below(4))
+            let batches: Vec<StateBatch> = (0..rng.below(4))
                 .map(|_| {
-                    let first = model.start + chance.below(20);
-                    let state = states[chance.below(states.len())];
-                    batch(first, first + chance.below(8), state, 1 + chance.below(4))
+                    let first = model.start + rng.below(20);
+                    let state = states[rng.below(states.len())];
+                    batch(first, first + rng.below(8), state, 1 + rng.below(4))
                 })
                 .collect();
-            let start = (model.start + chance.below(4) - 1).max(0);
+            let start = (model.start + rng.below(4) - 1).max(0);
             model.write(start, &batches);
             world.ask(write(partition, start, batches));
-            match chance.below(20) {
+            match rng.below(20) {
                 0 => world.restart(),
                 1 => world.prune(),
                 2 => world.pass(200_000),

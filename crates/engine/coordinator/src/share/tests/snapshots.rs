@@ -24,7 +24,7 @@ fn redundant(world: &mut World) -> Option<Offset> {
 }
 
 #[test]
-fn after_many_updates_comes_a_snapshot() {
+fn snapshot_is_written_after_many_updates() {
     let mut world = World::new(3);
     world.ask(initialize(0, 0, 0));
     for offset in 0..9 {
@@ -38,7 +38,7 @@ fn after_many_updates_comes_a_snapshot() {
 }
 
 #[test]
-fn the_log_is_needed_from_the_oldest_snapshot_that_counts() {
+fn log_is_retained_from_the_oldest_live_snapshot() {
     let mut world = World::new(0);
     assert_eq!(redundant(&mut world), None);
     world.ask(initialize(0, 0, 0));
@@ -56,7 +56,7 @@ fn the_log_is_needed_from_the_oldest_snapshot_that_counts() {
 }
 
 #[test]
-fn a_share_partition_that_nobody_writes_does_not_keep_the_log() {
+fn cold_share_partition_does_not_block_log_pruning() {
     let mut world = World::new(500);
     world.ask(initialize(0, 0, 0));
     world.ask(initialize(1, 0, 0));

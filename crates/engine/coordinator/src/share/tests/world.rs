@@ -54,7 +54,7 @@ impl World {
 
     pub(super) fn ask(&mut self, request: ShareRequest) -> ShareResponse {
         let effects = self.shard.handle(self.clocks(), Ticket(1), request);
-        let mut answers = self.carry_out(effects);
+        let mut answers = self.apply_effects(effects);
         assert_eq!(answers.len(), 1, "each ticket is answered once");
         answers.remove(0)
     }
@@ -65,7 +65,7 @@ impl World {
         while let Some(deadline) = self.shard.next_deadline().filter(|deadline| *deadline <= end) {
             self.now = deadline.max(self.now);
             let effects = self.shard.expire(self.clocks());
-            assert_eq!(self.carry_out(effects), []);
+            assert_eq!(self.apply_effects(effects), []);
         }
         self.now = end;
     }
@@ -86,10 +86,10 @@ impl World {
         fresh.check();
         let effects = fresh.loaded(self.clocks());
         self.shard = fresh;
-        assert_eq!(self.carry_out(effects), []);
+        assert_eq!(self.apply_effects(effects), []);
     }
 
-    fn carry_out(&mut self, effects: Vec<ShareEffect>) -> Vec<ShareResponse> {
+    fn apply_effects(&mut self, effects: Vec<ShareEffect>) -> Vec<ShareResponse> {
         let mut answers = Vec::new();
         for effect in effects {
             match effect {

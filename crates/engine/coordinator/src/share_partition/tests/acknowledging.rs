@@ -7,7 +7,7 @@ fn with_ten_records() -> Reader {
 }
 
 #[test]
-fn the_start_moves_past_what_is_done_with() {
+fn start_offset_advances_past_completed_records() {
     let mut reader = with_ten_records();
     assert_eq!(
         reader.acknowledge("a", &[ack(3, 5, AcknowledgeType::Accept)]),
@@ -42,7 +42,7 @@ fn each_offset_may_have_a_type_of_its_own() {
 }
 
 #[test]
-fn what_is_written_counts_the_records_that_are_done_with() {
+fn state_write_counts_completed_records() {
     let mut reader = with_ten_records();
     let effects =
         reader.partition.acknowledge(reader.now, "a", &[ack(2, 4, AcknowledgeType::Accept)]).unwrap();
@@ -51,7 +51,7 @@ fn what_is_written_counts_the_records_that_are_done_with() {
 }
 
 #[test]
-fn records_are_back_with_their_member_if_the_write_fails() {
+fn failed_write_returns_records_to_their_member() {
     let mut reader = with_ten_records();
     let acks = [ack(0, 9, AcknowledgeType::Accept)];
     let write = only_write(reader.partition.acknowledge(reader.now, "a", &acks).unwrap());
@@ -63,7 +63,7 @@ fn records_are_back_with_their_member_if_the_write_fails() {
 }
 
 #[test]
-fn a_lock_that_ended_during_a_failed_write_ends_then() {
+fn lock_that_expired_during_a_failed_write_is_released() {
     let mut reader = with_ten_records();
     let acks = [ack(0, 9, AcknowledgeType::Accept)];
     let write = only_write(reader.partition.acknowledge(reader.now, "a", &acks).unwrap());
@@ -76,7 +76,7 @@ fn a_lock_that_ended_during_a_failed_write_ends_then() {
 }
 
 #[test]
-fn who_does_not_have_a_record_cannot_acknowledge_it() {
+fn only_the_owner_can_acknowledge_a_record() {
     let mut reader = with_ten_records();
     let state_error = Err(ErrorCode::InvalidRecordState);
     assert_eq!(reader.acknowledge("b", &[ack(0, 9, AcknowledgeType::Accept)]), state_error);
@@ -92,7 +92,7 @@ fn who_does_not_have_a_record_cannot_acknowledge_it() {
 }
 
 #[test]
-fn requests_that_make_no_sense_are_refused() {
+fn invalid_acknowledgements_are_rejected() {
     let mut reader = with_ten_records();
     let accept = AcknowledgeType::Accept;
     let without_type = AcknowledgeBatch { types: Vec::new(), ..ack(0, 1, accept) };
@@ -118,7 +118,7 @@ fn requests_that_make_no_sense_are_refused() {
 }
 
 #[test]
-fn a_group_may_do_without_renewals() {
+fn renewals_can_be_disabled_per_group() {
     let mut reader = reader(SharePartitionConfig { is_renewing: false, ..SharePartitionConfig::default() });
     reader.acquire("a", 10, &[(0, 9)]);
     let renewal = reader.acknowledge("a", &[ack(0, 9, AcknowledgeType::Renew)]);

@@ -1,7 +1,7 @@
 use super::*;
 
-fn record_limit(records_max: i32) -> Wish {
-    Wish { mode: AcquireMode::RecordLimit, records_max, batch_size: 500 }
+fn record_limit(records_max: i32) -> AcquireOptions {
+    AcquireOptions { mode: AcquireMode::RecordLimit, records_max, batch_size: 500 }
 }
 
 #[test]
@@ -14,7 +14,7 @@ fn members_get_different_records_of_one_partition() {
 }
 
 #[test]
-fn a_batch_of_the_log_is_not_cut_unless_the_member_insists_on_the_limit() {
+fn batch_is_split_only_in_record_limit_mode() {
     let mut reader = reader(SharePartitionConfig::default());
     let log = [(0, 9), (10, 19)];
     assert_eq!(reader.acquire("a", 3, &log), [(0, 9, 1)]);
@@ -23,15 +23,16 @@ fn a_batch_of_the_log_is_not_cut_unless_the_member_insists_on_the_limit() {
 }
 
 #[test]
-fn many_records_are_told_in_batches() {
+fn acquired_ranges_are_split_by_batch_size() {
     let mut reader = reader(SharePartitionConfig::default());
-    let wish = Wish { mode: AcquireMode::BatchOptimized, records_max: 100, batch_size: 15 };
+    let acquire_options =
+        AcquireOptions { mode: AcquireMode::BatchOptimized, records_max: 100, batch_size: 15 };
     let log = batches(&[(0, 9), (10, 19), (20, 29), (30, 39)]);
-    assert_eq!(reader.acquire_with("a", wish, &log), [(0, 19, 1), (20, 39, 1)]);
+    assert_eq!(reader.acquire_with("a", acquire_options, &log), [(0, 19, 1), (20, 39, 1)]);
 }
 
 #[test]
-fn no_more_records_are_in_flight_than_there_may_be_locks() {
+fn in_flight_records_are_capped_by_the_lock_limit() {
     let config = SharePartitionConfig { record_locks_max: 15, ..SharePartitionConfig::default() };
     let mut reader = reader(config);
     let log = [(0, 9), (10, 19), (20, 29)];
@@ -45,7 +46,7 @@ fn no_more_records_are_in_flight_than_there_may_be_locks() {
 }
 
 #[test]
-fn as_much_is_read_as_a_member_can_have() {
+fn read_size_matches_the_acquirable_records() {
     let mut reader = reader(SharePartitionConfig { record_locks_max: 15, ..SharePartitionConfig::default() });
     let next_read = |reader: &Reader, records| {
         let range = reader.partition.next_read(reader.now, records);
@@ -63,7 +64,7 @@ fn as_much_is_read_as_a_member_can_have() {
 }
 
 #[test]
-fn what_was_read_too_late_is_not_taken_for_the_next_records() {
+fn stale_fetch_result_is_not_acquired() {
     let mut reader = reader(SharePartitionConfig::default());
     let read_late = batches(&[(20, 29)]);
     let fetched = Fetched { fetch_offset: Offset(20), batches: &read_late };
@@ -72,7 +73,7 @@ fn what_was_read_too_late_is_not_taken_for_the_next_records() {
 }
 
 #[test]
-fn where_the_log_has_no_records_nothing_is_waited_for() {
+fn log_gaps_do_not_block_progress() {
     let mut reader = reader(SharePartitionConfig::default());
     // The log has no records at the start, and a gap in the middle.
     assert_eq!(reader.acquire("a", 100, &[(5, 9), (20, 29)]), [(5, 9, 1), (20, 29, 1)]);
@@ -84,18 +85,19 @@ fn where_the_log_has_no_records_nothing_is_waited_for() {
 }
 
 #[test]
-fn records_of_aborted_transactions_are_done_with() {
+fn aborted_records_are_skipped() {
     let mut reader = reader(SharePartitionConfig::default());
     let mut log = batches(&[(0, 9), (10, 19), (20, 29)]);
     log[0].is_aborted = true;
     log[1].is_aborted = true;
-    let wish = Wish { mode: AcquireMode::BatchOptimized, records_max: 10, batch_size: 500 };
-    assert_eq!(reader.acquire_with("a", wish, &log), [(20, 29, 1)]);
+    let acquire_options =
+        AcquireOptions { mode: AcquireMode::BatchOptimized, records_max: 10, batch_size: 500 };
+    assert_eq!(reader.acquire_with("a", acquire_options, &log), [(20, 29, 1)]);
     assert_eq!(reader.offsets(), (20, 30));
 }
 
 #[test]
-fn records_that_came_often_come_in_smaller_numbers_and_alone_for_the_last_time() {
+fn redeliveries_shrink_and_the_last_attempt_is_alone() {
     let mut reader = reader(SharePartitionConfig::default());
     let mut came = Vec::new();
     for _ in 0..5 {
@@ -114,7 +116,7 @@ fn records_that_came_often_come_in_smaller_numbers_and_alone_for_the_last_time()
 fn records_that_were_never_sent_do_not_count_as_delivered() {
     let mut reader = reader(SharePartitionConfig::default());
     let acquired = [AcquiredRecords { first_offset: Offset(0), last_offset: Offset(9), delivery_count: 1 }];
-    assert_eq!(reader.acquire("a", 10, &[(0, 9)]), told(&acquired));
+    assert_eq!(reader.acquire("a", 10, &[(0, 9)]), as_tuples(&acquired));
     assert_eq!(reader.partition.cancel_acquisition("a", &acquired), [Effect::Wake]);
     assert_eq!(reader.acquire("b", 10, &[(0, 9)]), [(0, 9, 1)]);
     assert_eq!(reader.partition.cancel_acquisition("a", &acquired), [], "b holds them now");

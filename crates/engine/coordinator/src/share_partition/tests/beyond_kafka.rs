@@ -3,7 +3,8 @@
 use super::*;
 use crate::share_partition::RetryDelay;
 
-const WISH: Wish = Wish { mode: AcquireMode::BatchOptimized, records_max: 100, batch_size: 500 };
+const ACQUIRE_OPTIONS: AcquireOptions =
+    AcquireOptions { mode: AcquireMode::BatchOptimized, records_max: 100, batch_size: 500 };
 
 /// A batch of the log; each letter is the key of a record, `-` one without a key, a space an offset without a record.
 fn keyed(first: i64, keys: &str) -> FetchedBatch {
@@ -22,22 +23,22 @@ fn ordered() -> Reader {
 }
 
 #[test]
-fn a_key_that_a_member_has_is_not_given_to_another() {
+fn acquired_key_is_not_given_to_another_member() {
     let mut reader = ordered();
-    let limit = Wish { mode: AcquireMode::RecordLimit, records_max: 2, ..WISH };
+    let limit = AcquireOptions { mode: AcquireMode::RecordLimit, records_max: 2, ..ACQUIRE_OPTIONS };
     let log = [keyed(0, "xyxzx-y")];
     assert_eq!(reader.acquire_with("a", limit, &log), [(0, 1, 1)]);
     // Member a holds keys x and y.
-    assert_eq!(reader.acquire_with("b", WISH, &log), [(3, 3, 1), (5, 5, 1)]);
-    assert_eq!(reader.acquire_with("c", WISH, &log), []);
+    assert_eq!(reader.acquire_with("b", ACQUIRE_OPTIONS, &log), [(3, 3, 1), (5, 5, 1)]);
+    assert_eq!(reader.acquire_with("c", ACQUIRE_OPTIONS, &log), []);
     reader.acknowledge("a", &[ack(0, 0, AcknowledgeType::Accept)]).unwrap();
-    assert_eq!(reader.acquire_with("c", WISH, &log), [(2, 2, 1)]);
+    assert_eq!(reader.acquire_with("c", ACQUIRE_OPTIONS, &log), [(2, 2, 1)]);
 }
 
 #[test]
-fn a_record_that_comes_again_comes_before_later_ones_of_its_key() {
+fn redelivery_precedes_later_records_with_the_same_key() {
     let mut reader = ordered();
-    let limit = Wish { mode: AcquireMode::RecordLimit, records_max: 1, ..WISH };
+    let limit = AcquireOptions { mode: AcquireMode::RecordLimit, records_max: 1, ..ACQUIRE_OPTIONS };
     let log = [keyed(0, "xxy")];
     assert_eq!(reader.acquire_with("a", limit, &log), [(0, 0, 1)]);
     reader.acknowledge("a", &[ack(0, 0, AcknowledgeType::Release)]).unwrap();
@@ -49,13 +50,13 @@ fn a_record_that_comes_again_comes_before_later_ones_of_its_key() {
 fn a_fetch_has_one_record_per_key_and_every_record_without_a_key() {
     let mut reader = ordered();
     let log = [keyed(0, "xxy--yx")];
-    assert_eq!(reader.acquire_with("a", WISH, &log), [(0, 0, 1), (2, 4, 1)]);
+    assert_eq!(reader.acquire_with("a", ACQUIRE_OPTIONS, &log), [(0, 0, 1), (2, 4, 1)]);
     reader
         .acknowledge("a", &[ack(0, 0, AcknowledgeType::Release), ack(2, 4, AcknowledgeType::Accept)])
         .unwrap();
-    assert_eq!(reader.acquire_with("b", WISH, &log), [(0, 0, 2), (5, 5, 1)]);
+    assert_eq!(reader.acquire_with("b", ACQUIRE_OPTIONS, &log), [(0, 0, 2), (5, 5, 1)]);
     reader.acknowledge("b", &[ack(0, 0, AcknowledgeType::Accept)]).unwrap();
-    assert_eq!(reader.acquire_with("b", WISH, &log), [(1, 1, 1)]);
+    assert_eq!(reader.acquire_with("b", ACQUIRE_OPTIONS, &log), [(1, 1, 1)]);
 }
 
 #[test]
@@ -63,21 +64,21 @@ fn a_failing_record_does_not_use_up_the_deliveries_of_later_records_with_its_key
     let mut reader = ordered();
     let log = [keyed(0, "xxx")];
     for delivery_count in 1..=5 {
-        assert_eq!(reader.acquire_with("a", WISH, &log), [(0, 0, delivery_count)]);
+        assert_eq!(reader.acquire_with("a", ACQUIRE_OPTIONS, &log), [(0, 0, delivery_count)]);
         let effects = reader.pass(LOCK_MS);
         reader.write(effects);
     }
-    assert_eq!(reader.acquire_with("a", WISH, &log), [(1, 1, 1)]);
+    assert_eq!(reader.acquire_with("a", ACQUIRE_OPTIONS, &log), [(1, 1, 1)]);
 }
 
 #[test]
 fn a_read_extends_past_repeated_keys_and_known_keys_are_not_decoded_again() {
     let mut reader = ordered();
-    let one = Wish { mode: AcquireMode::RecordLimit, records_max: 1, ..WISH };
+    let one = AcquireOptions { mode: AcquireMode::RecordLimit, records_max: 1, ..ACQUIRE_OPTIONS };
     assert_eq!(reader.acquire_with("a", one, &[keyed(0, "zxxxyx")]), [(0, 0, 1)]);
     assert_eq!(reader.partition.next_read(reader.now, 2), Some(Offset(1)..Offset(5)));
     assert_eq!(reader.partition.first_unknown_key(), Offset(6));
-    assert_eq!(reader.acquire_with("b", WISH, &batches(&[(0, 5)])), [(1, 1, 1), (4, 4, 1)]);
+    assert_eq!(reader.acquire_with("b", ACQUIRE_OPTIONS, &batches(&[(0, 5)])), [(1, 1, 1), (4, 4, 1)]);
 }
 
 #[test]
@@ -89,25 +90,25 @@ fn a_delayed_record_blocks_only_its_own_key_after_a_reload() {
     let mut reader = Reader { partition, now: Instant::now() };
     reader.partition.restore_delays(reader.now, reader.now, &[]);
     let log = [keyed(0, "x"), keyed(1, "xy")];
-    assert_eq!(reader.acquire_with("a", WISH, &log), [(2, 2, 1)]);
+    assert_eq!(reader.acquire_with("a", ACQUIRE_OPTIONS, &log), [(2, 2, 1)]);
     reader.pass(100);
-    assert_eq!(reader.acquire_with("a", WISH, &log), [(0, 0, 2)]);
+    assert_eq!(reader.acquire_with("a", ACQUIRE_OPTIONS, &log), [(0, 0, 2)]);
 }
 
 #[test]
-fn offsets_without_a_record_keep_nobody_waiting() {
+fn offset_gaps_block_no_key() {
     let mut reader = ordered();
-    assert_eq!(reader.acquire_with("a", WISH, &[keyed(0, "  x y ")]), [(2, 2, 1), (4, 4, 1)]);
+    assert_eq!(reader.acquire_with("a", ACQUIRE_OPTIONS, &[keyed(0, "  x y ")]), [(2, 2, 1), (4, 4, 1)]);
     assert_eq!(reader.offsets(), (2, 6));
 }
 
 #[test]
-fn records_that_wait_for_others_are_not_read_again_and_again() {
+fn blocked_records_are_not_reread() {
     let mut reader = ordered();
-    let limit = Wish { mode: AcquireMode::RecordLimit, records_max: 1, ..WISH };
+    let limit = AcquireOptions { mode: AcquireMode::RecordLimit, records_max: 1, ..ACQUIRE_OPTIONS };
     let log = [keyed(0, "xxxx")];
     reader.acquire_with("a", limit, &log);
-    assert_eq!(reader.acquire_with("b", WISH, &log), []);
+    assert_eq!(reader.acquire_with("b", ACQUIRE_OPTIONS, &log), []);
     assert_eq!(reader.partition.next_fetch_offset(reader.now), Offset(4));
 }
 

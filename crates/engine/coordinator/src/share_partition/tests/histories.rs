@@ -9,7 +9,7 @@ mod world;
 
 use model::Offset;
 
-use super::{AcknowledgeBatch, AcknowledgeType, AcquireMode, Effect, SharePartitionConfig, Wish};
+use super::{AcknowledgeBatch, AcknowledgeType, AcquireMode, AcquireOptions, Effect, SharePartitionConfig};
 use crate::share_partition::RetryDelay;
 use world::World;
 
@@ -30,7 +30,7 @@ fn acquire(world: &mut World) {
     let member = MEMBERS[world.below(MEMBERS.len())];
     let mode = if world.below(2) == 0 { AcquireMode::BatchOptimized } else { AcquireMode::RecordLimit };
     let records_max = 1 + world.below(30);
-    world.acquire(member, &Wish { mode, records_max, batch_size: 10 });
+    world.acquire(member, &AcquireOptions { mode, records_max, batch_size: 10 });
 }
 
 /// Makes a random member acknowledge records that it holds or once held.
@@ -74,7 +74,7 @@ fn live(seed: u64, is_ordered_by_key: bool) {
             },
         }
     }
-    world.calm_down();
+    world.stop_faults();
     for _ in 0..10_000 {
         if world.is_finished() {
             world.check_fates();
@@ -94,7 +94,7 @@ fn live(seed: u64, is_ordered_by_key: bool) {
 }
 
 #[test]
-fn every_record_comes_to_an_end() {
+fn every_record_reaches_a_terminal_state() {
     for seed in 1..60 {
         live(seed, false);
     }

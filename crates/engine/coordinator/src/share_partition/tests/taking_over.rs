@@ -9,7 +9,7 @@ fn load(batches: &[StateBatch]) -> (Reader, Vec<Effect>) {
 }
 
 #[test]
-fn a_new_leader_delivers_what_nobody_has_settled() {
+fn new_leader_redelivers_unacknowledged_records() {
     let (mut reader, effects) =
         load(&[state(15, 19, DeliveryState::Acknowledged, 1), state(20, 24, DeliveryState::Available, 2)]);
     assert_eq!(effects, []);
@@ -19,13 +19,13 @@ fn a_new_leader_delivers_what_nobody_has_settled() {
 }
 
 #[test]
-fn a_new_leader_skips_what_is_done_with() {
+fn new_leader_skips_completed_records() {
     let (reader, _) = load(&[state(10, 19, DeliveryState::Acknowledged, 1)]);
     assert_eq!(reader.offsets(), (20, 20));
 }
 
 #[test]
-fn the_front_of_the_log_goes_with_the_records_that_members_have_of_it() {
+fn advancing_log_start_drops_acquired_records() {
     let (mut reader, _) = load(&[]);
     reader.acquire("a", 10, &[(10, 19)]);
     reader.partition.log_start_moved(Offset(15));
@@ -41,7 +41,7 @@ fn the_front_of_the_log_goes_with_the_records_that_members_have_of_it() {
 }
 
 #[test]
-fn a_rejected_record_is_done_with_when_it_is_in_the_dead_letter_queue() {
+fn rejected_record_completes_once_dead_lettered() {
     let (mut reader, _) = load(&[]);
     reader.acquire("a", 10, &[(10, 19)]);
     let acks = [ack(10, 11, AcknowledgeType::Reject), ack(12, 19, AcknowledgeType::Accept)];

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_record_comes_again_when_its_lock_ends() {
+fn record_is_redelivered_when_its_lock_expires() {
     let mut reader = reader(SharePartitionConfig::default());
     reader.acquire("a", 10, &[(0, 9)]);
     assert_eq!(reader.partition.next_deadline(), Some(reader.now + Duration::from_millis(LOCK_MS)));
@@ -43,7 +43,7 @@ fn a_record_that_was_delivered_too_often_is_archived() {
 }
 
 #[test]
-fn what_a_member_has_is_for_others_when_it_leaves() {
+fn leaving_member_releases_its_records() {
     let mut reader = reader(SharePartitionConfig::default());
     reader.acquire("a", 10, &[(0, 9), (10, 19)]);
     reader.acquire("b", 10, &[(0, 9), (10, 19)]);

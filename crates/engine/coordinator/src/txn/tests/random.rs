@@ -9,7 +9,7 @@ use model::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
 
 use super::world::{Answer, World};
 use crate::shard::{Shard, Ticket};
-use crate::test_chance::Chance;
+use crate::test_rng::TestRng;
 use crate::txn::{InitProducerId, Markers, Producer, TransactionVersion, TxnConfig, TxnRequest, TxnResponse};
 
 const STEPS: usize = 2_000;
@@ -70,11 +70,11 @@ impl Partitions {
 }
 
 struct Run {
-    chance: Chance,
+    rng: TestRng,
     world: World,
     clients: Vec<Client>,
     partitions: Partitions,
-    given_out: Vec<Markers>,
+    dispatched: Vec<Markers>,
     asked_for_markers: Option<Ticket>,
     /// The outcomes reported to producers: which records must be committed and which must not.
     told: BTreeMap<u64, Fate>,
@@ -86,11 +86,11 @@ impl Run {
         let config = TxnConfig { id_expiration_ms: 500_000, ..TxnConfig::default() };
         let client = |id| Client { id, ..Client::default() };
         Self {
-            chance: Chance(seed),
+            rng: TestRng(seed),
             world: World::new(config, version),
             clients: ["a", "a", "b", "c", "c"].map(client).into(),
             partitions: Partitions::default(),
-            given_out: Vec::new(),
+            dispatched: Vec::new(),
             asked_for_markers: None,
             told: BTreeMap::new(),
             last_record: 0,
@@ -111,34 +111,34 @@ impl Run {
     }
 
     fn step(&mut self) {
-        let who = self.chance.below(self.clients.len());
-        match self.chance.below(100) {
+        let who = self.rng.below(self.clients.len());
+        match self.rng.below(100) {
             0..8 => self.init(who),
             8..40 => self.write(who),
             40..60 => self.end(who),
             60..75 => self.ask_for_markers(),
             75..88 => self.write_markers(),
             88..91 => {
-                let failing = self.chance.below(3) == 0;
+                let failing = self.rng.below(3) == 0;
                 self.world.failing = failing.then_some(ErrorCode::NotEnoughReplicas);
             }
             91..93 => self.restart(),
             _ => {
-                let longest = if self.chance.below(10) == 0 { 900_000 } else { 3_000 };
-                self.world.pass(self.chance.below(longest));
+                let longest = if self.rng.below(10) == 0 { 900_000 } else { 3_000 };
+                self.world.pass(self.rng.below(longest));
             }
         }
-        if self.chance.below(20) == 0 {
+        if self.rng.below(20) == 0 {
             self.check_restart();
         }
     }
 
     fn init(&mut self, who: usize) {
         let client = &self.clients[who];
-        let expected = client.producer.filter(|_| self.chance.below(2) == 0);
+        let expected = client.producer.filter(|_| self.rng.below(2) == 0);
         let request = InitProducerId {
             transactional_id: client.id.into(),
-            timeout_ms: 1 + self.chance.below(60_000),
+            timeout_ms: 1 + self.rng.below(60_000),
             expected,
         };
         if let Some(TxnResponse::InitProducerId(Ok(producer))) = self.ask(TxnRequest::InitProducerId(request))
@@ -158,7 +158,7 @@ impl Run {
     }
 
     fn write(&mut self, who: usize) {
-        let partition = TopicPartition::new("t", self.chance.below(4));
+        let partition = TopicPartition::new("t", self.rng.below(4));
         let client = &self.clients[who];
         let Some(producer) = client.producer.filter(|_| !client.is_fenced) else { return };
         let request = TxnRequest::AddPartitions {
@@ -187,7 +187,7 @@ impl Run {
         let Some(producer) = client.producer.filter(|_| !client.is_fenced && !client.wrote.is_empty()) else {
             return;
         };
-        let is_commit = self.chance.below(3) > 0;
+        let is_commit = self.rng.below(3) > 0;
         let request = TxnRequest::EndTransaction {
             transactional_id: client.id.into(),
             producer,
@@ -223,7 +223,7 @@ impl Run {
     fn take_markers(&mut self) {
         let Some(ticket) = self.asked_for_markers else { return };
         match self.world.answer(ticket) {
-            Some(Answer::Given(TxnResponse::NextMarkers(markers))) => self.given_out.extend(markers),
+            Some(Answer::Given(TxnResponse::NextMarkers(markers))) => self.dispatched.extend(markers),
             Some(_) => {}
             None => return,
         }
@@ -232,23 +232,23 @@ impl Run {
 
     fn write_markers(&mut self) {
         self.take_markers();
-        if self.given_out.is_empty() {
+        if self.dispatched.is_empty() {
             return;
         }
-        let place = self.chance.below(self.given_out.len());
-        let markers = self.given_out.swap_remove(place);
+        let idx = self.rng.below(self.dispatched.len());
+        let markers = self.dispatched.swap_remove(idx);
         self.partitions.mark(&markers);
         let written = TxnRequest::MarkersWritten(markers.id.clone());
         if self.ask(written).is_none() {
             // The partitions have the markers, but the coordinator failed to record that.
-            self.given_out.push(Markers { partitions: Vec::new(), ..markers });
+            self.dispatched.push(Markers { partitions: Vec::new(), ..markers });
         }
     }
 
     fn restart(&mut self) {
         self.take_markers();
         self.asked_for_markers = None;
-        self.given_out.clear();
+        self.dispatched.clear();
         self.world.restart();
     }
 
@@ -270,7 +270,7 @@ impl Run {
             self.world.pass(100_000);
             for _ in 0..10 {
                 self.ask_for_markers();
-                while !self.given_out.is_empty() {
+                while !self.dispatched.is_empty() {
                     self.write_markers();
                 }
             }
@@ -280,7 +280,7 @@ impl Run {
         for (record, told) in &self.told {
             assert_eq!(self.partitions.fates[record], *told, "record {record}");
         }
-        assert!(self.world.shard.transactions.values().all(|of| of.state.is_at_rest()));
+        assert!(self.world.shard.transactions.values().all(|of| of.state.is_idle()));
         self.world.pass(10_000_000);
         assert!(self.world.shard.transactions.is_empty(), "ids expire");
         assert_eq!(self.world.shard.next_deadline(), None);
@@ -288,7 +288,7 @@ impl Run {
 }
 
 #[test]
-fn producers_are_told_the_fate_of_their_records() {
+fn reported_transaction_outcomes_match_the_partitions() {
     let mut committed = 0;
     for seed in 1..=30 {
         let mut run = Run::new(seed * 7_919, if seed % 3 == 0 { 0 } else { 2 });

@@ -24,7 +24,7 @@ fn ongoing() -> Transaction {
 }
 
 #[test]
-fn records_say_what_was_written() {
+fn transaction_records_round_trip() {
     let record = records::record("id", &ongoing(), TransactionVersion::V2);
     assert_eq!(&record.key[..], [0, 0, 0, 2, b'i', b'd']);
     let read = records::decode(&record.key, record.value.as_deref()).unwrap();
@@ -47,7 +47,7 @@ fn records_of_version_0_have_no_tags() {
 }
 
 #[test]
-fn what_cannot_be_read_is_skipped() {
+fn unreadable_records_are_skipped() {
     let record = records::record("id", &ongoing(), TransactionVersion::V2);
     let value = record.value.unwrap();
     assert_eq!(records::decode(&[0, 1, 0, 0], Some(&value)), None, "another kind");

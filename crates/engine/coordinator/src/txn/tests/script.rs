@@ -55,7 +55,7 @@ scripts! {
 fn player() -> impl FnMut(&str) -> Vec<String> {
     let mut script = Script::default();
     move |line| {
-        script.obey(line);
+        script.execute(line);
         std::mem::take(&mut script.output)
     }
 }
@@ -65,7 +65,7 @@ struct Script {
     world: Option<World>,
     producers: BTreeMap<String, Producer>,
     asked: BTreeMap<Ticket, String>,
-    given_out: Vec<Markers>,
+    dispatched: Vec<Markers>,
     logged: usize,
     output: Vec<String>,
 }
@@ -126,7 +126,7 @@ impl Script {
         self.world.get_or_insert_with(|| World::new(TxnConfig::default(), 2))
     }
 
-    fn obey(&mut self, line: &str) {
+    fn execute(&mut self, line: &str) {
         let command = Command::parse(line);
         match command.verb {
             "config" => {
@@ -152,7 +152,7 @@ impl Script {
             }
             "epoch" => self.set_epoch(command.words[0], command.words[1].parse().unwrap()),
             "written" => {
-                for markers in std::mem::take(&mut self.given_out) {
+                for markers in std::mem::take(&mut self.dispatched) {
                     self.ask("written".to_owned(), TxnRequest::MarkersWritten(markers.id));
                 }
             }
@@ -278,7 +278,7 @@ impl Script {
             TxnResponse::InitProducerId(Ok(producer)) | TxnResponse::EndTransaction(Ok(producer)) => {
                 self.producers.insert(who.to_owned(), *producer);
             }
-            TxnResponse::NextMarkers(markers) => self.given_out.extend(markers.iter().cloned()),
+            TxnResponse::NextMarkers(markers) => self.dispatched.extend(markers.iter().cloned()),
             _ => {}
         }
     }

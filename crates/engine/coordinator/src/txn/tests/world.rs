@@ -80,7 +80,7 @@ impl World {
             coordinator_epoch: 0,
         };
         let effects = world.shard.loaded(world.clocks());
-        world.carry_out(effects);
+        world.apply_effects(effects);
         world
     }
 
@@ -93,14 +93,14 @@ impl World {
         self.next_ticket += 1;
         self.open_tickets.insert(ticket);
         let effects = self.shard.handle(self.clocks(), ticket, request);
-        self.carry_out(effects);
+        self.apply_effects(effects);
         ticket
     }
 
     /// Removes and returns the response for a ticket, if there is one.
     pub(super) fn answer(&mut self, ticket: Ticket) -> Option<Answer> {
-        let place = self.answers.iter().position(|(of, _)| *of == ticket)?;
-        Some(self.answers.remove(place).1)
+        let idx = self.answers.iter().position(|(of, _)| *of == ticket)?;
+        Some(self.answers.remove(idx).1)
     }
 
     /// Advances time, one deadline at a time.
@@ -110,7 +110,7 @@ impl World {
             assert!(deadline >= self.now || self.now == end, "a deadline in the past would spin");
             self.now = deadline.max(self.now);
             let effects = self.shard.expire(self.clocks());
-            self.carry_out(effects);
+            self.apply_effects(effects);
         }
         self.now = end;
     }
@@ -121,7 +121,7 @@ impl World {
         self.shard = self.fresh();
         self.open_tickets.clear();
         let effects = self.shard.loaded(self.clocks());
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     /// Returns a shard that has replayed the log but has not had `loaded` called.
@@ -134,7 +134,7 @@ impl World {
         fresh
     }
 
-    fn carry_out(&mut self, effects: Vec<TxnEffect>) {
+    fn apply_effects(&mut self, effects: Vec<TxnEffect>) {
         self.carry_out_unchecked(effects);
         self.shard.check();
     }

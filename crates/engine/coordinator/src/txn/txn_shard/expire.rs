@@ -80,7 +80,7 @@ impl TxnShard {
     pub(in crate::txn) fn check_timeouts(&mut self, now: Now, effects: &mut Vec<TxnEffect>) {
         let Some(check_at) = self.expiry.timeout_check_at.filter(|&at| at <= now.monotonic) else { return };
         self.expiry.timeout_check_at =
-            Some(following(check_at, self.config.timeout_check_interval_ms, now.monotonic));
+            Some(next_tick(check_at, self.config.timeout_check_interval_ms, now.monotonic));
         let due = self.expiry.timeouts.iter().take_while(|(at, _)| *at <= now.monotonic);
         let due: Vec<Arc<str>> = due.map(|(_, transactional_id)| Arc::clone(transactional_id)).collect();
         for transactional_id in due {
@@ -96,10 +96,10 @@ impl TxnShard {
     pub(in crate::txn) fn check_ids(&mut self, now: Now, effects: &mut Vec<TxnEffect>) {
         let Some(check_at) = self.expiry.id_check_at.filter(|&at| at <= now.monotonic) else { return };
         self.expiry.id_check_at =
-            Some(following(check_at, self.config.id_expiration_check_interval_ms, now.monotonic));
+            Some(next_tick(check_at, self.config.id_expiration_check_interval_ms, now.monotonic));
         let wall = self.expiry.clock_steps.expiry_time(now, self.config.id_expiration_ms);
         let limit = Millis(wall.0.saturating_sub(self.config.id_expiration_ms));
-        let is_unused = |of: &Transaction| of.state.is_at_rest() && of.updated_at <= limit;
+        let is_unused = |of: &Transaction| of.state.is_idle() && of.updated_at <= limit;
         let unused = self.transactions.iter().filter(|(_, of)| is_unused(of));
         let mut unused: Vec<_> = unused.map(|(transactional_id, _)| transactional_id).collect();
         unused.sort();
@@ -112,7 +112,7 @@ impl TxnShard {
 }
 
 /// Returns the first time after `now` in the series that starts at `at` and repeats every `interval_ms`.
-fn following(at: Monotonic, interval_ms: i64, now: Monotonic) -> Monotonic {
+fn next_tick(at: Monotonic, interval_ms: i64, now: Monotonic) -> Monotonic {
     let interval_ms = interval_ms.max(1);
     let passed = now.0.saturating_sub(at.0).max(0) / interval_ms;
     Monotonic(at.0.saturating_add((passed + 1).saturating_mul(interval_ms)))

@@ -39,7 +39,7 @@ impl TxnShard {
             && let Some(transactional_id) = self.markers.unsent.pop_first()
         {
             if let Some(transaction) = self.transactions.get(&transactional_id).cloned() {
-                batch.push(self.give_out(&transactional_id, &transaction));
+                batch.push(self.dispatch_markers(&transactional_id, &transaction));
             }
         }
         effects.push(Effect::ReplyWhenCommitted(ticket, TxnResponse::NextMarkers(batch)));
@@ -53,11 +53,11 @@ impl TxnShard {
         transaction: &Transaction,
     ) -> Option<(Ticket, TxnResponse)> {
         let ticket = self.markers.waiting.take()?;
-        let markers = self.give_out(transactional_id, transaction);
+        let markers = self.dispatch_markers(transactional_id, transaction);
         Some((ticket, TxnResponse::NextMarkers(vec![markers])))
     }
 
-    fn give_out(&mut self, transactional_id: &Arc<str>, transaction: &Transaction) -> Markers {
+    fn dispatch_markers(&mut self, transactional_id: &Arc<str>, transaction: &Transaction) -> Markers {
         self.markers.last_number += 1;
         let number = self.markers.last_number;
         self.markers.sent.insert(Arc::clone(transactional_id), number);
@@ -73,7 +73,7 @@ impl TxnShard {
     }
 
     /// Takes back a transaction's markers after the record with its decision failed to be written.
-    pub(in crate::txn) fn forget_given_out(&mut self, transactional_id: &str) {
+    pub(in crate::txn) fn clear_dispatched(&mut self, transactional_id: &str) {
         let transaction = self.transactions.get(transactional_id);
         // The failed record may instead be the one that completes the transaction. That write is retried.
         if transaction.is_none_or(|of| !of.state.is_prepared()) {

@@ -231,7 +231,7 @@ proptest! {
 }
 
 #[test]
-fn what_cannot_be_derived_survives() {
+fn non_derivable_state_survives_a_snapshot() {
     let mut image = MetadataImage::default();
     let broker = RegisterBrokerRecord { broker_id: 3, broker_epoch: 17, ..Default::default() };
     image.apply(&[broker.into(), producer_ids(5000), feature("f", 2)], Offset(17)).unwrap();

@@ -48,7 +48,7 @@ fn read(bytes: &[u8], piece: usize) -> io::Result<StateSnapshot> {
 }
 
 #[test]
-fn a_snapshot_comes_back_whatever_the_pieces_are() {
+fn snapshot_round_trips_with_any_chunk_size() {
     let snapshot = snapshot(20_000);
     let batches = written(&snapshot);
     assert!(batches.len() > 3, "more than a batch of records");
@@ -63,15 +63,15 @@ fn a_snapshot_comes_back_whatever_the_pieces_are() {
 }
 
 #[test]
-fn what_is_damaged_or_missing_is_noticed() {
+fn corrupt_or_truncated_snapshot_is_detected() {
     let snapshot = snapshot(3);
     let batches = written(&snapshot);
     let bytes = batches.concat();
-    for place in 0..bytes.len() {
+    for raw_position in 0..bytes.len() {
         let mut damaged = bytes.clone();
-        damaged[place] ^= 0x10;
-        assert!(read(&damaged, 1000).is_err(), "byte {place}");
-        assert!(read(&bytes[..place], 1000).is_err(), "cut at {place}");
+        damaged[raw_position] ^= 0x10;
+        assert!(read(&damaged, 1000).is_err(), "byte {raw_position}");
+        assert!(read(&bytes[..raw_position], 1000).is_err(), "cut at {raw_position}");
     }
     for missing in 0..batches.len() {
         let mut rest = batches.clone();
@@ -84,7 +84,7 @@ fn what_is_damaged_or_missing_is_noticed() {
 /// A snapshot found at start-up allows the log to be purged, even if the earlier process never synced its
 /// directory entry.
 #[test]
-fn a_snapshot_that_was_found_outlives_a_power_cut() {
+fn loaded_snapshot_survives_a_power_cut() {
     let (disk, dir) = (SimFs::new(), Path::new("/d"));
     disk.create_dir_all(dir).unwrap();
     disk.sync_all();

@@ -7,35 +7,35 @@ use std::sync::Arc;
 use model::Uuid;
 
 use super::{Assignor, Members, Partitions, member};
-use crate::test_chance::Chance;
+use crate::test_rng::TestRng;
 
 struct Group {
     members: Members,
     topics: BTreeMap<Uuid, i32>,
-    chance: Chance,
+    rng: TestRng,
     /// Whether every member subscribes to every topic.
     is_even: bool,
 }
 
 impl Group {
     fn new(seed: u64, is_even: bool) -> Self {
-        let mut chance = Chance(seed * 7919 + 1);
-        let topics = 1..=1 + chance.below(6_u128);
-        let topics = topics.map(|topic| (Uuid::from_u128(topic), 1 + chance.below(12)));
-        Self { topics: topics.collect(), members: Members::new(), chance, is_even }
+        let mut rng = TestRng(seed * 7919 + 1);
+        let topics = 1..=1 + rng.below(6_u128);
+        let topics = topics.map(|topic| (Uuid::from_u128(topic), 1 + rng.below(12)));
+        Self { topics: topics.collect(), members: Members::new(), rng, is_even }
     }
 
     fn subscription(&mut self) -> Vec<u128> {
         let topics: Vec<u128> = self.topics.keys().map(|topic| topic.as_u128()).collect();
-        topics.into_iter().filter(|_| self.is_even || self.chance.below(2) == 0).collect()
+        topics.into_iter().filter(|_| self.is_even || self.rng.below(2) == 0).collect()
     }
 
     fn change(&mut self) {
-        let member_id: Arc<str> = format!("m{}", self.chance.below(12)).into();
-        match self.chance.below(if self.is_even { 3 } else { 4 }) {
+        let member_id: Arc<str> = format!("m{}", self.rng.below(12)).into();
+        match self.rng.below(if self.is_even { 3 } else { 4 }) {
             0 => drop(self.members.remove(&member_id)),
             1 => {
-                let topic = self.chance.below(self.topics.len());
+                let topic = self.rng.below(self.topics.len());
                 *self.topics.values_mut().nth(topic).unwrap() += 1;
             }
             2 => {
@@ -123,7 +123,7 @@ fn a_uniform_group_is_balanced_and_moves_as_little_as_it_must() {
 }
 
 #[test]
-fn a_uniform_group_of_different_subscriptions_is_balanced_within_each_topic_and_comes_to_rest() {
+fn uniform_assignor_balances_mixed_subscriptions_and_converges() {
     for seed in 0..60 {
         let mut group = Group::new(seed, false);
         for _ in 0..60 {
@@ -147,7 +147,7 @@ fn a_uniform_group_of_different_subscriptions_is_balanced_within_each_topic_and_
 }
 
 #[test]
-fn a_range_is_contiguous_and_topics_of_one_size_are_cut_at_the_same_places() {
+fn ranges_are_contiguous_and_copartitioned() {
     for seed in 0..60 {
         let mut group = Group::new(seed, seed % 2 == 0);
         for _ in 0..60 {

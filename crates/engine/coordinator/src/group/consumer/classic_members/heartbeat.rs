@@ -2,11 +2,11 @@
 
 use model::ErrorCode;
 
-use crate::group::consumer::group::Hard;
+use crate::group::consumer::group::HardState;
 use crate::group::consumer::member::{Member, MemberState};
 use crate::group::request::Membership;
 
-impl Hard {
+impl HardState {
     /// # Errors
     /// The member is unknown, or has to rejoin (REBALANCE_IN_PROGRESS).
     pub(in crate::group) fn heartbeat_classic(&self, who: &Membership) -> Result<(), ErrorCode> {

@@ -12,7 +12,7 @@ use protocol::messages::join_group::JoinGroupResponse;
 use super::embedded;
 use crate::group::VisibleTopics;
 use crate::group::consumer::draft::{Draft, Update};
-use crate::group::consumer::member::{About, ClassicMember};
+use crate::group::consumer::member::{ClassicMember, MemberInfo};
 use crate::group::join::Join;
 use crate::group::modern::Context;
 
@@ -41,17 +41,18 @@ impl Draft {
             return Err(inconsistent());
         }
         let (protocol_name, metadata) = protocols.first().cloned().ok_or_else(inconsistent)?;
-        let said = embedded::subscription(&metadata, &context.cluster.image).ok_or_else(inconsistent)?;
+        let subscribed =
+            embedded::subscription(&metadata, &context.cluster.image).ok_or_else(inconsistent)?;
         let member_id = self.classic_member_of(context, join, member_id)?;
         let before = self.group.member(&member_id).cloned().unwrap_or_default();
-        let subscription = Arc::new(said.subscription);
-        let about = About {
+        let subscription = Arc::new(subscribed.subscription);
+        let info = MemberInfo {
             instance_id: request.group_instance_id.as_deref().map(Arc::from),
-            rack_id: said.rack_id,
+            rack_id: subscribed.rack_id,
             client_id: Arc::from(&*join.client.client_id),
             client_host: Arc::clone(&join.client.client_host),
-            subscription: if subscription == before.about.subscription {
-                Arc::clone(&before.about.subscription)
+            subscription: if subscription == before.info.subscription {
+                Arc::clone(&before.info.subscription)
             } else {
                 subscription
             },
@@ -64,8 +65,8 @@ impl Draft {
         };
         // A classic consumer resolves patterns on the client side.
         let visible_topics = &VisibleTopics::default();
-        let owned = Some(&said.owned);
-        let update = Update { member_id: Arc::clone(&member_id), about, owned, visible_topics };
+        let owned = Some(&subscribed.owned);
+        let update = Update { member_id: Arc::clone(&member_id), info, owned, visible_topics };
         self.update(context, update)?;
         let epoch = self.group.member(&member_id).map_or(0, |member| member.current.epoch);
         Ok(JoinGroupResponse {
@@ -104,7 +105,7 @@ impl Draft {
         match self.group.member_key(member_id) {
             Some(known) => Ok(known),
             None => {
-                self.check_room(context.config.consumer_max_size)?;
+                self.check_capacity(context.config.consumer_max_size)?;
                 Ok(Arc::from(member_id))
             }
         }
@@ -114,7 +115,7 @@ impl Draft {
     fn has_common_protocol(&self, protocols: &[(Arc<str>, Bytes)], member_id: &str) -> bool {
         let mut common: BTreeSet<&str> = protocols.iter().map(|(name, _)| &**name).collect();
         let others = self.group.members().filter(|(other_id, _)| ***other_id != *member_id);
-        for classic in others.filter_map(|(_, member)| member.about.classic.as_deref()) {
+        for classic in others.filter_map(|(_, member)| member.info.classic.as_deref()) {
             let supported = classic.protocols.iter().map(|(name, _)| &**name);
             common = supported.filter(|name| common.contains(name)).collect();
         }

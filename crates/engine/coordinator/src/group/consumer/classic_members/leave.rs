@@ -6,9 +6,9 @@ use std::sync::Arc;
 use model::ErrorCode;
 use protocol::messages::leave_group::MemberIdentity;
 
-use crate::group::consumer::group::Hard;
+use crate::group::consumer::group::HardState;
 
-impl Hard {
+impl HardState {
     /// Returns the id of the member that `identity` refers to.
     ///
     /// # Errors

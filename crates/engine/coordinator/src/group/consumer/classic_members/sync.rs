@@ -6,10 +6,10 @@ use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 
 use super::embedded;
 use super::join::CONSUMER_PROTOCOL_TYPE;
-use crate::group::consumer::group::Hard;
+use crate::group::consumer::group::HardState;
 use crate::group::consumer::member::MemberState;
 
-impl Hard {
+impl HardState {
     /// # Errors
     /// The member is unknown or has to rejoin.
     pub(in crate::group) fn sync_classic(

@@ -58,16 +58,16 @@ impl Loads {
         let mut seen = BTreeSet::new();
         let ids = specs.iter().map(|(_, member)| &*member.process_id).filter(|id| seen.insert(*id));
         let ids = hash_order(ids.map(|id| (id, id)), specs.len(), true);
-        let places: BTreeMap<&str, usize> = ids.iter().enumerate().map(|(place, id)| (*id, place)).collect();
+        let indexes: BTreeMap<&str, usize> = ids.iter().enumerate().map(|(idx, id)| (*id, idx)).collect();
         let mut processes: Vec<Process> = ids.iter().map(|_| Process::default()).collect();
         let mut members = Vec::with_capacity(specs.len());
-        for (place, (id, member)) in specs.iter().enumerate() {
-            let process = places.get(&*member.process_id).copied().unwrap_or(0);
-            processes[process].members.push(place);
+        for (idx, (id, member)) in specs.iter().enumerate() {
+            let process = indexes.get(&*member.process_id).copied().unwrap_or(0);
+            processes[process].members.push(idx);
             members.push(Member { id: Arc::clone(id), process, count: 0, tasks: Tasks::default() });
         }
         for process in &mut processes {
-            let ids = process.members.iter().map(|place| (&*members[*place].id, *place));
+            let ids = process.members.iter().map(|idx| (&*members[*idx].id, *idx));
             process.members = hash_order(ids, 16, false);
         }
         Self { members, processes }

@@ -11,8 +11,8 @@ use protocol::{Str, UnknownTags};
 
 use super::{DescriptionEpochs, GroupEpoch};
 use crate::group::modern::record::{shared, text};
-use crate::group::streams::member::{About, Current, Endpoint, MemberState};
-use crate::group::streams::task::{Held, Task, TaskSet, Tasks, lists, tasks};
+use crate::group::streams::member::{Current, Endpoint, MemberInfo, MemberState};
+use crate::group::streams::task::{AssignedTasks, Task, TaskSet, Tasks, lists, tasks};
 
 pub(super) fn epoch(value: &StreamsGroupMetadataValue) -> GroupEpoch {
     let configs = value.last_assignment_configs.iter().flatten();
@@ -45,9 +45,9 @@ pub(super) fn epoch_value(epoch: &GroupEpoch) -> StreamsGroupMetadataValue {
     }
 }
 
-pub(super) fn about(value: &metadata::StreamsGroupMemberMetadataValue) -> About {
+pub(super) fn info(value: &metadata::StreamsGroupMemberMetadataValue) -> MemberInfo {
     let endpoint = value.user_endpoint.as_ref();
-    About {
+    MemberInfo {
         instance_id: value.instance_id.as_ref().map(shared),
         rack_id: value.rack_id.as_ref().map(shared),
         client_id: shared(&value.client_id),
@@ -60,8 +60,8 @@ pub(super) fn about(value: &metadata::StreamsGroupMemberMetadataValue) -> About 
     }
 }
 
-pub(super) fn about_value(about: &About) -> metadata::StreamsGroupMemberMetadataValue {
-    let endpoint = about.endpoint.as_ref().map(|endpoint| {
+pub(super) fn info_value(info: &MemberInfo) -> metadata::StreamsGroupMemberMetadataValue {
+    let endpoint = info.endpoint.as_ref().map(|endpoint| {
         let (host, port) = (text(&endpoint.host), endpoint.port);
         Box::new(metadata::Endpoint { host, port, unknown_tags: UnknownTags::default() })
     });
@@ -71,15 +71,15 @@ pub(super) fn about_value(about: &About) -> metadata::StreamsGroupMemberMetadata
         unknown_tags: UnknownTags::default(),
     };
     metadata::StreamsGroupMemberMetadataValue {
-        instance_id: about.instance_id.as_ref().map(text),
-        rack_id: about.rack_id.as_ref().map(text),
-        client_id: text(&about.client_id),
-        client_host: text(&about.client_host),
-        rebalance_timeout_ms: about.rebalance_timeout_ms,
-        topology_epoch: about.topology_epoch,
-        process_id: text(&about.process_id),
+        instance_id: info.instance_id.as_ref().map(text),
+        rack_id: info.rack_id.as_ref().map(text),
+        client_id: text(&info.client_id),
+        client_host: text(&info.client_host),
+        rebalance_timeout_ms: info.rebalance_timeout_ms,
+        topology_epoch: info.topology_epoch,
+        process_id: text(&info.process_id),
         user_endpoint: endpoint,
-        client_tags: about.client_tags.iter().map(tag).collect(),
+        client_tags: info.client_tags.iter().map(tag).collect(),
         unknown_tags: UnknownTags::default(),
     }
 }
@@ -117,12 +117,12 @@ pub(super) fn current(value: &current::StreamsGroupCurrentMemberAssignmentValue)
         epoch: value.member_epoch,
         previous_epoch: value.previous_member_epoch,
         state: MemberState::from_code(value.state),
-        assigned: Held {
+        assigned: AssignedTasks {
             active: active(&value.active_tasks),
             standby: of(&value.standby_tasks),
             warmup: of(&value.warmup_tasks),
         },
-        revoking: Held {
+        revoking: AssignedTasks {
             active: active(&value.active_tasks_pending_revocation),
             standby: of(&value.standby_tasks_pending_revocation),
             warmup: of(&value.warmup_tasks_pending_revocation),
@@ -136,9 +136,9 @@ fn with_epochs(ids: &[current::TaskIds], default_epoch: i32) -> BTreeMap<Task, i
         let subtopology: Arc<str> = shared(&ids.subtopology_id);
         let epochs = ids.assignment_epochs.as_deref().unwrap_or_default();
         let epochs = if epochs.len() == ids.partitions.len() { epochs } else { &[] };
-        for (place, partition) in ids.partitions.iter().enumerate() {
+        for (idx, partition) in ids.partitions.iter().enumerate() {
             let task = Task { subtopology: Arc::clone(&subtopology), partition: *partition };
-            held.insert(task, epochs.get(place).copied().unwrap_or(default_epoch));
+            held.insert(task, epochs.get(idx).copied().unwrap_or(default_epoch));
         }
     }
     held

@@ -111,12 +111,12 @@ impl<'a> PartitionCounts<'a> {
         let fixed: BTreeSet<i32> = fixed.collect();
         for subtopology in subtopologies {
             for group in &subtopology.copartition_groups {
-                let place = |place: &i16| usize::try_from(*place).unwrap_or(usize::MAX);
-                let external = group.source_topics.iter().map(place);
-                let external = external.filter_map(|place| subtopology.source_topics.get(place));
-                let repartition = group.repartition_source_topics.iter().map(place);
-                let repartition = repartition
-                    .filter_map(|place| Some(&subtopology.repartition_source_topics.get(place)?.name));
+                let idx = |idx: &i16| usize::try_from(*idx).unwrap_or(usize::MAX);
+                let external = group.source_topics.iter().map(idx);
+                let external = external.filter_map(|idx| subtopology.source_topics.get(idx));
+                let repartition = group.repartition_source_topics.iter().map(idx);
+                let repartition =
+                    repartition.filter_map(|idx| Some(&subtopology.repartition_source_topics.get(idx)?.name));
                 let topics = external.chain(repartition).map(|topic| &**topic).collect();
                 self.copartition_group(&topics, &made, &fixed)?;
             }
@@ -143,12 +143,12 @@ impl<'a> PartitionCounts<'a> {
         let same = |counts: &[i32]| counts.iter().all(|count| Some(count) == counts.first());
         let partitions = if external.is_empty() {
             if fixed.len() > 1 {
-                return Err(not_alike(&repartition));
+                return Err(copartition_mismatch(&repartition));
             }
             fixed.first().or_else(|| repartition.values().max()).copied()
         } else {
             if !same(&external.values().copied().collect::<Vec<_>>()) {
-                return Err(not_alike(&external));
+                return Err(copartition_mismatch(&external));
             }
             external.values().next().copied()
         };
@@ -169,7 +169,7 @@ impl<'a> PartitionCounts<'a> {
     }
 }
 
-fn not_alike(topics: &BTreeMap<&str, i32>) -> Refusal {
+fn copartition_mismatch(topics: &BTreeMap<&str, i32>) -> Refusal {
     let topics: Vec<String> =
         topics.iter().map(|(topic, partitions)| format!("{topic}={partitions}")).collect();
     let detail =

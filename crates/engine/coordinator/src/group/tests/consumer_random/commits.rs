@@ -9,7 +9,7 @@ use crate::group::{CommitOffsets, OffsetToCommit};
 use model::{LeaderEpoch, Offset};
 
 #[test]
-fn whoever_reads_can_commit_while_protocols_change() {
+fn partition_owners_can_commit_during_protocol_migration() {
     for seed in 0..super::super::random::seeds(SEEDS) {
         if let Err(problem) = std::panic::catch_unwind(|| exchange_members(seed)) {
             eprintln!("seed {seed}");
@@ -38,7 +38,7 @@ fn exchange_members(seed: u64) {
         }
         test.listen();
         test.check();
-        test.everybody_commits();
+        test.commit_from_all_members();
     }
 }
 
@@ -60,7 +60,7 @@ impl Test {
         self.world.ask_now(GroupRequest::LeaveGroup { client, request });
     }
 
-    fn everybody_commits(&mut self) {
+    fn commit_from_all_members(&mut self) {
         for member in self.members.iter().filter(|member| member.is_alive && !member.reads.is_empty()) {
             let partitions = member.reads.iter().flat_map(|(topic_id, partitions)| {
                 partitions.iter().map(|partition| OffsetToCommit {

@@ -18,7 +18,7 @@ use crate::group::{
     OffsetToCommit,
 };
 
-const UUID_FRONT: &str = "-00000000-0000-4000-8000-";
+const UUID_PREFIX: &str = "-00000000-0000-4000-8000-";
 
 /// `[who] verb word … key=value …`
 pub(super) struct Command<'a> {
@@ -38,8 +38,8 @@ impl<'a> Command<'a> {
         Self { who, verb, words, options }
     }
 
-    pub(super) fn word(&self, place: usize) -> &'a str {
-        self.words[place]
+    pub(super) fn word(&self, idx: usize) -> &'a str {
+        self.words[idx]
     }
 
     pub(super) fn words(&self) -> &[&'a str] {
@@ -262,14 +262,14 @@ impl<'a> Command<'a> {
 /// Expands `A#1` to the member id used on the wire.
 fn member_id(text: &str) -> String {
     match text.split_once('#') {
-        Some((front, number)) => format!("{front}{UUID_FRONT}{number:0>12}"),
+        Some((front, number)) => format!("{front}{UUID_PREFIX}{number:0>12}"),
         None => text.trim_matches('-').to_owned(),
     }
 }
 
 /// Shortens a wire member id to its script form.
 pub(super) fn short(member_id: &str) -> String {
-    match member_id.split_once(UUID_FRONT) {
+    match member_id.split_once(UUID_PREFIX) {
         Some((front, number)) => format!("{front}#{}", number.trim_start_matches('0')),
         None => member_id.to_owned(),
     }

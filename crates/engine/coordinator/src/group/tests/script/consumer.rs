@@ -46,13 +46,13 @@ scripts! {
 
 /// A member's state from its latest responses.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Told {
+pub(super) struct MemberView {
     pub(super) epoch: i32,
     assigned: Vec<RequestTopicPartitions>,
-    is_news: bool,
+    has_changed: bool,
 }
 
-impl Told {
+impl MemberView {
     pub(super) fn hear(&mut self, response: &ConsumerGroupHeartbeatResponse) {
         if response.error_code != 0 {
             return;
@@ -65,7 +65,7 @@ impl Told {
                 ..Default::default()
             });
             self.assigned = topics.collect();
-            self.is_news = true;
+            self.has_changed = true;
         }
     }
 }
@@ -83,14 +83,14 @@ impl Command<'_> {
         Cluster { streams: streams.into(), ..cluster }
     }
 
-    pub(super) fn consumer_heartbeat(&self, told: &mut Told) -> GroupRequest {
+    pub(super) fn consumer_heartbeat(&self, told: &mut MemberView) -> GroupRequest {
         let is_joining = self.verb == "joins";
         let default_epoch = match self.verb {
             "joins" => 0,
             "leaves" => -1,
             _ => told.epoch,
         };
-        let tells = std::mem::take(&mut told.is_news) && self.verb == "beats";
+        let tells = std::mem::take(&mut told.has_changed) && self.verb == "beats";
         let owned = match self.option("owned") {
             Some(text) => Some(partitions(text)),
             None if is_joining => Some(Vec::new()),
@@ -98,7 +98,7 @@ impl Command<'_> {
             None => None,
         };
         if self.verb == "keeps" {
-            told.is_news = true;
+            told.has_changed = true;
         }
         let topics = self.option("topics").map(|topics| {
             topics.split(',').filter(|topic| !topic.is_empty()).map(Str::from).collect::<Vec<_>>()
@@ -198,10 +198,10 @@ pub(super) fn change(change: &Change) -> String {
         Change::Epoch(None) => "no group".to_owned(),
         Change::TargetEpoch(Some((epoch, _))) => format!("assignment epoch {epoch}"),
         Change::TargetEpoch(None) => "no assignment".to_owned(),
-        Change::Member(member_id, Some(about)) => {
-            let Subscription { topics, pattern } = &*about.subscription;
+        Change::Member(member_id, Some(info)) => {
+            let Subscription { topics, pattern } = &*info.subscription;
             let pattern = pattern.as_ref().map(|pattern| format!(" pattern {pattern}")).unwrap_or_default();
-            let classic = if about.classic.is_some() { " classic" } else { "" };
+            let classic = if info.classic.is_some() { " classic" } else { "" };
             of(member_id, format!("wants {topics:?}{pattern}{classic}"))
         }
         Change::Member(member_id, None) => of(member_id, "is gone".to_owned()),

@@ -43,7 +43,7 @@ scripts! {
 }
 
 /// States that the server was asked to initialise, by group.
-pub(super) type Asked = BTreeMap<String, Partitions>;
+pub(super) type RequestedStates = BTreeMap<String, Partitions>;
 
 impl Command<'_> {
     pub(super) fn share_heartbeat(&self, epoch: i32) -> GroupRequest {
@@ -94,7 +94,7 @@ pub(super) fn asked_for(response: &GroupResponse) -> Option<&InitializeStates> {
     }
 }
 
-pub(super) fn remember(asked: &mut Asked, states: &InitializeStates) {
+pub(super) fn remember(asked: &mut RequestedStates, states: &InitializeStates) {
     let of_group = asked.entry(states.group_id.to_string()).or_default();
     for state in &states.partitions {
         of_group.entry(state.topic_id).or_default().insert(state.partition);
@@ -102,7 +102,7 @@ pub(super) fn remember(asked: &mut Asked, states: &InitializeStates) {
 }
 
 /// Builds the requests with which the server reports the outcome to the groups.
-pub(super) fn told(asked: &mut Asked, what: &str) -> Vec<GroupRequest> {
+pub(super) fn told(asked: &mut RequestedStates, what: &str) -> Vec<GroupRequest> {
     let requests =
         std::mem::take(asked).into_iter().filter(|_| what != "lost").map(|(group_id, partitions)| {
             let (initialized, failed) = match what {
@@ -192,7 +192,7 @@ pub(super) fn change(change: &Change) -> String {
         Change::Epoch(None) => "no group".to_owned(),
         Change::TargetEpoch(Some((epoch, _))) => format!("assignment epoch {epoch}"),
         Change::TargetEpoch(None) => "no assignment".to_owned(),
-        Change::Member(member_id, Some(about)) => format!("{member_id} wants {:?}", about.topics),
+        Change::Member(member_id, Some(info)) => format!("{member_id} wants {:?}", info.topics),
         Change::Member(member_id, None) => format!("{member_id} is gone"),
         Change::Target(member_id, Some(partitions)) => {
             format!("{member_id} gets {}", shown(partitions)).trim_end().to_owned()

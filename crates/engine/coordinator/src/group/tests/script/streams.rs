@@ -26,7 +26,7 @@ use super::command::{Command, error, short};
 use super::player;
 use crate::group::streams::Change;
 use crate::group::streams::member::Current;
-use crate::group::streams::task::{Held, Task, Tasks};
+use crate::group::streams::task::{AssignedTasks, Task, Tasks};
 use crate::group::{GroupRequest, StreamsGroupConfig, StreamsHeartbeat};
 use crate::test_scripts::scripts;
 
@@ -52,14 +52,14 @@ scripts! {
 
 /// A member's state from its latest responses.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Told {
+pub(super) struct MemberView {
     epoch: i32,
     endpoint_epoch: i32,
     tasks: [Vec<RequestTaskIds>; 3],
-    is_news: bool,
+    has_changed: bool,
 }
 
-impl Told {
+impl MemberView {
     pub(super) fn hear(&mut self, heartbeat: &StreamsHeartbeat) {
         let response = &heartbeat.response;
         if response.error_code != 0 {
@@ -75,7 +75,7 @@ impl Told {
                 ..Default::default()
             };
             *known = told.iter().map(ids).collect();
-            self.is_news = true;
+            self.has_changed = true;
         }
     }
 }
@@ -92,14 +92,14 @@ impl Command<'_> {
         }
     }
 
-    pub(super) fn streams_heartbeat(&self, told: &mut Told) -> GroupRequest {
+    pub(super) fn streams_heartbeat(&self, told: &mut MemberView) -> GroupRequest {
         let is_joining = self.verb == "starts";
         let default_epoch = match self.verb {
             "starts" => 0,
             "stops" => -1,
             _ => told.epoch,
         };
-        let tells = std::mem::take(&mut told.is_news) && self.verb == "runs";
+        let tells = std::mem::take(&mut told.has_changed) && self.verb == "runs";
         let roles = ["active", "standby", "warmup"];
         let says = roles.iter().any(|role| self.option(role).is_some());
         let tasks = |role: usize| match self.option(roles[role]) {
@@ -110,7 +110,7 @@ impl Command<'_> {
         };
         let [active_tasks, standby_tasks, warmup_tasks] = [tasks(0), tasks(1), tasks(2)];
         if self.verb == "holds" {
-            told.is_news = true;
+            told.has_changed = true;
         }
         let epoch = self.number("epoch-of-topology", 0);
         let topology = is_joining.then(|| self.option("topology").unwrap_or("0/t/-/s"));
@@ -287,7 +287,7 @@ fn shown<'a>(role: &str, tasks: impl IntoIterator<Item = (&'a Task, Option<i32>)
     tasks.into_iter().map(task).collect()
 }
 
-fn held(held: &Held) -> String {
+fn held(held: &AssignedTasks) -> String {
     let mut all = shown("", held.active.iter().map(|(task, epoch)| (task, Some(*epoch))));
     all.extend(shown("copy ", held.standby.iter().map(|task| (task, None))));
     all.extend(shown("warm-up ", held.warmup.iter().map(|task| (task, None))));
@@ -313,8 +313,8 @@ pub(super) fn change(change: &Change) -> String {
         Change::Topology(None) => "no topology".to_owned(),
         Change::TargetEpoch(Some((epoch, _))) => format!("assignment epoch {epoch}"),
         Change::TargetEpoch(None) => "no assignment".to_owned(),
-        Change::Member(member_id, Some(about)) => {
-            of(member_id, format!("is of process {} topology {}", about.process_id, about.topology_epoch))
+        Change::Member(member_id, Some(info)) => {
+            of(member_id, format!("is of process {} topology {}", info.process_id, info.topology_epoch))
         }
         Change::Member(member_id, None) => of(member_id, "is gone".to_owned()),
         Change::Target(member_id, Some(tasks)) => of(member_id, format!("gets [{}]", wanted(tasks))),

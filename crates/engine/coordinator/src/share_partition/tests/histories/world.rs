@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{AcknowledgeBatch, AcknowledgeType, Effect, Offset, SharePartitionConfig, Wish};
+use super::{AcknowledgeBatch, AcknowledgeType, AcquireOptions, Effect, Offset, SharePartitionConfig};
 use crate::share::{DeliveryState, StateBatch, combine};
 use crate::share_partition::{DeadLetter, Fetched, FetchedBatch, SharePartition, StateWrite};
-use crate::test_chance::Chance;
+use crate::test_rng::TestRng;
 
 const RECORDS: i64 = 300;
 
 pub(super) struct World {
     seed: u64,
-    chance: Chance,
+    rng: TestRng,
     now: Instant,
     config: SharePartitionConfig,
     pub(super) partition: SharePartition,
@@ -29,7 +29,7 @@ pub(super) struct World {
     stored: (Offset, Vec<StateBatch>),
     writes: Vec<StateWrite>,
     /// Whether fault injection has stopped.
-    is_calm: bool,
+    faults_stopped: bool,
 }
 
 #[derive(Default)]
@@ -50,7 +50,7 @@ impl World {
         let (partition, _) = SharePartition::load(config.clone(), Offset(0), &[]);
         let mut world = Self {
             seed,
-            chance: Chance(seed),
+            rng: TestRng(seed),
             now: Instant::now(),
             config,
             partition,
@@ -60,14 +60,14 @@ impl World {
             held: BTreeMap::new(),
             stored: (Offset(0), Vec::new()),
             writes: Vec::new(),
-            is_calm: false,
+            faults_stopped: false,
         };
         world.write_log(has_keys);
         world
     }
 
     pub(super) fn below<N: TryFrom<u64> + TryInto<u64>>(&mut self, limit: N) -> N {
-        self.chance.below(limit)
+        self.rng.below(limit)
     }
 
     /// Generates batches with gaps inside and between them. Some are aborted.
@@ -107,7 +107,7 @@ impl World {
         self.partition.log_start_moved(self.log_start);
         self.partition.check();
         self.held.clear();
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     /// Deletes records at the start of the log, even if members hold them.
@@ -131,15 +131,15 @@ impl World {
         self.lead(self.config.clone());
     }
 
-    pub(super) fn acquire(&mut self, member: &'static str, wish: &Wish) {
-        if self.partition.next_read(self.now, wish.records_max).is_none() {
+    pub(super) fn acquire(&mut self, member: &'static str, acquire_options: &AcquireOptions) {
+        if self.partition.next_read(self.now, acquire_options.records_max).is_none() {
             return;
         }
         let fetch_offset = self.partition.next_fetch_offset(self.now);
         let from = self.log.partition_point(|batch| batch.last_offset < fetch_offset);
         let to = self.log.len().min(from + 1 + self.below(8));
         let fetched = Fetched { fetch_offset, batches: &self.log[from..to] };
-        let acquired = self.partition.acquire(self.now, &Arc::from(member), wish, &fetched);
+        let acquired = self.partition.acquire(self.now, &Arc::from(member), acquire_options, &fetched);
         self.partition.check();
         let until = self.config.lock_deadline(self.now);
         for of in acquired {
@@ -217,14 +217,14 @@ impl World {
                 record.is_rejected |= *kind == AcknowledgeType::Reject;
             }
         }
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     pub(super) fn leave(&mut self, member: &str) {
         let effects = self.partition.release(self.now, member);
         self.partition.check();
         self.held.retain(|_, (who, _)| *who != member);
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     pub(super) fn pass(&mut self, ms: u64) {
@@ -232,17 +232,17 @@ impl World {
         if self.partition.next_deadline().is_some_and(|deadline| deadline <= self.now) {
             let effects = self.partition.expire(self.now);
             self.partition.check();
-            self.carry_out(effects);
+            self.apply_effects(effects);
         }
     }
 
     /// Stops fault injection: from now on, every write succeeds and is confirmed.
-    pub(super) fn calm_down(&mut self) {
-        self.is_calm = true;
-        self.carry_out(Vec::new());
+    pub(super) fn stop_faults(&mut self) {
+        self.faults_stopped = true;
+        self.apply_effects(Vec::new());
     }
 
-    fn carry_out(&mut self, effects: Vec<Effect>) {
+    fn apply_effects(&mut self, effects: Vec<Effect>) {
         for effect in effects {
             match effect {
                 Effect::Persist(write) => {
@@ -253,7 +253,7 @@ impl World {
                 Effect::Wake => {}
             }
         }
-        while self.is_calm && !self.writes.is_empty() {
+        while self.faults_stopped && !self.writes.is_empty() {
             self.settle_a_write();
         }
     }
@@ -266,7 +266,7 @@ impl World {
         }
         let effects = self.partition.dead_lettered(dead_letter);
         self.partition.check();
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     /// Asserts that every written state is justified.
@@ -296,7 +296,7 @@ impl World {
         }
         let which = self.below(self.writes.len());
         let write = self.writes.remove(which);
-        let luck = if self.is_calm { 9 } else { self.below(10) };
+        let luck = if self.faults_stopped { 9 } else { self.below(10) };
         if luck > 0 {
             self.store(&write);
         }
@@ -308,7 +308,7 @@ impl World {
                 record.is_done |= is_done;
             }
         }
-        self.carry_out(effects);
+        self.apply_effects(effects);
     }
 
     fn store(&mut self, write: &StateWrite) {

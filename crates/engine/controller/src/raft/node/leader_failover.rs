@@ -27,12 +27,12 @@ use super::RaftNode;
 use crate::raft::types::{LogId, Meta, ReplicaKey, Vote};
 
 /// Number of times that a suspected leader is checked, because the other voters may notice a little later.
-const LOOKS: usize = 40;
-const BETWEEN_LOOKS: Duration = Duration::from_millis(50);
+const CHECKS_MAX: usize = 40;
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Tracks a leader that is suspected to be gone.
 #[derive(Debug, Default)]
-pub(in crate::raft) struct GoneLeader {
+pub(in crate::raft) struct LeaderFailover {
     suspect: Mutex<Option<Suspect>>,
     suspected: Notify,
 }
@@ -53,28 +53,28 @@ impl RaftNode {
         let leader = vote.leader_id.voted_for;
         if vote.committed && leader.id == id && leader != self.key() {
             let heard = self.heard.load(Ordering::Relaxed);
-            *self.gone_leader.suspect.lock() = Some(Suspect { vote, heard });
-            self.gone_leader.suspected.notify_one();
+            *self.leader_failover.suspect.lock() = Some(Suspect { vote, heard });
+            self.leader_failover.suspected.notify_one();
         }
     }
 
     /// Runs for the node's lifetime.
-    pub(in crate::raft) async fn replace_gone_leaders(self) {
+    pub(in crate::raft) async fn run_leader_failover(self) {
         loop {
-            self.gone_leader.suspected.notified().await;
-            for _ in 0..LOOKS {
+            self.leader_failover.suspected.notified().await;
+            for _ in 0..CHECKS_MAX {
                 let Some(leader) = self.suspected_leader() else { break };
                 if let Err(error) = self.maybe_replace(leader).await {
                     tracing::debug!(%error, "not starting an election yet");
                 }
-                tokio::time::sleep(BETWEEN_LOOKS).await;
+                tokio::time::sleep(CHECK_INTERVAL).await;
             }
         }
     }
 
     /// Returns the leader's vote if nothing has been received from it since it became suspect.
     fn suspected_leader(&self) -> Option<Vote> {
-        let suspect = (*self.gone_leader.suspect.lock())?;
+        let suspect = (*self.leader_failover.suspect.lock())?;
         let is_silent = self.heard.load(Ordering::Relaxed) == suspect.heard;
         let leads = self.raft.server_metrics().borrow_watched().vote == suspect.vote;
         (is_silent && leads).then_some(suspect.vote)

@@ -8,7 +8,7 @@ use protocol::messages::list_groups::ListedGroup;
 use timebase::{Monotonic, Now};
 
 use super::draft::Draft;
-use super::group::Hard;
+use super::group::HardState;
 use super::record::Change;
 use crate::group::cluster::Cluster;
 use crate::group::event_log::{Identity, Reason, Transition};
@@ -18,7 +18,7 @@ use crate::shard::CoordinatorRecord;
 
 #[derive(Debug)]
 pub(in crate::group) struct ShareGroup {
-    pub(in crate::group) hard: Hard,
+    pub(in crate::group) hard: HardState,
     deadlines: MemberDeadlines,
     /// The `GroupShard::topics_version` at which the group last checked its topics.
     pub(in crate::group) topics_version: u64,
@@ -75,7 +75,7 @@ impl ModernGroup for ShareGroup {
         &mut self.deadlines
     }
 
-    fn heard_of(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
+    fn renew_session(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         if let Some(member_id) = self.hard.member_key(member_id) {
             let timeout_ms = cluster.share.of(&self.hard.group_id).session_timeout_ms;
             self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
@@ -87,7 +87,7 @@ impl ModernGroup for ShareGroup {
         self.states_changed_at = now.monotonic;
         let members: Vec<Arc<str>> =
             self.hard.members().map(|(member_id, _)| Arc::clone(member_id)).collect();
-        members.iter().for_each(|member_id| self.heard_of(member_id, (now, cluster), timers));
+        members.iter().for_each(|member_id| self.renew_session(member_id, (now, cluster), timers));
     }
 
     fn expires(&self) -> bool {
@@ -111,14 +111,14 @@ impl Replayed for ShareGroup {
 
     fn new(group_id: Arc<str>) -> Self {
         let deadlines = MemberDeadlines::new(Arc::clone(&group_id));
-        Self { hard: Hard::new(group_id), deadlines, topics_version: 0, states_changed_at: Monotonic(0) }
+        Self { hard: HardState::new(group_id), deadlines, topics_version: 0, states_changed_at: Monotonic(0) }
     }
 
     fn transition(&self, change: &Change) -> Option<Transition> {
         match change {
             Change::Member(member_id, after) => {
                 let member_id = Arc::clone(member_id);
-                let Some(before) = self.hard.member(&member_id).map(|member| &member.about) else {
+                let Some(before) = self.hard.member(&member_id).map(|member| &member.info) else {
                     return after.is_some().then_some(Transition::Joined(member_id));
                 };
                 match after {
@@ -149,7 +149,7 @@ impl Replayed for ShareGroup {
         match change {
             Change::Member(member_id, None) => self.deadlines.forget(member_id),
             Change::Member(member_id, Some(_)) if !self.deadlines.has_session(member_id) => {
-                self.heard_of(member_id, (now, cluster), timers);
+                self.renew_session(member_id, (now, cluster), timers);
             }
             Change::States(Some(_)) => self.states_changed_at = now.monotonic,
             _ => {}

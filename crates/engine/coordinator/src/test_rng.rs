@@ -2,9 +2,9 @@
 
 /// The seed must not be 0.
 #[derive(Debug)]
-pub(crate) struct Chance(pub(crate) u64);
+pub(crate) struct TestRng(pub(crate) u64);
 
-impl Chance {
+impl TestRng {
     /// Returns a number in `0..limit`.
     pub(crate) fn below<N: TryFrom<u64> + TryInto<u64>>(&mut self, limit: N) -> N {
         self.0 ^= self.0 >> 12;

@@ -9,10 +9,10 @@ use protocol::messages::list_groups::ListedGroup;
 use timebase::Now;
 
 use super::draft::Draft;
-use super::group::Hard;
+use super::group::HardState;
 use super::member::{Member, MemberState};
 use super::record::Change;
-use super::soft::Soft;
+use super::soft::SoftState;
 use crate::group::cluster::Cluster;
 use crate::group::event_log::{Identity, Reason, Transition};
 use crate::group::modern::{MemberDeadlines, ModernGroup, Replayed};
@@ -24,8 +24,8 @@ const REMOVED_MAX: usize = 1_000;
 
 #[derive(Debug)]
 pub(in crate::group) struct StreamsGroup {
-    pub(in crate::group) hard: Hard,
-    pub(in crate::group) soft: Soft,
+    pub(in crate::group) hard: HardState,
+    pub(in crate::group) soft: SoftState,
     deadlines: MemberDeadlines,
     /// The `GroupShard::topics_version` at which the group last checked its topics.
     pub(in crate::group) topics_version: u64,
@@ -35,7 +35,7 @@ pub(in crate::group) struct StreamsGroup {
 
 impl StreamsGroup {
     /// Adopts the soft state that a member's request produced.
-    pub(in crate::group) fn take_soft(&mut self, soft: Soft, member_id: &str) {
+    pub(in crate::group) fn take_soft(&mut self, soft: SoftState, member_id: &str) {
         self.soft = soft;
         // Drop the offsets reported by members whose records were never written.
         if self.soft.offsets.size() > self.hard.member_count() + 1 {
@@ -63,7 +63,7 @@ impl StreamsGroup {
 
     /// Returns the writes that remove members. Each write leaves the group consistent.
     pub(in crate::group) fn removals(&self, member_ids: &[Arc<str>]) -> Vec<Vec<CoordinatorRecord>> {
-        let mut draft = Draft::new(self.hard.clone(), Soft::default());
+        let mut draft = Draft::new(self.hard.clone(), SoftState::default());
         let writes = member_ids.chunks(REMOVED_MAX).map(|some| {
             draft.remove_all(some);
             std::mem::take(&mut draft.records)
@@ -101,18 +101,18 @@ impl ModernGroup for StreamsGroup {
         &mut self.deadlines
     }
 
-    fn heard_of(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
+    fn renew_session(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         let Some(member_id) = self.hard.member_key(member_id) else { return };
         let timeout_ms = cluster.streams.of(&self.hard.group_id).session_timeout_ms;
         self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
     }
 
-    fn expect(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
+    fn start_rebalance_timeout(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
         let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
         else {
             return;
         };
-        let due = now.deadline_in(member.about.rebalance_timeout_ms.max(0));
+        let due = now.deadline_in(member.info.rebalance_timeout_ms.max(0));
         self.deadlines.expect_rebalance(&member_id, due, timers);
     }
 
@@ -120,15 +120,15 @@ impl ModernGroup for StreamsGroup {
         let members: Vec<(Arc<str>, Arc<Member>)> =
             self.hard.members().map(|(id, member)| (Arc::clone(id), Arc::clone(member))).collect();
         for (member_id, member) in &members {
-            self.heard_of(member_id, (now, cluster), timers);
+            self.renew_session(member_id, (now, cluster), timers);
             if member.current.state == MemberState::UnrevokedTasks {
-                self.expect(member_id, now, timers);
+                self.start_rebalance_timeout(member_id, now, timers);
             }
         }
     }
 
     fn tombstones(&self) -> Vec<CoordinatorRecord> {
-        let mut draft = Draft::new(self.hard.clone(), Soft::default());
+        let mut draft = Draft::new(self.hard.clone(), SoftState::default());
         draft.remove_group();
         draft.records
     }
@@ -149,15 +149,15 @@ impl Replayed for StreamsGroup {
 
     fn new(group_id: Arc<str>) -> Self {
         let deadlines = MemberDeadlines::new(Arc::clone(&group_id));
-        let hard = Hard::new(group_id);
-        Self { hard, soft: Soft::default(), deadlines, topics_version: 0, has_begun: false }
+        let hard = HardState::new(group_id);
+        Self { hard, soft: SoftState::default(), deadlines, topics_version: 0, has_begun: false }
     }
 
     fn transition(&self, change: &Change) -> Option<Transition> {
         match change {
             Change::Member(member_id, after) => {
                 let member_id = Arc::clone(member_id);
-                let Some(before) = self.hard.member(&member_id).map(|member| &member.about) else {
+                let Some(before) = self.hard.member(&member_id).map(|member| &member.info) else {
                     return after.is_some().then_some(Transition::Joined(member_id));
                 };
                 match after {
@@ -195,10 +195,10 @@ impl Replayed for StreamsGroup {
             Change::Member(_, Some(_)) if self.has_begun => self.begin((now, cluster)),
             Change::Current(member_id, Some(current)) => {
                 if !self.deadlines.has_session(member_id) {
-                    self.heard_of(member_id, (now, cluster), timers);
+                    self.renew_session(member_id, (now, cluster), timers);
                 }
                 if current.state == MemberState::UnrevokedTasks {
-                    self.expect(member_id, now, timers);
+                    self.start_rebalance_timeout(member_id, now, timers);
                 } else {
                     self.deadlines.rebalance_is_done(member_id);
                 }

@@ -8,7 +8,7 @@ use protocol::messages::list_groups::ListedGroup;
 use timebase::Now;
 
 use super::draft::Draft;
-use super::group::Hard;
+use super::group::HardState;
 use super::member::{Member, MemberState};
 use super::record::Change;
 use crate::group::cluster::Cluster;
@@ -19,7 +19,7 @@ use crate::shard::CoordinatorRecord;
 
 #[derive(Debug)]
 pub(in crate::group) struct ConsumerGroup {
-    pub(in crate::group) hard: Hard,
+    pub(in crate::group) hard: HardState,
     deadlines: MemberDeadlines,
     /// The `GroupShard::topics_version` at which the group last checked its topics.
     pub(in crate::group) topics_version: u64,
@@ -27,9 +27,14 @@ pub(in crate::group) struct ConsumerGroup {
 
 impl ConsumerGroup {
     /// Starts the member's rebalance timeout unless it is already running.
-    pub(in crate::group) fn expect_if_not(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
+    pub(in crate::group) fn ensure_rebalance_timeout(
+        &mut self,
+        member_id: &str,
+        now: Now,
+        timers: &mut Timers,
+    ) {
         if !self.deadlines.has_rebalance(member_id) {
-            self.expect(member_id, now, timers);
+            self.start_rebalance_timeout(member_id, now, timers);
         }
     }
 
@@ -67,24 +72,24 @@ impl ModernGroup for ConsumerGroup {
         &mut self.deadlines
     }
 
-    fn heard_of(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
+    fn renew_session(&mut self, member_id: &str, (now, cluster): (Now, &Cluster), timers: &mut Timers) {
         let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
         else {
             return;
         };
-        let timeout_ms = match &member.about.classic {
+        let timeout_ms = match &member.info.classic {
             Some(classic) => classic.session_timeout_ms,
             None => cluster.consumer.of(&self.hard.group_id).session_timeout_ms,
         };
         self.deadlines.expect_heartbeat(&member_id, now.deadline_in(timeout_ms), timers);
     }
 
-    fn expect(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
+    fn start_rebalance_timeout(&mut self, member_id: &str, now: Now, timers: &mut Timers) {
         let (Some(member_id), Some(member)) = (self.hard.member_key(member_id), self.hard.member(member_id))
         else {
             return;
         };
-        let due = now.deadline_in(member.about.rebalance_timeout_ms.max(0));
+        let due = now.deadline_in(member.info.rebalance_timeout_ms.max(0));
         self.deadlines.expect_rebalance(&member_id, due, timers);
     }
 
@@ -92,9 +97,9 @@ impl ModernGroup for ConsumerGroup {
         let members: Vec<(Arc<str>, Arc<Member>)> =
             self.hard.members().map(|(id, member)| (Arc::clone(id), Arc::clone(member))).collect();
         for (member_id, member) in &members {
-            self.heard_of(member_id, (now, cluster), timers);
+            self.renew_session(member_id, (now, cluster), timers);
             if !member.is_classic() && member.current.state == MemberState::UnrevokedPartitions {
-                self.expect(member_id, now, timers);
+                self.start_rebalance_timeout(member_id, now, timers);
             }
         }
     }
@@ -116,14 +121,14 @@ impl Replayed for ConsumerGroup {
 
     fn new(group_id: Arc<str>) -> Self {
         let deadlines = MemberDeadlines::new(Arc::clone(&group_id));
-        Self { hard: Hard::new(group_id), deadlines, topics_version: 0 }
+        Self { hard: HardState::new(group_id), deadlines, topics_version: 0 }
     }
 
     fn transition(&self, change: &Change) -> Option<Transition> {
         match change {
             Change::Member(member_id, after) => {
                 let member_id = Arc::clone(member_id);
-                let Some(before) = self.hard.member(&member_id).map(|member| &member.about) else {
+                let Some(before) = self.hard.member(&member_id).map(|member| &member.info) else {
                     return after.is_some().then_some(Transition::Joined(member_id));
                 };
                 match after {
@@ -157,10 +162,10 @@ impl Replayed for ConsumerGroup {
             Change::Current(member_id, Some(current)) => {
                 let Some(member) = self.hard.member(member_id).cloned() else { return };
                 if !self.deadlines.has_session(member_id) {
-                    self.heard_of(member_id, (now, cluster), timers);
+                    self.renew_session(member_id, (now, cluster), timers);
                 }
                 if member.is_classic() || current.state == MemberState::UnrevokedPartitions {
-                    self.expect(member_id, now, timers);
+                    self.start_rebalance_timeout(member_id, now, timers);
                 } else {
                     self.done(member_id);
                 }

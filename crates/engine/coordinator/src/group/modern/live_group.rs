@@ -36,20 +36,20 @@ pub(in crate::group) trait ModernGroup: fmt::Debug + Send {
     fn deadlines_mut(&mut self) -> &mut MemberDeadlines;
 
     /// Restarts the session of a member that has shown it is alive.
-    fn heard_of(&mut self, member_id: &str, within: (Now, &Cluster), timers: &mut Timers);
+    fn renew_session(&mut self, member_id: &str, within: (Now, &Cluster), timers: &mut Timers);
 
     /// Starts a member's rebalance timeout. Not every group type has one.
-    fn expect(&mut self, _member_id: &str, _now: Now, _timers: &mut Timers) {}
+    fn start_rebalance_timeout(&mut self, _member_id: &str, _now: Now, _timers: &mut Timers) {}
 
     /// Handles a due timer entry, and returns whether its member must be evicted. The timeout is restarted,
     /// because writing the member's removal may fail.
-    fn has_to_go(&mut self, entry: &Entry, (now, cluster): (Now, &Cluster), timers: &mut Timers) -> bool {
+    fn should_evict(&mut self, entry: &Entry, (now, cluster): (Now, &Cluster), timers: &mut Timers) -> bool {
         if !self.deadlines_mut().fires(now.monotonic, entry, timers) {
             return false;
         }
         match &entry.timer {
-            Timer::Rebalance(member_id) => self.expect(member_id, now, timers),
-            Timer::Session(member_id) => self.heard_of(member_id, (now, cluster), timers),
+            Timer::Rebalance(member_id) => self.start_rebalance_timeout(member_id, now, timers),
+            Timer::Session(member_id) => self.renew_session(member_id, (now, cluster), timers),
             Timer::Join | Timer::Sync => {}
         }
         true

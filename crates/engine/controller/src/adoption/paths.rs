@@ -26,25 +26,25 @@ use storage::fs::{Fs, Open};
 use crate::raft::{METADATA_LOG_DIR, QUORUM_STATE};
 
 #[derive(Debug)]
-pub(super) struct Places {
+pub(super) struct AdoptionPaths {
     log_dir: PathBuf,
     pub(super) current: PathBuf,
     /// Contains the new log while it is being written, in a subdirectory with the log's usual name.
-    pub(super) making: PathBuf,
+    pub(super) staging: PathBuf,
 }
 
-impl Places {
+impl AdoptionPaths {
     pub(super) fn new(log_dir: &Path) -> Self {
-        let making = log_dir.join(format!("{METADATA_LOG_DIR}.ottla-stray"));
-        Self { log_dir: log_dir.to_owned(), current: log_dir.join(METADATA_LOG_DIR), making }
+        let staging = log_dir.join(format!("{METADATA_LOG_DIR}.ottla-stray"));
+        Self { log_dir: log_dir.to_owned(), current: log_dir.join(METADATA_LOG_DIR), staging }
     }
 
     fn made(&self) -> PathBuf {
-        self.making.join(METADATA_LOG_DIR)
+        self.staging.join(METADATA_LOG_DIR)
     }
 
     /// Returns the paths at which Kafka's logs are kept, one for each successive adoption.
-    fn places_to_keep(&self) -> impl Iterator<Item = PathBuf> {
+    fn archive_paths(&self) -> impl Iterator<Item = PathBuf> {
         let name = |number: u32| match number {
             1 => format!("{METADATA_LOG_DIR}.kafka-stray"),
             number => format!("{METADATA_LOG_DIR}.kafka{number}-stray"),
@@ -54,26 +54,26 @@ impl Places {
 
     /// Returns the first unused path at which to keep Kafka's log.
     fn kept(&self, fs: &dyn Fs) -> PathBuf {
-        self.places_to_keep().find(|path| !fs.exists(path)).unwrap_or_default()
+        self.archive_paths().find(|path| !fs.exists(path)).unwrap_or_default()
     }
 
     /// Removes a new log that was not completed or not exchanged.
     pub(super) fn clear(&self, fs: &dyn Fs) -> io::Result<()> {
-        if !fs.exists(&self.making) {
+        if !fs.exists(&self.staging) {
             return Ok(());
         }
-        let last = self.places_to_keep().take_while(|path| fs.exists(path)).last();
+        let last = self.archive_paths().take_while(|path| fs.exists(path)).last();
         if let Some(ours) = last.filter(|last| !fs.exists(&self.made()) && is_ours(fs, last)) {
             fs.rename(&ours, &self.made())?;
             fs.sync_dir(&self.log_dir)?;
         }
-        fs.remove_dir_all(&self.making)
+        fs.remove_dir_all(&self.staging)
     }
 
     /// Replaces Kafka's log with the completed new log. Returns the path at which Kafka's is kept.
     pub(super) fn exchange(&self, fs: &dyn Fs) -> io::Result<PathBuf> {
         fs.sync_dir(&self.made())?;
-        fs.sync_dir(&self.making)?;
+        fs.sync_dir(&self.staging)?;
         fs.sync_dir(&self.log_dir)?;
         let kept = self.kept(fs);
         fs.rename(&self.made(), &kept)?;
@@ -89,7 +89,7 @@ impl Places {
             {
                 fs.rename(&kept, &self.made())?;
                 fs.sync_dir(&self.log_dir)?;
-                let kept = self.set_aside(fs)?;
+                let kept = self.archive_kafka_log(fs)?;
                 self.finish(fs)?;
                 Ok(kept)
             }
@@ -97,7 +97,7 @@ impl Places {
         }
     }
 
-    pub(super) fn set_aside(&self, fs: &dyn Fs) -> io::Result<PathBuf> {
+    pub(super) fn archive_kafka_log(&self, fs: &dyn Fs) -> io::Result<PathBuf> {
         let kept = self.kept(fs);
         fs.rename(&self.current, &kept)?;
         fs.sync_dir(&self.log_dir)?;

@@ -15,14 +15,14 @@ use super::{RaftError, RaftNode};
 use crate::raft::snapshot::{SnapshotFiles, SnapshotId, SnapshotOptions, StoredSnapshot};
 
 /// Upper bound on the interval between age-based checks.
-const LOOK_INTERVAL_MAX: Duration = Duration::from_secs(60);
-const LOOK_INTERVAL_MIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(60);
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(100);
 /// The leader purges its log only while those entries are not being sent to a follower.
 const PURGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The task that maintains the snapshots, and its state.
 #[derive(Debug)]
-pub(in crate::raft) struct Keeper {
+pub(in crate::raft) struct SnapshotTask {
     files: Arc<SnapshotFiles>,
     options: SnapshotOptions,
     clock: fn() -> Millis,
@@ -30,7 +30,7 @@ pub(in crate::raft) struct Keeper {
     task: Mutex<Option<JoinHandle<()>>>,
 }
 
-impl Keeper {
+impl SnapshotTask {
     pub(in crate::raft) fn new(
         files: Arc<SnapshotFiles>,
         options: SnapshotOptions,
@@ -44,7 +44,7 @@ impl Keeper {
     }
 
     pub(in crate::raft) fn start(&self, node: RaftNode) {
-        *self.task.lock() = Some(tokio::spawn(node.keep_snapshots()));
+        *self.task.lock() = Some(tokio::spawn(node.maintain_snapshots()));
     }
 
     /// Waits until the task has stopped writing. Call this after openraft has stopped, because the task may
@@ -58,29 +58,29 @@ impl Keeper {
         }
     }
 
-    fn look_interval(&self) -> Duration {
+    fn poll_interval(&self) -> Duration {
         let tenth = Duration::from_millis(self.options.interval_ms_max.unsigned_abs() / 10);
-        let tenth = if tenth.is_zero() { LOOK_INTERVAL_MAX } else { tenth };
-        tenth.clamp(LOOK_INTERVAL_MIN, LOOK_INTERVAL_MAX)
+        let tenth = if tenth.is_zero() { POLL_INTERVAL_MAX } else { tenth };
+        tenth.clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX)
     }
 }
 
 impl RaftNode {
     /// Maintains the snapshots until the node stops.
-    async fn keep_snapshots(self) {
-        let keeper = Arc::clone(&self.keeper);
-        let interval = keeper.look_interval();
+    async fn maintain_snapshots(self) {
+        let snapshot_task = Arc::clone(&self.snapshot_task);
+        let interval = snapshot_task.poll_interval();
         let (mut last, mut has_failed) = (Instant::now(), false);
         loop {
             tokio::select! {
-                () = keeper.stop.notified() => return,
+                () = snapshot_task.stop.notified() => return,
                 // After a failure, wait for the interval so that a full disk is not retried in a tight loop.
-                () = self.state_machine.grown(keeper.options.bytes_between_max), if !has_failed => {}
+                () = self.state_machine.grown(snapshot_task.options.bytes_between_max), if !has_failed => {}
                 () = tokio::time::sleep(interval) => {}
             }
             let now = Instant::now();
             let elapsed_ms = i64::try_from((now - last).as_millis()).unwrap_or(i64::MAX);
-            if keeper.options.is_due(self.state_machine.bytes_since_snapshot(), elapsed_ms) {
+            if snapshot_task.options.is_due(self.state_machine.bytes_since_snapshot(), elapsed_ms) {
                 let made = self.make_snapshot().await;
                 has_failed = made.is_err();
                 match made {
@@ -100,7 +100,7 @@ impl RaftNode {
         let Some(snapshot) = self.state_machine.state() else { return Ok(()) };
         let last = snapshot.meta.last_log_id;
         let Some(id) = last.as_ref().and_then(SnapshotId::of) else { return Ok(()) };
-        let files = Arc::clone(&self.keeper.files);
+        let files = Arc::clone(&self.snapshot_task.files);
         let written = snapshot.clone();
         let began = Instant::now();
         let stored = tokio::task::spawn_blocking(may_wait(move || files.store(id, &written))).await;
@@ -117,10 +117,11 @@ impl RaftNode {
 
     /// Advances the log start to later snapshots for as long as the size or age limit is exceeded.
     async fn remove_old_snapshots(&self) -> Result<(), RaftError> {
-        let keeper = &self.keeper;
+        let snapshot_task = &self.snapshot_task;
         loop {
-            let snapshots = keeper.files.list()?;
-            let start = keeper.options.next_start(&snapshots, self.log.size_bytes(), (keeper.clock)());
+            let snapshots = snapshot_task.files.list()?;
+            let start =
+                snapshot_task.options.next_start(&snapshots, self.log.size_bytes(), (snapshot_task.clock)());
             let Some(start) = start else { return Ok(()) };
             let Ok(last) = u64::try_from(start.end_offset.0 - 1) else { return Ok(()) };
             if self.log.start() < start.end_offset {
@@ -136,7 +137,7 @@ impl RaftNode {
                     return Ok(());
                 }
             }
-            let removed = keeper.files.remove_before(self.log.start())?;
+            let removed = snapshot_task.files.remove_before(self.log.start())?;
             let log_start_offset = self.log.start().0;
             tracing::info!(log_start_offset, removed, "removed old metadata snapshots and segments");
             if removed == 0 {
@@ -147,7 +148,7 @@ impl RaftNode {
 
     /// Returns the size and write time of the latest snapshot on disk.
     pub(crate) fn newest_stored_snapshot(&self) -> Option<(u64, Millis)> {
-        let snapshots = self.keeper.files.list().ok()?;
+        let snapshots = self.snapshot_task.files.list().ok()?;
         snapshots.last().map(|newest| (newest.bytes, newest.time))
     }
 
