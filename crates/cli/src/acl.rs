@@ -15,7 +15,7 @@ use protocol::Bytes;
 use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse};
 use security::Principal;
 use security::acl::{
-    Acl, AclIndex, Authorizer, CLUSTER_NAME, HostPattern, Operation, PatternType, Permission, Question,
+    AccessRequest, Acl, AclIndex, Authorizer, CLUSTER_NAME, HostPattern, Operation, PatternType, Permission,
     ResourceType, Rule,
 };
 use transport::peer::{PeerClient, PeerOptions};
@@ -113,7 +113,7 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
     let mut acls = AclIndex::default();
     let all = response.resources.iter().flat_map(acls_of);
     (1u128..).zip(all).for_each(|(id, acl)| acls.insert(Uuid::from_u128(id), acl));
-    let question = Question {
+    let question = AccessRequest {
         principal: &args.principal,
         host: &args.host,
         operation: args.operation,

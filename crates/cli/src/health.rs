@@ -11,7 +11,7 @@ use logging::output::answer;
 use protocol::header::end_frame;
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, Decoder, Encoder, Message, RequestHeader, ResponseHeader};
-use transport::web::{WebAddress, WebAnswer};
+use transport::web::{WebAddress, WebResponse};
 
 use super::{EXIT_FAILED, HealthArgs, report};
 
@@ -70,7 +70,7 @@ fn is_ready(url: &str, timeout: Duration) -> Result<String, String> {
     Err(format!("{url}: {} {}", response.code(), body.trim().replace('\n', " ")))
 }
 
-fn probe(address: &WebAddress, timeout: Duration) -> io::Result<WebAnswer> {
+fn probe(address: &WebAddress, timeout: Duration) -> io::Result<WebResponse> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let response = runtime.block_on(address.probe(timeout));
     // Dropping the runtime would wait for a name lookup that has timed out.

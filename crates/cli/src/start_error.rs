@@ -57,12 +57,12 @@ fn http_remedy(error: &HttpBindError) -> Option<String> {
 
 fn log_dir_remedy(error: &LogManagerError) -> Option<String> {
     match error {
-        LogManagerError::Held { .. } => Some(
+        LogManagerError::AlreadyLocked { .. } => Some(
             "a broker is already running on this directory: stop it, or use another directory: --data-dir DIR"
                 .to_owned(),
         ),
         LogManagerError::OfKafka { .. } => Some("use another directory: --data-dir DIR".to_owned()),
-        LogManagerError::Foreign { key, found, .. } => Some(format!(
+        LogManagerError::IdentityMismatch { key, found, .. } => Some(format!(
             "the directory belongs to another node or cluster: set {key} = {found}, or use another directory: \
              --data-dir DIR"
         )),

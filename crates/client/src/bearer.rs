@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use transport::peer::TokenSource;
 use transport::tls::ClientTls;
-use transport::web::{WebAddress, WebQuestion, basic, encoded};
+use transport::web::{WebAddress, WebRequest, basic, encoded};
 
 /// Assumed lifetime of a token if the provider reports none.
 const LIFETIME: Duration = Duration::from_secs(60);
@@ -109,7 +109,7 @@ impl Provider {
         if let Some((token, _)) = self.kept.lock().as_ref().filter(|(_, end)| Instant::now() < *end) {
             return Ok(token.clone());
         }
-        let question = WebQuestion {
+        let question = WebRequest {
             authorization: Some(self.authorization.clone()),
             body: Some(("application/x-www-form-urlencoded", &self.form)),
         };

@@ -32,7 +32,7 @@ pub(super) fn login(properties: &Properties) -> Result<PeerLogin, PropertyError>
         return bearer(properties, module.as_ref()).map(PeerLogin::Bearer);
     }
     let named = properties.get("sasl.username").zip(properties.get("sasl.password"));
-    let of_module = module.as_ref().and_then(LoginModule::own_login);
+    let of_module = module.as_ref().and_then(LoginModule::user_and_password);
     let (user, password) = named.or(of_module).ok_or_else(|| {
         PropertyError(
             "SASL credentials are missing: set sasl.username and sasl.password, or sasl.jaas.config"

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use config::{Secret, Store};
 use serde_json::Value;
 use transport::tls::ClientTls;
-use transport::web::{WebAddress, WebQuestion, basic, encoded, without_user};
+use transport::web::{WebAddress, WebRequest, basic, encoded, without_user};
 
 use super::tls::client_tls;
 use super::{ClientError, Properties, PropertyError};
@@ -82,7 +82,7 @@ impl SchemaRegistry {
     }
 
     async fn ask(&self, path: &str) -> Result<Value, ClientError> {
-        let question = WebQuestion { authorization: self.authorization.clone(), body: None };
+        let question = WebRequest { authorization: self.authorization.clone(), body: None };
         let answer = self.address.below(path).ask(self.tls.as_ref(), &question).await;
         let answer = answer.map_err(|error| ClientError::Unreachable {
             address: self.url.clone(),

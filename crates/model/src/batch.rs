@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_batch_is_refused() {
+    fn invalid_batches_are_rejected() {
         assert_eq!(BatchHeader::parse(&[0; 60]), Err(BatchError::Truncated));
         assert_eq!(BatchHeader::parse(&[0; 61]), Err(BatchError::Magic(0)));
         let mut bytes = [0; 61];

@@ -183,7 +183,7 @@ mod tests {
     use crate::record::Records;
 
     #[test]
-    fn what_is_pushed_is_what_the_batch_holds() {
+    fn batch_holds_the_pushed_records() {
         for codec in Compression::ALL {
             let mut builder = BatchBuilder::new()
                 .with_base_offset(Offset(40))

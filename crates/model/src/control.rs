@@ -181,7 +181,7 @@ mod tests {
     use crate::batch::check_crc;
 
     #[test]
-    fn a_marker_comes_back_out_of_its_batch() {
+    fn marker_round_trips_through_a_batch() {
         for marker in [TransactionMarker::Commit, TransactionMarker::Abort] {
             let written = EndTxnMarker { marker, coordinator_epoch: 12 };
             let batch = written.batch(1_000, ProducerId(5), ProducerEpoch(2));

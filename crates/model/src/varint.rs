@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn varlongs_come_back_and_leave_the_rest() {
+    fn varlongs_round_trip_and_leave_trailing_bytes() {
         for value in [0, 1, -1, 63, 64, i64::from(i32::MAX), i64::MAX, i64::MIN, 1 << 40, -(1 << 55)] {
             let mut out = Vec::new();
             put_i64(&mut out, value);
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_or_cut_short_is_none() {
+    fn overlong_or_truncated_varints_are_rejected() {
         for bad in [&[][..], &[0x80], &[0xff, 0xff, 0xff, 0xff, 0x1f], &[0x80, 0x80, 0x80, 0x80, 0x80, 0x00]]
         {
             assert_eq!(take_i32(&mut &*bad), None, "{bad:x?}");

@@ -50,7 +50,7 @@ proptest! {
     }
 
     #[test]
-    fn what_was_compressed_comes_back_and_damage_does_no_harm(
+    fn compression_round_trips_and_corruption_is_harmless(
         codec in codec(), input in repetitive(), at in any::<prop::sample::Index>(), byte in any::<u8>(),
     ) {
         let mut compressed = compress(codec, None, &input).unwrap();

@@ -9,7 +9,7 @@ use model::{ApiError, BrokerId, ErrorCode};
 use network::tls::ServerTls;
 use node::topics::REMOTE_LOG_METADATA;
 use node::{clock, remote_log_metadata};
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 
 /// Validation rules from the table of keys, combined with this broker's defaults.
 #[derive(Debug)]
@@ -119,7 +119,7 @@ fn check_certificates(
         }
         let checked = after.and_then(|after| {
             let before = before.as_ref().unwrap_or(&after);
-            elsewhere(|| ServerTls::check(before, &after, clock::now().0 / 1000))
+            run_blocking(|| ServerTls::check(before, &after, clock::now().0 / 1000))
                 .map_err(|error| error.to_string())
         });
         checked.map_err(|why| {

@@ -20,7 +20,7 @@ impl Collector for CleanerCollector {
         let figures = log_cleaning.figures();
         let percent = |share: f64| (share * 100.0).round();
         families.set(catalog::CLEANER_MAX_DIRTY, &[], percent(report.max_dirty_ratio));
-        let since = report.last_look.map_or(0, |last| now.0.saturating_sub(last.0).max(0));
+        let since = report.last_scan.map_or(0, |last| now.0.saturating_sub(last.0).max(0));
         families.set(catalog::CLEANER_SINCE_LAST_RUN, &[], since);
         families.set(catalog::CLEANER_MAX_DELAY, &[], report.max_compaction_delay_ms / 1000);
         let largest = |of: fn(&LastRun) -> f64| figures.last.values().map(of).fold(0.0, f64::max);

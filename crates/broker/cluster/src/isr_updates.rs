@@ -11,7 +11,7 @@ use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, BrokerState, RequestPartitionData, RequestTopicData,
     ResponsePartitionData,
 };
-use replication::{IsrAnswer, IsrProposal, Partition};
+use replication::{IsrProposal, IsrResponse, Partition};
 
 /// Timeout for reaching an active controller.
 const ATTEMPT_MAX: Duration = Duration::from_secs(5);
@@ -30,19 +30,19 @@ impl IsrUpdater {
     /// Maintains the ISRs until the broker stops.
     pub(crate) async fn keep_in_sync(self: Arc<Self>) {
         tokio::select! {
-            () = self.look_for_lagging() => {}
+            () = self.check_lagging_followers() => {}
             () = self.propose() => {}
             () = self.node.shutdown.cancelled() => {}
         }
     }
 
-    async fn look_for_lagging(&self) {
+    async fn check_lagging_followers(&self) {
         // Check twice per lag period, as Kafka does.
         let lag_time_max_ms = self.node.config.get_long(keys::REPLICA_LAG_TIME_MAX_MS).unsigned_abs();
         let interval = Duration::from_millis((lag_time_max_ms / 2).clamp(10, 60_000));
         loop {
             tokio::time::sleep(interval).await;
-            self.node.replicas.look_for_lagging(clock::now());
+            self.node.replicas.check_lagging_followers(clock::now());
         }
     }
 
@@ -132,10 +132,10 @@ fn deliver(
             None => ErrorCode::UnknownServerError,
         };
         match (error, found) {
-            (ErrorCode::None, Some(found)) => partition.isr_answered(&proposal, agreed(found)),
+            (ErrorCode::None, Some(found)) => partition.apply_isr_response(&proposal, agreed(found)),
             (ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted, _) => {
                 tracing::info!(partition = %partition.id(), isr = ?proposal.isr, "failed to change the ISR: {error}");
-                partition.isr_answered(&proposal, IsrAnswer::Refused);
+                partition.apply_isr_response(&proposal, IsrResponse::Refused);
             }
             (
                 ErrorCode::UnknownTopicOrPartition
@@ -147,7 +147,7 @@ fn deliver(
                 _,
             ) => {
                 tracing::debug!(partition = %partition.id(), isr = ?proposal.isr, "failed to change the ISR: {error}");
-                partition.isr_answered(&proposal, IsrAnswer::Outdated);
+                partition.apply_isr_response(&proposal, IsrResponse::Outdated);
             }
             _ => {
                 tracing::debug!(partition = %partition.id(), "failed to change the ISR: {error}");
@@ -164,8 +164,8 @@ fn find(response: &AlterPartitionResponse, topic: Uuid, index: i32) -> Option<&R
     topic.partitions.iter().find(|answer| answer.partition_index == index)
 }
 
-fn agreed(found: &ResponsePartitionData) -> IsrAnswer {
-    IsrAnswer::Agreed {
+fn agreed(found: &ResponsePartitionData) -> IsrResponse {
+    IsrResponse::Accepted {
         leader_epoch: LeaderEpoch(found.leader_epoch),
         isr: found.isr.iter().copied().map(BrokerId).collect(),
         partition_epoch: found.partition_epoch,

@@ -15,7 +15,7 @@ use protocol::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, RequestDirectoryData as DirectoryData,
     RequestPartitionData as PartitionData, RequestTopicData as TopicData,
 };
-use storage::log_manager::Placed;
+use storage::log_manager::LogPlacement;
 
 use crate::lifecycle::Lifecycle;
 use crate::retention::known_log;
@@ -26,16 +26,16 @@ pub(super) struct LogDirWatch {
     offline: BTreeSet<PathBuf>,
     full: Vec<Uuid>,
     /// Logs whose place it was not told of yet.
-    placed: Vec<Placed>,
+    placed: Vec<LogPlacement>,
 }
 
 impl LogDirWatch {
     /// Queues assignments. Only the latest one for each log is kept.
-    fn note(&mut self, placed: &[Placed]) {
+    fn note(&mut self, placed: &[LogPlacement]) {
         let newer: HashSet<&TopicPartition> = placed.iter().map(|placed| &placed.partition).collect();
         self.placed.retain(|older| !newer.contains(&older.partition));
         let mut seen = HashSet::new();
-        let last: Vec<Placed> =
+        let last: Vec<LogPlacement> =
             placed.iter().rev().filter(|placed| seen.insert(&placed.partition)).cloned().collect();
         self.placed.extend(last);
     }
@@ -82,7 +82,7 @@ impl LogDirMonitor {
             };
             drop(file_work::begin(retry).await);
         }
-        watch.note(&self.node.log_manager.take_placed());
+        watch.note(&self.node.log_manager.take_placements());
         let image = self.node.image();
         // With a single directory, the controller already knows the assignment, unless the disk was replaced.
         watch.placed.retain(|placed| {
@@ -149,8 +149,8 @@ impl LogDirMonitor {
         }
     }
 
-    async fn tell_placed(&self, placed: &[Placed]) -> bool {
-        let assignment = |placed: &Placed| DirectoryAssignment {
+    async fn tell_placed(&self, placed: &[LogPlacement]) -> bool {
+        let assignment = |placed: &LogPlacement| DirectoryAssignment {
             topic_id: placed.topic_id,
             partition: placed.partition.partition,
             directory: placed.dir,

@@ -43,7 +43,7 @@ impl LogMaintenance {
     /// Flushes records that no client waited for, frees space, writes checkpoints and checks the directories.
     async fn maintain(&self, tick: Tick) {
         let node = &self.node;
-        node.replicas.flush_leftovers();
+        node.replicas.flush_unrequested();
         if node.log_manager.refuses_records() {
             let log_manager = Arc::clone(&node.log_manager);
             // The callee logs the outcome.

@@ -9,7 +9,7 @@ use config::keys;
 use model::{ErrorCode, TopicPartition};
 use node::{Node, clock};
 use replication::{Partition, PartitionError};
-use storage::fs::serving::may_wait;
+use storage::fs::serving::allow_blocking;
 use storage::log_manager::{FutureLog, LogDir, LogManagerError};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
@@ -46,7 +46,7 @@ impl ReplicaMover {
     /// the copy's directory name.
     pub(crate) fn move_replica(&self, partition: &Partition, to: &Arc<LogDir>) -> Result<(), ErrorCode> {
         let id = partition.id();
-        let is_new = self.node.log_manager.wish(id, to);
+        let is_new = self.node.log_manager.set_preferred_dir(id, to);
         match partition.open_local(clock::now()) {
             Ok(_) if is_new => return Ok(()),
             Ok(_) => {}
@@ -88,7 +88,7 @@ impl ReplicaMover {
                         this.move_one(&id);
                         id
                     };
-                    running.spawn_blocking(may_wait(work));
+                    running.spawn_blocking(allow_blocking(work));
                 }
             }
             tokio::select! {

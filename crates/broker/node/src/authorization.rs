@@ -14,7 +14,7 @@ mod denials;
 mod table;
 
 use model::Millis;
-use security::acl::{AclIndex, Authorizer, Decision, Operation, Question, ResourceType};
+use security::acl::{AccessRequest, AclIndex, Authorizer, Decision, Operation, ResourceType};
 
 use denials::Denials;
 pub use table::{Right, Without, operation_on, rights};
@@ -34,7 +34,7 @@ impl Authorization {
 
     /// Returns whether the ACLs allow the operation.
     #[must_use]
-    pub fn allows(&self, acls: &AclIndex, question: &Question<'_>) -> bool {
+    pub fn allows(&self, acls: &AclIndex, question: &AccessRequest<'_>) -> bool {
         self.authorizer.authorize(acls, question).is_allowed
     }
 
@@ -43,7 +43,7 @@ impl Authorization {
     pub fn decide(
         &self,
         acls: &AclIndex,
-        question: &Question<'_>,
+        question: &AccessRequest<'_>,
         api: &'static str,
         now: Millis,
     ) -> Decision {
@@ -56,7 +56,7 @@ impl Authorization {
 
     /// Returns whether the principal may write to at least one topic.
     #[must_use]
-    pub fn may_write_somewhere(&self, acls: &AclIndex, question: &Question<'_>) -> bool {
+    pub fn may_write_somewhere(&self, acls: &AclIndex, question: &AccessRequest<'_>) -> bool {
         let wanted = (Operation::Write, ResourceType::Topic);
         self.authorizer.authorize_by_resource_type(acls, question.principal, question.host, wanted)
     }

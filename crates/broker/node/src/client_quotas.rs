@@ -137,7 +137,7 @@ impl ClientQuotas {
         }
         let limits = self.fetch.limits.load();
         let bound = limits.bound(limits.measured(client.user, client.client_id));
-        bound.map_or(usize::MAX, |bound| self.windows.most_at_once(bound) as usize)
+        bound.map_or(usize::MAX, |bound| self.windows.max_burst(bound) as usize)
     }
 
     /// Reverts [`Self::fetched`] for a response that is sent without records. Returns `false` and keeps the

@@ -11,7 +11,7 @@ use network::creation_rates::CreationLimits;
 use network::limits::ConnectionLimits;
 use parking_lot::Mutex;
 use security::quota::Windows;
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 
 use crate::descriptors::connections_max;
 
@@ -59,7 +59,7 @@ fn addresses(host: &str) -> Vec<IpAddr> {
     if let Ok(ip) = host.trim_matches(['[', ']']).parse::<IpAddr>() {
         return vec![ip.to_canonical()];
     }
-    let found = elsewhere(|| (host, 0).to_socket_addrs());
+    let found = run_blocking(|| (host, 0).to_socket_addrs());
     found.map(|found| found.map(|address| address.ip().to_canonical()).collect()).unwrap_or_default()
 }
 

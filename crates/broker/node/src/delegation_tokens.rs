@@ -8,7 +8,7 @@ use hashbrown::HashMap;
 use metadata::MetadataImage;
 use parking_lot::Mutex;
 use security::scram::{Credential, ScramMechanism, TokenSecret};
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 
 /// Number of cached credentials. Deriving one takes a millisecond or two, and clients that share a token tend
 /// to connect together.
@@ -40,7 +40,7 @@ impl DelegationTokens {
     #[must_use]
     pub fn find(&self, image: &MetadataImage, hmac: &[u8]) -> Option<Arc<str>> {
         // This takes about a microsecond per existing token.
-        elsewhere(|| {
+        run_blocking(|| {
             let mut ids = image.delegation_tokens().map(|(id, _)| id);
             ids.find(|id| self.secret.is_hmac(hmac, id)).map(Arc::clone)
         })
@@ -54,7 +54,7 @@ impl DelegationTokens {
         if let Some(known) = self.credentials.lock().get(&key) {
             return known.clone();
         }
-        let credential = elsewhere(|| self.secret.credential(id, mechanism, salt));
+        let credential = run_blocking(|| self.secret.credential(id, mechanism, salt));
         let mut credentials = self.credentials.lock();
         if credentials.len() >= CREDENTIALS_MAX {
             credentials.clear();

@@ -19,7 +19,7 @@ use network::limits::ConnectionRegistry;
 use network::{file_work, task};
 use parking_lot::Mutex;
 use replication::ReplicaManager;
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 use storage::log_manager::LogManager;
 use tokio::runtime::Handle;
 
@@ -48,7 +48,7 @@ pub struct BrokerPublisher {
 impl ImagePublisher for BrokerPublisher {
     fn publish(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
         // The caller is the control runtime's only worker, and a change takes locks that client requests may hold.
-        elsewhere(|| {
+        run_blocking(|| {
             let _serving = self.runtime.enter();
             let mut is_loaded = self.is_loaded.lock();
             let before = self.live.image.swap(Arc::clone(image));

@@ -18,7 +18,7 @@ use network::tls::{ClientTls, ServerTls};
 use node::clock;
 use node::live_configs::LiveConfigs;
 use security::Mechanism;
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 use tokio::net::TcpListener;
 
 use crate::http::accept::{Service, accept_loop};
@@ -122,7 +122,7 @@ fn options(config: &Config, doors: &[Door], port: u16) -> Options {
     let has_tls = way_in.as_ref().is_some_and(|listener| listener.protocol.has_tls());
     let advertised = door.map(|door| (door.host.to_string(), door.port)).unwrap_or_default();
     let (security, mechanisms) =
-        way_in.map(|listener| elsewhere(|| entrance(config, &listener))).unwrap_or_default();
+        way_in.map(|listener| run_blocking(|| entrance(config, &listener))).unwrap_or_default();
     let mut names: Vec<String> = doors.iter().map(|door| door.host.to_string()).collect();
     names.extend(config.console_listener().map(|(host, _)| host));
     Options {

@@ -29,8 +29,8 @@ use model::ErrorCode;
 use network::connection::{Reply, Service};
 use network::counters::requests::RequestStamp;
 use network::frame::FrameLens;
-use network::newcomers::Newcomer;
 use network::response::Response;
+use network::unauthenticated::UnauthenticatedGuard;
 use node::clock;
 use node::live_configs::LiveConfigs;
 use protocol::header::{encode_response_of, read_request_of};
@@ -76,7 +76,7 @@ struct LoginService<S> {
     /// Start time of the last re-authentication.
     again: Option<Instant>,
     /// Dropped after the first successful authentication.
-    newcomer: Option<Newcomer>,
+    newcomer: Option<UnauthenticatedGuard>,
 }
 
 /// A SASL exchange in progress.
@@ -100,7 +100,7 @@ enum Wrapping {
 }
 
 impl<S: Identified> LoginService<S> {
-    fn new(inner: S, logins: Arc<Logins>, peer: SocketAddr, newcomer: Newcomer) -> Self {
+    fn new(inner: S, logins: Arc<Logins>, peer: SocketAddr, newcomer: UnauthenticatedGuard) -> Self {
         let client = Client::new(peer);
         Self { inner, logins, client, running: None, session: None, again: None, newcomer: Some(newcomer) }
     }

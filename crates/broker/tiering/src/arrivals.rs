@@ -17,7 +17,7 @@ use node::clock;
 use parking_lot::Mutex;
 use remote::{ReadRequest, RemoteError};
 use replication::{
-    FetchIsolation, Partition, PartitionError, PartitionRead, RemoteBatches, RemoteRecords, RemoteWish,
+    FetchIsolation, Partition, PartitionError, PartitionRead, RemoteBatches, RemoteReadRequest, RemoteRecords,
 };
 use storage::log::LogSlice;
 use tokio::sync::{Notify, Semaphore};
@@ -49,7 +49,7 @@ impl RemoteRecords for Reader {
     fn read(
         &self,
         partition: &Arc<Partition>,
-        wish: RemoteWish,
+        wish: RemoteReadRequest,
     ) -> Result<Option<RemoteBatches>, PartitionError> {
         let place = place_of(partition, wish);
         let found = self.0.arrivals.places.lock().look(&place, Instant::now());
@@ -69,7 +69,7 @@ impl RemoteRecords for Reader {
             return from_disk(partition, next_offset, wish);
         }
         if partition.is_remote(next_offset) {
-            let wish = RemoteWish { offset: next_offset, ..wish };
+            let wish = RemoteReadRequest { offset: next_offset, ..wish };
             let next = place_of(partition, wish);
             if self.0.arrivals.places.lock().expect_ahead(next, Instant::now()) {
                 self.0.bring(partition, wish);
@@ -88,7 +88,7 @@ impl RemoteRecords for Reader {
 fn from_disk(
     partition: &Partition,
     next_offset: Offset,
-    wish: RemoteWish,
+    wish: RemoteReadRequest,
 ) -> Result<Option<RemoteBatches>, PartitionError> {
     let isolation =
         if wish.needs_aborted { FetchIsolation::TxnCommitted } else { FetchIsolation::HighWatermark };
@@ -109,7 +109,7 @@ fn told(failed: Failed) -> PartitionError {
     }
 }
 
-fn place_of(partition: &Partition, wish: RemoteWish) -> Place {
+fn place_of(partition: &Partition, wish: RemoteReadRequest) -> Place {
     (key_of(partition), wish.offset, wish.needs_aborted)
 }
 
@@ -156,7 +156,7 @@ impl Arrivals {
 impl Tiering {
     /// Starts a remote read for a cache entry that is marked as expected. Waiting readers are woken when it
     /// completes.
-    fn bring(self: &Arc<Self>, partition: &Arc<Partition>, wish: RemoteWish) {
+    fn bring(self: &Arc<Self>, partition: &Arc<Partition>, wish: RemoteReadRequest) {
         let place = place_of(partition, wish);
         let Some(shutdown) = self.node.upgrade().map(|broker| broker.shutdown.clone()) else { return };
         let (this, partition) = (Arc::clone(self), Arc::clone(partition));
@@ -187,12 +187,12 @@ impl Tiering {
             this.arrivals.places.lock().arrived(place, room, arrival, Instant::now());
             // The read may have used less space than it reserved.
             this.arrivals.freed.notify_one();
-            partition.remote_records_came(wish.offset);
+            partition.notify_remote_read(wish.offset);
             if has_failed {
                 tokio::time::sleep(FAILED).await;
                 this.arrivals.places.lock().forget(&place);
                 // Wake the remaining readers, which triggers a retry.
-                partition.remote_records_came(wish.offset);
+                partition.notify_remote_read(wish.offset);
             }
         };
         task::spawn(async move { shutdown.run_until_cancelled(bring).await });
@@ -201,7 +201,7 @@ impl Tiering {
     async fn read(
         &self,
         partition: &Arc<Partition>,
-        wish: RemoteWish,
+        wish: RemoteReadRequest,
         max_bytes: usize,
     ) -> Result<Arrival, RemoteError> {
         let epochs = partition.local_start().map(|(_, epochs)| epochs).unwrap_or_default();

@@ -99,7 +99,7 @@ impl Tiering {
     /// Returns the store's id, if the store holds all of the partition's copies. In another store they could
     /// not be deleted, and new copies would split the log between two stores.
     async fn store_of(&self, partition: &Partition) -> Result<Uuid, RemoteError> {
-        self.store.check_has(&self.known.with(key_of(partition), |known| known.segments())).await?;
+        self.store.check_contains(&self.known.with(key_of(partition), |known| known.segments())).await?;
         self.store.check().await
     }
 }

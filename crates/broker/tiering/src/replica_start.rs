@@ -80,7 +80,7 @@ impl Tiering {
         };
         let start = TieredStart { local_log_start_offset: at, log_start_offset, epochs, producers };
         let partition = Arc::clone(partition);
-        let begin = move || partition.begin_behind_remote_storage(epoch, start, clock::now());
+        let begin = move || partition.restart_after_remote_log(epoch, start, clock::now());
         Ok(network::file_work::run(begin).await?)
     }
 }

@@ -57,7 +57,7 @@ impl Tiering {
     }
 
     async fn see_store(&self, node: &Node) -> Result<(), Failure> {
-        let error = match self.store.check_again().await {
+        let error = match self.store.recheck().await {
             Err(error @ RemoteError::NoStore { .. }) => error,
             seen => return Ok(seen.map(drop)?),
         };

@@ -265,7 +265,7 @@ impl OwnLogin {
             )
         })?;
         let module = login_module(own, mechanism)?;
-        let login = module.as_ref().and_then(LoginModule::own_login);
+        let login = module.as_ref().and_then(LoginModule::user_and_password);
         let Some((user, password)) = login else {
             let name =
                 own.name_of(&format!("{}.{}", mechanism.name().to_lowercase(), keys::SASL_JAAS_CONFIG));

@@ -12,11 +12,11 @@ const EXT4_SINCE: (u32, u32) = (6, 16);
 
 #[must_use]
 pub fn are_used_for(file: &File) -> bool {
-    static HAS_THEM: LazyLock<bool> = LazyLock::new(|| {
+    static IS_SUPPORTED: LazyLock<bool> = LazyLock::new(|| {
         let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         version(&release) >= Some(EXT4_SINCE) && Path::new("/sys/kernel/mm/transparent_hugepage").exists()
     });
-    *HAS_THEM && rustix::fs::fstatfs(file).is_ok_and(|system| system.f_type == 0xef53)
+    *IS_SUPPORTED && rustix::fs::fstatfs(file).is_ok_and(|system| system.f_type == 0xef53)
 }
 
 fn version(release: &str) -> Option<(u32, u32)> {

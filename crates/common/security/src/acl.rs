@@ -24,7 +24,7 @@ mod index;
 mod patterns;
 mod remedy;
 
-pub use authorizer::{Authorizer, AuthorizerError, Decision, Question, Rule};
+pub use authorizer::{AccessRequest, Authorizer, AuthorizerError, Decision, Rule};
 pub use codes::{Operation, PatternType, Permission, ResourceType};
 pub use entry::Acl;
 pub use filter::{AclFilter, UnknownFilter};

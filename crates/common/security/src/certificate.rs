@@ -65,7 +65,7 @@ impl Certificate {
 /// Returns the `nextUpdate` time of a certificate revocation list (CRL) in Unix seconds, or `None` if it has
 /// none.
 #[must_use]
-pub fn list_ends(der: &[u8]) -> Option<i64> {
+pub fn crl_next_update(der: &[u8]) -> Option<i64> {
     unix_seconds(CertificateList::from_der(der).ok()?.tbs_cert_list.next_update?)
 }
 
@@ -141,7 +141,10 @@ mod tests {
 
     #[test]
     fn a_revocation_list_ends_at_its_next_update() {
-        assert_eq!(list_ends(&read(include_str!("certificate/testdata/revoked.pem"))), Some(2_524_608_001));
-        assert_eq!(list_ends(&[0x30, 0]), None);
+        assert_eq!(
+            crl_next_update(&read(include_str!("certificate/testdata/revoked.pem"))),
+            Some(2_524_608_001)
+        );
+        assert_eq!(crl_next_update(&[0x30, 0]), None);
     }
 }

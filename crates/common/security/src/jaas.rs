@@ -40,7 +40,7 @@ pub enum JaasError {
 #[derive(Debug, PartialEq, Eq)]
 enum Token {
     Word(String),
-    Sign(char),
+    Punctuation(char),
 }
 
 impl LoginModule {
@@ -62,9 +62,11 @@ impl LoginModule {
         let mut options = BTreeMap::new();
         loop {
             match tokens.next() {
-                Some(Token::Sign(';')) => break,
+                Some(Token::Punctuation(';')) => break,
                 Some(Token::Word(key)) => match (tokens.next(), tokens.next()) {
-                    (Some(Token::Sign('=')), Some(Token::Word(value))) => drop(options.insert(key, value)),
+                    (Some(Token::Punctuation('=')), Some(Token::Word(value))) => {
+                        drop(options.insert(key, value))
+                    }
                     _ => return Err(JaasError::Value(key)),
                 },
                 _ => return Err(JaasError::End),
@@ -118,7 +120,7 @@ impl LoginModule {
 
     /// Returns the user name and password with which this node authenticates as a client.
     #[must_use]
-    pub fn own_login(&self) -> Option<(&str, &str)> {
+    pub fn user_and_password(&self) -> Option<(&str, &str)> {
         Some((self.options.get("username")?, self.options.get("password")?))
     }
 }
@@ -146,7 +148,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, JaasError> {
             }
             _ => {
                 rest.next();
-                tokens.push(Token::Sign(next));
+                tokens.push(Token::Punctuation(next));
             }
         }
     }
@@ -202,15 +204,15 @@ mod tests {
         );
         let module = module.unwrap();
         assert!(module.is_plain() && !module.is_scram());
-        assert_eq!(module.own_login(), Some(("admin", "admin-secret")));
+        assert_eq!(module.user_and_password(), Some(("admin", "admin-secret")));
         assert_eq!(module.users().collect::<Vec<_>>(), [("admin", "admin-secret"), ("alice", "a \"b\" c;")]);
         assert!(!format!("{module:?}").contains("secret"));
         let scram = LoginModule::parse("org.apache.kafka.common.security.scram.ScramLoginModule required;");
-        assert!(scram.is_ok_and(|module| module.is_scram() && module.own_login().is_none()));
+        assert!(scram.is_ok_and(|module| module.is_scram() && module.user_and_password().is_none()));
     }
 
     #[test]
-    fn what_is_wrong_is_said_without_a_password() {
+    fn errors_do_not_reveal_the_password() {
         for (text, error) in [
             ("", JaasError::Empty),
             ("a.B username=\"x\";", JaasError::Flag),

@@ -14,7 +14,7 @@ pub mod sasl;
 pub mod scram;
 pub mod token;
 
-pub use certificate::{Certificate, list_ends};
+pub use certificate::{Certificate, crl_next_update};
 pub use jaas::LoginModule;
 pub use pem::PemBlock;
 pub use principal::Principal;

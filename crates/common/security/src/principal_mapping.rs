@@ -27,12 +27,12 @@ impl Eq for PrincipalMapping {}
 #[derive(Clone, Debug)]
 enum Rule {
     Default,
-    Replace { whole: Regex, pattern: Regex, replacement: Vec<Piece>, letters: Letters },
+    Replace { whole: Regex, pattern: Regex, replacement: Vec<Piece>, letters: CaseConversion },
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Letters {
-    AsTheyAre,
+enum CaseConversion {
+    Unchanged,
     Lower,
     Upper,
 }
@@ -98,9 +98,9 @@ fn parse_rule(text: &str) -> Result<(Rule, &str), MappingError> {
     let (pattern, rest) = to_slash(body).ok_or_else(shape)?;
     let (replacement, rest) = to_slash(rest).ok_or_else(shape)?;
     let (letters, rest) = match rest.as_bytes().first() {
-        Some(b'L') => (Letters::Lower, &rest[1..]),
-        Some(b'U') => (Letters::Upper, &rest[1..]),
-        _ => (Letters::AsTheyAre, rest),
+        Some(b'L') => (CaseConversion::Lower, &rest[1..]),
+        Some(b'U') => (CaseConversion::Upper, &rest[1..]),
+        _ => (CaseConversion::Unchanged, rest),
     };
     let regex = |text: &str| Regex::new(text).map_err(|_| MappingError::Pattern(pattern.to_owned()));
     let whole = regex(&format!("^(?:{pattern})$"))?;
@@ -170,9 +170,9 @@ impl Rule {
         }
         let mapped = replace_all(pattern, replacement, name);
         Some(match letters {
-            Letters::AsTheyAre => mapped,
-            Letters::Lower => mapped.to_lowercase(),
-            Letters::Upper => mapped.to_uppercase(),
+            CaseConversion::Unchanged => mapped,
+            CaseConversion::Lower => mapped.to_lowercase(),
+            CaseConversion::Upper => mapped.to_uppercase(),
         })
     }
 }

@@ -18,7 +18,7 @@ pub enum Refusal {
     #[error("the password is wrong")]
     WrongPassword,
     #[error("the authorization id differs from the user name")]
-    AnotherIdentity,
+    AuthorizationIdMismatch,
     #[error("the response does not match the server's challenge")]
     Nonce,
     #[error("the token is invalid: {0}")]
@@ -38,7 +38,7 @@ pub struct Refused {
 }
 
 impl Refused {
-    pub(crate) fn nobody(why: Refusal) -> Self {
+    pub(crate) fn without_user(why: Refusal) -> Self {
         Self { user: None, why }
     }
 }

@@ -87,7 +87,7 @@ impl Mechanism {
     #[must_use]
     pub fn told(self, why: Refusal) -> String {
         let told = match (self, why) {
-            (_, Refusal::AnotherIdentity) => {
+            (_, Refusal::AuthorizationIdMismatch) => {
                 "Client requested an authorization id that is different from username"
             }
             (Self::Plain, Refusal::NoUser) => "username not specified",
@@ -141,10 +141,10 @@ impl Exchange {
             }
             (Mechanism::Scram(_), Some(begun)) => {
                 let (user, answer) = begun.finish(message)?;
-                let by_delegation_token = matches!(user, ScramUser::OfToken(_));
+                let by_delegation_token = matches!(user, ScramUser::DelegationTokenOwner(_));
                 let (user, ends_s) = match user {
                     ScramUser::Named(user) => (user, None),
-                    ScramUser::OfToken(TokenOwner { user, ends_s }) => (user, Some(ends_s)),
+                    ScramUser::DelegationTokenOwner(TokenOwner { user, ends_s }) => (user, Some(ends_s)),
                 };
                 Ok(Step::Done { user, answer, ends_s, by_delegation_token })
             }
@@ -155,14 +155,14 @@ impl Exchange {
                 let (wanted, token) = bearer::parse(message)?;
                 match credentials.token(token) {
                     Ok(TokenOwner { user, .. }) if !wanted.is_empty() && wanted != user => {
-                        Err(Refused { user: Some(user), why: Refusal::AnotherIdentity })
+                        Err(Refused { user: Some(user), why: Refusal::AuthorizationIdMismatch })
                     }
                     Ok(TokenOwner { user, ends_s }) => {
                         let (answer, ends_s) = (String::new(), Some(ends_s));
                         Ok(Step::Done { user, answer, ends_s, by_delegation_token: false })
                     }
                     Err(fault) => {
-                        self.refused = Some(Refused::nobody(Refusal::Token(fault)));
+                        self.refused = Some(Refused::without_user(Refusal::Token(fault)));
                         Ok(Step::Challenge(bearer::INVALID.to_owned()))
                     }
                 }
@@ -171,7 +171,7 @@ impl Exchange {
                 let credential_of = |name: &str, is_token: bool| {
                     if is_token {
                         let (credential, owner) = credentials.delegation_token(name, mechanism);
-                        return (credential, owner.map(ScramUser::OfToken));
+                        return (credential, owner.map(ScramUser::DelegationTokenOwner));
                     }
                     let (credential, refusal) = credentials.scram(name, mechanism);
                     (credential, refusal.map_or_else(|| Ok(ScramUser::Named(name.to_owned())), Err))

@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn users_who_do_not_exist_have_salts_that_stay() {
+    fn unknown_users_get_stable_fake_salts() {
         let fake = |secret: &[u8], user| Credential::fake(ScramMechanism::Sha512, secret, user, 4096).salt;
         assert_eq!(fake(b"a", "bob"), fake(b"a", "bob"));
         assert!(fake(b"a", "bob") != fake(b"a", "eve") && fake(b"a", "bob") != fake(b"b", "bob"));

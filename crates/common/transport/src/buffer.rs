@@ -57,7 +57,7 @@ impl BufferPool {
     /// Returns a buffer of at least `len` bytes, which may hold stale data. If `len` exceeds
     /// [`Self::PREPARED_MAX`], the buffer may be only that large.
     pub fn take(self: &Arc<Self>, len: usize) -> PooledBuffer {
-        let bytes = self.kept(len).unwrap_or_else(|| self.kept_or_new(len.min(Self::PREPARED_MAX)));
+        let bytes = self.kept(len).unwrap_or_else(|| self.reuse_or_allocate(len.min(Self::PREPARED_MAX)));
         PooledBuffer { bytes, pool: Arc::clone(self) }
     }
 
@@ -82,12 +82,12 @@ impl BufferPool {
         self.class_for(len)?.free.lock().pop()
     }
 
-    fn kept_or_new(&self, len: usize) -> Box<[u8]> {
+    fn reuse_or_allocate(&self, len: usize) -> Box<[u8]> {
         // The kernel maps zeroed pages lazily, so bytes that a frame declares but never sends cost nothing.
         self.kept(len).unwrap_or_else(|| vec![0; self.capacity_for(len)].into())
     }
 
-    fn give_back(&self, bytes: Box<[u8]>) {
+    fn recycle(&self, bytes: Box<[u8]>) {
         let Some(class) = self.class_for(bytes.len()) else { return };
         class.is_used.store(true, Ordering::Relaxed);
         let mut free = class.free.lock();
@@ -131,10 +131,10 @@ impl PooledBuffer {
             self.bytes = bytes.into();
             return;
         }
-        let mut larger = self.pool.kept_or_new(len);
+        let mut larger = self.pool.reuse_or_allocate(len);
         let keep = filled.min(self.bytes.len());
         larger[..keep].copy_from_slice(&self.bytes[..keep]);
-        self.pool.give_back(std::mem::replace(&mut self.bytes, larger));
+        self.pool.recycle(std::mem::replace(&mut self.bytes, larger));
     }
 
     /// Converts the first `len` bytes into shared `Bytes`.
@@ -152,7 +152,7 @@ impl AsRef<[u8]> for PooledBuffer {
 
 impl Drop for PooledBuffer {
     fn drop(&mut self) {
-        self.pool.give_back(std::mem::take(&mut self.bytes));
+        self.pool.recycle(std::mem::take(&mut self.bytes));
     }
 }
 

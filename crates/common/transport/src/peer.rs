@@ -15,7 +15,7 @@ mod options;
 mod traffic;
 mod verification;
 
-pub use client::{Encode, Exchanged, PeerClient};
+pub use client::{Encode, PeerClient, ResponseFuture};
 pub use identity::{BearerLogin, PeerLogin, PeerSecurity, TokenSource};
 pub use options::{ExpectedNode, PeerOptions};
 pub use traffic::PeerTraffic;
@@ -27,7 +27,7 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 
 /// Time allowed for a host to accept or refuse a connection.
-const LOOK_MAX: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The reason a request got no response.
 #[derive(Debug, thiserror::Error)]
@@ -50,7 +50,7 @@ pub enum PeerError {
 /// Returns whether the host refuses connections to the port, which means that the process is gone. After a
 /// timeout, it may still be alive.
 pub async fn is_refused(host: &str, port: u16) -> bool {
-    let connected = tokio::time::timeout(LOOK_MAX, TcpStream::connect((host, port))).await;
+    let connected = tokio::time::timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await;
     matches!(connected, Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused)
 }
 

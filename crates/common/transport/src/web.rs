@@ -31,7 +31,7 @@ pub struct WebAddress(Url);
 
 /// The optional parts of an HTTP request. The default is a plain GET.
 #[derive(Clone, Debug, Default)]
-pub struct WebQuestion<'a> {
+pub struct WebRequest<'a> {
     /// Value of the `Authorization` header, such as `Basic …`.
     pub authorization: Option<Secret>,
     /// Content type and content of a POST.
@@ -40,13 +40,13 @@ pub struct WebQuestion<'a> {
 
 /// An HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WebAnswer {
+pub struct WebResponse {
     /// The status line.
     pub status: String,
     pub body: Vec<u8>,
 }
 
-impl WebAnswer {
+impl WebResponse {
     async fn read(response: Response) -> io::Result<Self> {
         let status = format!("{:?} {}", response.version(), response.status());
         Ok(Self { status, body: read_body(response).await? })
@@ -76,13 +76,13 @@ impl WebAddress {
         Url::parse(url).ok().map(Self)
     }
 
-    /// Fetches the document. `authorization` is as in [`WebQuestion`].
+    /// Fetches the document. `authorization` is as in [`WebRequest`].
     ///
     /// # Errors
     /// The server does not respond within ten seconds, is not trusted, or sends a status other than 200 or
     /// more than 1 MiB.
     pub async fn get(&self, tls: &Arc<ClientTls>, authorization: Option<&Secret>) -> io::Result<Vec<u8>> {
-        let question = WebQuestion { authorization: authorization.cloned(), body: None };
+        let question = WebRequest { authorization: authorization.cloned(), body: None };
         let answer = self.ask(Some(tls), &question).await?;
         match answer.is_ok() {
             true => Ok(answer.body),
@@ -113,8 +113,8 @@ impl WebAddress {
     pub async fn ask(
         &self,
         tls: Option<&Arc<ClientTls>>,
-        question: &WebQuestion<'_>,
-    ) -> io::Result<WebAnswer> {
+        question: &WebRequest<'_>,
+    ) -> io::Result<WebResponse> {
         within(TIMEOUT, self.follow(tls.map(Arc::as_ref), question)).await
     }
 
@@ -123,14 +123,14 @@ impl WebAddress {
     ///
     /// # Errors
     /// The server does not respond within `timeout`, or sends invalid HTTP or more than 1 MiB.
-    pub async fn probe(&self, timeout: Duration) -> io::Result<WebAnswer> {
+    pub async fn probe(&self, timeout: Duration) -> io::Result<WebResponse> {
         let request =
             Request { url: self.0.clone(), tls: None, authorization: None, body: None, may_use_proxy: false };
-        within(timeout, async { WebAnswer::read(request.send().await?).await }).await
+        within(timeout, async { WebResponse::read(request.send().await?).await }).await
     }
 
     /// Follows redirects here and not in `reqwest`, because whether to use the proxy depends on each target.
-    async fn follow(&self, tls: Option<&ClientTls>, question: &WebQuestion<'_>) -> io::Result<WebAnswer> {
+    async fn follow(&self, tls: Option<&ClientTls>, question: &WebRequest<'_>) -> io::Result<WebResponse> {
         let mut url = self.0.clone();
         let mut authorization = question.authorization.as_ref().map(|secret| &*secret.0);
         let is_post = question.body.is_some();
@@ -140,7 +140,7 @@ impl WebAddress {
             let response = request.send().await?;
             let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
             let Some(location) = location.filter(|_| route::is_redirect(response.status(), is_post)) else {
-                return WebAnswer::read(response).await;
+                return WebResponse::read(response).await;
             };
             url = route::redirect_target(&request.url, location, is_post).map_err(io::Error::other)?;
             authorization = authorization.filter(|_| route::shares_credentials(&request.url, &url));
@@ -151,8 +151,8 @@ impl WebAddress {
 
 async fn within(
     timeout: Duration,
-    exchange: impl Future<Output = io::Result<WebAnswer>>,
-) -> io::Result<WebAnswer> {
+    exchange: impl Future<Output = io::Result<WebResponse>>,
+) -> io::Result<WebResponse> {
     // Boxed to keep the callers' futures small.
     tokio::time::timeout(timeout, Box::pin(exchange)).await.map_err(|_| io::ErrorKind::TimedOut)?
 }

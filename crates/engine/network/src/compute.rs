@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::task::Poll;
 use std::time::Duration;
 
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -154,7 +154,7 @@ impl Tenant {
                 continue;
             }
             let began = Instant::now();
-            let polled = poll_fn(|context| Poll::Ready(elsewhere(|| job.as_mut().poll(context)))).await;
+            let polled = poll_fn(|context| Poll::Ready(run_blocking(|| job.as_mut().poll(context)))).await;
             let took = began.elapsed();
             drop((slot, delay));
             self.was_slow.store(took > LIGHT_TURN_MAX, Relaxed);

@@ -41,7 +41,7 @@ use crate::counters::requests::RequestStamp;
 const IN_FLIGHT_MAX: usize = 64;
 /// Requests that have already arrived are started as one batch of up to this size, which delays the first by
 /// a fraction of a millisecond.
-const TOGETHER_BYTES_MAX: usize = 192 << 10;
+const REQUEST_BATCH_BYTES_MAX: usize = 192 << 10;
 /// After this much work in stage 1, a connection lets the worker's other tasks run.
 const TIME_SLICE: Duration = Duration::from_millis(2);
 
@@ -122,7 +122,7 @@ impl InFlight {
     /// Whether the next request may start before anything is sent.
     fn lets_others_start(&self) -> bool {
         match self {
-            Self::Ready(response) => response.as_ref().is_some_and(Response::may_share_a_send),
+            Self::Ready(response) => response.as_ref().is_some_and(Response::can_coalesce),
             Self::Waiting(..) => true,
         }
     }
@@ -191,7 +191,7 @@ enum End {
     #[error("{0}")]
     Refused(String),
     #[error("{0}")]
-    Told(String),
+    ClosedByService(String),
     #[error("the request was handled by closing the connection without a response")]
     NoResponse,
     #[error("idle for too long, or the longest idle when the connection limit was reached")]
@@ -299,7 +299,7 @@ impl Connection<'_> {
         watchdog::arm();
         let (mut bytes, began) = (first.len(), Instant::now());
         let mut worked = self.start(service, first)? - began;
-        while bytes < TOGETHER_BYTES_MAX
+        while bytes < REQUEST_BATCH_BYTES_MAX
             && worked < TIME_SLICE
             && self.in_flight.back().is_none_or(InFlight::lets_others_start)
             && !self.reader.is_idle()
@@ -332,7 +332,7 @@ impl Connection<'_> {
             self.frame_memory = None;
         }
         if let Some(stamp) = response.as_mut().and_then(|response| response.stamp.as_mut()) {
-            stamp.turn_came();
+            stamp.start_sending();
         }
         Some(response.ok_or(End::NoResponse))
     }
@@ -372,7 +372,7 @@ impl Connection<'_> {
         let Some(next) = self.in_flight.front_mut().filter(|_| !is_exclusive) else { return false };
         // A later poll registers the real waker.
         next.poll(&mut Context::from_waker(Waker::noop())).is_ready()
-            && matches!(next, InFlight::Ready(Some(next)) if next.may_share_a_send())
+            && matches!(next, InFlight::Ready(Some(next)) if next.can_coalesce())
     }
 
     /// Runs stage 1 of a request. Returns the time at which it ended.
@@ -402,7 +402,7 @@ impl Connection<'_> {
             }
             Reply::Nothing { muted_for } => self.mute(muted_for),
             Reply::Close(reason) => return Err(End::Refused(reason)),
-            Reply::CloseQuietly(reason) => return Err(End::Told(reason)),
+            Reply::CloseQuietly(reason) => return Err(End::ClosedByService(reason)),
         }
         if self.deferred.is_none() && !self.exclusive {
             self.frame_memory = None;

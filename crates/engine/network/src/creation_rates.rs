@@ -130,10 +130,10 @@ impl CreationRates {
 
     /// Closes a refused connection after `wait`.
     pub(crate) fn close_after(&self, wait: Duration, stream: TcpStream) {
-        if let Ok(place) = Arc::clone(&self.refused).try_acquire_owned() {
+        if let Ok(permit) = Arc::clone(&self.refused).try_acquire_owned() {
             tokio::spawn(async move {
                 tokio::time::sleep(wait).await;
-                drop((stream, place));
+                drop((stream, permit));
             });
         }
     }
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn more_than_the_rate_allows_has_to_wait() {
+    async fn connections_above_the_rate_are_delayed() {
         let rates = CreationRates::default();
         assert_eq!(at_once(&rates, "A", true), 100, "there is no limit");
         let limits = || CreationLimits {

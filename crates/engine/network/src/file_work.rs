@@ -4,21 +4,21 @@
 use std::future::pending;
 use std::panic::resume_unwind;
 
-use storage::fs::serving::may_wait;
+use storage::fs::serving::allow_blocking;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
 /// Maximum number of concurrent jobs. The pool has more threads, for callers that cannot queue.
-const PLACES: usize = 64;
+const JOBS_MAX: usize = 64;
 
-static FREE: Semaphore = Semaphore::const_new(PLACES);
+static FREE: Semaphore = Semaphore::const_new(JOBS_MAX);
 
 /// Runs `work` once a slot is free. A panic propagates to the caller.
 pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    let place = FREE.acquire().await;
+    let permit = FREE.acquire().await;
     let work = move || {
         // The job owns the permit, so a hung disk keeps its slot even after the caller is cancelled.
-        let _place = place;
+        let _permit = permit;
         work()
     };
     match begin(work).await {
@@ -35,5 +35,5 @@ pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -
 /// all jobs with the same result type share one task type.
 pub fn begin<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
     let work: Box<dyn FnOnce() -> T + Send> = Box::new(work);
-    tokio::task::spawn_blocking(may_wait(work))
+    tokio::task::spawn_blocking(allow_blocking(work))
 }

@@ -14,10 +14,10 @@ pub mod file_work;
 pub mod limits;
 pub mod listener;
 pub mod memory;
-pub mod newcomers;
 mod peer_pool;
 pub mod response;
 pub mod task;
+pub mod unauthenticated;
 pub mod watchdog;
 
 pub use transport::{buffer, frame, stream, tls, web};

@@ -49,7 +49,7 @@ pub enum Share {
     /// Connections count but never wait: other connections are closed to make room.
     Protected,
     /// Connections do not count. Used for controller listeners.
-    Apart,
+    Uncounted,
 }
 
 /// All connections of the broker.
@@ -102,7 +102,7 @@ pub struct ConnectionEntry {
     /// Time of the last transfer or start of work, in milliseconds since `started`, with the [`Activity`] in
     /// the two lowest bits.
     last: AtomicU64,
-    is_leaving: AtomicBool,
+    is_closing: AtomicBool,
     account: Arc<Account>,
     /// Set when the connection must close because other requests need its memory.
     is_evicted: AtomicBool,
@@ -126,7 +126,7 @@ pub struct Gate {
     share: Share,
 }
 
-enum Entrance {
+enum Admission {
     Open(ConnectionSlot),
     /// A connection limit is reached.
     Full,
@@ -179,7 +179,7 @@ impl ConnectionRegistry {
             self.evict_slow_holders();
             let idle_max = self.limits.load().idle_max;
             for (_, entry) in &self.inner.lock().entries {
-                if entry.is_silent(idle_max) {
+                if entry.is_idle(idle_max) {
                     entry.closing.notify_one();
                 }
             }
@@ -197,9 +197,9 @@ impl Gate {
             // cannot consume a wake-up that another one needs.
             freed.as_mut().enable();
             match self.enter(ip.to_canonical()) {
-                Entrance::Open(slot) => return Some(slot),
-                Entrance::Refused => return None,
-                Entrance::Full => freed.await,
+                Admission::Open(slot) => return Some(slot),
+                Admission::Refused => return None,
+                Admission::Full => freed.await,
             }
         }
     }
@@ -214,7 +214,7 @@ impl Gate {
         (&self.registry.creation_rates, &self.listener, self.share == Share::Common)
     }
 
-    fn enter(&self, ip: IpAddr) -> Entrance {
+    fn enter(&self, ip: IpAddr) -> Admission {
         let limits = self.registry.limits.load();
         let listener_max = limits.per_listener_max.get(&*self.listener).copied().unwrap_or(usize::MAX);
         let ip_max = limits.per_ip_overrides.get(&ip).copied().unwrap_or(limits.connections_per_ip_max);
@@ -223,13 +223,15 @@ impl Gate {
             Share::Common => {
                 inner.counted >= limits.connections_max || inner.entries.len() >= limits.sockets_max
             }
-            Share::Protected | Share::Apart => inner.staying() >= limits.sockets_max && inner.common == 0,
+            Share::Protected | Share::Uncounted => {
+                inner.active_count() >= limits.sockets_max && inner.common == 0
+            }
         };
         if is_full || inner.per_listener.get(&self.listener).is_some_and(|used| *used >= listener_max) {
-            return Entrance::Full;
+            return Admission::Full;
         }
         if inner.per_ip.get(&ip).copied().unwrap_or(0) >= ip_max {
-            return Entrance::Refused;
+            return Admission::Refused;
         }
         let entry = Arc::new(ConnectionEntry {
             ip,
@@ -237,7 +239,7 @@ impl Gate {
             share: self.share,
             started: self.registry.started,
             last: AtomicU64::new(0),
-            is_leaving: AtomicBool::new(false),
+            is_closing: AtomicBool::new(false),
             account: Account::new(&self.registry.budget),
             is_evicted: AtomicBool::new(false),
             closing: Notify::new(),
@@ -245,11 +247,11 @@ impl Gate {
         entry.note(Activity::Idle);
         *inner.per_ip.entry(ip).or_default() += 1;
         *inner.per_listener.entry(Arc::clone(&self.listener)).or_default() += 1;
-        inner.counted += usize::from(self.share != Share::Apart);
+        inner.counted += usize::from(self.share != Share::Uncounted);
         inner.common += usize::from(self.share == Share::Common);
         let key = inner.entries.insert(Arc::clone(&entry));
         inner.make_room(&limits);
-        Entrance::Open(ConnectionSlot { registry: Arc::clone(&self.registry), key, entry })
+        Admission::Open(ConnectionSlot { registry: Arc::clone(&self.registry), key, entry })
     }
 }
 
@@ -257,16 +259,16 @@ impl Inner {
     /// Signals excess connections to close, longest idle first.
     fn make_room(&mut self, limits: &ConnectionLimits) {
         let excess = (self.counted - self.leaving).saturating_sub(limits.connections_max);
-        let excess = excess.max(self.staying().saturating_sub(limits.sockets_max));
+        let excess = excess.max(self.active_count().saturating_sub(limits.sockets_max));
         if excess == 0 {
             return;
         }
-        let may_leave = |entry: &Arc<ConnectionEntry>| entry.share == Share::Common && !entry.is_leaving();
+        let may_leave = |entry: &Arc<ConnectionEntry>| entry.share == Share::Common && !entry.is_closing();
         let mut others: Vec<_> =
             self.entries.iter().map(|(_, entry)| entry).filter(|entry| may_leave(entry)).collect();
         others.sort_by_cached_key(|entry| entry.last.load(Ordering::Relaxed));
         for entry in others.into_iter().take(excess) {
-            entry.is_leaving.store(true, Ordering::Relaxed);
+            entry.is_closing.store(true, Ordering::Relaxed);
             entry.closing.notify_one();
             self.leaving += 1;
             self.common -= 1;
@@ -274,14 +276,14 @@ impl Inner {
     }
 
     /// Returns the number of connections, excluding those that are closing to make room.
-    fn staying(&self) -> usize {
+    fn active_count(&self) -> usize {
         self.entries.len() - self.leaving
     }
 
     fn remove(&mut self, key: usize) {
         let Some(entry) = self.entries.try_remove(key) else { return };
-        self.counted -= usize::from(entry.share != Share::Apart);
-        let was_told = entry.is_leaving();
+        self.counted -= usize::from(entry.share != Share::Uncounted);
+        let was_told = entry.is_closing();
         self.leaving -= usize::from(was_told);
         self.common -= usize::from(entry.share == Share::Common && !was_told);
         count_down(&mut self.per_ip, &entry.ip);
@@ -316,12 +318,12 @@ impl ConnectionEntry {
         loop {
             self.closing.notified().await;
             let (left, last) = (unsent(), self.last.load(Ordering::Relaxed));
-            if self.is_leaving() || self.is_evicted.load(Ordering::Relaxed) || left == 0 {
+            if self.is_closing() || self.is_evicted.load(Ordering::Relaxed) || left == 0 {
                 return;
             }
             match before {
                 // Duplicate notification.
-                Some((seen, _)) if seen == last && self.silent_for(last) < FRAME_STALL => continue,
+                Some((seen, _)) if seen == last && self.idle_for(last) < FRAME_STALL => continue,
                 Some((seen, unsent)) if seen == last && left >= unsent => return,
                 _ => {}
             }
@@ -331,11 +333,11 @@ impl ConnectionEntry {
         }
     }
 
-    fn is_leaving(&self) -> bool {
-        self.is_leaving.load(Ordering::Relaxed)
+    fn is_closing(&self) -> bool {
+        self.is_closing.load(Ordering::Relaxed)
     }
 
-    fn is_silent(&self, idle_max: Duration) -> bool {
+    fn is_idle(&self, idle_max: Duration) -> bool {
         let last = self.last.load(Ordering::Relaxed);
         let allowed = match last & ACTIVITY {
             0 => idle_max,
@@ -343,10 +345,10 @@ impl ConnectionEntry {
             2 => WRITE_STALL,
             _ => return false,
         };
-        self.silent_for(last) > allowed
+        self.idle_for(last) > allowed
     }
 
-    fn silent_for(&self, last: u64) -> Duration {
+    fn idle_for(&self, last: u64) -> Duration {
         Duration::from_millis(self.now_ms().saturating_sub(last >> 2))
     }
 
@@ -419,7 +421,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_slot_that_is_freed_goes_to_whom_it_serves() {
+    async fn freed_slot_goes_to_a_waiter_that_can_use_it() {
         let registry = registry(1, 9);
         let (busy, quiet) = (gate(&registry, "A", Share::Common), gate(&registry, "B", Share::Common));
         let first = now(&busy).unwrap();
@@ -433,7 +435,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn brokers_always_have_a_place_and_the_most_silent_client_makes_it() {
+    async fn broker_connection_evicts_the_longest_idle_client() {
         let registry = registry(2, 9);
         let (clients, brokers) =
             (gate(&registry, "CLIENTS", Share::Common), gate(&registry, "BROKERS", Share::Protected));
@@ -456,7 +458,7 @@ mod tests {
     #[tokio::test]
     async fn controllers_do_not_count_and_a_listener_may_have_a_limit_of_its_own() {
         let registry = registry(1, 9);
-        let apart = gate(&registry, "CONTROLLER", Share::Apart);
+        let apart = gate(&registry, "CONTROLLER", Share::Uncounted);
         let controllers = [now(&apart), now(&apart)];
         assert!(controllers.iter().all(Option::is_some));
         let clients = gate(&registry, "CLIENTS", Share::Common);
@@ -470,10 +472,10 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn files_keep_their_descriptors_whoever_connects() {
+    async fn connections_cannot_exhaust_the_descriptors_for_files() {
         let registry = registry(9, 9);
         let (clients, controllers) =
-            (gate(&registry, "A", Share::Common), gate(&registry, "CONTROLLER", Share::Apart));
+            (gate(&registry, "A", Share::Common), gate(&registry, "CONTROLLER", Share::Uncounted));
         let client = now(&clients).unwrap();
         let many: Vec<_> = std::iter::from_fn(|| now(&controllers)).take(9).collect();
         assert_eq!((many.len(), is_told_to_close(&client)), (4, true));
@@ -483,7 +485,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn fewer_connections_than_there_are_close_the_most_silent_ones() {
+    async fn lowering_the_limit_closes_the_longest_idle_connections() {
         let registry = registry(9, 9);
         let gate = gate(&registry, "A", Share::Common);
         let slots = [now(&gate).unwrap(), now(&gate).unwrap(), now(&gate).unwrap()];
@@ -494,7 +496,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_silent_connection_is_told_to_close() {
+    async fn idle_connection_is_closed() {
         let registry = registry(9, 9);
         let slot = now(&gate(&registry, "A", Share::Common)).unwrap();
         tokio::spawn(registry.clone().reap());
@@ -509,7 +511,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_peer_that_takes_bytes_slowly_is_there() {
+    async fn slow_reader_is_not_idle() {
         let registry = registry(9, 9);
         let slot = now(&gate(&registry, "A", Share::Common)).unwrap();
         tokio::spawn(registry.clone().reap());

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use storage::LogSlice;
 use storage::fs::Viewed;
-use storage::fs::serving::without_waiting;
+use storage::fs::serving::try_nonblocking;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 use transport::stream::Stream;
@@ -77,7 +77,7 @@ impl Response {
 
     /// Returns whether the response is small, needs no disk access, and does not affect the following
     /// requests.
-    pub(crate) fn may_share_a_send(&self) -> bool {
+    pub(crate) fn can_coalesce(&self) -> bool {
         let is_small = matches!(&self.parts[..], [Part::Bytes(bytes)] if bytes.len() < SENDFILE_MIN);
         is_small && !self.is_last && self.muted_for.is_zero()
     }
@@ -192,7 +192,7 @@ async fn send_bytes(
 
 /// Appends the contents of `slice` to `bytes`.
 async fn read(slice: LogSlice, mut bytes: Vec<u8>, progress: &impl Fn()) -> io::Result<Vec<u8>> {
-    match without_waiting(|| slice.read_unmapped_to(&mut bytes)) {
+    match try_nonblocking(|| slice.read_unmapped_to(&mut bytes)) {
         Some(read) => read.map(|()| bytes),
         None => from_disk(move || slice.read_unmapped_to(&mut bytes).map(|()| bytes), progress).await,
     }
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_takes_more_of_a_large_response_is_heard_of() {
+    async fn progress_on_a_large_response_counts_as_activity() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (server, _) = listener.accept().await.unwrap();

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_that_is_not_right_is_refused_with_what_would_be() {
+    fn invalid_address_error_names_the_expected_form() {
         let refused = |text| Address::parse(text).unwrap_err().to_string();
         for (text, says) in [
             ("", "expected s3://bucket/prefix or file:///dir"),

@@ -171,7 +171,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_many_ask_for_is_loaded_once_and_the_oldest_goes_first() {
+    async fn concurrent_loads_are_shared_and_the_oldest_entry_is_evicted() {
         let cache = LoadingCache::<u32, u32>::new(20);
         static LOADS: AtomicUsize = AtomicUsize::new(0);
         let load = |key: u32| {
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_error_is_told_to_all_who_wait_and_not_kept() {
+    async fn load_error_reaches_all_waiters_and_is_not_cached() {
         let cache = LoadingCache::<u32, u32>::new(20);
         let error = RemoteError::Missing { object: "x".into() };
         let failing = cache.get_or_load(&1, || {
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_nobody_used_since_the_last_trim_goes() {
+    async fn trim_evicts_unused_entries() {
         let cache = LoadingCache::<u32, u32>::new(20);
         for key in [1, 2] {
             cache.get_or_load(&key, || async { Ok((0, 1)) }).wait().await.unwrap();

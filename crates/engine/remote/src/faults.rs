@@ -63,7 +63,7 @@ impl FaultyStore {
     }
 
     /// Fails every request until [`FaultyStore::set`] is called again.
-    pub fn go_away(&self) {
+    pub fn fail_all(&self) {
         self.set(Faults { errors: 100, ..Faults::default() });
     }
 

@@ -62,7 +62,7 @@ impl SegmentIndexes {
     }
 
     /// Drops the parts that lookups do not need.
-    pub(crate) fn for_look_up(self) -> Self {
+    pub(crate) fn for_lookup(self) -> Self {
         Self { leader_epochs: Vec::new(), producer_snapshot: Bytes::new(), ..self }
     }
 
@@ -208,14 +208,14 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_is_read_back() {
+    fn indexes_round_trip() {
         let bytes = indexes().encode();
         assert_eq!(bytes.len(), indexes().encoded_bytes());
         assert_eq!(SegmentIndexes::decode(&bytes.into()), Ok(indexes()));
     }
 
     #[test]
-    fn no_changed_or_missing_byte_is_passed_over() {
+    fn any_changed_or_missing_byte_is_detected() {
         let bytes = indexes().encode();
         for at in 0..bytes.len() {
             let mut changed = bytes.clone();
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_that_cannot_be_are_refused_though_the_checksum_is_right() {
+    fn invalid_lengths_are_rejected_despite_a_valid_checksum() {
         let mut bytes = indexes().encode();
         bytes[38..42].copy_from_slice(&u32::MAX.to_be_bytes());
         let end = bytes.len() - CRC_BYTES;
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_look_up_gives_a_batch_that_is_not_too_late() {
+    fn lookup_returns_a_batch_at_or_before_the_target() {
         let indexes = indexes();
         let positions =
             [99, 100, 109, 110, 124, 125, 9_999].map(|offset| indexes.position_of(Offset(offset)));

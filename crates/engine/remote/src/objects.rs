@@ -24,7 +24,7 @@ use crate::uploads::Uploads;
 
 /// Maximum wait for a response, and between two parts of its body. A slow transfer continues as long as it
 /// makes progress.
-const SILENCE_MAX: Duration = Duration::from_secs(20);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Upper limit for a request including its body: enough for all concurrent parts of 8 MiB over a link of 1 Mbit/s. Uploads start with a
 /// much shorter limit, see `uploads.rs`.
 const REQUEST_MAX: Duration = Duration::from_secs(10 * 60);
@@ -34,7 +34,7 @@ const CONNECT_TIMEOUT: &str = "3s";
 const RETRY_TIMEOUT: Duration = Duration::from_secs(8);
 const RETRIES_MAX: usize = 4;
 /// Maximum buffer size that is allocated before the data has arrived.
-const ROOM_BYTES_MAX: usize = 1 << 20;
+const PREALLOCATED_BYTES_MAX: usize = 1 << 20;
 
 /// The broker's credentials for an S3-compatible store. Never printed.
 #[derive(Clone, Default)]
@@ -80,7 +80,7 @@ impl Objects {
     pub(crate) fn open(address: &Address, credentials: &Credentials) -> Result<Self, String> {
         let (store, uploads, prefix): (Arc<dyn ObjectStore>, _, _) = match address {
             Address::S3(s3) => {
-                let (store, uploads) = s3_stores(s3, credentials, SILENCE_MAX)?;
+                let (store, uploads) = s3_stores(s3, credentials, IDLE_TIMEOUT)?;
                 (Arc::new(store), uploads, s3.prefix.clone())
             }
             Address::Folder(path) => {
@@ -293,19 +293,20 @@ fn s3_stores(
     credentials: &Credentials,
     silence_max: Duration,
 ) -> Result<(AmazonS3, Arc<Uploads>), String> {
-    let said = |error: object_store::Error| error.to_string();
+    let to_message = |error: object_store::Error| error.to_string();
     let silence_max = format!("{}ms", silence_max.as_millis());
     let read_timeout = AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout);
     let store = s3_builder(address, credentials).with_config(read_timeout, silence_max).build();
-    let store = store.map_err(said)?;
+    let store = store.map_err(to_message)?;
     let uploads = s3_builder(address, credentials).with_credentials(Arc::clone(store.credentials()));
     // Object Lock requires a checksum. SHA-256 costs nothing extra, because the signature needs it anyway.
     let with_checksums = match uploads.get_config_value(&AmazonS3ConfigKey::Checksum) {
         Some(_) => uploads.clone(),
         None => uploads.clone().with_checksum_algorithm(Checksum::SHA256),
     };
-    let (with_checksums, without) = (with_checksums.build().map_err(said)?, uploads.build().map_err(said)?);
-    Ok((store, Uploads::new(Arc::new(with_checksums), Arc::new(without), Some(SILENCE_MAX))))
+    let (with_checksums, without) =
+        (with_checksums.build().map_err(to_message)?, uploads.build().map_err(to_message)?);
+    Ok((store, Uploads::new(Arc::new(with_checksums), Arc::new(without), Some(IDLE_TIMEOUT))))
 }
 
 fn s3_builder(address: &S3Address, credentials: &Credentials) -> AmazonS3Builder {
@@ -377,7 +378,7 @@ async fn body(path: &Path, found: GetResult) -> Result<Bytes, RemoteError> {
             return Ok(part);
         }
         if all.is_empty() {
-            all.reserve(len.min(ROOM_BYTES_MAX));
+            all.reserve(len.min(PREALLOCATED_BYTES_MAX));
         }
         all.extend_from_slice(&part);
     }
@@ -394,7 +395,7 @@ mod tests {
 
     use super::*;
 
-    const SILENCE_MAX: Duration = Duration::from_millis(500);
+    const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
     /// Reads the request, stays silent for `silence`, and then sends one byte every tenth of that time.
     fn serve(connection: &TcpStream, silence: Duration) -> io::Result<()> {
@@ -428,7 +429,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         std::thread::spawn(move || {
             for connection in listener.incoming() {
-                std::thread::spawn(move || serve(&connection.unwrap(), 2 * SILENCE_MAX));
+                std::thread::spawn(move || serve(&connection.unwrap(), 2 * IDLE_TIMEOUT));
             }
         });
         let url = format!("s3://bucket?region=r&endpoint=http://{address}&allow_http=true");
@@ -438,7 +439,7 @@ mod tests {
             secret_access_key: "secret".into(),
             session_token: None,
         };
-        let (store, uploads) = s3_stores(&address, &credentials, SILENCE_MAX).unwrap();
+        let (store, uploads) = s3_stores(&address, &credentials, IDLE_TIMEOUT).unwrap();
         let objects = Objects { uploads, ..Objects::over(Arc::new(store)) };
         objects.write(&Path::from("object"), Bytes::from(vec![0; 100_000])).await.unwrap();
         assert_eq!(objects.read_whole(&Path::from("slow"), 20).await.unwrap(), [b'x'; 20][..]);

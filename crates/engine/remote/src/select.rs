@@ -9,7 +9,7 @@ use crate::walk::BATCH_BYTES_MAX;
 
 /// The requested range.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct RequestedRange {
     pub(crate) from: Offset,
     /// Batches at or after this offset are not wanted.
     pub(crate) end: Offset,
@@ -39,7 +39,7 @@ pub(crate) enum Selected {
 ///
 /// # Errors
 /// A description of the defect in the bytes. Checksums are verified only for the selected batches.
-pub(crate) fn select(bytes: &[u8], left: u64, wanted: &Wanted) -> Result<Selected, String> {
+pub(crate) fn select(bytes: &[u8], left: u64, wanted: &RequestedRange) -> Result<Selected, String> {
     let (mut at, mut next_offset) = (0, Offset::ZERO);
     let mut range: Option<Range<usize>> = None;
     while (at as u64) < left {
@@ -106,8 +106,8 @@ mod tests {
         (batches.concat(), batches[0].len())
     }
 
-    fn wanted(from: i64, max_bytes: usize) -> Wanted {
-        Wanted { from: Offset(from), end: Offset(17), segment_end: Offset(17), max_bytes }
+    fn wanted(from: i64, max_bytes: usize) -> RequestedRange {
+        RequestedRange { from: Offset(from), end: Offset(17), segment_end: Offset(17), max_bytes }
     }
 
     #[test]
@@ -127,9 +127,9 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_behind_the_end_of_the_lineage_is_not_read() {
+    fn records_past_the_end_of_the_lineage_are_not_read() {
         let (bytes, size) = three();
-        let wanted = Wanted { end: Offset(12), ..wanted(5, 9_999) };
+        let wanted = RequestedRange { end: Offset(12), ..wanted(5, 9_999) };
         let selected = select(&bytes, bytes.len() as u64, &wanted);
         assert_eq!(selected, Ok(Selected::Records { range: size..2 * size, next_offset: Offset(10) }));
     }
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_bytes_are_no_records() {
+    fn corrupt_bytes_are_rejected() {
         let (bytes, size) = three();
         for at in (0..size).filter(|at| !(12..16).contains(at)) {
             let mut changed = bytes.clone();

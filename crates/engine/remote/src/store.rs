@@ -51,15 +51,15 @@ struct Inner {
     chunks: Arc<LoadingCache<(Uuid, u32), Bytes>>,
     indexes: Arc<LoadingCache<Uuid, Arc<SegmentIndexes>>>,
     /// For each piece, the aborted transactions that readers of earlier offsets need; see `aborted.rs`.
-    reaching_back: Arc<LoadingCache<PieceKey, Arc<[AbortedTxn]>>>,
+    spanning_aborts: Arc<LoadingCache<PieceKey, Arc<[AbortedTxn]>>>,
 }
 
 /// Maximum number of upload parts in memory.
 const PARTS_MAX: usize = 8;
 /// Maximum number of concurrent chunk reads.
 const READS_MAX: usize = 16;
-/// Size of the `reaching_back` cache, enough for roughly ten thousand segments.
-const REACHING_BACK_BYTES_MAX: usize = 4 << 20;
+/// Size of the `spanning_aborts` cache, enough for roughly ten thousand segments.
+const SPANNING_ABORTS_BYTES_MAX: usize = 4 << 20;
 
 /// The store's address and memory limits.
 #[derive(Clone)]
@@ -229,7 +229,7 @@ impl RemoteStore {
             reads: Arc::new(Semaphore::new(READS_MAX)),
             chunks: LoadingCache::new(options.data_cache_bytes),
             indexes: LoadingCache::new(options.index_cache_bytes),
-            reaching_back: LoadingCache::new(REACHING_BACK_BYTES_MAX),
+            spanning_aborts: LoadingCache::new(SPANNING_ABORTS_BYTES_MAX),
         };
         Self { inner: Arc::new(inner) }
     }
@@ -244,7 +244,7 @@ impl RemoteStore {
     pub fn trim(&self) {
         self.inner.chunks.trim();
         self.inner.indexes.trim();
-        self.inner.reaching_back.trim();
+        self.inner.spanning_aborts.trim();
     }
 }
 

@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_whole_batches_of_the_segment_is_refused() {
+    fn corrupt_truncated_or_foreign_batches_are_rejected() {
         let good = [batch(10, 10, 0, 100), batch(20, 10, 0, 100)].concat();
         assert!(walk(&good, 50).is_ok());
         for at in 0..good.len() {

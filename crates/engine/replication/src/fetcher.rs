@@ -19,7 +19,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use model::{LeaderEpoch, Millis, Offset, Uuid};
 use parking_lot::Mutex;
-use storage::fs::serving::may_wait;
+use storage::fs::serving::allow_blocking;
 use storage::wakeups::together;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -31,7 +31,7 @@ use crate::partition::{LeaderOffsets, Partition, PartitionError};
 /// Backoff after the first error. It doubles with each further error, up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 /// How long new partitions wait for the fetch in progress before it is abandoned.
-const PATIENCE: Duration = Duration::from_millis(15);
+const NEW_PARTITION_WAIT: Duration = Duration::from_millis(15);
 
 /// A response with this many record bytes suggests that the leader has more.
 const BUSY_BYTES: usize = 128 << 10;
@@ -146,7 +146,7 @@ struct Followed {
     partition: Arc<Partition>,
     leader_epoch: LeaderEpoch,
     /// The position in the leader's fetch session, or `None` if the session does not include the partition.
-    asked: Option<FetchPosition>,
+    requested: Option<FetchPosition>,
     /// The partition is not fetched before this time.
     delayed_until: Option<Instant>,
     failures: u32,
@@ -196,11 +196,11 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     /// Fetches until it receives a stop command.
     pub async fn run(mut self) {
         loop {
-            if self.obey().await {
+            if self.apply_commands().await {
                 return;
             }
             let changed = self.changed();
-            if !self.partitions.values().any(|followed| followed.asked.is_some()) {
+            if !self.partitions.values().any(|followed| followed.requested.is_some()) {
                 self.wait_for_work().await;
                 continue;
             }
@@ -209,7 +209,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     }
 
     /// Applies the queued commands. Returns `true` if the fetcher must stop.
-    async fn obey(&mut self) -> bool {
+    async fn apply_commands(&mut self) -> bool {
         let commands = std::mem::take(&mut *self.mailbox.commands.lock());
         let mut unflushed = Vec::new();
         for command in commands {
@@ -224,8 +224,13 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                     if let Ok(Some(end)) = partition.flush_as_follower(leader_epoch, (self.clock)()) {
                         unflushed.push((Arc::clone(&partition), end));
                     }
-                    let followed =
-                        Followed { partition, leader_epoch, asked: None, delayed_until: None, failures: 0 };
+                    let followed = Followed {
+                        partition,
+                        leader_epoch,
+                        requested: None,
+                        delayed_until: None,
+                        failures: 0,
+                    };
                     self.partitions.insert(key, followed);
                     self.dirty.push(key);
                 }
@@ -239,7 +244,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         // The partition may be truncated under another leader from now on, so stop waiting for its flush.
         self.unflushed.ends.remove(&key);
         if let Some(followed) = self.partitions.remove(&key)
-            && followed.asked.is_some()
+            && followed.requested.is_some()
         {
             self.forgotten.push((key, Arc::clone(&followed.partition.id().topic)));
         }
@@ -268,15 +273,15 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             if let Some(wait) = followed.partition.throttled_for() {
                 followed.delayed_until = Some(now + wait.min(THROTTLED_MAX));
                 self.delayed.push(key);
-                if followed.asked.take().is_some() {
+                if followed.requested.take().is_some() {
                     self.forgotten.push((key, Arc::clone(&followed.partition.id().topic)));
                 }
                 continue;
             }
             match followed.partition.fetch_position(followed.leader_epoch, (self.clock)()) {
-                Ok(position) if followed.asked == Some(position) => {}
+                Ok(position) if followed.requested == Some(position) => {}
                 Ok(position) => {
-                    followed.asked = Some(position);
+                    followed.requested = Some(position);
                     let topic = Arc::clone(&followed.partition.id().topic);
                     self.forgotten.retain(|(forgotten, _)| *forgotten != key);
                     changed.push(PartitionFetch { key, topic, position });
@@ -292,7 +297,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     fn refused(&mut self, key: PartitionKey, error: &PartitionError) {
         match error {
             // The error has already been logged where it was detected.
-            error if error.passes() => {
+            error if error.is_transient() => {
                 tracing::debug!(partition = ?key, %error, "failed to replicate a partition; will retry");
                 self.delay(key);
             }
@@ -300,12 +305,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 tracing::error!(partition = ?key, %error, "failed to append records fetched from the leader; will retry");
                 self.delay(key);
             }
-            error => self.set_aside(key, error),
+            error => self.mark_failed(key, error),
         }
     }
 
     /// Stops following the partition until its metadata changes.
-    fn set_aside(&mut self, key: PartitionKey, error: &PartitionError) {
+    fn mark_failed(&mut self, key: PartitionKey, error: &PartitionError) {
         let is_news = matches!(
             error,
             PartitionError::FencedLeaderEpoch { .. }
@@ -345,7 +350,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 },
                 None => signal.notified().await,
             }
-            sleep(PATIENCE).await;
+            sleep(NEW_PARTITION_WAIT).await;
         };
         match self.endpoint.fetch(changed, forgotten, interrupted).await {
             Ok(Some(fetched)) => {
@@ -353,21 +358,21 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 self.mailbox.answered.add(1);
                 self.take(fetched).await;
             }
-            Ok(None) => self.ask_all_anew(),
+            Ok(None) => self.reset_session(),
             Err(error) => self.failed(&error).await,
         }
     }
 
-    fn ask_all_anew(&mut self) {
+    fn reset_session(&mut self) {
         self.forgotten.clear();
         for (key, followed) in &mut self.partitions {
-            followed.asked = None;
+            followed.requested = None;
             self.dirty.push(*key);
         }
     }
 
     async fn failed(&mut self, error: &EndpointError) {
-        self.ask_all_anew();
+        self.reset_session();
         if error.is_session_lost && self.failures == 0 {
             self.failures = 1;
             return;
@@ -395,7 +400,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             };
             let partition = Arc::clone(&followed.partition);
             received += records.len();
-            partition.took_as_follower(records.len());
+            partition.record_fetched_bytes(records.len());
             let appended =
                 partition.append_as_follower(followed.leader_epoch, records.clone(), *offsets, now);
             let done =
@@ -426,17 +431,18 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 Answer::Diverging { epoch: shared, end_offset } => {
                     let now = clock();
                     let cut = move || partition.truncate_as_follower(epoch, (shared, end_offset), now);
-                    self.note(key, off_thread(cut).await);
+                    self.note(key, run_on_blocking_pool(cut).await);
                 }
                 Answer::OutOfRange { log_start_offset } => {
                     let now = clock();
                     self.note(
                         key,
-                        off_thread(move || partition.restart_at(epoch, log_start_offset, now)).await,
+                        run_on_blocking_pool(move || partition.restart_at(epoch, log_start_offset, now))
+                            .await,
                     );
                 }
                 Answer::MovedToTieredStorage => {
-                    partition.begin_elsewhere();
+                    partition.restart_from_remote();
                     self.delay(key);
                 }
                 Answer::Refused(reason) => {
@@ -463,18 +469,18 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         followed.failures = followed.failures.saturating_add(1);
         followed.delayed_until = Some(Instant::now() + wait);
         self.delayed.push(key);
-        if followed.asked.take().is_some() {
+        if followed.requested.take().is_some() {
             self.forgotten.push((key, Arc::clone(&followed.partition.id().topic)));
         }
     }
 }
 
 /// Runs `work` on the blocking pool, for disk I/O that takes longer than a write.
-async fn off_thread(
+async fn run_on_blocking_pool(
     work: impl FnOnce() -> Result<(), PartitionError> + Send + 'static,
 ) -> Result<(), PartitionError> {
     // A panic ends the fetcher's task as well.
-    tokio::task::spawn_blocking(may_wait(work)).await.unwrap_or(Err(PartitionError::Offline))
+    tokio::task::spawn_blocking(allow_blocking(work)).await.unwrap_or(Err(PartitionError::Offline))
 }
 
 async fn wait_until_durable(unflushed: impl IntoIterator<Item = (Arc<Partition>, Offset)>) {

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn the_log_is_cut_where_the_shared_epoch_ends_on_the_shorter_side() {
+    fn truncates_to_the_shorter_end_of_the_shared_epoch() {
         let log = log(&[(1, 0), (3, 10)], 20);
         assert_eq!(cut(&log, 3, 15), 15, "the leader has fewer of it");
         assert_eq!(cut(&log, 1, 12), 10, "the follower has fewer of it");

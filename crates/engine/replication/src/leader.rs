@@ -47,7 +47,7 @@ pub enum Effect {
     AdvanceHighWatermark(Offset),
     /// Start an fsync. [`Event::Flushed`] reports its completion.
     Flush,
-    /// Send the ISR from [`Isr::proposed`] to the controller. [`Leader::isr_agreed`] or
+    /// Send the ISR from [`Isr::proposed`] to the controller. [`Leader::isr_accepted`] or
     /// [`Leader::isr_refused`] reports the response.
     AlterIsr,
 }
@@ -85,7 +85,7 @@ pub struct Leader {
     high_watermark: Offset,
     durable_end: Offset,
     /// Log end offset at the last flush request.
-    flush_asked: Offset,
+    flush_requested_at: Offset,
     /// Bytes written since the last flush request.
     unflushed_bytes: u64,
     config: LeaderConfig,
@@ -108,7 +108,7 @@ impl Leader {
             log_end_offset: begin.log_end_offset,
             high_watermark: known.min(had),
             durable_end,
-            flush_asked: durable_end,
+            flush_requested_at: durable_end,
             unflushed_bytes: 0,
             config: begin.config,
             epoch_start: begin.log_end_offset,
@@ -211,7 +211,7 @@ impl Leader {
     }
 
     /// Applies an ISR that the controller accepted.
-    pub fn isr_agreed(&mut self, isr: &[BrokerId], partition_epoch: i32) -> Effects {
+    pub fn isr_accepted(&mut self, isr: &[BrokerId], partition_epoch: i32) -> Effects {
         self.isr.agreed(isr, partition_epoch);
         self.after_isr()
     }
@@ -247,8 +247,8 @@ impl Leader {
 
     /// Returns whether records need an fsync to be committed and no flush has been requested for them.
     #[must_use]
-    pub fn has_leftovers(&self) -> bool {
-        self.counts_durable() && self.flush_asked < self.log_end_offset
+    pub fn needs_flush_request(&self) -> bool {
+        self.counts_durable() && self.flush_requested_at < self.log_end_offset
     }
 
     fn counts_durable(&self) -> bool {
@@ -259,12 +259,12 @@ impl Leader {
         if self.counts_durable() {
             return is_awaited || self.unflushed_bytes >= UNFLUSHED_BYTES_MAX;
         }
-        self.log_end_offset.0.saturating_sub(self.flush_asked.0) >= self.config.flush_messages
+        self.log_end_offset.0.saturating_sub(self.flush_requested_at.0) >= self.config.flush_messages
     }
 
     fn maybe_flush(&mut self) -> bool {
-        let is_new = self.log_end_offset > self.flush_asked;
-        self.flush_asked = self.log_end_offset;
+        let is_new = self.log_end_offset > self.flush_requested_at;
+        self.flush_requested_at = self.log_end_offset;
         self.unflushed_bytes = 0;
         is_new
     }
@@ -290,7 +290,7 @@ impl Leader {
     fn check(&self) {
         assert!(self.high_watermark <= self.log_end_offset, "{self:?}");
         assert!(self.durable_end <= self.log_end_offset, "{self:?}");
-        assert!(self.flush_asked <= self.log_end_offset, "{self:?}");
+        assert!(self.flush_requested_at <= self.log_end_offset, "{self:?}");
     }
 }
 
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flush_that_nobody_waits_for_is_put_off_until_enough_was_written() {
+    fn unawaited_flush_is_deferred_until_enough_was_written() {
         let mut leader = new(1);
         assert_eq!(append(&mut leader, 5, false), []);
         assert_eq!(leader.step(Event::CommitAwaited).collect::<Vec<_>>(), [Effect::Flush]);
@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn who_lags_leaves_the_isr_and_counts_until_the_controller_has_agreed() {
+    fn lagging_follower_counts_until_the_controller_accepts_the_shrink() {
         let mut leader = of_three(i64::MAX, 2);
         fetched(&mut leader, 2, 10, 900);
         fetched(&mut leader, 3, 5, 900);
@@ -468,13 +468,13 @@ mod tests {
         assert_eq!(leader.isr().proposed(), Some(proposed));
         assert_eq!(leader.step(Event::Tick { now: Monotonic(2000) }).count(), 0, "one at a time");
         assert_eq!(leader.high_watermark(), Offset(5));
-        let effects = leader.isr_agreed(&[BrokerId(1), BrokerId(2)], 1);
+        let effects = leader.isr_accepted(&[BrokerId(1), BrokerId(2)], 1);
         assert_eq!(effects.collect::<Vec<_>>(), [Effect::AdvanceHighWatermark(Offset(10))]);
         assert!(!leader.is_under_min_isr());
     }
 
     #[test]
-    fn the_high_watermark_stands_still_below_the_minimum() {
+    fn high_watermark_stalls_below_min_isr() {
         let mut leader = of_three(i64::MAX, 2);
         let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
         assert!(leader.is_under_min_isr());
@@ -484,12 +484,12 @@ mod tests {
         assert_eq!(fetched(&mut leader, 2, 9, 2), [], "before the epoch's start");
         assert_eq!(fetched(&mut leader, 2, 11, 3), [Effect::AlterIsr]);
         assert_eq!(leader.high_watermark(), Offset(4), "not yet agreed");
-        let effects = leader.isr_agreed(&[BrokerId(1), BrokerId(2)], 2);
+        let effects = leader.isr_accepted(&[BrokerId(1), BrokerId(2)], 2);
         assert_eq!(effects.collect::<Vec<_>>(), [Effect::AdvanceHighWatermark(Offset(11))]);
     }
 
     #[test]
-    fn who_may_not_be_in_the_isr_does_not_join() {
+    fn ineligible_follower_does_not_join_the_isr() {
         let mut leader = of_three(i64::MAX, 1);
         let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
         let fenced = FollowerFetch { is_eligible: false, ..fetch(2, 10, 1) };
@@ -498,7 +498,7 @@ mod tests {
         // A refusal leaves everything as it was; the next fetch tries again.
         assert_eq!(leader.isr_refused().count(), 0);
         assert_eq!(fetched(&mut leader, 2, 10, 3), [Effect::AlterIsr]);
-        assert_eq!(leader.isr_agreed(ME, 0).count(), 0, "an older answer");
+        assert_eq!(leader.isr_accepted(ME, 0).count(), 0, "an older answer");
         assert_eq!(leader.isr().committed(), ME);
     }
 

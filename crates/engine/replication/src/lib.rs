@@ -14,12 +14,12 @@ pub mod throttle;
 
 pub use fetcher::{Fetched, Fetcher, LeaderEndpoint, PartitionFetch};
 pub use partition::isr_changes::IsrChanges;
-pub use partition::leftovers::Leftovers;
-pub use partition::watch::{OnNews, Watch, Watching};
+pub use partition::unflushed_partitions::UnflushedPartitions;
+pub use partition::watch::{Watch, WatchCallback, Watching};
 pub use partition::{
-    Brokers, FetchIsolation, Host, IsrAnswer, IsrProposal, LeaderOffsets, LogSize, Partition, PartitionError,
-    PartitionOffsets, PartitionRead, PartitionStatus, ReadRequest, RemoteBatches, RemoteRecords, RemoteWish,
-    ReplicaState, TopicConfigs,
+    Brokers, FetchIsolation, Host, IsrProposal, IsrResponse, LeaderOffsets, LogSize, Partition,
+    PartitionError, PartitionOffsets, PartitionRead, PartitionStatus, ReadRequest, RemoteBatches,
+    RemoteReadRequest, RemoteRecords, ReplicaState, TopicConfigs,
 };
 pub use replica_manager::{ReplicaManager, Topic};
 pub use throttle::{ReplicationThrottles, ThrottledReplicas, TopicThrottles};

@@ -10,7 +10,6 @@ mod deleting;
 mod error;
 mod following;
 pub mod isr_changes;
-pub mod leftovers;
 mod moving;
 mod open;
 mod read;
@@ -18,6 +17,7 @@ mod replicas;
 mod status;
 mod tiered;
 mod transactions;
+pub mod unflushed_partitions;
 mod waiters;
 pub mod watch;
 
@@ -40,14 +40,14 @@ use crate::throttle::{ReplicationThrottles, TopicThrottles};
 pub use error::PartitionError;
 pub use following::LeaderOffsets;
 use isr_changes::IsrChanges;
-use leftovers::Leftovers;
 pub use moving::Copied;
 use open::{OpenPartition, Role};
 use read::offsets;
 pub use read::{FetchIsolation, PartitionOffsets, PartitionRead, ReadRequest};
-pub use replicas::{IsrAnswer, IsrProposal, ReplicaState};
+pub use replicas::{IsrProposal, IsrResponse, ReplicaState};
 pub use status::{LogSize, PartitionStatus};
-pub use tiered::{RemoteBatches, RemoteRecords, RemoteWish};
+pub use tiered::{RemoteBatches, RemoteReadRequest, RemoteRecords};
+use unflushed_partitions::UnflushedPartitions;
 use waiters::Waiters;
 use watch::{Watcher, Watchers};
 
@@ -61,7 +61,7 @@ pub struct Host {
     /// Queue of partitions with a proposed ISR change.
     pub isr_changes: IsrChanges,
     /// Queue of partitions with written records that still need a flush request.
-    pub leftovers: Leftovers,
+    pub unflushed_partitions: UnflushedPartitions,
     pub throttles: ReplicationThrottles,
     /// `replica.lag.time.max.ms`
     pub lag_time_max_ms: i64,
@@ -114,8 +114,8 @@ struct State {
     /// The partition was deleted, or its log directory failed.
     closed: Option<Closed>,
     throttles: Arc<TopicThrottles>,
-    /// The partition is queued in the host's `leftovers`.
-    is_left_over: bool,
+    /// The partition is queued in the host's `unflushed_partitions`.
+    is_queued_for_flush: bool,
 }
 
 impl State {
@@ -161,7 +161,7 @@ impl Partition {
             waiters: Waiters::default(),
             closed: None,
             throttles,
-            is_left_over: false,
+            is_queued_for_flush: false,
         };
         Arc::new_cyclic(|this| Self {
             id,
@@ -246,7 +246,7 @@ impl Partition {
             open.log.request_flush();
         }
         let effects = open.step(Event::Appended { log_end_offset, bytes, is_awaited: is_commit_awaited });
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
         state.waiters.watchers.moved(FetchIsolation::LogEnd, log_end_offset);
         Ok((info, bytes))
     }
@@ -322,7 +322,7 @@ impl Partition {
             *of_follower = flush_messages;
         }
         let effects = open.step(Event::ConfigChanged { flush_messages, min_insync_replicas });
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
     }
 
     /// Applies changed throttles of the topic.
@@ -331,12 +331,12 @@ impl Partition {
     }
 
     /// Requests a flush of written records that no client waited for.
-    pub fn flush_leftovers(&self) {
+    pub fn flush_unrequested(&self) {
         let mut state = self.lock();
-        state.is_left_over = false;
+        state.is_queued_for_flush = false;
         if let Some(open) = &mut state.open {
             let effects = open.step(Event::CommitAwaited);
-            self.carry_out(&mut state, effects);
+            self.apply_effects(&mut state, effects);
         }
     }
 
@@ -359,7 +359,7 @@ impl Partition {
 
     /// Releases the log after this broker lost its replica. Returns whether the log was open; the caller must
     /// remove its files.
-    pub(crate) fn give_up(&self) -> bool {
+    pub(crate) fn release_log(&self) -> bool {
         let mut state = self.lock();
         state.waiters.wake_all();
         state.open.take().is_some()
@@ -381,8 +381,8 @@ impl Partition {
     }
 
     /// Locks the state and opens the log, after checking that this broker leads in the client's leader epoch,
-    /// `asked`.
-    fn leading(&self, asked: LeaderEpoch, now: Millis) -> Result<MutexGuard<'_, State>, PartitionError> {
+    /// `requested`.
+    fn leading(&self, requested: LeaderEpoch, now: Millis) -> Result<MutexGuard<'_, State>, PartitionError> {
         let mut state = self.lock();
         if state.open.as_ref().is_some_and(|open| open.log.dir().is_offline()) {
             Self::shut(&mut state, Closed::Offline);
@@ -390,11 +390,11 @@ impl Partition {
         self.check_leading(&state)?;
         let current = state.leader_epoch();
         // Only −1 means that the client does not know the epoch.
-        if asked != LeaderEpoch::NONE && asked < current {
-            return Err(PartitionError::FencedLeaderEpoch { asked, current });
+        if requested != LeaderEpoch::NONE && requested < current {
+            return Err(PartitionError::FencedLeaderEpoch { requested, current });
         }
-        if asked > current {
-            return Err(PartitionError::UnknownLeaderEpoch { asked, current });
+        if requested > current {
+            return Err(PartitionError::UnknownLeaderEpoch { requested, current });
         }
         if state.open.is_none() {
             state.open = Some(self.open_log(&state, now)?);
@@ -418,7 +418,7 @@ impl Partition {
         state.open.as_mut().ok_or(PartitionError::Deleted)
     }
 
-    fn carry_out(&self, state: &mut State, effects: Effects) {
+    fn apply_effects(&self, state: &mut State, effects: Effects) {
         for effect in effects {
             match effect {
                 Effect::AdvanceHighWatermark(high_watermark) => state.committed(high_watermark),
@@ -427,9 +427,9 @@ impl Partition {
             }
         }
         let leader = state.open.as_ref().and_then(OpenPartition::leader);
-        if !state.is_left_over && leader.is_some_and(Leader::has_leftovers) {
-            state.is_left_over = true;
-            self.host.leftovers.add(&self.this);
+        if !state.is_queued_for_flush && leader.is_some_and(Leader::needs_flush_request) {
+            state.is_queued_for_flush = true;
+            self.host.unflushed_partitions.add(&self.this);
         }
     }
 
@@ -456,7 +456,7 @@ impl LogListener for Partition {
         // different records now.
         let durable_end = open.log.lock().map_or(up_to, |log| log.durable_end());
         let effects = open.step(Event::Flushed { durable_end });
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
         state.waiters.wake_durable(durable_end);
     }
 

@@ -123,7 +123,7 @@ impl ReplicaManager {
     /// leader; without a leader it waits for the operator. Returns the same as [`Self::apply`].
     pub fn load(&self, image: &MetadataImage) -> bool {
         self.update_throttled_rates();
-        let has_deleted = self.delete_missed(image);
+        let has_deleted = self.apply_missed_deletions(image);
         let found: HashSet<TopicPartition> = self.host.log_manager.partitions().into_iter().collect();
         for topic in image.topics() {
             self.add(topic, Disposal::KeepAsStray);
@@ -146,7 +146,7 @@ impl ReplicaManager {
     }
 
     fn keep_as_stray(&self, stray: &TopicPartition) {
-        match self.host.log_manager.set_aside_stray(stray) {
+        match self.host.log_manager.quarantine_stray(stray) {
             Ok(()) => {
                 tracing::warn!(topic = %stray.topic, partition = stray.partition, "quarantined a stray log that belongs to no known topic");
             }
@@ -160,14 +160,14 @@ impl ReplicaManager {
     /// Deletes the logs of restorable topics that were deleted while this broker was down, or just before it
     /// was killed. These logs are not strays. If a topic has no log here at all, it is unknown whether it
     /// ever had one.
-    fn delete_missed(&self, image: &MetadataImage) -> bool {
+    fn apply_missed_deletions(&self, image: &MetadataImage) -> bool {
         let log_manager = &self.host.log_manager;
         let mut has_deleted = false;
         for topic in image.deleted_topics().map(|deleted| &deleted.topic) {
             self.seen_deletions.lock().insert(topic.id);
-            let (deleted, never_begun) = self.delete_logs(topic, |id| log_manager.has_log_of(id, topic.id));
+            let (deleted, never_created) = self.delete_logs(topic, |id| log_manager.has_log_of(id, topic.id));
             if deleted > 0 {
-                log_manager.never_begun(topic.id, never_begun);
+                log_manager.never_created(topic.id, never_created);
                 has_deleted = true;
             }
         }
@@ -259,14 +259,14 @@ impl ReplicaManager {
     }
 
     /// Requests a flush of written records that no client waited for.
-    pub fn flush_leftovers(&self) {
-        self.host.leftovers.take().iter().for_each(|partition| partition.flush_leftovers());
+    pub fn flush_unrequested(&self) {
+        self.host.unflushed_partitions.take().iter().for_each(|partition| partition.flush_unrequested());
     }
 
     /// Checks all partitions for lagging followers. Call this several times per `replica.lag.time.max.ms`.
-    pub fn look_for_lagging(&self, now: Millis) {
+    pub fn check_lagging_followers(&self, now: Millis) {
         for topic in self.topics() {
-            topic.partitions().iter().for_each(|partition| partition.look_for_lagging(now));
+            topic.partitions().iter().for_each(|partition| partition.check_lagging_followers(now));
         }
     }
 
@@ -280,11 +280,11 @@ impl ReplicaManager {
         for (partition, image) in existing.iter().zip(&image.partitions) {
             let is_lost = image.directory(me) == Some(Uuid::LOST_DIR);
             if is_lost && image.leader.is_some() && !image.isr.contains(&me) {
-                self.host.log_manager.begins_anew(partition.id());
+                self.host.log_manager.allow_empty_restart(partition.id());
             }
             self.host.log_manager.set_redundancy(partition.id(), redundancy(image, me));
             partition.follow(image);
-            if !image.replicas.contains(&self.host.node_id) && partition.give_up() {
+            if !image.replicas.contains(&self.host.node_id) && partition.release_log() {
                 gone.push(partition.id().clone());
             }
         }
@@ -301,7 +301,7 @@ impl ReplicaManager {
         }
         // Do this only after adding the partitions: the search for their files skips unknown ones.
         if !returning.is_empty() {
-            self.host.log_manager.comes_back(&returning, topic.id);
+            self.host.log_manager.schedule_restore(&returning, topic.id);
         }
         for partition in &gone {
             if disposal == Disposal::KeepAsStray {
@@ -343,9 +343,9 @@ impl ReplicaManager {
             return;
         }
         self.seen_deletions.lock().insert(topic.id);
-        let (_, never_begun) = self.delete_logs(image, |_| true);
-        if !never_begun.is_empty() {
-            self.host.log_manager.never_begun(topic.id, never_begun);
+        let (_, never_created) = self.delete_logs(image, |_| true);
+        if !never_created.is_empty() {
+            self.host.log_manager.never_created(topic.id, never_created);
         }
     }
 
@@ -357,7 +357,7 @@ impl ReplicaManager {
         is_its_own: impl Fn(&TopicPartition) -> bool,
     ) -> (usize, Vec<TopicPartition>) {
         let log_manager = &self.host.log_manager;
-        let (mut deleted, mut never_begun) = (0, Vec::new());
+        let (mut deleted, mut never_created) = (0, Vec::new());
         for (index, image) in (0i32..).zip(&topic.partitions) {
             let id = TopicPartition { topic: Arc::clone(&topic.name), partition: index };
             // With any other directory ID the partition did have a log: on a disk that was replaced, or one
@@ -366,10 +366,10 @@ impl ReplicaManager {
             if is_its_own(&id) && log_manager.delete_later(&id) {
                 deleted += 1;
             } else if image.directory(self.host.node_id).is_some_and(is_here) {
-                never_begun.push(id);
+                never_created.push(id);
             }
         }
-        (deleted, never_begun)
+        (deleted, never_created)
     }
 }
 

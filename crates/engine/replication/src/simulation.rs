@@ -12,12 +12,12 @@ use timebase::Monotonic;
 use crate::follower::{Epochs, high_watermark, truncation_offset};
 use crate::isr::FollowerFetch;
 use crate::leader::{Effect, Effects, Event, Leader, LeaderConfig, Leadership};
-use parts::{Broker, Chance, Log, Message, Metadata, Record, Role, offset};
+use parts::{Broker, Log, Message, Metadata, Record, Role, Xorshift, offset};
 
 const IDS: [BrokerId; 3] = [BrokerId(0), BrokerId(1), BrokerId(2)];
 
 struct World {
-    chance: Chance,
+    chance: Xorshift,
     brokers: Vec<Broker>,
     metadata: Metadata,
     /// Messages in flight, as (sender, recipient, message).
@@ -42,10 +42,10 @@ impl World {
             leader: None,
             high_watermark: Offset(0),
             incarnation: 1,
-            asked: 0,
+            requested: 0,
         };
         let mut world = Self {
-            chance: Chance(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1),
+            chance: Xorshift(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1),
             brokers: (0..3).map(broker).collect(),
             metadata: Metadata {
                 leader: None,
@@ -117,7 +117,7 @@ impl World {
             65..80 => self.flush(id),
             80..90 => self.tick(id),
             90..92 => self.crash(id),
-            92..96 => self.come_back(id),
+            92..96 => self.restart_broker(id),
             96..98 => self.send(CONTROLLER, id, self.image()),
             _ => self.repair(),
         }
@@ -146,14 +146,17 @@ impl World {
         }
         match message {
             Message::Fetch { .. } => self.fetched(from, to, &message),
-            Message::Answer { asked, epoch, records, high_watermark } => {
-                if self.brokers[to].asked == asked {
+            Message::Answer { requested, epoch, records, high_watermark } => {
+                if self.brokers[to].requested == requested {
                     self.answered(to, epoch, &records, high_watermark);
                 }
             }
-            Message::Diverging { asked, epoch, shared } => {
+            Message::Diverging { requested, epoch, shared } => {
                 let broker = &mut self.brokers[to];
-                if broker.asked == asked && broker.epoch == epoch && matches!(broker.role, Role::Follower) {
+                if broker.requested == requested
+                    && broker.epoch == epoch
+                    && matches!(broker.role, Role::Follower)
+                {
                     let end = truncation_offset(&broker.log, shared);
                     broker.log.cut(end.0 as usize);
                     broker.high_watermark = broker.high_watermark.min(end);
@@ -169,10 +172,10 @@ impl World {
                     return;
                 }
                 let effects = match agreed {
-                    Some((isr, partition_epoch)) => leader.isr_agreed(&isr, partition_epoch),
+                    Some((isr, partition_epoch)) => leader.isr_accepted(&isr, partition_epoch),
                     None => leader.isr_refused(),
                 };
-                self.carry_out(to, effects);
+                self.apply_effects(to, effects);
             }
             Message::Image { epoch, leader, isr, partition_epoch } => {
                 self.follow(to, epoch, leader, (&isr, partition_epoch));
@@ -200,7 +203,7 @@ impl World {
         if epoch == broker.epoch {
             if let Role::Leader(leader) = &mut broker.role {
                 let effects = leader.replicas_changed(IDS[id], (&IDS, isr, partition_epoch), now);
-                self.carry_out(id, effects);
+                self.apply_effects(id, effects);
             }
             return;
         }
@@ -236,26 +239,27 @@ impl World {
         self.next_value += 1;
         let log_end_offset = broker.log.log_end_offset();
         let effects = leader.step(Event::Appended { log_end_offset, bytes: 1, is_awaited: true });
-        self.carry_out(id, effects);
+        self.apply_effects(id, effects);
     }
 
     fn fetch(&mut self, id: usize) {
         let broker = &mut self.brokers[id];
         let (Role::Follower, Some(leader)) = (&broker.role, broker.leader) else { return };
-        broker.asked += 1;
+        broker.requested += 1;
         let fetch = Message::Fetch {
             epoch: broker.epoch,
             offset: broker.log.records.len(),
             last_epoch: broker.log.latest_epoch().unwrap_or(LeaderEpoch::NONE),
             durable: broker.log.durable,
             incarnation: broker.incarnation,
-            asked: broker.asked,
+            requested: broker.requested,
         };
         self.send(id, leader, fetch);
     }
 
     fn fetched(&mut self, from: usize, to: usize, message: &Message) {
-        let Message::Fetch { epoch, offset: end, last_epoch, durable, incarnation, asked } = *message else {
+        let Message::Fetch { epoch, offset: end, last_epoch, durable, incarnation, requested } = *message
+        else {
             return;
         };
         // Connections of an earlier incarnation are closed.
@@ -268,13 +272,17 @@ impl World {
         if last_epoch != LeaderEpoch::NONE {
             let (shared, shared_end) = broker.log.end_offset_for_epoch(last_epoch);
             if shared < last_epoch || shared_end < offset(end) {
-                self.send(to, from, Message::Diverging { asked, epoch, shared: (shared, shared_end) });
+                self.send(to, from, Message::Diverging { requested, epoch, shared: (shared, shared_end) });
                 return;
             }
         }
         if end > broker.log.records.len() {
             let leader_end = broker.log.log_end_offset();
-            self.send(to, from, Message::Diverging { asked, epoch, shared: (LeaderEpoch::NONE, leader_end) });
+            self.send(
+                to,
+                from,
+                Message::Diverging { requested, epoch, shared: (LeaderEpoch::NONE, leader_end) },
+            );
             return;
         }
         let effects = leader.step(Event::FollowerFetched(FollowerFetch {
@@ -287,13 +295,13 @@ impl World {
             now: Monotonic(self.now),
         }));
         let answer = Message::Answer {
-            asked,
+            requested,
             epoch,
             records: broker.log.records[end..].iter().take(3).copied().collect(),
             high_watermark: leader.high_watermark(),
         };
         self.send(to, from, answer);
-        self.carry_out(to, effects);
+        self.apply_effects(to, effects);
     }
 
     fn answered(&mut self, id: usize, epoch: LeaderEpoch, records: &[Record], of_leader: Offset) {
@@ -316,7 +324,7 @@ impl World {
         let durable_end = offset(broker.log.durable);
         if let Role::Leader(leader) = &mut broker.role {
             let effects = leader.step(Event::Flushed { durable_end });
-            self.carry_out(id, effects);
+            self.apply_effects(id, effects);
         }
     }
 
@@ -324,7 +332,7 @@ impl World {
         let now = Monotonic(self.now);
         if let Role::Leader(leader) = &mut self.brokers[id].role {
             let effects = leader.step(Event::Tick { now });
-            self.carry_out(id, effects);
+            self.apply_effects(id, effects);
             // Resend the proposal in case it was lost.
             self.propose(id);
         }
@@ -360,7 +368,7 @@ impl World {
         }
     }
 
-    fn come_back(&mut self, id: usize) {
+    fn restart_broker(&mut self, id: usize) {
         let broker = &mut self.brokers[id];
         if !matches!(broker.role, Role::Down) {
             return;
@@ -369,7 +377,7 @@ impl World {
         broker.epoch = LeaderEpoch(-1);
         broker.leader = None;
         broker.incarnation += 1;
-        broker.asked += 1;
+        broker.requested += 1;
         if self.metadata.leader.is_none_or(|leader| leader == id) {
             self.elect();
         } else {
@@ -412,7 +420,7 @@ impl World {
         }
     }
 
-    fn carry_out(&mut self, id: usize, effects: Effects) {
+    fn apply_effects(&mut self, id: usize, effects: Effects) {
         if effects.into_iter().any(|effect| effect == Effect::AlterIsr) {
             self.propose(id);
         }
@@ -456,12 +464,12 @@ fn run(flush_messages: i64, min_isr: usize) {
 }
 
 #[test]
-fn what_was_acknowledged_is_on_every_leader_when_power_cuts_take_what_is_not_fsynced() {
+fn acknowledged_records_survive_power_loss() {
     run(1, 2);
 }
 
 #[test]
-fn what_was_acknowledged_is_on_every_leader_when_processes_die() {
+fn acknowledged_records_survive_process_crashes() {
     run(i64::MAX, 2);
 }
 

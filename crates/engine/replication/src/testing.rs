@@ -11,7 +11,7 @@ use storage::sim_fs::SimFs;
 use timebase::Monotonic;
 
 use crate::partition::isr_changes::IsrChanges;
-use crate::partition::leftovers::Leftovers;
+use crate::partition::unflushed_partitions::UnflushedPartitions;
 use crate::partition::{Brokers, Host, TopicConfigs};
 use crate::throttle::{ReplicationThrottles, TopicThrottles};
 
@@ -71,7 +71,7 @@ pub(crate) fn host(log_manager: Arc<LogManager>, config: &LogConfig) -> Arc<Host
         configs: Arc::new(Cluster(config.clone())),
         brokers: Arc::new(Cluster(config.clone())),
         isr_changes: IsrChanges::default(),
-        leftovers: Leftovers::default(),
+        unflushed_partitions: UnflushedPartitions::default(),
         throttles: ReplicationThrottles::default(),
         lag_time_max_ms: 30_000,
         monotonic_clock: || Monotonic(0),

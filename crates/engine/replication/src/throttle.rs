@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn what_was_taken_is_paid_for_but_no_longer_than_a_window() {
+    async fn throttle_delay_is_capped_at_one_window() {
         let throttle = Throttle::default();
         throttle.record(1 << 30);
         assert_eq!(throttle.wait(), None, "there is no limit");

@@ -194,12 +194,12 @@ mod tests {
     }
 
     #[test]
-    fn the_text_is_kafkas() {
+    fn format_matches_kafka() {
         assert_eq!(super::format_offsets(&two()), "0\n2\norders 0 4711\norders 1 12\n");
     }
 
     #[test]
-    fn what_was_stored_is_loaded_again_even_after_a_crash() {
+    fn stored_checkpoint_survives_a_crash() {
         let fs = SimFs::new();
         let dir = Path::new("/data");
         fs.create_dir_all(dir).unwrap();
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_temporary_file_left_behind_is_no_obstacle() {
+    fn leftover_temporary_file_is_overwritten() {
         let fs = SimFs::new();
         fs.create_dir_all(Path::new("/data")).unwrap();
         fs.open(Path::new("/data/checkpoint.tmp"), Open::CreateNew).unwrap();
@@ -242,12 +242,12 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_file_says_nothing_and_is_no_damage() {
+    fn empty_file_has_no_entries() {
         assert!(parse_offsets(Path::new("/d/c"), "").unwrap().is_empty());
     }
 
     #[test]
-    fn damage_is_named_by_file_and_line() {
+    fn parse_errors_name_file_and_line() {
         let message = |text| parse_offsets(Path::new("/d/c"), text).unwrap_err().to_string();
         assert_eq!(message("1\n0\n"), "/d/c:1: unknown version `1`");
         assert_eq!(message("0\n"), "/d/c:2: expected the number of entries");

@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_epoch_displaces_what_contradicts_it() {
+    fn new_epoch_replaces_conflicting_entries() {
         let mut cache = cache(&[(1, 0), (3, 10), (7, 25)]);
         assert!(!cache.assign(LeaderEpoch(7), Offset(30)), "it goes on");
         assert!(cache.assign(LeaderEpoch(9), Offset(10)), "empty epochs go");
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_is_kafkas_and_is_read_back() {
+    fn format_matches_kafka_and_round_trips() {
         let cache = cache(&[(0, 0), (3, 4711)]);
         assert_eq!(cache.encode(), "0\n2\n0 0\n3 4711\n");
         let read = |text: &str| LeaderEpochCache::decode(Path::new("/p"), text);

@@ -66,6 +66,6 @@ impl StorageError {
     /// Returns whether the disk is full, which does not take a directory offline.
     #[must_use]
     pub fn is_full_disk(&self) -> bool {
-        self.fault() == Fault::NoRoom
+        self.fault() == Fault::NoSpace
     }
 }

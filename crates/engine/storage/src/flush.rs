@@ -36,7 +36,7 @@ use crate::wakeups;
 use settler::Settling;
 use sync_pool::SyncPool;
 
-/// One group commit, for callers that drive flushes manually (see [`Fs::flushes_by_hand`]).
+/// One group commit, for callers that drive flushes manually (see [`Fs::flushes_manually`]).
 pub struct FlushRound {
     shared: Arc<Shared>,
     handles: Handles,
@@ -103,7 +103,7 @@ impl Flusher {
         }
         queue.targets.push_back(target);
         drop(queue);
-        if self.shared.fs.flushes_by_hand() {
+        if self.shared.fs.flushes_manually() {
             return;
         }
         let shared = Arc::clone(&self.shared);
@@ -114,7 +114,7 @@ impl Flusher {
     /// Dequeues the waiting logs and collects their flush handles. Returns `None` if no log is waiting.
     #[must_use]
     pub fn begin_round(&self) -> Option<FlushRound> {
-        self.shared.settle_by_hand();
+        self.shared.settle_manually();
         let handles = with_handles(&self.shared.take_queue());
         let round = FlushRound { shared: Arc::clone(&self.shared), handles, synced: Ok(Written::default()) };
         (!round.handles.is_empty()).then_some(round)
@@ -177,7 +177,7 @@ impl Flusher {
     /// Starts the flush thread if requests are queued and an earlier attempt to spawn it failed. Call this
     /// periodically.
     pub(crate) fn resume(&self) {
-        if !self.shared.fs.flushes_by_hand() && !self.shared.queue.lock().targets.is_empty() {
+        if !self.shared.fs.flushes_manually() && !self.shared.queue.lock().targets.is_empty() {
             self.start();
         }
     }
@@ -279,7 +279,7 @@ impl Shared {
         // The following callbacks may block on disk I/O.
         let own = || written.not_journaled(handles);
         own().for_each(|(target, handle)| target.flushed(handle.up_to));
-        let refused = own().filter(|(_, handle)| handle.tail.as_ref().is_some_and(Tail::is_little));
+        let refused = own().filter(|(_, handle)| handle.tail.as_ref().is_some_and(Tail::is_worth_journaling));
         refused.for_each(|(target, _)| target.prepare_space());
         let copied = journaled().filter_map(|(target, handle)| Some((target, handle.tail.as_ref()?.len)));
         copied.filter(|(_, len)| *len > 0).for_each(|(target, len)| target.begin_write_back(len));
@@ -305,7 +305,7 @@ impl Shared {
             .map(Arc::clone)
             .collect();
         let count = files.len() as u64;
-        if self.fs.flushes_by_hand() {
+        if self.fs.flushes_manually() {
             files.iter().try_for_each(|file| file.sync_data())?;
         } else {
             self.pool.sync(files)?;

@@ -114,7 +114,7 @@ pub trait Fs: Send + Sync + Debug {
     /// Returns whether flushes are driven by calls to [`crate::flush::Flusher::begin_round`] instead of a
     /// thread. A simulation is single-threaded and controls which events interleave with the steps of a
     /// flush.
-    fn flushes_by_hand(&self) -> bool {
+    fn flushes_manually(&self) -> bool {
         false
     }
     /// Returns the cache of open files.
@@ -123,7 +123,7 @@ pub trait Fs: Send + Sync + Debug {
     ///
     /// # Errors
     /// The disk is full or read-only. Any remaining space is reserved for operations that free space.
-    fn check_takes_records(&self) -> io::Result<()> {
+    fn check_accepts_records(&self) -> io::Result<()> {
         Ok(())
     }
     /// Returns how many bytes a log directory reserves for use when the disk is full, or 0 for none.

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use model::Offset;
 
 use crate::fs::mapped_reads::inspect;
-use crate::fs::serving::read_elsewhere;
+use crate::fs::serving::run_blocking_read;
 use crate::fs::{File, FileSlot};
 use crate::location::LogLocation;
 
@@ -76,7 +76,7 @@ impl<E: Entry> IndexFile<E> {
             return Ok(stored);
         }
         let path = self.location.path(self.base_offset, E::SUFFIX);
-        let bytes = match read_elsewhere(|| self.location.fs.file_len(&path)) {
+        let bytes = match run_blocking_read(|| self.location.fs.file_len(&path)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
             len => len?,
         };

@@ -34,7 +34,7 @@ use crate::fs::{File, Fs, Open};
 use blocks::{BLOCK_BYTES, BlockWriter};
 use frame::FrameWriter;
 pub(crate) use frame::JournaledTail;
-pub(crate) use left::{LeftBehind, load, remove};
+pub(crate) use left::{RecoveredTails, load, remove};
 
 /// Kafka ignores unknown files in a log directory. The names avoid the suffix `-0`, which would look like a
 /// partition.
@@ -65,7 +65,7 @@ const _: () = assert!(FRAME_BYTES_MAX as u64 <= FILE_BYTES_MAX / 2);
 
 impl Tail {
     /// Returns whether copying the tail into the journal is cheaper than syncing its log.
-    pub(crate) fn is_little(&self) -> bool {
+    pub(crate) fn is_worth_journaling(&self) -> bool {
         let max = if self.last_batch_len <= SMALL_BATCH_BYTES_MAX {
             TAIL_OF_SMALL_BATCHES_MAX
         } else if self.last_batch_len <= TAIL_BYTES_MAX {
@@ -156,7 +156,7 @@ impl Journal {
         }
         let (mut tails, mut tails_len) = (Vec::new(), 0);
         for (index, (_, handle)) in targets.iter().enumerate() {
-            let Some(tail) = handle.tail.as_ref().filter(|tail| tail.is_little()) else { continue };
+            let Some(tail) = handle.tail.as_ref().filter(|tail| tail.is_worth_journaling()) else { continue };
             if tail.len == 0 {
                 written.journaled.insert(index);
             } else if tails_len + frame::encoded_len(tail) <= FRAME_BYTES_MAX {
@@ -237,20 +237,20 @@ impl Journal {
 
     /// Returns the current file, preallocated up to `end`.
     fn prepare(&mut self, end: u64) -> io::Result<Arc<dyn File>> {
-        let (place, name) = (&mut self.files[self.current], FILE_NAMES[self.current]);
-        let file = match &place.file {
+        let (journal_file, name) = (&mut self.files[self.current], FILE_NAMES[self.current]);
+        let file = match &journal_file.file {
             Some(file) => Arc::clone(file),
             None => {
                 let file = self.fs.open(&self.dir.join(name), Open::CreateNew)?;
                 self.fs.sync_dir(&self.dir)?;
                 file.bypass_page_cache();
-                place.file.insert(file).clone()
+                journal_file.file.insert(file).clone()
             }
         };
-        if place.prepared < end {
+        if journal_file.prepared < end {
             let to = end.next_multiple_of(STEP_BYTES);
-            file.allocate_zeroed(place.prepared, to)?;
-            place.prepared = to;
+            file.allocate_zeroed(journal_file.prepared, to)?;
+            journal_file.prepared = to;
         }
         Ok(file)
     }
@@ -299,11 +299,11 @@ mod tests {
             len,
             last_batch_len,
         };
-        assert!(tail(20 << 10, 20 << 10).is_little());
-        assert!(tail(300 << 10, 1 << 10).is_little());
-        assert!(tail(5 * (16 << 10), 16 << 10).is_little());
-        assert!(!tail(300 << 10, 16 << 10).is_little());
-        assert!(!tail(64 << 10, 64 << 10).is_little());
-        assert!(!tail(16 << 20, 1 << 10).is_little());
+        assert!(tail(20 << 10, 20 << 10).is_worth_journaling());
+        assert!(tail(300 << 10, 1 << 10).is_worth_journaling());
+        assert!(tail(5 * (16 << 10), 16 << 10).is_worth_journaling());
+        assert!(!tail(300 << 10, 16 << 10).is_worth_journaling());
+        assert!(!tail(64 << 10, 64 << 10).is_worth_journaling());
+        assert!(!tail(16 << 20, 1 << 10).is_worth_journaling());
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use model::Offset;
 
-use crate::fs::serving::{elsewhere, read_elsewhere};
+use crate::fs::serving::{run_blocking, run_blocking_read};
 use crate::fs::{File, FileSlot, Fs, Open, remove_if_exists};
 
 pub(crate) const LOG_SUFFIX: &str = ".log";
@@ -33,23 +33,23 @@ pub(crate) struct LogLocation {
     /// Appended after the file type's suffix. Empty except for compaction output.
     stage: &'static str,
     /// This is the future log of a move between directories, so the original log has all of its records.
-    pub(crate) is_of_copy: bool,
+    pub(crate) is_future: bool,
 }
 
 impl LogLocation {
     pub(crate) fn new(fs: Arc<dyn Fs>, dir: PathBuf) -> Self {
-        Self { fs, dir, stage: "", is_of_copy: false }
+        Self { fs, dir, stage: "", is_future: false }
     }
 
     /// Creates the location of a future log.
     pub(crate) fn of_copy(fs: Arc<dyn Fs>, dir: PathBuf) -> Self {
-        Self { is_of_copy: true, ..Self::new(fs, dir) }
+        Self { is_future: true, ..Self::new(fs, dir) }
     }
 
     /// Returns the same directory with `stage` as the extra suffix.
     pub(crate) fn staged(&self, stage: &'static str) -> Arc<Self> {
-        let Self { fs, dir, is_of_copy, .. } = self;
-        Arc::new(Self { fs: Arc::clone(fs), dir: dir.clone(), stage, is_of_copy: *is_of_copy })
+        let Self { fs, dir, is_future, .. } = self;
+        Arc::new(Self { fs: Arc::clone(fs), dir: dir.clone(), stage, is_future: *is_future })
     }
 
     pub(crate) fn path(&self, offset: Offset, suffix: &str) -> PathBuf {
@@ -59,7 +59,7 @@ impl LogLocation {
     /// Returns the file of `slot`, opening it if necessary.
     pub(crate) fn open(&self, slot: &FileSlot, offset: Offset, suffix: &str) -> io::Result<Arc<dyn File>> {
         let open = || self.fs.open(&self.path(offset, suffix), Open::Write);
-        self.fs.file_cache().get(slot, || read_elsewhere(open))
+        self.fs.file_cache().get(slot, || run_blocking_read(open))
     }
 
     /// Like `open`, but creates the file if it does not exist.
@@ -69,7 +69,7 @@ impl LogLocation {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => self.fs.open(&path, Open::Write),
             opened => opened,
         };
-        self.fs.file_cache().get(slot, || elsewhere(create))
+        self.fs.file_cache().get(slot, || run_blocking(create))
     }
 
     /// Removes the file if it exists.

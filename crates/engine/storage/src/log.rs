@@ -58,7 +58,7 @@ pub(crate) use cleaning::{
     Changed as CleaningChanged, CleaningPlan, LastOfProducer, SealedFile, SegmentShape,
 };
 pub use copies::{CopiedBatches, InvalidCopy};
-pub use retention::{Expired, PutAside};
+pub use retention::{Expired, PendingDeletion};
 use stored::Stored;
 use tiered::Tiered;
 pub use tiered::{SegmentToCopy, TieredStart};
@@ -335,7 +335,7 @@ impl Log {
     ///
     /// # Errors
     /// The producer state could not be written to disk. It is still correct in memory.
-    pub(crate) fn succeed(&mut self, before: Self) -> Result<(), StorageError> {
+    pub(crate) fn inherit_from(&mut self, before: Self) -> Result<(), StorageError> {
         self.log_start_offset = self.log_start_offset.max(before.log_start_offset).min(self.log_end_offset);
         (self.epochs, self.producers, self.tiered) = (before.epochs, before.producers, before.tiered);
         if let Some(stored) = &mut self.stored {

@@ -53,11 +53,11 @@ pub(crate) use log_dir::IDENTITY;
 pub use log_dir::{CLEAN_SHUTDOWN, LOCK_FILE, LogDir, RESTORED, is_of_kafka};
 pub use managed_log::{LogGone, LogListener, ManagedLog};
 use old_files::OldFiles;
-use retention::ClosedLook;
+use retention::ClosedLogScan;
 pub use retention::RetentionPass;
 pub use short_logs::Redundancy;
 pub use stopped_dir::{StoppedDir, StoppedDirError};
-use undeleted::Kept;
+use undeleted::RestorableTopics;
 use unreadable::Unreadable;
 
 /// The log directories, and the identity that they must have or are formatted with.
@@ -88,20 +88,20 @@ pub trait Random: std::fmt::Debug {
 #[derive(Debug, thiserror::Error)]
 pub enum LogManagerError {
     #[error("log directory {} is locked by another process (lock file: {})", dir.display(), dir.join(LOCK_FILE).display())]
-    Held { dir: PathBuf },
+    AlreadyLocked { dir: PathBuf },
     #[error(
         "log directory {} was written by Apache Kafka, and its metadata log (__cluster_metadata-0) cannot be taken over: {reason}. Nothing was changed",
         dir.display()
     )]
     OfKafka { dir: PathBuf, reason: String },
     #[error("{}: {key} is `{found}`, expected `{expected}`", path.display())]
-    Foreign { path: PathBuf, key: &'static str, found: String, expected: String },
+    IdentityMismatch { path: PathBuf, key: &'static str, found: String, expected: String },
     #[error("log directory {} is offline", dir.display())]
     Offline { dir: PathBuf },
     #[error("no log directory is online")]
     NoneOnline,
     #[error("found two directories for one partition: {} and {}; move the older one out of the log directories", first.display(), second.display())]
-    Twice { first: PathBuf, second: PathBuf },
+    DuplicatePartition { first: PathBuf, second: PathBuf },
     #[error("{} is not a topic partition of this broker", path.display())]
     Unknown { path: PathBuf },
     #[error("{}: {source}", path.display())]
@@ -128,25 +128,25 @@ pub struct LogManager {
     dirs: Vec<Arc<LogDir>>,
     metadata_dir: Option<Arc<LogDir>>,
     logs: Mutex<HashMap<TopicPartition, Arc<Entry>>>,
-    /// Logs opened since the last call to `take_placed`.
-    placed: Mutex<Vec<Placed>>,
+    /// Logs opened since the last call to `take_placements`.
+    placed: Mutex<Vec<LogPlacement>>,
     /// The future logs of partitions that are moving to another directory.
     futures: Mutex<HashMap<TopicPartition, Arc<FutureLog>>>,
     /// The requested directories of logs that do not exist yet.
-    wished: Mutex<HashMap<TopicPartition, Arc<LogDir>>>,
+    preferred_dirs: Mutex<HashMap<TopicPartition, Arc<LogDir>>>,
     /// Deleted logs whose directories have not been renamed yet.
     deletions: Deletions,
     /// Directories with the suffix `-delete` that still exist.
     deleted: Mutex<Vec<PathBuf>>,
     /// Deleted topics that can still be restored, whose directories are therefore kept.
-    kept: Mutex<Kept>,
+    kept: Mutex<RestorableTopics>,
     unreadable: Unreadable,
     /// Logs that are served although they have lost records.
     missing: Mutex<BTreeMap<TopicPartition, MissingRecords>>,
     /// Files with the suffix `.deleted`.
     old_files: OldFiles,
     /// Serializes calls to `note_in_checkpoints`.
-    noting: Mutex<()>,
+    checkpoint_update_lock: Mutex<()>,
     /// Whether any log had `flush.ms` set during the last `write_checkpoints`.
     has_flush_times: AtomicBool,
     /// Set at shutdown, so that pending recoveries are skipped.
@@ -155,7 +155,7 @@ pub struct LogManager {
 
 /// The log directory that holds a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Placed {
+pub struct LogPlacement {
     pub partition: TopicPartition,
     pub topic_id: Uuid,
     /// The ID of the log directory, or [`Uuid::LOST_DIR`] if the log cannot be opened.
@@ -168,7 +168,7 @@ struct Entry {
     dir: Arc<LogDir>,
     state: Mutex<State>,
     /// The result of the last retention scan of the log's files, while the log is not open.
-    look: Mutex<Option<ClosedLook>>,
+    retention_scan: Mutex<Option<ClosedLogScan>>,
     redundancy: Mutex<Redundancy>,
 }
 
@@ -189,7 +189,7 @@ impl LogManager {
     /// aborts startup.
     ///
     /// # Errors
-    /// `Held`, `Foreign`, `Twice`, `OfKafka`, a malformed `meta.properties`, or `NoneOnline`.
+    /// `AlreadyLocked`, `IdentityMismatch`, `DuplicatePartition`, `OfKafka`, a malformed `meta.properties`, or `NoneOnline`.
     pub fn open(fs: Arc<dyn Fs>, options: LogManagerOptions<'_>) -> Result<Self, LogManagerError> {
         let disk = Arc::clone(&fs);
         let refuse = &mut |dir: &Path| match is_of_kafka(&*disk, dir) {
@@ -227,14 +227,14 @@ impl LogManager {
                     dir.add_log();
                     if let Some(other) = logs.insert(partition, Arc::new(entry)) {
                         let (first, second) = (other.dir.path().join(name), dir.path().join(name));
-                        return Err(LogManagerError::Twice { first, second });
+                        return Err(LogManagerError::DuplicatePartition { first, second });
                     }
                 }
             }
         }
         let (logs, deleted) = (Mutex::new(logs), Mutex::new(deleted));
         let (placed, is_closing) = (Mutex::default(), AtomicBool::new(false));
-        let (futures, wished) = (Mutex::default(), Mutex::default());
+        let (futures, preferred_dirs) = (Mutex::default(), Mutex::default());
         let (old_files, has_flush_times) = (OldFiles::default(), AtomicBool::new(false));
         let manager = Self {
             fs,
@@ -244,14 +244,14 @@ impl LogManager {
             logs,
             placed,
             futures,
-            wished,
+            preferred_dirs,
             deletions: Deletions::default(),
             deleted,
             kept: Mutex::default(),
             unreadable: Unreadable::default(),
             missing: Mutex::default(),
             old_files,
-            noting: Mutex::default(),
+            checkpoint_update_lock: Mutex::default(),
             has_flush_times,
             is_closing,
         };
@@ -292,7 +292,7 @@ impl LogManager {
 
     /// Returns the logs opened since the last call.
     #[must_use]
-    pub fn take_placed(&self) -> Vec<Placed> {
+    pub fn take_placements(&self) -> Vec<LogPlacement> {
         std::mem::take(&mut *self.placed.lock())
     }
 
@@ -335,7 +335,7 @@ impl LogManager {
         self.remove_deleted();
         self.remove_old_files(Monotonic(i64::MAX));
         let refusing = self.dirs.iter().chain(&self.metadata_dir).filter(|dir| dir.refuses_records());
-        refusing.filter(|dir| !dir.is_offline()).for_each(|dir| dir.restore_room());
+        refusing.filter(|dir| !dir.is_offline()).for_each(|dir| dir.refill_reserve());
     }
 
     /// Removes the files of deleted logs, except those kept for restoring, and returns the number of logs
@@ -394,7 +394,7 @@ impl LogManager {
     /// # Errors
     /// The disk error. A disk failure takes the directory offline.
     pub fn note_in_checkpoints(&self, log: &Arc<ManagedLog>) -> Result<(), StorageError> {
-        let _noting = self.noting.lock();
+        let _noting = self.checkpoint_update_lock.lock();
         if log.lock().is_ok_and(|log| log.is_checkpointed()) {
             return Ok(());
         }
@@ -475,7 +475,7 @@ impl LogManager {
 
 impl Entry {
     fn new(dir: Arc<LogDir>, state: State) -> Self {
-        Self { dir, state: Mutex::new(state), look: Mutex::new(None), redundancy: Mutex::default() }
+        Self { dir, state: Mutex::new(state), retention_scan: Mutex::new(None), redundancy: Mutex::default() }
     }
 }
 

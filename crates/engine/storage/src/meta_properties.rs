@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_stored_is_loaded_again() {
+    fn stored_properties_round_trip() {
         let fs = SimFs::new();
         fs.create_dir_all(Path::new("/data")).unwrap();
         let path = Path::new("/data").join(META_PROPERTIES);
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_named_by_file_and_line() {
+    fn parse_errors_name_file_and_line() {
         assert_eq!(parse("").unwrap_err(), "/d/m:0: `version` is missing");
         assert_eq!(parse("#\nversion=2\n").unwrap_err(), "/d/m:2: unknown version `2`");
         assert_eq!(parse("version=1\nnode.id=one\n").unwrap_err(), "/d/m:2: `one` is not a node id");

@@ -48,7 +48,7 @@ fn copy_file(fs: &dyn Fs, from: &Path, to: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// The directory may still exist, with its topic ID.
-pub(crate) fn take_away(fs: &dyn Fs, from: &Path, to: &Path) -> io::Result<bool> {
+pub(crate) fn rename_or_remove(fs: &dyn Fs, from: &Path, to: &Path) -> io::Result<bool> {
     match fs.rename(from, to) {
         Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
             remove_log_dir(fs, from).map(|()| false)
@@ -72,7 +72,7 @@ mod tests {
     use std::io::IoSlice;
     use std::path::Path;
 
-    use super::{rename_dir, take_away};
+    use super::{rename_dir, rename_or_remove};
     use crate::fs::{Fs, Open};
     use crate::sim_fs::SimFs;
 
@@ -112,11 +112,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_to_go_and_cannot_be_renamed_goes_at_once_and_its_id_last() {
+    fn unrenamable_directory_is_removed_at_once_and_its_topic_id_last() {
         for failing in 0..5 {
             let fs = disk();
             fs.fail_operation(failing, platform::Errno::IO);
-            let taken = take_away(&fs, Path::new("/a/t-0"), Path::new("/a/t-0-delete"));
+            let taken = rename_or_remove(&fs, Path::new("/a/t-0"), Path::new("/a/t-0-delete"));
             let is_there = fs.exists(Path::new("/a/t-0/1.log"));
             assert!(!is_there || fs.exists(Path::new("/a/t-0/partition.metadata")));
             assert!(taken.is_err() || !fs.exists(Path::new("/a/t-0")));

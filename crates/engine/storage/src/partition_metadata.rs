@@ -22,7 +22,7 @@ pub const PARTITION_METADATA: &str = "partition.metadata";
 /// The file cannot be read or is not in Kafka's format. The error names the file and the line.
 pub fn load_topic_id(fs: &dyn Fs, path: &Path) -> Result<Option<Uuid>, TextFileError> {
     // A crash or a full disk during log creation can leave an empty or partial file.
-    let text = load_text(fs, path)?.filter(|text| !is_cut(text.trim_matches('\0')));
+    let text = load_text(fs, path)?.filter(|text| !is_truncated(text.trim_matches('\0')));
     text.map(|text| parse(path, &text)).transpose()
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn encode_topic_id(topic_id: Uuid) -> String {
 }
 
 /// Returns whether the text is a truncated prefix of a valid file.
-fn is_cut(text: &str) -> bool {
+fn is_truncated(text: &str) -> bool {
     let whole = encode_topic_id(Uuid::ZERO);
     let before_id = whole.split_at(whole.len() - Uuid::ZERO.to_string().len()).0;
     text.len() < whole.len() && (before_id.starts_with(text) || text.starts_with(before_id))
@@ -80,7 +80,7 @@ mod tests {
     use crate::sim_fs::SimFs;
 
     #[test]
-    fn the_text_is_kafkas_and_is_read_back() {
+    fn format_matches_kafka_and_round_trips() {
         let fs = SimFs::new();
         let dir = Path::new("/data/orders-0");
         fs.create_dir_all(dir).unwrap();
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_named_by_file_and_line() {
+    fn parse_errors_name_file_and_line() {
         let message = |text| parse(Path::new("/d/p"), text).unwrap_err().to_string();
         assert_eq!(message(""), "/d/p:1: expected `version: …`");
         assert_eq!(message("version: 1\n"), "/d/p:1: unknown version `1`");

@@ -320,7 +320,7 @@ impl ProducerState {
 
     /// Copies the decided but still unstable transactions, which snapshots omit, from an earlier state of the
     /// same log. The log now ends at `end`.
-    pub(crate) fn keep_decided_of(&mut self, earlier: &Self, end: Offset) {
+    pub(crate) fn inherit_decided_transactions(&mut self, earlier: &Self, end: Offset) {
         let kept = earlier.decided_transactions.iter().filter(|(_, marker)| **marker < end);
         self.decided_transactions.extend(kept);
     }

@@ -17,7 +17,7 @@
 //! A copy of a running node mixes files of different ages, so neither its recovery point nor its indexes are trusted: see [`Origin`].
 //! A log that ends before its recovery point is recovered in the same way, and the report says what is missing (`short.rs`).
 //!
-//! Data that recovery removes from the log is quarantined next to it; see `set_aside.rs`.
+//! Data that recovery removes from the log is quarantined next to it; see `quarantine.rs`.
 
 mod beginning;
 mod check;
@@ -25,8 +25,8 @@ mod epochs;
 mod files;
 mod finish;
 mod producers;
+mod quarantine;
 mod scan;
-mod set_aside;
 mod short;
 
 use std::sync::Arc;
@@ -41,7 +41,7 @@ use crate::gaps::Gaps;
 use crate::location::LogLocation;
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
-use beginning::{has_inode_marker, lost_its_beginning, remove_all, remove_deleted};
+use beginning::{has_inode_marker, lost_first_segment, remove_all, remove_deleted};
 use epochs::{epochs_of_batches, load_epochs};
 use files::Files;
 pub use short::MissingRecords;
@@ -168,7 +168,7 @@ fn recover(
         if trust == Trust::Written && !has_inode_marker(&segments, hint)? { Trust::Flushed } else { trust };
     // A power loss may drop the directory entries of all segments and leave the producer snapshots.
     let lost_all = segments.is_empty() && !files.snapshots.is_empty();
-    if lost_all || trust == Trust::Flushed && origin == Origin::Own && lost_its_beginning(&segments, hint) {
+    if lost_all || trust == Trust::Flushed && origin == Origin::Own && lost_first_segment(&segments, hint) {
         remove_all(location, &mut segments, &files, "the preceding records were never flushed and are lost")?;
     }
     let Some(first) = segments.first() else { return Ok(Loaded::empty(hint, RecoveryReport::default())) };

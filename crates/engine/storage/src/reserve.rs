@@ -29,7 +29,7 @@ use parking_lot::Mutex;
 use platform::Errno;
 
 use crate::fault::Fault;
-use crate::fs::serving::elsewhere;
+use crate::fs::serving::run_blocking;
 use crate::fs::{File, Fs, Open};
 pub(crate) use reserved_fs::ReservedFs;
 
@@ -134,7 +134,7 @@ impl Reserve {
                     tracing::info!(%log_dir, "disk space is available; accepting records again");
                 }
             }
-            Err(Fault::NoRoom) => self.refuse(Fault::NoRoom),
+            Err(Fault::NoSpace) => self.refuse(Fault::NoSpace),
             Err(Fault::ReadOnly) => {
                 self.refuse(Fault::ReadOnly);
                 // A file system that was stopped by corruption is read-only too. A sync reveals that case.
@@ -183,17 +183,17 @@ impl Reserve {
 
     /// Handles a write that failed with `fault`. Returns true if space was released.
     fn help(&self, fault: Fault, user: User) -> bool {
-        if !matches!(fault, Fault::NoRoom | Fault::ReadOnly) {
+        if !matches!(fault, Fault::NoSpace | Fault::ReadOnly) {
             return false;
         }
         self.refuse(fault);
         let user = user.max(SHARE.get());
         // This truncates files and waits for locks, which a serving thread must not do.
-        fault == Fault::NoRoom && elsewhere(|| self.give_up_a_piece(user))
+        fault == Fault::NoSpace && run_blocking(|| self.release_piece(user))
     }
 
     /// Shrinks the reserve by one piece, unless the rest is off limits to `user`.
-    fn give_up_a_piece(&self, user: User) -> bool {
+    fn release_piece(&self, user: User) -> bool {
         let mut slot = self.file.lock();
         let len = self.len.load(Ordering::Relaxed);
         let kept = match user {

@@ -10,7 +10,7 @@
 use model::Millis;
 
 /// A forward jump that lasts this long is accepted.
-const BELIEVED_AFTER_MS: i64 = 60 * 60 * 1000;
+const ACCEPTED_AFTER_MS: i64 = 60 * 60 * 1000;
 /// The most that a slewed clock may gain between two readings.
 const TOLERANCE_MS: i64 = 60 * 1000;
 
@@ -18,8 +18,8 @@ const TOLERANCE_MS: i64 = 60 * 1000;
 #[derive(Debug, Default)]
 pub struct RetentionClock {
     /// The accepted wall-clock time at the monotonic clock's zero.
-    believed: Option<i64>,
-    /// During a forward jump, the unaccepted value of `believed` and the monotonic time at which it was first
+    accepted: Option<i64>,
+    /// During a forward jump, the unaccepted value of `accepted` and the monotonic time at which it was first
     /// seen.
     ahead: Option<(i64, Millis)>,
 }
@@ -29,21 +29,21 @@ impl RetentionClock {
     /// clock that is never set and keeps running during suspend.
     pub fn now(&mut self, wall: Millis, monotonic: Millis) -> Millis {
         let zero = wall.0.saturating_sub(monotonic.0);
-        let believed = *self.believed.get_or_insert(zero);
-        if zero <= believed.saturating_add(TOLERANCE_MS) {
-            (self.believed, self.ahead) = (Some(zero), None);
+        let accepted = *self.accepted.get_or_insert(zero);
+        if zero <= accepted.saturating_add(TOLERANCE_MS) {
+            (self.accepted, self.ahead) = (Some(zero), None);
             return wall;
         }
         let since = match self.ahead {
             Some((at, since)) if at.abs_diff(zero) <= TOLERANCE_MS.unsigned_abs() => since,
             _ => monotonic,
         };
-        if monotonic.0.saturating_sub(since.0) >= BELIEVED_AFTER_MS {
-            (self.believed, self.ahead) = (Some(zero), None);
+        if monotonic.0.saturating_sub(since.0) >= ACCEPTED_AFTER_MS {
+            (self.accepted, self.ahead) = (Some(zero), None);
             return wall;
         }
         self.ahead = Some((zero, since));
-        Millis(believed.saturating_add(monotonic.0))
+        Millis(accepted.saturating_add(monotonic.0))
     }
 
     /// Returns whether the wall clock has jumped ahead and the jump is not accepted yet.
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_step_that_is_taken_back_never_counted() {
+    fn reverted_clock_step_is_ignored() {
         let mut clock = RetentionClock::default();
         now(&mut clock, 1000 * HOUR, 0);
         assert_eq!(now(&mut clock, 1000 * HOUR + YEAR, 1), 1000 * HOUR + 1);

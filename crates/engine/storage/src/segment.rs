@@ -380,7 +380,7 @@ impl Segment {
 
     /// Renames the files for deletion, the log file first, so that startup does not load them. Returns their
     /// new paths. Existing slices stay readable.
-    pub(crate) fn put_aside(&self) -> Result<Vec<PathBuf>, StorageError> {
+    pub(crate) fn rename_for_deletion(&self) -> Result<Vec<PathBuf>, StorageError> {
         let mut renamed = Vec::with_capacity(4);
         for suffix in SEGMENT_SUFFIXES {
             let (from, to) = (

@@ -17,7 +17,7 @@ use model::Millis;
 use parking_lot::Mutex;
 use platform::Errno;
 
-use crate::fs::serving::{read_elsewhere, refuse};
+use crate::fs::serving::{refuse, run_blocking_read};
 use crate::fs::{File, FileCache, Fs, Open, Viewed};
 pub use sim_disk::Counts;
 use sim_disk::{Fault, NodeId, Operation, SimDisk};
@@ -117,8 +117,8 @@ impl SimFs {
 
     /// Sets whether the test drives flushes manually, also in crash images. By default the flusher threads
     /// do.
-    pub fn set_flushes_by_hand(&self, by_hand: bool) {
-        self.disk.lock().flushes_by_hand = by_hand;
+    pub fn set_flushes_manually(&self, by_hand: bool) {
+        self.disk.lock().flushes_manually = by_hand;
     }
 
     /// See [`File::large_page_bytes`]. Enabled by default.
@@ -245,8 +245,8 @@ impl Fs for SimFs {
         Ok(disk.file(disk.lookup(path)?)?.modified)
     }
 
-    fn flushes_by_hand(&self) -> bool {
-        self.disk.lock().flushes_by_hand
+    fn flushes_manually(&self) -> bool {
+        self.disk.lock().flushes_manually
     }
 
     fn file_cache(&self) -> &FileCache {
@@ -308,7 +308,7 @@ impl File for SimFile {
 
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         let is_cold = self.fs.disk.lock().is_cold;
-        if is_cold { read_elsewhere(|| self.read(buffer, at)) } else { self.read(buffer, at) }
+        if is_cold { run_blocking_read(|| self.read(buffer, at)) } else { self.read(buffer, at) }
     }
 
     fn len(&self) -> io::Result<u64> {

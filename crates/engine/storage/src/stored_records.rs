@@ -8,7 +8,7 @@ use model::compression::{Compression, CompressionError, DECOMPRESSED_BYTES_MAX, 
 use model::record::Records;
 use parking_lot::Mutex;
 
-use crate::fs::serving::elsewhere;
+use crate::fs::serving::run_blocking;
 
 /// Batches that decompress to at most this size skip the lock.
 const SMALL_BYTES_MAX: usize = 1 << 20;
@@ -32,7 +32,7 @@ pub fn with_records<T>(
     let mut plain = Vec::new();
     match decompress(codec, stored, SMALL_BYTES_MAX, &mut plain) {
         Ok(()) => visit(Records::new(&plain, header.records_count)),
-        Err(CompressionError::TooLarge { .. }) => elsewhere(|| {
+        Err(CompressionError::TooLarge { .. }) => run_blocking(|| {
             let _turn = LARGE_BATCH_TURN.lock();
             // Declared after the guard, so that it is freed before the lock is released.
             let mut plain = plain;

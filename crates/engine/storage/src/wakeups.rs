@@ -9,7 +9,7 @@ type Wakeup = Box<dyn FnOnce()>;
 
 thread_local! {
     /// `Some` inside [`together`]. Its length is bounded by the work done there.
-    static HELD_BACK: RefCell<Option<Vec<Wakeup>>> = const { RefCell::new(None) };
+    static DEFERRED: RefCell<Option<Vec<Wakeup>>> = const { RefCell::new(None) };
 }
 
 /// Runs `work` and defers its wake-ups until it ends or is about to block on disk I/O. In nested calls, the
@@ -21,8 +21,8 @@ pub fn together<T>(work: impl FnOnce() -> T) -> T {
             wake_now();
         }
     }
-    let _end = HELD_BACK.with_borrow(Option::is_none).then(|| {
-        HELD_BACK.set(Some(Vec::new()));
+    let _end = DEFERRED.with_borrow(Option::is_none).then(|| {
+        DEFERRED.set(Some(Vec::new()));
         End
     });
     work()
@@ -31,10 +31,10 @@ pub fn together<T>(work: impl FnOnce() -> T) -> T {
 /// Calls `wakeup` immediately, or at the end of [`together`]. It must not block, and may run when the
 /// condition that it signals no longer holds.
 pub fn wake(wakeup: impl FnOnce() + 'static) {
-    match HELD_BACK.take() {
+    match DEFERRED.take() {
         Some(mut wakeups) => {
             wakeups.push(Box::new(wakeup));
-            HELD_BACK.set(Some(wakeups));
+            DEFERRED.set(Some(wakeups));
         }
         None => wakeup(),
     }
@@ -42,7 +42,7 @@ pub fn wake(wakeup: impl FnOnce() + 'static) {
 
 /// Delivers the deferred wake-ups and stops deferring.
 pub(crate) fn wake_now() {
-    HELD_BACK.take().into_iter().flatten().for_each(|wakeup| wakeup());
+    DEFERRED.take().into_iter().flatten().for_each(|wakeup| wakeup());
 }
 
 #[cfg(test)]
@@ -51,7 +51,7 @@ mod tests {
     use std::panic::catch_unwind;
 
     use super::{together, wake};
-    use crate::fs::serving::elsewhere;
+    use crate::fs::serving::run_blocking;
 
     #[test]
     fn a_wakeup_comes_after_all_work_or_before_a_wait_and_also_after_a_panic() {
@@ -65,7 +65,7 @@ mod tests {
         assert_eq!(WOKEN.take(), 2);
         together(|| {
             ask();
-            assert_eq!(elsewhere(|| WOKEN.take()), 1);
+            assert_eq!(run_blocking(|| WOKEN.take()), 1);
         });
         let panics = || {
             ask();

@@ -23,7 +23,7 @@ fn text(bytes: usize) -> Vec<u8> {
 }
 
 #[test]
-fn every_codec_gives_back_what_it_took() {
+fn every_codec_round_trips() {
     for codec in Compression::ALL {
         for bytes in [1, 100, 32 * 1024, 32 * 1024 + 1, 64 * 1024, 300_000] {
             round_trip(codec, &text(bytes));

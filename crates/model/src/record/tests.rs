@@ -31,7 +31,7 @@ fn the_records_must_fill_the_block_exactly() {
 }
 
 #[test]
-fn after_an_error_the_walk_is_over() {
+fn iteration_ends_after_an_error() {
     let mut records = Records::new(&[2, 0, 9, 9], 5);
     assert!(records.next().unwrap().is_err());
     assert_eq!(records.next(), None);

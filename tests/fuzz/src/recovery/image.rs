@@ -33,7 +33,7 @@ pub(super) struct Image {
 /// The directory after a power loss, after a process crash, and after a clean shutdown.
 pub(super) static IMAGES: LazyLock<[Image; 3]> = LazyLock::new(|| {
     let fs = SimFs::new();
-    fs.set_flushes_by_hand(true);
+    fs.set_flushes_manually(true);
     fs.set_large_pages(false);
     boot(&fs, "first");
     let manager = open_manager(&fs).unwrap();

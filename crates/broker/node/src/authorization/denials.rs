@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use model::Millis;
 use parking_lot::Mutex;
-use security::acl::{Operation, Question, ResourceType, Rule};
+use security::acl::{AccessRequest, Operation, ResourceType, Rule};
 
 /// Time for which repeats of a denial are counted before they are logged.
 const INTERVAL_MS: i64 = 60_000;
@@ -40,7 +40,7 @@ struct Since {
 }
 
 impl Denials {
-    pub(super) fn note(&self, question: &Question<'_>, rule: &Rule, api: &'static str, now: Millis) {
+    pub(super) fn note(&self, question: &AccessRequest<'_>, rule: &Rule, api: &'static str, now: Millis) {
         let kind = Kind {
             principal: shown(&question.principal.to_string()),
             host: question.host.to_owned(),

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use coordinator::group::VisibleTopics;
 use model::{ApiError, ErrorCode};
 use security::Principal;
-use security::acl::{CLUSTER_NAME, Decision, Operation, Question, ResourceType};
+use security::acl::{AccessRequest, CLUSTER_NAME, Decision, Operation, ResourceType};
 
 use super::RequestContext;
 use crate::authorization::audit::{Event, Reason};
@@ -128,7 +128,7 @@ impl RequestContext {
         allowed.fold(0, |bits, operation| bits | 1 << operation.code())
     }
 
-    fn note(&self, question: &Question<'_>, is_allowed: bool, reason: Reason) {
+    fn note(&self, question: &AccessRequest<'_>, is_allowed: bool, reason: Reason) {
         let Some(audit) = &self.audit else { return };
         audit.note(&Event {
             principal: [&*question.principal.kind, &*question.principal.name],
@@ -148,7 +148,7 @@ impl RequestContext {
         operation: Operation,
         resource_type: ResourceType,
         resource_name: &'a str,
-    ) -> Question<'a> {
+    ) -> AccessRequest<'a> {
         question((&self.principal, &self.origin.host), operation, (resource_type, resource_name))
     }
 }
@@ -157,9 +157,9 @@ fn question<'a>(
     (principal, client_host): (&'a Principal, &'a str),
     operation: Operation,
     (resource_type, resource_name): (ResourceType, &'a str),
-) -> Question<'a> {
+) -> AccessRequest<'a> {
     let host = client_host.trim_start_matches('/');
-    Question { principal, host, operation, resource_type, resource_name }
+    AccessRequest { principal, host, operation, resource_type, resource_name }
 }
 
 /// Returns the authorization error for a resource type.

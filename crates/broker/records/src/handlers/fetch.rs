@@ -245,7 +245,7 @@ impl Fetch {
                     && listeners.any(|name| **name == *self.context.listener_name)
             })
         };
-        partition.read_elsewhere(offset, is_near)
+        partition.redirect_to_read_replica(offset, is_near)
     }
 
     /// Returns the wait time for records that are being fetched from remote storage, or `None` if there are

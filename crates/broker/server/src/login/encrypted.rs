@@ -56,7 +56,7 @@ pub(super) async fn accept(
             None
         }
         Err(_) => {
-            notices.outstayed(peer);
+            notices.expired(peer);
             None
         }
     }

@@ -165,7 +165,7 @@ impl Notices {
         self.say(Cause::SessionOver, client, &user.name, what);
     }
 
-    pub(super) fn outstayed(&self, peer: SocketAddr) {
+    pub(super) fn expired(&self, peer: SocketAddr) {
         self.say(Cause::Outstayed, &Client::new(peer), "", "connection closed: authentication timed out");
     }
 

@@ -86,7 +86,7 @@ fn renew<T, P>(tls: &Tls<T>, config: &Config, settings: fn(&Config, &str) -> Res
 
 fn warn_of_end(tls: &ServerTls, now_s: i64) {
     let listener = &*tls.config().listener;
-    if tls.lists_end_s().is_some_and(|end| end < now_s) {
+    if tls.crl_expiry_s().is_some_and(|end| end < now_s) {
         tracing::warn!(
             listener,
             "a CRL in ottla.ssl.crl.location has expired; it is still enforced, but lacks later revocations"

@@ -8,13 +8,13 @@ use config::{Config, Listener, SaslConfig, TlsConfig};
 use futures_util::FutureExt as _;
 use network::connection;
 use network::limits::ConnectionSlot;
-use network::newcomers::{Newcomer, Newcomers};
 use network::stream::Stream;
 use network::tls::{ClientTls, ServerTls};
+use network::unauthenticated::{UnauthenticatedConnections, UnauthenticatedGuard};
 use node::counters::Metrics;
 use node::live_configs::LiveConfigs;
 use parking_lot::Mutex;
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
@@ -33,7 +33,7 @@ pub(crate) struct Gatekeeper {
     config: Arc<Config>,
     pub(super) live: Arc<LiveConfigs>,
     metrics: Arc<Metrics>,
-    newcomers: Arc<Newcomers>,
+    unauthenticated: Arc<UnauthenticatedConnections>,
     pub(super) tokens: Arc<Mutex<Vec<Arc<Tokens>>>>,
 }
 
@@ -43,12 +43,18 @@ pub(crate) struct Gate {
     tls: Option<Arc<ServerTls>>,
     logins: Option<Arc<Logins>>,
     notices: Arc<Notices>,
-    newcomers: Arc<Newcomers>,
+    unauthenticated: Arc<UnauthenticatedConnections>,
 }
 
 impl Gatekeeper {
     pub(crate) fn new(config: Arc<Config>, live: Arc<LiveConfigs>, metrics: Arc<Metrics>) -> Self {
-        Self { config, live, metrics, newcomers: Newcomers::new(NEWCOMERS_MAX), tokens: Arc::default() }
+        Self {
+            config,
+            live,
+            metrics,
+            unauthenticated: UnauthenticatedConnections::new(NEWCOMERS_MAX),
+            tokens: Arc::default(),
+        }
     }
 
     /// Builds the gate of the listener `name`.
@@ -62,7 +68,7 @@ impl Gatekeeper {
         let traffic = self.metrics.listener(name).cloned();
         let notices = Arc::new(Notices::new(listener, traffic, self.live.audit.clone()));
         let tls = if protocol.has_tls() {
-            let tls = Arc::new(elsewhere(|| self.server_tls(name))?);
+            let tls = Arc::new(run_blocking(|| self.server_tls(name))?);
             self.look_at_names(&tls);
             self.live.listener_tls.lock().push(Arc::clone(&tls));
             Some(tls)
@@ -76,7 +82,7 @@ impl Gatekeeper {
                 .map_err(|problem| problem.to_string())?;
             let tokens = match &sasl.tokens {
                 Some(config) => {
-                    let tokens = Arc::new(elsewhere(|| Tokens::new(config, || self.client_tls(name)))?);
+                    let tokens = Arc::new(run_blocking(|| Tokens::new(config, || self.client_tls(name)))?);
                     self.tokens.lock().push(Arc::clone(&tokens));
                     Some(tokens)
                 }
@@ -87,7 +93,7 @@ impl Gatekeeper {
         } else {
             None
         };
-        Ok(Gate { tls, logins, notices, newcomers: Arc::clone(&self.newcomers) })
+        Ok(Gate { tls, logins, notices, unauthenticated: Arc::clone(&self.unauthenticated) })
     }
 
     /// Builds the listener's TLS state, preferring dynamic settings. If those are unusable, the static ones
@@ -157,7 +163,7 @@ pub(crate) async fn serve(
     shutdown: CancellationToken,
     service: impl Identified,
 ) {
-    let (newcomer, welcome) = gate.newcomers.admit();
+    let (newcomer, welcome) = gate.unauthenticated.admit();
     let entered = async {
         let stream = match &gate.tls {
             None => Stream::Plain(socket),
@@ -173,7 +179,7 @@ pub(crate) async fn serve(
     };
     tokio::select! {
         () = entered => {}
-        () = welcome.outstayed(ENTRY_MAX) => gate.notices.outstayed(peer),
+        () = welcome.expired(ENTRY_MAX) => gate.notices.expired(peer),
     }
 }
 
@@ -181,7 +187,7 @@ async fn serve_within(
     gate: &Gate,
     (stream, peer, slot): (Stream, SocketAddr, ConnectionSlot),
     shutdown: CancellationToken,
-    (mut service, newcomer): (impl Identified, Newcomer),
+    (mut service, newcomer): (impl Identified, UnauthenticatedGuard),
 ) {
     let is_tls = match (&gate.logins, &gate.tls) {
         (Some(logins), _) => {

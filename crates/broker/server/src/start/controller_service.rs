@@ -20,7 +20,7 @@ use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::quorum::{QUORUM_API_KEY, QuorumRequest, kind};
 use protocol::{ApiKey, RequestPrefix};
 use security::Principal;
-use security::acl::{CLUSTER_NAME, Operation, Question, ResourceType};
+use security::acl::{AccessRequest, CLUSTER_NAME, Operation, ResourceType};
 
 use crate::broker::Broker;
 use crate::dispatch::ClientService;
@@ -75,7 +75,7 @@ impl ControllerService {
     fn is_controller(&self) -> bool {
         let Some(authorization) = &self.authorization else { return true };
         let host = java_host(self.peer);
-        let question = Question {
+        let question = AccessRequest {
             principal: &self.principal,
             host: host.trim_start_matches('/'),
             operation: Operation::ClusterAction,

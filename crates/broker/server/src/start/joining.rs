@@ -11,7 +11,7 @@ use node::controller_channel::ControllerChannel;
 use node::end_offsets::EndOffsets;
 use node::response_memory::ResponseMemory;
 use node::{Node, Settings};
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 use storage::log_manager::LogManager;
 use tokio::sync::watch;
 
@@ -36,7 +36,7 @@ pub(super) async fn join(opened: Opened, listeners: &[Bound]) -> Result<Arc<Brok
     } else {
         BrokerEpoch(-1)
     };
-    elsewhere(|| log_manager.clear_restored());
+    run_blocking(|| log_manager.clear_restored());
     controller.go_live();
     let node = Arc::new(Node {
         node_id,

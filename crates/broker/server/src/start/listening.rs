@@ -104,7 +104,7 @@ pub(super) fn accept_controllers(
         let frame_len_max = ports.frame_len_max;
         let entrance = ports.gatekeeper.gate(&bound.name).map_err(StartError::Failed)?;
         let authorization = ports.authorization.clone();
-        let gate = ports.connections.gate(&bound.name, Share::Apart);
+        let gate = ports.connections.gate(&bound.name, Share::Uncounted);
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {
             let (controller, broker) = (Arc::clone(&controller), Arc::clone(&broker));
             let name = Arc::clone(&bound.name);

@@ -101,7 +101,7 @@ fn conflict(config: &Config, fs: &dyn Fs) -> Option<String> {
         for name in fs.read_dir(dir).unwrap_or_default().into_iter().filter(is_partition) {
             let second = dir.join(&name);
             if let Some(first) = partitions.insert(name, second.clone()) {
-                return Some(LogManagerError::Twice { first, second }.to_string());
+                return Some(LogManagerError::DuplicatePartition { first, second }.to_string());
             }
         }
     }

@@ -19,8 +19,8 @@ use node::memory::memory_budget;
 use node::peers::Peers;
 use node::publisher::BrokerPublisher;
 use parking_lot::Mutex;
-use replication::{Host, IsrChanges, Leftovers, ReplicaManager, ReplicationThrottles};
-use storage::fs::serving::elsewhere;
+use replication::{Host, IsrChanges, ReplicaManager, ReplicationThrottles, UnflushedPartitions};
+use storage::fs::serving::run_blocking;
 use storage::fs::{Fs, RealFs};
 use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Random};
 use tokio::runtime::Handle;
@@ -73,7 +73,7 @@ pub(super) async fn open(
     // A controller that joins an existing quorum takes that cluster's id, unless it was already formatted
     // with one.
     let is_told = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);
-    let peers = elsewhere(|| Peers::new(config));
+    let peers = run_blocking(|| Peers::new(config));
     let found = if is_told { Some(discover(config, &peers.controllers).await) } else { None };
     let log_manager = Arc::new(open_logs(config, &fs, found.as_ref().map(|found| &*found.cluster_id))?);
     let live = Arc::new(LiveConfigs::new(Arc::clone(config), peers));
@@ -176,7 +176,7 @@ fn replica_manager(
         configs: Arc::clone(live) as _,
         brokers: Arc::clone(live) as _,
         isr_changes: IsrChanges::default(),
-        leftovers: Leftovers::default(),
+        unflushed_partitions: UnflushedPartitions::default(),
         throttles: ReplicationThrottles::default(),
         lag_time_max_ms: config.get_long(keys::REPLICA_LAG_TIME_MAX_MS),
     }))

@@ -133,7 +133,7 @@ impl GroupPartition {
             partition: partition.id().partition,
         };
         let queue = Arc::new(Queue::default());
-        let watch = Arc::new(Watch::calling(Arc::clone(&queue) as _));
+        let watch = Arc::new(Watch::with_callback(Arc::clone(&queue) as _));
         let watching = Watching::new(&partition, &watch, 0);
         Arc::new_cyclic(|this| Self {
             group,
@@ -314,7 +314,7 @@ impl GroupPartition {
         if !self.queue.is_empty() {
             let seen = self.seen();
             if seen.end < Offset(i64::MAX) && self.listen(seen.end) {
-                replication::OnNews::has_news(&*self.queue);
+                replication::WatchCallback::on_change(&*self.queue);
             }
         }
     }
@@ -340,7 +340,7 @@ impl GroupPartition {
                         self.host.runtime.spawn(async move { this.send_dead_letter(dead_letter).await });
                     }
                 }
-                Effect::Wake => replication::OnNews::has_news(&*self.queue),
+                Effect::Wake => replication::WatchCallback::on_change(&*self.queue),
             }
         }
         self.set_alarm(open);

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use replication::OnNews;
+use replication::WatchCallback;
 use tokio::sync::Notify;
 
 /// Its lock is the innermost one: no other lock is taken while it is held.
@@ -79,8 +79,8 @@ impl Waiting {
     }
 }
 
-impl OnNews for Queue {
-    fn has_news(&self) {
+impl WatchCallback for Queue {
+    fn on_change(&self) {
         let mut waiting = self.0.lock();
         waiting.news += 1;
         waiting.wake_next();
@@ -100,7 +100,7 @@ mod tests {
         let is_woken = |signal: &Notify| signal.notified().now_or_never().is_some();
         let seen = queue.news();
         assert!(queue.join(seen, &a) && queue.join(seen, &b));
-        queue.has_news();
+        queue.on_change();
         assert!(is_woken(&a) && !is_woken(&b));
         assert!(!queue.join(seen, &a), "there were news");
 

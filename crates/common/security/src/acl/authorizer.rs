@@ -20,7 +20,7 @@ pub struct AuthorizerError(String);
 
 /// An access to authorize: a principal's operation on a resource.
 #[derive(Clone, Copy, Debug)]
-pub struct Question<'a> {
+pub struct AccessRequest<'a> {
     pub principal: &'a Principal,
     /// The client's IP address, in Java's text format.
     pub host: &'a str,
@@ -47,7 +47,7 @@ pub enum Rule {
     NoAcl,
 }
 
-static EVERYBODY: LazyLock<Principal> = LazyLock::new(|| Principal::user(WILDCARD));
+static WILDCARD_PRINCIPAL: LazyLock<Principal> = LazyLock::new(|| Principal::user(WILDCARD));
 
 impl Authorizer {
     /// Creates an authorizer. `super_users` is a semicolon-separated list of principals, as in `super.users`.
@@ -80,13 +80,15 @@ impl Authorizer {
     }
 
     #[must_use]
-    pub fn authorize(&self, acls: &AclIndex, question: &Question<'_>) -> Decision {
+    pub fn authorize(&self, acls: &AclIndex, question: &AccessRequest<'_>) -> Decision {
         if self.is_super_user(question.principal) {
             return Decision { is_allowed: true, rule: Rule::SuperUser };
         }
         let mut allowing = None;
         let of = |principal| acls.of(principal, question.resource_type, question.resource_name);
-        for acl in of(question.principal).chain(of(&EVERYBODY)).filter(|acl| question.is_met_by(acl)) {
+        for acl in
+            of(question.principal).chain(of(&WILDCARD_PRINCIPAL)).filter(|acl| question.matches_access(acl))
+        {
             if acl.permission == Permission::Deny {
                 return Decision { is_allowed: false, rule: Rule::Acl(Arc::clone(acl)) };
             }
@@ -113,12 +115,13 @@ impl Authorizer {
     ) -> bool {
         // Probing a name that is unlikely to have its own ACL covers super users, wildcard ACLs and the
         // default for resources without ACLs.
-        let question = Question { principal, host, operation, resource_type, resource_name: "hardcode" };
+        let question = AccessRequest { principal, host, operation, resource_type, resource_name: "hardcode" };
         if self.authorize(acls, &question).is_allowed {
             return true;
         }
         let (mut allowed, mut denied) = (Names::default(), Names::default());
-        let patterns = [principal, &EVERYBODY].map(|principal| acls.patterns(principal, resource_type));
+        let patterns =
+            [principal, &WILDCARD_PRINCIPAL].map(|principal| acls.patterns(principal, resource_type));
         for patterns in patterns.into_iter().flatten() {
             let all = patterns.literal().chain(patterns.prefixed()).flat_map(|(_, entries)| &**entries);
             for acl in all.filter(|acl| acl.host.matches(host)) {
@@ -143,10 +146,10 @@ impl Authorizer {
     }
 }
 
-impl Question<'_> {
+impl AccessRequest<'_> {
     /// Returns whether the ACL matches this operation and host. The caller has already matched its resource
     /// and principal.
-    fn is_met_by(&self, acl: &Acl) -> bool {
+    fn matches_access(&self, acl: &Acl) -> bool {
         let is_about = match acl.permission {
             Permission::Allow => acl.operation.implies(self.operation),
             Permission::Deny => acl.operation == self.operation || acl.operation == Operation::All,

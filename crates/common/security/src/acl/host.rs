@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_range_is_refused_in_kafkas_words() {
+    fn invalid_cidr_errors_match_kafka() {
         let said = |text: &str| HostPattern::check(text).unwrap_err().to_string();
         assert_eq!(said("10.0.0.0/33"), "Value [33] not in range [0,32]");
         assert_eq!(said("10.0.0.256/8"), "Value [256] not in range [0,255]");

@@ -54,7 +54,7 @@ impl AclIndex {
     pub fn insert(&mut self, id: Uuid, acl: Acl) {
         self.remove(id);
         let acl = Arc::new(acl);
-        let of_type = &mut self.by_type[place(acl.resource_type)];
+        let of_type = &mut self.by_type[type_index(acl.resource_type)];
         let mut patterns = of_type.take_patterns(&acl.principal);
         patterns.change(acl.pattern_type, &acl.resource_name, |entries| {
             Arc::make_mut(entries).push(Arc::clone(&acl));
@@ -77,7 +77,7 @@ impl AclIndex {
             Some(copies) if copies > 1 => self.copies.insert_mut(Arc::clone(&acl), copies - 1),
             _ => drop(self.copies.remove_mut(&acl)),
         }
-        let of_type = &mut self.by_type[place(acl.resource_type)];
+        let of_type = &mut self.by_type[type_index(acl.resource_type)];
         let mut patterns = of_type.take_patterns(&acl.principal);
         patterns.change(acl.pattern_type, &acl.resource_name, |entries| {
             Arc::make_mut(entries).retain(|entry| !Arc::ptr_eq(entry, &acl));
@@ -137,7 +137,7 @@ impl AclIndex {
 
     /// Returns whether any ACL, for any principal, applies to the resource.
     pub(super) fn has_any(&self, resource_type: ResourceType, name: &str) -> bool {
-        self.by_type[place(resource_type)].counts.of(name).next().is_some()
+        self.by_type[type_index(resource_type)].counts.of(name).next().is_some()
     }
 
     pub(super) fn patterns(
@@ -145,11 +145,11 @@ impl AclIndex {
         principal: &Principal,
         resource_type: ResourceType,
     ) -> Option<&Patterns<Entries>> {
-        self.by_type[place(resource_type)].by_principal.get(principal)
+        self.by_type[type_index(resource_type)].by_principal.get(principal)
     }
 }
 
 /// Returns the type's index in `by_type`. This relies on the type codes being contiguous.
-fn place(resource_type: ResourceType) -> usize {
+fn type_index(resource_type: ResourceType) -> usize {
     resource_type as usize - ResourceType::Topic as usize
 }

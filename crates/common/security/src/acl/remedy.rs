@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
-use super::{Acl, PatternType, Question, ResourceType, Rule};
+use super::{AccessRequest, Acl, PatternType, ResourceType, Rule};
 
 /// Names come from clients, so they are truncated to this many characters.
 const NAME_MAX: usize = 256;
 
-impl Question<'_> {
+impl AccessRequest<'_> {
     /// Returns the `kafka-acls.sh` arguments, without connection options, that remove the denying ACL or add
     /// an allowing one.
     #[must_use]
@@ -78,7 +78,7 @@ mod tests {
     #[test]
     fn the_command_allows_what_was_denied() {
         let principal = Principal::user("it's\nme");
-        let question = Question {
+        let question = AccessRequest {
             principal: &principal,
             host: "10.0.0.1",
             operation: Operation::DescribeConfigs,

@@ -137,7 +137,7 @@ mod tests {
 
     /// Tries every combination of quotas for two users and two client ids.
     #[test]
-    fn the_most_particular_quota_counts() {
+    fn most_specific_quota_applies() {
         let users = [None, Some(None), Some(Some("ann")), Some(Some("bob"))];
         let client_ids = [None, Some(None), Some(Some("x")), Some(Some("y"))];
         let entities: Vec<Entity> = users
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_users_quota_is_for_all_his_clients_together() {
+    fn user_quota_is_shared_by_all_its_clients() {
         let mut limits = Limits::default();
         limits.set(Some(Some("ann")), None, 1.0);
         limits.set(None, Some(None), 2.0);

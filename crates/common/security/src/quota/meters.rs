@@ -7,11 +7,11 @@ use timebase::Monotonic;
 use super::samples::{Samples, Windows};
 
 /// A meter is dropped after being idle for this long.
-const FORGOTTEN_AFTER_MS: i64 = 3_600_000;
+const IDLE_EXPIRY_MS: i64 = 3_600_000;
 /// Maximum number of meters. Clients choose the names, so beyond this the least recently used are evicted.
 const METERS_MAX: usize = 10_000;
 /// Number of meters evicted at once, to amortize the full scan that eviction needs.
-const ROOM: usize = METERS_MAX / 8;
+const EVICTION_BATCH: usize = METERS_MAX / 8;
 /// Windows over which throttle times are averaged; the same as Kafka's default.
 const THROTTLE_TIMES: Windows = Windows { count: 2, len_ms: 30_000 };
 
@@ -72,13 +72,13 @@ impl<M: Default> Meters<M> {
     }
 
     fn forget_unused(&mut self, now: Monotonic) {
-        self.0.retain(|_, meter| now.0 - meter.used.0 < FORGOTTEN_AFTER_MS);
+        self.0.retain(|_, meter| now.0 - meter.used.0 < IDLE_EXPIRY_MS);
     }
 
     fn make_room(&mut self, now: Monotonic) {
         self.forget_unused(now);
         let mut used: Vec<i64> = self.0.values().map(|meter| meter.used.0).collect();
-        let Some(excess) = (used.len() + ROOM).checked_sub(METERS_MAX + 1) else { return };
+        let Some(excess) = (used.len() + EVICTION_BATCH).checked_sub(METERS_MAX + 1) else { return };
         let (_, last, _) = used.select_nth_unstable(excess);
         let (last, mut left) = (*last, excess + 1);
         self.0.retain(|_, meter| {
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_uses_nothing_for_an_hour_is_forgotten() {
+    fn idle_meter_expires_after_an_hour() {
         let mut meters = Meters::<u32>::default();
         *meters.of(("ann", ""), Monotonic(0)) = 7;
         meters.throttled(("bob", "x"), 40, Monotonic(5000));

@@ -23,7 +23,7 @@ impl Windows {
     /// Returns the largest single use that fits a limit of `bound` per second. A larger one would keep the
     /// rate above the limit for as long as it stays in the windows.
     #[must_use]
-    pub fn most_at_once(self, bound: f64) -> f64 {
+    pub fn max_burst(self, bound: f64) -> f64 {
         bound * self.count.saturating_sub(1) as f64 * self.len_ms as f64 / 1000.0
     }
 }
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_as_told_uses_what_the_quota_allows_and_no_more() {
+    fn client_that_honors_throttling_gets_exactly_its_quota() {
         let (windows, bound) = (Windows::new(11, 1), 1000.0);
         for size in [1.0, 90.0, 500.0, 1000.0, 3000.0] {
             let (mut samples, mut now, mut used) = (Samples::default(), Monotonic(0), 0.0);
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn who_uses_far_too_much_waits_for_as_long_as_that_is_worth() {
+    fn throttle_time_is_proportional_to_the_excess() {
         let windows = Windows::new(11, 1);
         let mut samples = Samples::default();
         samples.record(windows, 20_000.0, Monotonic(0));

@@ -9,7 +9,7 @@ pub(super) const INVALID: &str = "{\"status\":\"invalid_token\"}";
 /// Parses `n,[a=authzid],^Aauth=Bearer token^A[key=value^A]^A`. Returns the authorization id (empty if
 /// absent) and the token.
 pub(super) fn parse(message: &[u8]) -> Result<(&str, &str), Refused> {
-    let malformed = || Refused::nobody(Refusal::Malformed);
+    let malformed = || Refused::without_user(Refusal::Malformed);
     let text = std::str::from_utf8(message).map_err(|_| malformed())?;
     let (header, pairs) = text.split_once('\u{1}').ok_or_else(malformed)?;
     let wanted = header.strip_prefix("n,").and_then(|rest| rest.strip_suffix(',')).ok_or_else(malformed)?;

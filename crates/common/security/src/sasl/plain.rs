@@ -8,10 +8,10 @@ use crate::refusal::{Refusal, Refused};
 
 /// Verifies a message of the form `[authzid] NUL user NUL password` and returns the user name.
 pub(super) fn authenticate(message: &[u8], credentials: &impl Credentials) -> Result<String, Refused> {
-    let text = std::str::from_utf8(message).map_err(|_| Refused::nobody(Refusal::Malformed))?;
+    let text = std::str::from_utf8(message).map_err(|_| Refused::without_user(Refusal::Malformed))?;
     let parts: Vec<&str> = text.splitn(4, '\0').collect();
     let &[authorization_id, user, password] = parts.as_slice() else {
-        return Err(Refused::nobody(Refusal::Malformed));
+        return Err(Refused::without_user(Refusal::Malformed));
     };
     let refuse = |why| Err(Refused { user: Some(user.to_owned()), why });
     if user.is_empty() {
@@ -28,7 +28,7 @@ pub(super) fn authenticate(message: &[u8], credentials: &impl Credentials) -> Re
         None => refuse(Refusal::UnknownUser),
         Some(_) if !is_right => refuse(Refusal::WrongPassword),
         Some(_) if !authorization_id.is_empty() && authorization_id != user => {
-            refuse(Refusal::AnotherIdentity)
+            refuse(Refusal::AuthorizationIdMismatch)
         }
         Some(_) => Ok(user.to_owned()),
     }
@@ -61,12 +61,12 @@ mod tests {
     }
 
     #[test]
-    fn a_user_needs_the_password_and_gets_no_other_rights() {
+    fn password_is_required_and_impersonation_is_rejected() {
         let login = |message: &str| authenticate(message.as_bytes(), &Alice).map_err(|refused| refused.why);
         assert_eq!(login("\0alice\0secret").as_deref(), Ok("alice"));
         assert_eq!(login("alice\0alice\0secret").as_deref(), Ok("alice"));
         for (message, why) in [
-            ("admin\0alice\0secret", Refusal::AnotherIdentity),
+            ("admin\0alice\0secret", Refusal::AuthorizationIdMismatch),
             ("\0alice\0wrong", Refusal::WrongPassword),
             ("\0alice\0secret\0", Refusal::Malformed),
             ("\0bob\0secret", Refusal::UnknownUser),

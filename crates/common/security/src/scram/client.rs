@@ -26,7 +26,7 @@ pub enum ScramClientError {
     #[error("the server requires {0} iterations, which is not between {ITERATIONS_MIN} and {ITERATIONS_MAX}")]
     Iterations(i32),
     #[error("the server's signature is wrong, so it does not have this user's credential")]
-    Impostor,
+    ServerSignature,
 }
 
 /// The signature that the server must send in its final message to prove its identity.
@@ -88,7 +88,7 @@ impl Expected {
         let text = std::str::from_utf8(answer).ok().and_then(|text| text.strip_prefix("v="));
         let signature = text.and_then(|text| decode(text.split(',').next().unwrap_or_default()));
         let signature = signature.ok_or(ScramClientError::Malformed)?;
-        if bool::from(signature.ct_eq(&self.0)) { Ok(()) } else { Err(ScramClientError::Impostor) }
+        if bool::from(signature.ct_eq(&self.0)) { Ok(()) } else { Err(ScramClientError::ServerSignature) }
     }
 }
 
@@ -105,12 +105,12 @@ mod tests {
         let (last, expected) = client.prove(answer, "pencil").unwrap();
         assert!(last.ends_with(",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="), "{last}");
         assert_eq!(expected.check(b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="), Ok(()));
-        assert_eq!(expected.check(b"v=AAAA"), Err(ScramClientError::Impostor));
+        assert_eq!(expected.check(b"v=AAAA"), Err(ScramClientError::ServerSignature));
         assert_eq!(expected.check(b"e=other-error"), Err(ScramClientError::Malformed));
     }
 
     #[test]
-    fn a_server_that_is_not_one_is_left() {
+    fn client_rejects_an_invalid_server() {
         let prove = |answer: &str| {
             let (client, _) = ScramClient::begin(ScramMechanism::Sha512, "user", "abc");
             client.prove(answer.as_bytes(), "pencil").map(drop)

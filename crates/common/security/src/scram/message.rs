@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_survive_the_signs_that_messages_need() {
+    fn names_with_reserved_characters_round_trip() {
         for name in ["alice", "a=b,c", "=2C", "CN=x,O=ü"] {
             assert_eq!(unescape(&escape(name)).as_deref(), Some(name));
         }
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_first_message_is_refused() {
+    fn malformed_first_message_is_rejected() {
         let parse = |text: &str| ClientFirst::parse(text.as_bytes()).map(|first| first.user);
         assert_eq!(parse("n,,n=a,r=x").as_deref(), Some("a"));
         assert_eq!(parse("n,a=a,n=a,r=x,tokenauth=true").as_deref(), Some("a"));

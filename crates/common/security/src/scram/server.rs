@@ -36,7 +36,7 @@ pub struct ScramServer {
 pub enum ScramUser {
     Named(String),
     /// The owner of the delegation token that the client used.
-    OfToken(TokenOwner),
+    DelegationTokenOwner(TokenOwner),
 }
 
 impl ScramServer {
@@ -54,9 +54,9 @@ impl ScramServer {
         nonce: &str,
         credential_of: impl FnOnce(&str, bool) -> (Credential, Result<ScramUser, Refusal>),
     ) -> Result<(Self, String), Refused> {
-        let first = ClientFirst::parse(message).ok_or_else(|| Refused::nobody(Refusal::Malformed))?;
+        let first = ClientFirst::parse(message).ok_or_else(|| Refused::without_user(Refusal::Malformed))?;
         if !first.authorization_id.is_empty() && first.authorization_id != first.user {
-            return Err(Refused { user: Some(first.user), why: Refusal::AnotherIdentity });
+            return Err(Refused { user: Some(first.user), why: Refusal::AuthorizationIdMismatch });
         }
         let (credential, user) = credential_of(&first.user, first.is_token);
         let nonce = format!("{}{nonce}", first.nonce);
@@ -179,7 +179,7 @@ mod tests {
             let begun = ScramServer::begin(ScramMechanism::Sha256, first.as_bytes(), NONCE, credential_of);
             begun.map(drop).map_err(|refused| refused.why)
         };
-        assert_eq!(begin("n,a=admin,n=user,r=x"), Err(Refusal::AnotherIdentity));
+        assert_eq!(begin("n,a=admin,n=user,r=x"), Err(Refusal::AuthorizationIdMismatch));
         assert_eq!(begin("n,a=user,n=user,r=x"), Ok(()));
     }
 }

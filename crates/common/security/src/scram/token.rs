@@ -86,7 +86,7 @@ mod tests {
                     assert!(is_token);
                     (
                         secret.credential(id, mechanism, Bytes::from_static(b"salt")),
-                        Ok(ScramUser::OfToken(owner.clone())),
+                        Ok(ScramUser::DelegationTokenOwner(owner.clone())),
                     )
                 };
                 let begun = ScramServer::begin(mechanism, first.as_bytes(), "def", found);
@@ -94,7 +94,10 @@ mod tests {
                 let (last, _) = client.prove(answer.as_bytes(), password).unwrap();
                 server.finish(last.as_bytes()).map(|(user, _)| user).map_err(|refused| refused.why)
             };
-            assert_eq!(login(&encode(&secret.hmac("id"))), Ok(ScramUser::OfToken(owner.clone())));
+            assert_eq!(
+                login(&encode(&secret.hmac("id"))),
+                Ok(ScramUser::DelegationTokenOwner(owner.clone()))
+            );
             assert_eq!(login("id"), Err(Refusal::WrongPassword));
         }
     }

@@ -14,7 +14,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
 use super::PeerError;
-use super::connection::{Connection, Patience};
+use super::connection::{Connection, ResponseTimeouts};
 use super::options::PeerOptions;
 
 /// After a failed connection attempt, requests fail immediately for this long. Doubles with each failure.
@@ -29,7 +29,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 pub type Encode<'a> = dyn Fn(i32, &str) -> protocol::wire::Result<Bytes> + Sync + 'a;
 
 /// A future for a response frame, without its size field.
-pub type Exchanged<'a> = Pin<Box<dyn Future<Output = Result<Bytes, PeerError>> + Send + 'a>>;
+pub type ResponseFuture<'a> = Pin<Box<dyn Future<Output = Result<Bytes, PeerError>> + Send + 'a>>;
 
 /// Sends requests to one node over one connection. Dropping it closes the connection.
 #[derive(Debug)]
@@ -133,7 +133,7 @@ impl PeerClient {
 
     /// Like [`Self::send_within`], for raw frames. The future is boxed so that all request types share its
     /// code.
-    pub fn exchange<'a>(&'a self, timeout: Duration, encode: &'a Encode<'a>) -> Exchanged<'a> {
+    pub fn exchange<'a>(&'a self, timeout: Duration, encode: &'a Encode<'a>) -> ResponseFuture<'a> {
         Box::pin(self.exchange_frames(timeout, encode))
     }
 
@@ -150,17 +150,17 @@ impl PeerClient {
             Ok(connection) => connection?,
             Err(_) => return Err(self.unreachable("timed out while connecting".to_owned())),
         };
-        let patience = Patience { deadline, silence: timeout };
+        let timeouts = ResponseTimeouts { deadline, silence: timeout };
         if let Some(traffic) = &self.options.traffic {
             traffic.sent(frame.len());
         }
-        let exchange = connection.exchange(correlation_id, frame, patience);
+        let exchange = connection.exchange(correlation_id, frame, timeouts);
         tokio::pin!(exchange);
         let answered = loop {
-            let deadline = connection.deadline(patience);
+            let deadline = connection.deadline(timeouts);
             match timeout_at(deadline, exchange.as_mut()).await {
                 Ok(answered) => break answered,
-                Err(_) if connection.deadline(patience) > deadline => {}
+                Err(_) if connection.deadline(timeouts) > deadline => {}
                 Err(_) => {
                     connection.close("a request timed out");
                     return Err(PeerError::TimedOut { address: self.address.clone(), timeout });

@@ -22,7 +22,7 @@ use crate::stream::Stream;
 /// A response frame starts with its correlation id. The frame reader requires eight bytes, which every
 /// response between nodes has.
 const CORRELATION_ID_LEN: usize = 4;
-const SESSION_OVER: &str = "the SASL session is about to expire";
+const SESSION_EXPIRING: &str = "the SASL session is about to expire";
 
 #[derive(Debug)]
 pub(super) struct Connection {
@@ -52,12 +52,12 @@ struct Waiting {
 struct Sent {
     correlation_id: i32,
     answer: oneshot::Sender<Bytes>,
-    patience: Patience,
+    timeouts: ResponseTimeouts,
 }
 
 /// The time limits for one response.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Patience {
+pub(super) struct ResponseTimeouts {
     /// The node must start responding by this time.
     pub(super) deadline: Instant,
     /// Maximum pause once the response has started. A large response has no overall limit.
@@ -68,7 +68,7 @@ impl Connection {
     pub(super) async fn open(options: &PeerOptions) -> io::Result<Arc<Self>> {
         let socket = TcpStream::connect((&*options.host, options.port)).await?;
         socket.set_nodelay(true)?;
-        let entered = options.security.enter(socket, &options.host, &options.client_id).await?;
+        let entered = options.security.secure(socket, &options.host, &options.client_id).await?;
         let (stream, mut reader, session) = entered;
         verify(options, &stream, &mut reader).await?;
         let connection = Arc::new(Self {
@@ -80,7 +80,7 @@ impl Connection {
             received_ms: AtomicU64::new(0),
             is_receiving: AtomicBool::new(false),
             // Retire well before the peer ends the session.
-            retires_at: session.map(|lasts| Instant::now() + lasts * 4 / 5),
+            retires_at: session.map(|lifetime| Instant::now() + lifetime * 4 / 5),
             is_retired: AtomicBool::new(false),
         });
         tokio::spawn(Arc::clone(&connection).read(reader, options.response_bytes_max));
@@ -103,17 +103,17 @@ impl Connection {
             && !self.is_retired.swap(true, Ordering::Relaxed)
             && self.waiting.lock().requests.is_empty()
         {
-            self.close(SESSION_OVER);
+            self.close(SESSION_EXPIRING);
         }
         retires
     }
 
     /// Returns the time at which the request times out unless more data arrives.
-    pub(super) fn deadline(&self, patience: Patience) -> Instant {
+    pub(super) fn deadline(&self, timeouts: ResponseTimeouts) -> Instant {
         let received = Duration::from_millis(self.received_ms.load(Ordering::Relaxed));
         let is_answering = !received.is_zero();
-        let silent_until = is_answering.then(|| self.opened + received + patience.silence);
-        silent_until.map_or(patience.deadline, |until| until.max(patience.deadline))
+        let silent_until = is_answering.then(|| self.opened + received + timeouts.silence);
+        silent_until.map_or(timeouts.deadline, |until| until.max(timeouts.deadline))
     }
 
     fn note_progress(&self) {
@@ -140,15 +140,15 @@ impl Connection {
         &self,
         correlation_id: i32,
         frame: Bytes,
-        patience: Patience,
+        timeouts: ResponseTimeouts,
     ) -> Result<Bytes, String> {
-        let oldest = self.waiting.lock().requests.front().map(|sent| sent.patience);
-        let is_stuck = oldest.is_some_and(|patience| self.deadline(patience) < Instant::now());
+        let oldest = self.waiting.lock().requests.front().map(|sent| sent.timeouts);
+        let is_stuck = oldest.is_some_and(|timeouts| self.deadline(timeouts) < Instant::now());
         if is_stuck {
             self.close("an earlier request timed out");
         }
         let (answer, answered) = oneshot::channel();
-        self.write(&frame, Sent { correlation_id, answer, patience }).await?;
+        self.write(&frame, Sent { correlation_id, answer, timeouts }).await?;
         answered.await.map_err(|_| self.waiting.lock().closed.clone().unwrap_or_default())
     }
 
@@ -187,17 +187,17 @@ impl Connection {
             self.is_receiving.store(false, Ordering::Relaxed);
             let Some(correlation_id) = frame.first_chunk::<CORRELATION_ID_LEN>() else { continue };
             let correlation_id = i32::from_be_bytes(*correlation_id);
-            let (asked, is_last) = {
+            let (oldest_request, is_last) = {
                 let mut waiting = self.waiting.lock();
                 (waiting.requests.pop_front(), waiting.requests.is_empty())
             };
-            match asked {
+            match oldest_request {
                 // The caller may have cancelled.
                 Some(sent) if sent.correlation_id == correlation_id => drop(sent.answer.send(frame)),
                 _ => break format!("received a response with unexpected correlation id {correlation_id}"),
             }
             if is_last && self.is_retired.load(Ordering::Relaxed) {
-                break SESSION_OVER.to_owned();
+                break SESSION_EXPIRING.to_owned();
             }
         };
         self.close(&reason);

@@ -24,7 +24,7 @@ use crate::tls::{ClientTls, TlsStream};
 
 const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 2;
-const ANSWER_BYTES_MAX: usize = 16 << 10;
+const RESPONSE_BYTES_MAX: usize = 16 << 10;
 /// The console and the command line match on "rejected the credentials". The command line also matches on
 /// "during authentication" and "no token" in the errors below.
 const REFUSED: &str = "the peer rejected the credentials";
@@ -64,7 +64,7 @@ pub trait TokenSource: fmt::Debug + Send + Sync {
 }
 
 /// A stream that is ready for requests, its reader with any buffered bytes, and the SASL session lifetime.
-pub(super) type Entered = (Stream, FrameReader, Option<Duration>);
+pub(super) type SecuredStream = (Stream, FrameReader, Option<Duration>);
 
 impl PeerLogin {
     fn mechanism(&self) -> Mechanism {
@@ -85,7 +85,12 @@ impl PeerSecurity {
         }
     }
 
-    pub(super) async fn enter(&self, socket: TcpStream, host: &str, client_id: &str) -> io::Result<Entered> {
+    pub(super) async fn secure(
+        &self,
+        socket: TcpStream,
+        host: &str,
+        client_id: &str,
+    ) -> io::Result<SecuredStream> {
         if let Some(refusal) = &self.refusal {
             return Err(io::Error::other(refusal.to_string()));
         }
@@ -98,29 +103,29 @@ impl PeerSecurity {
                 Stream::Tls(Box::new(shaken.map_err(failed)?))
             }
         };
-        let mut entrance = Entrance { stream, reader: FrameReader::default(), client_id, asked: 0 };
+        let mut sasl = SaslExchange { stream, reader: FrameReader::default(), client_id, correlation_id: 0 };
         let session = match &self.login {
             None => None,
-            Some(login) => entrance.log_in(login).await?,
+            Some(login) => sasl.log_in(login).await?,
         };
-        Ok((entrance.stream, entrance.reader, session))
+        Ok((sasl.stream, sasl.reader, session))
     }
 }
 
-struct Entrance<'a> {
+struct SaslExchange<'a> {
     stream: Stream,
     reader: FrameReader,
     client_id: &'a str,
-    asked: i32,
+    correlation_id: i32,
 }
 
-impl Entrance<'_> {
+impl SaslExchange<'_> {
     async fn log_in(&mut self, login: &Arc<PeerLogin>) -> io::Result<Option<Duration>> {
         let name = login.mechanism().name();
         let request = SaslHandshakeRequest { mechanism: name.into(), ..SaslHandshakeRequest::default() };
-        let answer = self.ask(HANDSHAKE_VERSION, &request).await?;
-        if answer.error_code != ErrorCode::None.code() {
-            let known: Vec<&str> = answer.mechanisms.iter().map(|known| &**known).collect();
+        let response = self.round_trip(HANDSHAKE_VERSION, &request).await?;
+        if response.error_code != ErrorCode::None.code() {
+            let known: Vec<&str> = response.mechanisms.iter().map(|known| &**known).collect();
             return Err(io::Error::other(format!(
                 "the peer does not accept SASL mechanism {name}; it offers {}",
                 known.join(", ")
@@ -152,14 +157,14 @@ impl Entrance<'_> {
             message.push_str(&format!("{name}={value}\x01"));
         }
         message.push('\x01');
-        let (answer, session) = self.send_token(message.into()).await?;
-        if answer.is_empty() {
+        let (response, session) = self.send_token(message.into()).await?;
+        if response.is_empty() {
             return Ok(session);
         }
         // The response describes why the token is invalid. The broker fails the authentication once we
         // acknowledge it.
         self.send_token(Bytes::from_static(b"\x01")).await?;
-        Err(io::Error::other(format!("{REFUSED}: {}", String::from_utf8_lossy(&answer))))
+        Err(io::Error::other(format!("{REFUSED}: {}", String::from_utf8_lossy(&response))))
     }
 
     async fn log_in_with_scram(
@@ -167,35 +172,37 @@ impl Entrance<'_> {
         (client, first): (ScramClient, String),
         password: &Secret,
     ) -> io::Result<Option<Duration>> {
-        let (answer, _) = self.send_token(first.into()).await?;
+        let (response, _) = self.send_token(first.into()).await?;
         // The proof takes thousands of hash iterations, so compute it on the blocking pool.
         let password = password.clone();
-        let proved = tokio::task::spawn_blocking(move || client.prove(&answer, &password.0)).await;
+        let proved = tokio::task::spawn_blocking(move || client.prove(&response, &password.0)).await;
         let (last, expected) = proved.map_err(io::Error::other)?.map_err(io::Error::other)?;
-        let (answer, session) = self.send_token(last.into()).await?;
-        expected.check(&answer).map_err(io::Error::other)?;
+        let (response, session) = self.send_token(last.into()).await?;
+        expected.check(&response).map_err(io::Error::other)?;
         Ok(session)
     }
 
     async fn send_token(&mut self, token: Bytes) -> io::Result<(Bytes, Option<Duration>)> {
         let request = SaslAuthenticateRequest { auth_bytes: token, ..SaslAuthenticateRequest::default() };
-        let answer = self.ask(AUTHENTICATE_VERSION, &request).await?;
-        if answer.error_code != ErrorCode::None.code() {
-            let said = answer.error_message.map(|said| said.to_string()).unwrap_or_default();
-            return Err(io::Error::other(format!("{REFUSED}: {said}")));
+        let response = self.round_trip(AUTHENTICATE_VERSION, &request).await?;
+        if response.error_code != ErrorCode::None.code() {
+            let error_text =
+                response.error_message.map(|error_text| error_text.to_string()).unwrap_or_default();
+            return Err(io::Error::other(format!("{REFUSED}: {error_text}")));
         }
-        let lasts = u64::try_from(answer.session_lifetime_ms).ok().filter(|ms| *ms > 0);
-        Ok((answer.auth_bytes, lasts.map(Duration::from_millis)))
+        let lifetime = u64::try_from(response.session_lifetime_ms).ok().filter(|ms| *ms > 0);
+        Ok((response.auth_bytes, lifetime.map(Duration::from_millis)))
     }
 
-    async fn ask<Q: Request>(&mut self, version: i16, request: &Q) -> io::Result<Q::Response> {
-        self.asked += 1;
-        let frame = encode_request(request, version, self.asked, self.client_id).map_err(io::Error::other)?;
+    async fn round_trip<Q: Request>(&mut self, version: i16, request: &Q) -> io::Result<Q::Response> {
+        self.correlation_id += 1;
+        let frame = encode_request(request, version, self.correlation_id, self.client_id)
+            .map_err(io::Error::other)?;
         self.stream.write_all(&frame).await?;
-        let answer = self.reader.next(&self.stream, FrameLens::up_to(ANSWER_BYTES_MAX), || {}).await;
-        let answer = answer.map_err(io::Error::other)?;
-        let answer =
-            answer.ok_or_else(|| io::Error::other("the peer closed the connection during authentication"))?;
-        decode_response::<Q>(answer, version).map_err(io::Error::other)
+        let response = self.reader.next(&self.stream, FrameLens::up_to(RESPONSE_BYTES_MAX), || {}).await;
+        let response = response.map_err(io::Error::other)?;
+        let response = response
+            .ok_or_else(|| io::Error::other("the peer closed the connection during authentication"))?;
+        decode_response::<Q>(response, version).map_err(io::Error::other)
     }
 }

@@ -91,7 +91,7 @@ async fn a_connection_that_broke_is_opened_again() {
 }
 
 #[tokio::test]
-async fn who_does_not_answer_in_time_loses_the_connection() {
+async fn timeout_closes_the_connection() {
     let (port, _node) = node().await;
     let client = client(port);
     let silent = client.send_within(Duration::from_millis(50), VERSION, &ask(SILENT)).await;
@@ -100,7 +100,7 @@ async fn who_does_not_answer_in_time_loses_the_connection() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_not_there_is_unreachable_and_found_later() {
+async fn unreachable_node_is_reconnected_once_it_listens() {
     let (port, node) = node().await;
     node.abort();
     assert!(node.await.unwrap_err().is_cancelled());
@@ -131,7 +131,7 @@ async fn a_response_may_take_longer_than_the_time_out_as_long_as_bytes_come() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_response_is_not_given_up_once_it_comes() {
+async fn partially_received_response_is_not_interrupted() {
     let (port, _node) = node().await;
     let client = client(port);
     let after = |seconds| tokio::time::sleep(Duration::from_secs(seconds));

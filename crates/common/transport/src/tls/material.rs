@@ -66,7 +66,7 @@ impl Material {
 
     pub(super) fn authorities(store: &Store) -> Result<Vec<CertificateDer<'static>>, TlsError> {
         let certificates = open(store, None)?.certificates;
-        if certificates.is_empty() { Err(lacks(store, "certificate")) } else { Ok(certificates) }
+        if certificates.is_empty() { Err(missing(store, "certificate")) } else { Ok(certificates) }
     }
 }
 
@@ -75,9 +75,9 @@ type OwnKeys = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 pub(super) fn own_keys(store: &Store, key_password: Option<&Secret>) -> Result<OwnKeys, TlsError> {
     let Contents { mut keys, mut certificates } = open(store, key_password)?;
     if certificates.is_empty() {
-        return Err(lacks(store, "certificate"));
+        return Err(missing(store, "certificate"));
     }
-    let key = keys.pop().ok_or_else(|| lacks(store, "private key"))?;
+    let key = keys.pop().ok_or_else(|| missing(store, "private key"))?;
     if !keys.is_empty() {
         let reason = "it contains more than one private key; keep only this node's key".to_owned();
         return Err(TlsError::Content { place: place(store), reason });
@@ -113,7 +113,7 @@ fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>
     Ok(lists)
 }
 
-fn lacks(store: &Store, what: &str) -> TlsError {
+fn missing(store: &Store, what: &str) -> TlsError {
     TlsError::Content { place: place(store), reason: format!("it contains no {what}") }
 }
 

@@ -8,7 +8,7 @@ use arc_swap::ArcSwap;
 use config::{Store, TlsConfig};
 use parking_lot::Mutex;
 use rustls::{ClientConfig, ServerConfig};
-use security::{Certificate, list_ends};
+use security::{Certificate, crl_next_update};
 
 use super::material::{Material, TlsError};
 use super::settings::{client_config, server_config};
@@ -31,23 +31,23 @@ const RETRY_S: i64 = 60;
 
 #[derive(Debug)]
 struct State {
-    in_force: InForce,
+    active: ActiveConfig,
     /// Unix time in seconds at which the rejected configuration is retried. `None` if the last one was
     /// accepted.
-    again_s: Option<i64>,
+    retry_at_s: Option<i64>,
     /// The configuration that was last accepted or rejected.
-    tried: Tried,
+    tried: LoadAttempt,
 }
 
 #[derive(Clone, Debug)]
-struct InForce {
+struct ActiveConfig {
     config: Arc<TlsConfig>,
     own: Option<Certificate>,
-    lists_end_s: Option<i64>,
+    crl_expiry_s: Option<i64>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-struct Tried {
+struct LoadAttempt {
     config: Arc<TlsConfig>,
     /// Modification time and length of each file.
     files: Vec<(PathBuf, Option<(SystemTime, u64)>)>,
@@ -91,11 +91,11 @@ impl<T> Tls<T> {
         config: TlsConfig,
         make: fn(&TlsConfig, Material) -> Result<Arc<T>, TlsError>,
     ) -> Result<Self, TlsError> {
-        let tried = Tried::of(config);
+        let tried = LoadAttempt::of(config);
         let material = Material::load(&tried.config)?;
-        let in_force = InForce::of(&tried.config, &material);
+        let active = ActiveConfig::of(&tried.config, &material);
         let current = ArcSwap::new(make(&tried.config, material)?);
-        Ok(Self { make, current, state: Mutex::new(State { in_force, again_s: None, tried }) })
+        Ok(Self { make, current, state: Mutex::new(State { active, retry_at_s: None, tried }) })
     }
 
     #[must_use]
@@ -106,19 +106,19 @@ impl<T> Tls<T> {
     /// Returns the active settings.
     #[must_use]
     pub fn config(&self) -> Arc<TlsConfig> {
-        Arc::clone(&self.state.lock().in_force.config)
+        Arc::clone(&self.state.lock().active.config)
     }
 
     /// Returns the certificate that is presented to peers.
     #[must_use]
     pub fn certificate(&self) -> Option<Certificate> {
-        self.state.lock().in_force.own.clone()
+        self.state.lock().active.own.clone()
     }
 
     /// Returns the earliest time at which a CRL is due for replacement, as Unix time in seconds.
     #[must_use]
-    pub fn lists_end_s(&self) -> Option<i64> {
-        self.state.lock().in_force.lists_end_s
+    pub fn crl_expiry_s(&self) -> Option<i64> {
+        self.state.lock().active.crl_expiry_s
     }
 
     /// Reloads the configuration for new connections if the files or settings have changed. Returns whether
@@ -127,28 +127,28 @@ impl<T> Tls<T> {
     /// # Errors
     /// The new configuration is invalid. The old one stays active, and the new one is retried a minute later.
     pub fn renew(&self, wanted: TlsConfig, now_s: i64) -> Result<bool, TlsError> {
-        let tried = Tried::of(wanted);
+        let tried = LoadAttempt::of(wanted);
         let config = Arc::clone(&tried.config);
         let before = {
             let mut state = self.state.lock();
-            if state.tried == tried && state.again_s.is_none_or(|at| now_s < at) {
+            if state.tried == tried && state.retry_at_s.is_none_or(|at| now_s < at) {
                 return Ok(false);
             }
             state.tried = tried;
-            state.again_s = Some(now_s.saturating_add(RETRY_S));
-            state.in_force.own.clone()
+            state.retry_at_s = Some(now_s.saturating_add(RETRY_S));
+            state.active.own.clone()
         };
         let material = Material::load(&config)?;
-        let in_force = InForce::of(&config, &material);
-        check_change(&config, before.as_ref(), in_force.own.as_ref(), now_s)?;
+        let active = ActiveConfig::of(&config, &material);
+        check_change(&config, before.as_ref(), active.own.as_ref(), now_s)?;
         self.current.store((self.make)(&config, material)?);
         let mut state = self.state.lock();
-        (state.in_force, state.again_s) = (in_force, None);
+        (state.active, state.retry_at_s) = (active, None);
         Ok(true)
     }
 }
 
-impl Tried {
+impl LoadAttempt {
     fn of(config: TlsConfig) -> Self {
         let stores = [&config.keystore, &config.truststore].into_iter().flatten();
         let stores = stores.filter_map(|store| match store {
@@ -164,10 +164,10 @@ impl Tried {
     }
 }
 
-impl InForce {
+impl ActiveConfig {
     fn of(config: &Arc<TlsConfig>, material: &Material) -> Self {
-        let ends = material.revocations.iter().filter_map(|list| list_ends(list));
-        Self { config: Arc::clone(config), own: own_certificate(material), lists_end_s: ends.min() }
+        let ends = material.revocations.iter().filter_map(|list| crl_next_update(list));
+        Self { config: Arc::clone(config), own: own_certificate(material), crl_expiry_s: ends.min() }
     }
 }
 

@@ -13,7 +13,7 @@ use super::any_name::AnyName;
 use super::material::{Material, TlsError};
 
 /// Locations of the system CA bundle on Linux.
-const SYSTEM_AUTHORITIES: [&str; 2] =
+const SYSTEM_CA_BUNDLES: [&str; 2] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"];
 
 fn provider(config: &TlsConfig) -> Result<Arc<CryptoProvider>, TlsError> {
@@ -64,7 +64,7 @@ pub(super) fn server_config(config: &TlsConfig, material: Material) -> Result<Ar
     let builder = match (config.client_auth, material.trusted) {
         (ClientAuth::None, _) => builder.with_no_client_auth(),
         (auth, trusted) => {
-            let trusted = trusted.map_or_else(system_authorities, Ok)?;
+            let trusted = trusted.map_or_else(system_ca_certificates, Ok)?;
             let verifier = WebPkiClientVerifier::builder_with_provider(roots(trusted), provider);
             // Without CRLs, revocation is not checked.
             let verifier = verifier.with_crls(material.revocations);
@@ -81,7 +81,7 @@ pub(super) fn server_config(config: &TlsConfig, material: Material) -> Result<Ar
 pub(super) fn client_config(config: &TlsConfig, material: Material) -> Result<Arc<ClientConfig>, TlsError> {
     let wrong = |reason: String| TlsError::Settings { listener: config.listener.clone(), reason };
     let provider = provider(config)?;
-    let trusted = material.trusted.map_or_else(system_authorities, Ok)?;
+    let trusted = material.trusted.map_or_else(system_ca_certificates, Ok)?;
     let verifier = WebPkiServerVerifier::builder_with_provider(roots(trusted), Arc::clone(&provider)).build();
     let verifier = verifier.map_err(|error| wrong(error.to_string()))?;
     let builder = ClientConfig::builder_with_provider(provider)
@@ -101,8 +101,8 @@ pub(super) fn client_config(config: &TlsConfig, material: Material) -> Result<Ar
 
 /// Loads the system's CA certificates. Like Java's default truststore, they apply when no truststore is
 /// configured.
-fn system_authorities() -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let path = SYSTEM_AUTHORITIES.into_iter().find(|path| std::fs::exists(path).unwrap_or(false));
-    let path = path.unwrap_or(SYSTEM_AUTHORITIES[0]).into();
+fn system_ca_certificates() -> Result<Vec<CertificateDer<'static>>, TlsError> {
+    let path = SYSTEM_CA_BUNDLES.into_iter().find(|path| std::fs::exists(path).unwrap_or(false));
+    let path = path.unwrap_or(SYSTEM_CA_BUNDLES[0]).into();
     Material::authorities(&Store::File { path, password: None })
 }

@@ -56,7 +56,7 @@ impl TlsStream {
     /// # Errors
     /// The client does not use TLS, lacks an acceptable certificate, or disconnects.
     pub async fn accept(socket: TcpStream, config: Arc<ServerConfig>) -> Result<Self, HandshakeError> {
-        Self::shake_hands(socket, ServerConnection::new(config)?.into()).await
+        Self::handshake(socket, ServerConnection::new(config)?.into()).await
     }
 
     /// Performs the client side of a handshake.
@@ -68,10 +68,10 @@ impl TlsStream {
         config: Arc<ClientConfig>,
         name: ServerName<'static>,
     ) -> Result<Self, HandshakeError> {
-        Self::shake_hands(socket, ClientConnection::new(config, name)?.into()).await
+        Self::handshake(socket, ClientConnection::new(config, name)?.into()).await
     }
 
-    async fn shake_hands(socket: TcpStream, session: Connection) -> Result<Self, HandshakeError> {
+    async fn handshake(socket: TcpStream, session: Connection) -> Result<Self, HandshakeError> {
         let stream = Self { socket, session: Mutex::new(session) };
         loop {
             stream.flush(&|| {}).await?;

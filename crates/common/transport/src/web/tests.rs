@@ -60,8 +60,8 @@ fn tls_config() -> TlsConfig {
     }
 }
 
-fn authorized(body: Option<(&'static str, &'static str)>) -> WebQuestion<'static> {
-    WebQuestion { authorization: Some(Secret("Basic eDp5".to_owned())), body }
+fn authorized(body: Option<(&'static str, &'static str)>) -> WebRequest<'static> {
+    WebRequest { authorization: Some(Secret("Basic eDp5".to_owned())), body }
 }
 
 fn redirect(status: u16, location: &str) -> String {
@@ -69,7 +69,7 @@ fn redirect(status: u16, location: &str) -> String {
 }
 
 async fn body_of(response: &str) -> Result<String, String> {
-    let response = serve(&[response]).0.ask(None, &WebQuestion::default()).await;
+    let response = serve(&[response]).0.ask(None, &WebRequest::default()).await;
     response.map(|response| String::from_utf8(response.body).unwrap()).map_err(|error| error.to_string())
 }
 
@@ -125,7 +125,7 @@ async fn a_body_ends_where_the_server_says_and_has_a_size_limit() {
 async fn a_silent_server_times_out() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = WebAddress::parse(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
-    let error = address.ask(None, &WebQuestion::default()).await.unwrap_err();
+    let error = address.ask(None, &WebRequest::default()).await.unwrap_err();
     assert_eq!(error.kind(), io::ErrorKind::TimedOut);
 }
 
@@ -154,7 +154,7 @@ async fn a_post_is_only_repeated_as_a_post() {
 async fn redirects_are_limited_and_a_probe_follows_none() {
     let (address, requests) = serve(&[&*redirect(302, "/"); REDIRECTS_MAX + 2]);
     assert_eq!(address.probe(TIMEOUT).await.unwrap().code(), "302");
-    let error = address.ask(None, &WebQuestion::default()).await.unwrap_err();
+    let error = address.ask(None, &WebRequest::default()).await.unwrap_err();
     assert!(error.to_string().contains("more than 5 times"), "{error}");
     requests.join().unwrap();
 }

@@ -14,8 +14,8 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 pub fn without_user(url: &str) -> (String, Option<Secret>) {
     const SCHEME_END: &str = "://";
     let (scheme, rest) = url.split_at(url.find(SCHEME_END).map_or(0, |at| at + SCHEME_END.len()));
-    let (place, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-    match place.rsplit_once('@') {
+    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+    match authority.rsplit_once('@') {
         Some((user, host)) => (format!("{scheme}{host}{path}"), Some(Secret(decoded(user)))),
         None => (url.to_owned(), None),
     }
@@ -43,13 +43,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_form_keeps_what_it_says_apart() {
+    fn form_values_are_percent_encoded() {
         assert_eq!(encoded("a b&c=é~"), "a%20b%26c%3D%C3%A9~");
         assert_eq!(decoded(&encoded("a b&c=é~")), "a b&c=é~");
     }
 
     #[test]
-    fn what_stands_before_the_host_is_kept_apart() {
+    fn userinfo_is_split_from_the_url() {
         for (url, rest, user) in [
             ("http://me:p%40ss%@a:8081/x", "http://a:8081/x", Some("me:p@ss%")),
             ("https://a@b@c", "https://c", Some("a@b")),

@@ -14,7 +14,7 @@ use model::LeaderEpoch;
 use protocol::UnknownTags;
 use storage::checkpoint::store_text;
 use storage::fs::Fs;
-use storage::fs::serving::elsewhere;
+use storage::fs::serving::run_blocking;
 
 use super::log_store::METADATA_LOG_DIR;
 use super::state_machine::StateMachine;
@@ -104,7 +104,7 @@ impl Generation {
         }
         tracing::error!("{reason}");
         let path = self.log_dir.join(SUPERSEDED);
-        if let Err(error) = elsewhere(|| store_text(&*self.fs, &path, &format!("{reason}\n"))) {
+        if let Err(error) = run_blocking(|| store_text(&*self.fs, &path, &format!("{reason}\n"))) {
             tracing::warn!(%error, "failed to mark the metadata log as superseded");
         }
     }

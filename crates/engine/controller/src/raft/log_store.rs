@@ -16,7 +16,7 @@ use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use storage::fs::Fs;
-use storage::fs::serving::{elsewhere, lock};
+use storage::fs::serving::{lock, run_blocking};
 use storage::{Log, LogConfig, OpenHint, StorageError};
 use tokio::sync::oneshot;
 
@@ -107,7 +107,7 @@ impl LogStore {
         if thread.join().is_err() {
             return Err(io::Error::other("the metadata log thread panicked"));
         }
-        elsewhere(|| self.0.log.lock().close_clean()).map_err(failed)
+        run_blocking(|| self.0.log.lock().close_clean()).map_err(failed)
     }
 
     fn send(&self, job: Job) -> io::Result<()> {
@@ -133,7 +133,7 @@ impl LogStore {
     async fn write(&self, mut batches: Bytes, now: Millis) -> io::Result<()> {
         let mut has_waited = false;
         while let Err(error) = self.try_write(&mut batches, now) {
-            if !error.fault().passes() {
+            if !error.fault().is_transient() {
                 return Err(failed(error));
             }
             if !has_waited {
@@ -347,7 +347,7 @@ impl RaftLogStorage<Meta> for LogStore {
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
         let end = offset(last.map_or(0, |last| last.index() + 1))?;
-        elsewhere(|| self.0.log.lock().truncate_to(end)).map_err(failed)?;
+        run_blocking(|| self.0.log.lock().truncate_to(end)).map_err(failed)?;
         self.wait(Job::Sync).await
     }
 
@@ -362,7 +362,7 @@ impl RaftLogStorage<Meta> for LogStore {
             log.delete_records_before(start)?;
             log.remove_old_segments(start).map(drop)
         };
-        elsewhere(cut).map_err(failed)
+        run_blocking(cut).map_err(failed)
     }
 }
 

@@ -84,7 +84,7 @@ async fn responses_that_are_ready_together_arrive_in_order_and_none_is_kept() {
 }
 
 #[tokio::test]
-async fn what_a_muted_client_has_sent_before_it_left_is_read_later() {
+async fn requests_of_a_muted_client_are_read_after_it_disconnects() {
     let muted_for = Duration::from_millis(50);
     let replies = [Reply::Nothing { muted_for }, Reply::Nothing { muted_for }, Reply::Nothing { muted_for }];
     let (mut client, ended) = serve_with(replies).await;
@@ -97,7 +97,7 @@ async fn what_a_muted_client_has_sent_before_it_left_is_read_later() {
 }
 
 #[tokio::test]
-async fn what_came_before_a_bad_request_in_the_same_packet_is_answered() {
+async fn requests_before_a_bad_one_are_answered() {
     for bad in [frame(3), vec![0xff; 4]] {
         let answer = |text| Reply::Now(Response::from_bytes(Bytes::from_static(text)));
         let (mut client, ended) =
@@ -124,7 +124,7 @@ async fn a_response_waits_neither_for_half_a_request_nor_for_a_long_poll_behind_
 }
 
 #[tokio::test]
-async fn nothing_is_handled_behind_the_last_response() {
+async fn no_request_is_handled_after_the_last_response() {
     let answer = || Response::from_bytes(Bytes::from_static(b"answer"));
     let replies = [answer(), Response { is_last: true, ..answer() }, answer()].map(Reply::Now);
     let (mut client, ended) = serve_with(replies).await;

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_and_counts_are_of_what_was_recorded_since() {
+    fn quantiles_and_counts_cover_only_the_interval() {
         let histogram = Histogram::default();
         let count = |histogram: &Histogram| {
             let mut counted = Counted::default();

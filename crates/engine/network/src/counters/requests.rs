@@ -37,10 +37,10 @@ type Errors = [AtomicU64; ERROR_CODES];
 
 /// Counters per request kind, allocated when the first request of that kind is answered.
 #[derive(Debug)]
-struct Kinds(Box<[OnceLock<Box<OfKind>>]>);
+struct Kinds(Box<[OnceLock<Box<KindCounters>>]>);
 
 #[derive(Debug, Default)]
-struct OfKind {
+struct KindCounters {
     by_version: [AtomicU64; VERSIONS],
     times: Histogram,
     first_stages: Histogram,
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn every_api_and_every_version_has_its_place() {
+    fn every_api_and_version_has_a_counter() {
         assert!(ApiKey::ALL.iter().all(|api| api.code() < i16::from(FETCH_FOLLOWER)));
         assert!(ApiKey::ALL.iter().all(|api| usize::try_from(*api.versions().end()).unwrap() < VERSIONS));
     }

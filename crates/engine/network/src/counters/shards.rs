@@ -52,7 +52,7 @@ mod tests {
     use super::Shards;
 
     #[test]
-    fn nothing_is_lost_that_threads_add_at_once() {
+    fn concurrent_increments_are_not_lost() {
         let shards = Shards::<AtomicU64>::default();
         std::thread::scope(|scope| {
             for _ in 0..8 {

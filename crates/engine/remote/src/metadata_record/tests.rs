@@ -94,7 +94,7 @@ fn an_update_and_a_deletion_are_written_as_kafka_writes_them() {
 }
 
 #[test]
-fn what_cannot_be_is_refused() {
+fn invalid_records_are_rejected() {
     let decode =
         |segment| RemoteMetadataRecord::decode(record(RemoteEvent::Segment(segment)).encode().unwrap());
     for bad in [
@@ -112,7 +112,7 @@ fn what_cannot_be_is_refused() {
 }
 
 #[test]
-fn records_lie_where_kafka_looks_for_them() {
+fn partitioning_matches_kafka() {
     let mut bits = 1u64;
     let mut next = || {
         bits = bits.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

@@ -49,7 +49,7 @@ fn a_segment_is_read_between_the_end_of_its_copy_and_the_beginning_of_its_deleti
 }
 
 #[test]
-fn what_a_deposed_leader_says_too_late_changes_nothing() {
+fn late_events_of_a_former_leader_are_ignored() {
     let mut partition = RemotePartition::default();
     let id = Uuid([1; 16]);
     assert_eq!(
@@ -70,7 +70,7 @@ fn what_a_deposed_leader_says_too_late_changes_nothing() {
 }
 
 #[test]
-fn copies_that_are_under_way_are_not_among_those_that_failed() {
+fn uploads_in_progress_do_not_count_as_failed() {
     let mut partition = RemotePartition::default();
     for event in [started(2, 10, 20), started(1, 0, 10), started(3, 0, 10)] {
         partition.replay(&event).unwrap();
@@ -80,7 +80,7 @@ fn copies_that_are_under_way_are_not_among_those_that_failed() {
 }
 
 #[test]
-fn a_copy_of_what_is_copied_already_or_went_another_way_is_superseded() {
+fn duplicate_or_diverged_upload_is_superseded() {
     let mut partition = RemotePartition::default();
     // Segments 1 and 2 are identical; 3 has epoch 0 where the log has epoch 1; 4 comes from a newer leader.
     let mut segments = [segment(1, 0, 10), segment(2, 0, 10), segment(3, 10, 20), segment(4, 10, 20)];
@@ -109,7 +109,7 @@ fn a_partition_that_is_deleted_has_no_segments_at_the_end() {
 }
 
 #[test]
-fn what_was_deleted_is_told_from_a_copy_that_failed() {
+fn deleted_segment_is_distinguished_from_a_failed_upload() {
     let mut partition = RemotePartition::default();
     for (event, deleted_up_to) in [
         (started(1, 0, 10), 0),

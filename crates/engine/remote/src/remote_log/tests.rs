@@ -87,7 +87,7 @@ fn segments_expire_from_the_oldest_on() {
 }
 
 #[test]
-fn what_two_leaders_copied_counts_once_for_retention() {
+fn overlapping_uploads_count_once_for_retention() {
     // 1000 bytes each: 50 offsets, 80, and 40 of which 20 are new.
     let segments = [segment(1, 0, 50), segment(2, 0, 80), segment(3, 60, 100)].map(Arc::new);
     let log = RemoteLog::new(segments.iter(), &epochs(&[(0, 0)]));

@@ -24,7 +24,7 @@ use crate::remote_log::Piece;
 use crate::topic_id_partition::TopicIdPartition;
 
 /// Maximum number of later segments that are consulted concurrently.
-const AT_ONCE: usize = 16;
+const CONCURRENT_SEGMENTS_MAX: usize = 16;
 /// Approximate size of a cache entry, excluding its transactions.
 const ENTRY_BYTES: usize = 256;
 
@@ -46,13 +46,13 @@ impl Inner {
             add(&indexes.aborted, own, from, read);
         }
         let mut later = later.iter().filter(has_aborted);
-        let (mut asked, mut at_once) = (VecDeque::new(), 1);
+        let (mut in_flight, mut at_once) = (VecDeque::new(), 1);
         while !read.is_aborted_complete {
-            let next = later.by_ref().take(at_once - asked.len());
-            asked.extend(next.map(|piece| (piece, self.reaching_back(partition, piece))));
-            let Some((piece, aborted)) = asked.pop_front() else { break };
+            let next = later.by_ref().take(at_once - in_flight.len());
+            in_flight.extend(next.map(|piece| (piece, self.spanning_aborts(partition, piece))));
+            let Some((piece, aborted)) = in_flight.pop_front() else { break };
             add(&aborted.wait().await?, piece, from, read);
-            at_once = (2 * at_once).min(AT_ONCE);
+            at_once = (2 * at_once).min(CONCURRENT_SEGMENTS_MAX);
         }
         read.aborted.sort_unstable_by_key(|it| it.first_offset);
         Ok(())
@@ -60,20 +60,20 @@ impl Inner {
 
     /// Prefetches the aborted transactions of the first two pieces in `later` that have any: one for the
     /// current reader, and one for when it reaches that piece.
-    pub(super) fn expect_aborted(self: &Arc<Self>, partition: &TopicIdPartition, later: &[Piece]) {
+    pub(super) fn prefetch_aborted(self: &Arc<Self>, partition: &TopicIdPartition, later: &[Piece]) {
         for piece in later.iter().filter(has_aborted).take(2) {
-            drop(self.reaching_back(partition, piece));
+            drop(self.spanning_aborts(partition, piece));
         }
     }
 
     /// Returns the piece's aborted transactions that matter to readers of earlier offsets.
-    fn reaching_back(
+    fn spanning_aborts(
         self: &Arc<Self>,
         partition: &TopicIdPartition,
         piece: &Piece,
     ) -> Found<Arc<[AbortedTxn]>> {
         let key = (piece.segment.id, piece.start, piece.end);
-        self.reaching_back.get_or_load(&key, || {
+        self.spanning_aborts.get_or_load(&key, || {
             let (inner, partition, piece) = (Arc::clone(self), partition.clone(), piece.clone());
             async move {
                 let indexes = match inner.indexes.get(&piece.segment.id) {
@@ -83,7 +83,7 @@ impl Inner {
                         Arc::new(inner.load_indexes(&partition, &piece.segment).await?)
                     }
                 };
-                let aborted = only_reaching_back(&indexes.aborted, &piece);
+                let aborted = retain_spanning(&indexes.aborted, &piece);
                 let bytes = ENTRY_BYTES + size_of_val(&*aborted);
                 Ok((aborted, bytes))
             }
@@ -101,7 +101,7 @@ fn is_of(piece: &Piece, aborted: &AbortedTxn) -> bool {
 
 /// Keeps the transactions that began before the piece, and the last one, which has the highest last stable
 /// offset.
-fn only_reaching_back(aborted: &[AbortedTxn], piece: &Piece) -> Arc<[AbortedTxn]> {
+fn retain_spanning(aborted: &[AbortedTxn], piece: &Piece) -> Arc<[AbortedTxn]> {
     let mut of_piece = aborted.iter().filter(|it| is_of(piece, it)).copied().peekable();
     let mut kept = Vec::new();
     while let Some(it) = of_piece.next() {

@@ -23,7 +23,7 @@ impl RemoteStore {
     ) -> Result<Removed, RemoteError> {
         let folder = &self.inner.folder_of(partition);
         // Check every time: another store may be mounted there by now, and its objects are not orphans.
-        self.check_again().await?;
+        self.recheck().await?;
         let filter = |meta: &ObjectMeta| {
             let written = Millis(meta.last_modified.timestamp_millis());
             let object = segment_of(&meta.location)

@@ -7,7 +7,7 @@ use object_store::path::Path;
 use object_store::{MultipartUpload, PutPayload};
 use storage::fs::File;
 use storage::fs::mapped_reads::append_to;
-use storage::fs::serving::may_wait;
+use storage::fs::serving::allow_blocking;
 use tokio::runtime::Handle;
 use tokio::task::{JoinError, JoinSet};
 
@@ -62,7 +62,7 @@ impl RemoteStore {
         self.inner.objects.write(&self.inner.path_of(partition, segment, INDEXES), indexes).await?;
         // The upload does not count if the directory has been unmounted, or if other brokers will look for it
         // in another store.
-        self.check_is_still(segment.store_id().unwrap_or(store_id)).await?;
+        self.check_id_unchanged(segment.store_id().unwrap_or(store_id)).await?;
         Ok(bytes)
     }
 
@@ -76,7 +76,7 @@ impl RemoteStore {
         segment: &RemoteSegment,
     ) -> Result<(), RemoteError> {
         // Check the marker: in an empty or unmounted location, every object looks deleted.
-        self.check_again().await?;
+        self.recheck().await?;
         for suffix in [LOG, INDEXES] {
             self.inner.objects.delete(&self.inner.path_of(partition, segment, suffix)).await?;
         }
@@ -188,7 +188,7 @@ impl Copying<'_> {
             tokio::time::sleep(pace(len)).await;
         }
         let log = Arc::clone(&self.log);
-        let read = may_wait(move || {
+        let read = allow_blocking(move || {
             // The store's client keeps a part for retries, so it gets a copy and not the map.
             let mut bytes = Vec::new();
             append_to(&*log, position, len, &mut bytes).map_err(|error| error.to_string())?;

@@ -59,7 +59,7 @@ impl RemoteStore {
     /// # Errors
     /// The store is unavailable or read-only. Some of the objects may have been deleted.
     pub async fn remove_objects(&self, objects: &[ListedObject]) -> Result<(), RemoteError> {
-        self.check_again().await?;
+        self.recheck().await?;
         for object in objects {
             self.inner.objects.delete(&object.path).await?;
         }

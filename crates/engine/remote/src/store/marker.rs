@@ -33,7 +33,7 @@ impl RemoteStore {
     pub async fn check(&self) -> Result<Uuid, RemoteError> {
         match self.id() {
             Some(id) => Ok(id),
-            None => self.check_again().await,
+            None => self.recheck().await,
         }
     }
 
@@ -50,14 +50,14 @@ impl RemoteStore {
         let inner = &*self.inner;
         let content = format!("version=1\n{CLUSTER_ID}{}\n{STORE_ID}{id}\n", inner.cluster_id);
         inner.objects.write_new(&inner.objects.path([MARKER]), content.into()).await?;
-        self.check_again().await
+        self.recheck().await
     }
 
     /// Verifies that all finished copies among `segments` are in this store.
     ///
     /// # Errors
     /// `OtherStore`, or the errors of [`RemoteStore::check`].
-    pub async fn check_has(&self, segments: &[Arc<RemoteSegment>]) -> Result<(), RemoteError> {
+    pub async fn check_contains(&self, segments: &[Arc<RemoteSegment>]) -> Result<(), RemoteError> {
         let elsewhere = |id| {
             let mut finished = segments.iter().filter(|it| it.state == SegmentState::CopyFinished);
             finished.find(|it| it.store_id() != Some(id))
@@ -66,13 +66,13 @@ impl RemoteStore {
             return Ok(());
         }
         // The correct store may have been mounted since.
-        let id = self.check_again().await?;
+        let id = self.recheck().await?;
         elsewhere(id).map_or(Ok(()), |other| Err(self.other_store(id, other.store_id())))
     }
 
     /// Verifies that the store still has this ID.
-    pub(super) async fn check_is_still(&self, id: Uuid) -> Result<(), RemoteError> {
-        let found = self.check_again().await?;
+    pub(super) async fn check_id_unchanged(&self, id: Uuid) -> Result<(), RemoteError> {
+        let found = self.recheck().await?;
         if found == id { Ok(()) } else { Err(self.other_store(found, Some(id))) }
     }
 
@@ -81,7 +81,7 @@ impl RemoteStore {
     ///
     /// # Errors
     /// Same as [`RemoteStore::check`].
-    pub async fn check_again(&self) -> Result<Uuid, RemoteError> {
+    pub async fn recheck(&self) -> Result<Uuid, RemoteError> {
         let found = self.read_marker().await;
         match &found {
             Ok(id) => *self.inner.id.lock() = Some(*id),

@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_say_what_they_are_of() {
+    fn object_names_identify_their_topic_and_segment() {
         let id = Uuid([0xfb; 16]);
         let path = Path::from(format!("a/b/00000000000000000042-{id}.indexes"));
         assert_eq!(segment_of(&path), Some((Offset(42), id)), "the id has a dash in it");

@@ -9,7 +9,7 @@ use crate::error::RemoteError;
 use crate::indexes::{INTERVAL_BYTES, SegmentIndexes};
 use crate::remote_log::{Piece, RemoteLog};
 use crate::segment::RemoteSegment;
-use crate::select::{Selected, Wanted, select};
+use crate::select::{RequestedRange, Selected, select};
 use crate::topic_id_partition::TopicIdPartition;
 
 impl RemoteStore {
@@ -62,7 +62,7 @@ impl RemoteStore {
         // first record needs the index for its second read.
         let indexes = self.inner.indexes(partition, &piece.segment);
         if request.with_aborted {
-            self.inner.expect_aborted(partition, following);
+            self.inner.prefetch_aborted(partition, following);
         }
         let from = request.from.max(piece.start);
         let mut position = 0;
@@ -72,7 +72,7 @@ impl RemoteStore {
             }
             position = indexes.wait().await?.position_of(from);
         }
-        let wanted = Wanted {
+        let wanted = RequestedRange {
             from,
             end: piece.end,
             segment_end: piece.segment.end_offset(),
@@ -108,7 +108,7 @@ impl Inner {
         self.indexes.get_or_load(&segment.id, || {
             let (inner, partition, segment) = (Arc::clone(self), partition.clone(), Arc::clone(segment));
             async move {
-                let indexes = inner.load_indexes(&partition, &segment).await?.for_look_up();
+                let indexes = inner.load_indexes(&partition, &segment).await?.for_lookup();
                 let bytes = indexes.memory_bytes();
                 Ok((Arc::new(indexes), bytes))
             }

@@ -17,9 +17,9 @@ use crate::segment::RemoteSegment;
 use crate::topic_id_partition::TopicIdPartition;
 
 const CHUNK_BYTES: u64 = 1 << 20;
-/// Number of chunks read ahead for a sequential reader. A new reader gets `AHEAD_AT_FIRST`.
-const AHEAD: usize = 8;
-const AHEAD_AT_FIRST: usize = 1;
+/// Number of chunks read ahead for a sequential reader. A new reader gets `INITIAL_READ_AHEAD_CHUNKS`.
+const READ_AHEAD_CHUNKS: usize = 8;
+const INITIAL_READ_AHEAD_CHUNKS: usize = 1;
 
 pub(super) struct SegmentReader<'a> {
     inner: &'a Arc<Inner>,
@@ -53,7 +53,7 @@ impl<'a> SegmentReader<'a> {
         let border =
             u64::try_from(position).unwrap_or(self.size).saturating_add(CHUNK_BYTES / 2) / CHUNK_BYTES;
         // Fetch the chunks on both sides of the nearest boundary.
-        self.inner.expect_chunks(self.partition, self.chunks_from(border.saturating_sub(1)).take(2));
+        self.inner.prefetch_chunks(self.partition, self.chunks_from(border.saturating_sub(1)).take(2));
     }
 
     /// Returns at least `needed` bytes from `position`, or `Damaged` if the segment ends first. Returns up to
@@ -71,8 +71,8 @@ impl<'a> SegmentReader<'a> {
         let (first, last) = (position / CHUNK_BYTES, (needed_end - 1) / CHUNK_BYTES);
         let reads_on = !self.has_guessed && self.cached(first).is_some();
         let chunks: Vec<_> = (first..=last).map(|number| self.chunk(number)).collect();
-        let ahead = if reads_on { AHEAD } else { AHEAD_AT_FIRST };
-        self.inner.expect_chunks(self.partition, self.chunks_from(last + 1).take(ahead));
+        let ahead = if reads_on { READ_AHEAD_CHUNKS } else { INITIAL_READ_AHEAD_CHUNKS };
+        self.inner.prefetch_chunks(self.partition, self.chunks_from(last + 1).take(ahead));
         let skipped = usize::try_from(position % CHUNK_BYTES).unwrap_or_default();
         let (mut parts, mut len) = (Vec::with_capacity(chunks.len() + 1), 0);
         for chunk in chunks {
@@ -150,7 +150,7 @@ impl Inner {
     }
 
     /// Prefetches chunks, unless all read permits are in use.
-    fn expect_chunks<'a>(
+    fn prefetch_chunks<'a>(
         self: &Arc<Self>,
         partition: &TopicIdPartition,
         chunks: impl Iterator<Item = (&'a Arc<RemoteSegment>, u64)>,

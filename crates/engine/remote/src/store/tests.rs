@@ -98,7 +98,7 @@ async fn a_damaged_segment_is_not_copied() {
 }
 
 #[tokio::test]
-async fn segments_that_compaction_left_without_records_are_copied_and_passed_over() {
+async fn empty_compacted_segments_are_uploaded_and_skipped() {
     let (_, store) = store(1).await;
     let empty = |id, start, end| RemoteSegment { size_bytes: 0, ..segment(id, start, end) };
     let (first, bytes) = thousands(1, 2, 100);
@@ -141,7 +141,7 @@ async fn a_store_of_another_cluster_is_left_alone() {
 }
 
 #[tokio::test]
-async fn a_place_without_its_marker_is_no_store_and_takes_no_copy() {
+async fn store_without_a_marker_rejects_uploads() {
     let objects = Arc::new(FaultyStore::in_memory(1));
     let store = RemoteStore::over(Arc::clone(&objects) as _, &StoreOptions::new("", "cluster"));
     let (segment, bytes) = thousands(1, 1, 1_000);
@@ -168,7 +168,7 @@ async fn copies_in_another_store_are_noticed() {
     let (_, store) = store(1).await;
     let copy = |id| RemoteSegment { custom_metadata: id, ..segment(1, 0, 10) };
     let (here, elsewhere) = (Uuid([7; 16]), Uuid([8; 16]));
-    let has = async |id| store.check_has(&[Arc::new(copy(id))]).await;
+    let has = async |id| store.check_contains(&[Arc::new(copy(id))]).await;
     assert_eq!(has(RemoteSegment::metadata_of_store(here)).await, Ok(()));
     for other in [RemoteSegment::metadata_of_store(elsewhere), None] {
         assert!(matches!(has(other).await, Err(RemoteError::OtherStore { .. })));
@@ -176,10 +176,10 @@ async fn copies_in_another_store_are_noticed() {
 }
 
 #[tokio::test]
-async fn a_store_that_is_away_is_an_error_that_passes() {
+async fn unavailable_store_is_a_transient_error() {
     let (objects, store) = store(1).await;
     let (segment, bytes) = thousands(1, 2, 1_000);
-    objects.go_away();
+    objects.fail_all();
     let error = store.copy(&partition(), &segment, files(&bytes)).await.unwrap_err();
     assert!(error.is_temporary(), "{error}");
     objects.set(Faults::default());
@@ -197,7 +197,7 @@ async fn a_store_that_is_away_is_an_error_that_passes() {
 }
 
 #[tokio::test]
-async fn a_read_that_nobody_waits_for_any_more_is_there_for_the_next() {
+async fn cancelled_read_still_fills_the_cache() {
     let (objects, store) = store(1).await;
     let (segment, bytes) = thousands(1, 2, 1_000);
     store.copy(&partition(), &segment, files(&bytes)).await.unwrap();
@@ -236,7 +236,7 @@ async fn bytes_that_are_not_those_that_were_copied_are_refused() {
 }
 
 #[tokio::test]
-async fn objects_that_nobody_remembers_are_removed_after_a_time() {
+async fn orphaned_objects_are_removed_after_a_delay() {
     let (objects, store) = store(1).await;
     let ((known, bytes), (orphan, _)) = (thousands(1, 2, 1_000), thousands(2, 2, 1_000));
     for segment in [&known, &orphan] {
@@ -257,7 +257,7 @@ async fn objects_that_nobody_remembers_are_removed_after_a_time() {
 }
 
 #[tokio::test]
-async fn a_folder_is_a_store_too() {
+async fn directory_works_as_a_store() {
     let dir = tempfile::tempdir().unwrap();
     let url = format!("file://{}/tier", dir.path().display());
     let refused = RemoteStore::open(&StoreOptions::new(&url, "cluster")).unwrap_err();

@@ -1,14 +1,14 @@
 //! Finding records by timestamp.
 
 use model::{BatchHeader, Offset};
-use storage::fs::serving::may_wait;
+use storage::fs::serving::allow_blocking;
 use storage::{TimestampOffset, first_record_at};
 
 use super::RemoteStore;
 use super::segment_reader::SegmentReader;
 use crate::error::RemoteError;
 use crate::remote_log::{Piece, RemoteLog};
-use crate::select::{Selected, Wanted, select};
+use crate::select::{RequestedRange, Selected, select};
 use crate::topic_id_partition::TopicIdPartition;
 
 impl RemoteStore {
@@ -50,7 +50,8 @@ impl RemoteStore {
         let indexes = self.inner.indexes(partition, &piece.segment).wait().await?;
         let mut position = indexes.position_of_timestamp(timestamp).max(indexes.position_of(from));
         // One batch at a time.
-        let wanted = Wanted { from, end: piece.end, segment_end: piece.segment.end_offset(), max_bytes: 0 };
+        let wanted =
+            RequestedRange { from, end: piece.end, segment_end: piece.segment.end_offset(), max_bytes: 0 };
         let mut needed = 1;
         while position < reader.size {
             let bytes = reader.read(position, needed, 0).await?;
@@ -67,7 +68,7 @@ impl RemoteStore {
             let header = BatchHeader::parse(&batch).map_err(|error| damaged(error.to_string()))?;
             if header.max_timestamp >= timestamp {
                 // Use the blocking pool, since the batch may have to be decompressed.
-                let search = may_wait(move || first_record_at(&header, &batch, from, timestamp));
+                let search = allow_blocking(move || first_record_at(&header, &batch, from, timestamp));
                 let found = tokio::task::spawn_blocking(search).await;
                 let found = found.unwrap_or_else(|error| Err(error.to_string())).map_err(damaged)?;
                 if let Some((offset, timestamp)) = found {

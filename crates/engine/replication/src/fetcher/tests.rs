@@ -24,7 +24,7 @@ impl LeaderEndpoint for Silent {
 
 /// Creates broker 1 after a crash, following broker 2 with one batch in its log.
 fn follower(fs: &SimFs, id: &TopicPartition, config: LogConfig) -> Arc<Partition> {
-    fs.set_flushes_by_hand(true);
+    fs.set_flushes_manually(true);
     let before = log_manager(fs).get_or_create(id, TOPIC_ID, LogConfig::default(), NOW).unwrap();
     let marker = EndTxnMarker { marker: TransactionMarker::Commit, coordinator_epoch: 0 };
     let producer = (ProducerId(1), ProducerEpoch(0));
@@ -36,21 +36,21 @@ fn follower(fs: &SimFs, id: &TopicPartition, config: LogConfig) -> Arc<Partition
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_whose_log_finds_no_room_to_be_opened_is_followed_when_there_is_room() {
+async fn replication_resumes_after_a_full_disk_prevented_opening_the_log() {
     let fs = SimFs::new();
     let partition = follower(&fs, &TopicPartition::new("orders", 0), LogConfig::default());
     let mailbox = Arc::new(Mailbox::default());
     let mut fetcher = Fetcher::new(Silent, Arc::clone(&mailbox), || NOW, Duration::from_secs(1));
     mailbox.follow(&partition, LeaderEpoch(0));
     fs.set_capacity(Some(fs.used_bytes()));
-    assert!(!fetcher.obey().await);
+    assert!(!fetcher.apply_commands().await);
     for _ in 0..3 {
         assert_eq!(fetcher.changed(), [], "the log is not open");
         sleep(Duration::from_secs(1)).await;
     }
     fs.set_capacity(None);
-    let asked: Vec<Offset> = fetcher.changed().iter().map(|fetch| fetch.position.offset).collect();
-    assert_eq!(asked, [Offset(1)]);
+    let requested: Vec<Offset> = fetcher.changed().iter().map(|fetch| fetch.position.offset).collect();
+    assert_eq!(requested, [Offset(1)]);
 }
 
 /// A leader that serves batches of these sizes and records whether each fetch was allowed to wait.
@@ -89,13 +89,13 @@ async fn more_is_fetched_while_much_is_fsynced_and_all_of_it_is_acknowledged() {
     // Records count once they are fsynced.
     let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
     let partition = follower(&fs, &TopicPartition::new("orders", 0), config);
-    fs.set_flushes_by_hand(false);
+    fs.set_flushes_manually(false);
     let mailbox = Arc::new(Mailbox::default());
     let leader =
         Prepared { batches: [BUSY_BYTES, BUSY_BYTES, 10].into(), next: Offset(1), waited: Vec::new() };
     let mut fetcher = Fetcher::new(leader, Arc::clone(&mailbox), || NOW, Duration::from_secs(1));
     mailbox.follow(&partition, LeaderEpoch(0));
-    assert!(!fetcher.obey().await);
+    assert!(!fetcher.apply_commands().await);
     let mut expected = Vec::new();
     for _ in 0..4 {
         // Whether records are still unflushed depends on the disk's speed.

@@ -20,7 +20,7 @@ impl Partition {
         let leader = open.leader().filter(|leader| leader.waits_for_disk_alone())?;
         let end = leader.log_end_offset();
         let effects = open.step(Event::CommitAwaited);
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
         Some(end)
     }
 

@@ -19,7 +19,7 @@ use crate::leader::{Event, Leader};
 
 /// Polling interval while waiting for the low watermark. A dead broker's replica stops counting, but no event
 /// signals that here.
-const LOOK_AGAIN: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Partition {
     /// Returns the offset that must be committed before records below `before` can be deleted, and requests
@@ -35,7 +35,7 @@ impl Partition {
             return None;
         }
         let effects = open.step(Event::CommitAwaited);
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
         Some(end)
     }
 
@@ -82,7 +82,7 @@ impl Partition {
                     _ => state.waiters.register_deleted(&signal),
                 }
             }
-            let again = deadline.min(Instant::now() + LOOK_AGAIN);
+            let again = deadline.min(Instant::now() + POLL_INTERVAL);
             if timeout_at(again, signal.notified()).await.is_err() {
                 self.lock().waiters.unregister(&signal);
                 if again == deadline {

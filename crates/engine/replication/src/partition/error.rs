@@ -9,10 +9,10 @@ use storage::log_manager::{LogGone, LogManagerError};
 pub enum PartitionError {
     #[error("this broker is not the leader")]
     NotLeader { leader_id: Option<BrokerId>, leader_epoch: LeaderEpoch },
-    #[error("leader epoch {asked} is older than {current}")]
-    FencedLeaderEpoch { asked: LeaderEpoch, current: LeaderEpoch },
-    #[error("leader epoch {asked} is newer than {current}")]
-    UnknownLeaderEpoch { asked: LeaderEpoch, current: LeaderEpoch },
+    #[error("leader epoch {requested} is older than {current}")]
+    FencedLeaderEpoch { requested: LeaderEpoch, current: LeaderEpoch },
+    #[error("leader epoch {requested} is newer than {current}")]
+    UnknownLeaderEpoch { requested: LeaderEpoch, current: LeaderEpoch },
     #[error("offset {offset} is outside of {log_start_offset}..={log_end_offset}")]
     OffsetOutOfRange { offset: Offset, log_start_offset: Offset, log_end_offset: Offset },
     /// Returned to a follower, which then restarts at the leader's local log start offset.
@@ -32,8 +32,8 @@ pub enum PartitionError {
     NotEnoughReplicasAfterAppend,
     #[error("broker {0} has no replica of the partition")]
     NotReplica(BrokerId),
-    #[error("broker epoch {asked} is older than {current}")]
-    StaleBrokerEpoch { asked: BrokerEpoch, current: BrokerEpoch },
+    #[error("broker epoch {requested} is older than {current}")]
+    StaleBrokerEpoch { requested: BrokerEpoch, current: BrokerEpoch },
     #[error("the partition was deleted")]
     Deleted,
     #[error("the log directory is offline")]
@@ -58,11 +58,11 @@ impl PartitionError {
     /// Returns whether a retry may succeed without a metadata change: the disk is full, the process is out of
     /// descriptors, or a log awaits repair of its files.
     #[must_use]
-    pub fn passes(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         match self {
-            Self::Storage(error) => error.fault().passes(),
+            Self::Storage(error) => error.fault().is_transient(),
             Self::LogManager(LogManagerError::Unreadable { .. }) => true,
-            Self::LogManager(error) => error.passes(),
+            Self::LogManager(error) => error.is_transient(),
             _ => false,
         }
     }

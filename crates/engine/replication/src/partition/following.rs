@@ -128,7 +128,7 @@ impl Partition {
     }
 
     /// Counts fetched bytes for metrics and the follower throttle.
-    pub fn took_as_follower(&self, bytes: usize) {
+    pub fn record_fetched_bytes(&self, bytes: usize) {
         self.counters.replication_bytes_in.add(bytes as u64);
         let is_counted = self.lock().throttles.follower.contains(self.id.partition, self.host.node_id);
         if is_counted {
@@ -139,13 +139,14 @@ impl Partition {
     /// Advances the high watermark and requests a flush if one is due.
     fn advance(&self, state: &mut State, of_leader: Offset, end: Offset) -> Option<Offset> {
         let open = state.open.as_mut()?;
-        let Role::Follower { high_watermark: known, flush_messages, flush_asked } = &mut open.role else {
+        let Role::Follower { high_watermark: known, flush_messages, flush_requested_at } = &mut open.role
+        else {
             return None;
         };
         let new = high_watermark(*known, of_leader, end);
-        let is_due = *flush_asked < end && end.0 - flush_asked.0 >= *flush_messages;
+        let is_due = *flush_requested_at < end && end.0 - flush_requested_at.0 >= *flush_messages;
         if is_due {
-            *flush_asked = end;
+            *flush_requested_at = end;
             open.log.request_flush();
         }
         let counts_durable = *flush_messages == 1;
@@ -241,8 +242,8 @@ impl Partition {
         let restarted = log.truncate_fully_and_start_at(log_start_offset, now);
         restarted.map_err(|error| failed(&open.log, error))?;
         drop(log);
-        if let Role::Follower { high_watermark, flush_asked, .. } = &mut open.role {
-            (*high_watermark, *flush_asked) = (log_start_offset, log_start_offset);
+        if let Role::Follower { high_watermark, flush_requested_at, .. } = &mut open.role {
+            (*high_watermark, *flush_requested_at) = (log_start_offset, log_start_offset);
             open.log.set_high_watermark(log_start_offset);
         }
         Ok(())
@@ -265,7 +266,7 @@ impl Partition {
         }
         let current = state.leader_epoch();
         if current != leader_epoch {
-            return Err(PartitionError::FencedLeaderEpoch { asked: leader_epoch, current });
+            return Err(PartitionError::FencedLeaderEpoch { requested: leader_epoch, current });
         }
         if state.image.leader.is_none_or(|leader| leader == self.host.node_id)
             || !state.image.replicas.contains(&self.host.node_id)
@@ -281,9 +282,9 @@ impl Partition {
 
 /// Caps the follower's offsets at `end` after a truncation.
 fn limit(open: &mut OpenPartition, end: Offset) {
-    if let Role::Follower { high_watermark, flush_asked, .. } = &mut open.role {
+    if let Role::Follower { high_watermark, flush_requested_at, .. } = &mut open.role {
         *high_watermark = (*high_watermark).min(end);
-        *flush_asked = (*flush_asked).min(end);
+        *flush_requested_at = (*flush_requested_at).min(end);
         open.log.set_high_watermark(*high_watermark);
     }
 }

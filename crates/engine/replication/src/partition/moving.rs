@@ -86,7 +86,7 @@ impl Partition {
         open.log = new;
         let durable_end = open.log.lock()?.durable_end();
         let effects = open.step(Event::Flushed { durable_end });
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
         state.waiters.wake_durable(durable_end);
         Ok(true)
     }

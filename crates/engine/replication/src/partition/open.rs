@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
 use parking_lot::MutexGuard;
-use storage::fs::serving::{elsewhere, read_elsewhere};
+use storage::fs::serving::{run_blocking, run_blocking_read};
 use storage::log::{LogConfig, StorageError};
 use storage::log_manager::{LogGone, ManagedLog};
 use timebase::Monotonic;
@@ -27,7 +27,7 @@ pub(super) enum Role {
         high_watermark: Offset,
         flush_messages: i64,
         /// Log end offset at the last flush request.
-        flush_asked: Offset,
+        flush_requested_at: Offset,
     },
 }
 
@@ -84,7 +84,7 @@ impl Partition {
         state.waiters.wake_all();
         // Request a flush, so that earlier unsynced records can be committed.
         let effects = state.open.as_mut().map(|open| open.step(Event::CommitAwaited)).unwrap_or_default();
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
     }
 
     /// Applies a change of the ISR or the replicas while this broker remains the leader.
@@ -93,7 +93,7 @@ impl Partition {
         let replicas = (image.replicas.as_slice(), image.isr.as_slice(), image.partition_epoch);
         let Some(OpenPartition { role: Role::Leader(leader), .. }) = &mut state.open else { return };
         let effects = leader.replicas_changed(self.host.node_id, replicas, now);
-        self.carry_out(state, effects);
+        self.apply_effects(state, effects);
     }
 
     pub(super) fn leader_config(&self, config: &LogConfig) -> LeaderConfig {
@@ -123,7 +123,8 @@ impl Partition {
         let config = LogConfig::clone(&state.config);
         let leader_config = self.leader_config(&config);
         let log_manager = &self.host.log_manager;
-        let opened = read_elsewhere(|| Ok(log_manager.get_or_create(&self.id, self.topic_id, config, now)));
+        let opened =
+            run_blocking_read(|| Ok(log_manager.get_or_create(&self.id, self.topic_id, config, now)));
         let log = opened
             .map_err(|source| PartitionError::Storage(StorageError::Io { path: PathBuf::new(), source }))??;
         log.set_listener(self.this.clone() as _);
@@ -150,7 +151,7 @@ impl Partition {
     pub(super) fn note_in_checkpoints(&self, state: MutexGuard<'_, State>) -> Result<(), PartitionError> {
         let log = state.open.as_ref().map(|open| Arc::clone(&open.log)).ok_or(PartitionError::Deleted)?;
         drop(state);
-        elsewhere(|| self.host.log_manager.note_in_checkpoints(&log)).map_err(PartitionError::Storage)
+        run_blocking(|| self.host.log_manager.note_in_checkpoints(&log)).map_err(PartitionError::Storage)
     }
 }
 
@@ -166,7 +167,7 @@ fn role(
     if image.leader != Some(node_id) {
         let high_watermark = high_watermark.min(log.log_end_offset());
         let flush_messages = config.flush_messages;
-        return Ok(Role::Follower { high_watermark, flush_messages, flush_asked: log.durable_end() });
+        return Ok(Role::Follower { high_watermark, flush_messages, flush_requested_at: log.durable_end() });
     }
     log.assign_epoch_start(image.leader_epoch.max(LeaderEpoch(0)));
     Ok(Role::Leader(Leader::new(Leadership {
@@ -221,7 +222,7 @@ mod tests {
             (log.segment_count(), log.recovery_point())
         };
         let fs = SimFs::new();
-        fs.set_flushes_by_hand(true);
+        fs.set_flushes_manually(true);
         let leader = partition_led_by(BrokerId(1), &fs, &config);
         let valid = validate(&batch(0), &ValidationRules::of(&config, true), NOW).unwrap();
         for _ in 0..5 {
@@ -231,7 +232,7 @@ mod tests {
 
         for at_a_time in [1, 5] {
             let fs = SimFs::new();
-            fs.set_flushes_by_hand(true);
+            fs.set_flushes_manually(true);
             let follower = partition_led_by(BrokerId(2), &fs, &config);
             let batches: Vec<Bytes> = (0..5).map(batch).collect();
             for batches in batches.chunks(at_a_time) {
@@ -245,7 +246,7 @@ mod tests {
     #[test]
     fn the_high_watermark_of_a_replica_that_was_killed_does_not_go_back_when_it_is_elected() {
         let (fs, config) = (SimFs::new(), LogConfig { flush_messages: 1, ..LogConfig::default() });
-        fs.set_flushes_by_hand(true);
+        fs.set_flushes_manually(true);
         let killed = partition_led_by(BrokerId(2), &fs, &config);
         let leader = LeaderOffsets { high_watermark: Offset(1), log_start_offset: Offset(0) };
         killed.append_as_follower(LeaderEpoch(0), batch(0), leader, NOW).unwrap();
@@ -280,7 +281,7 @@ mod tests {
             epochs: LeaderEpochCache::default(),
             producers: ProducerState::default(),
         };
-        before.lock().unwrap().begin_behind_remote_storage(start, NOW).unwrap();
+        before.lock().unwrap().restart_after_remote_log(start, NOW).unwrap();
         before.store_offsets().unwrap();
         drop(before);
 

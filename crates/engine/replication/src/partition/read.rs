@@ -138,12 +138,12 @@ impl Partition {
     pub fn read_local(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
         let leader = self.followed_leader();
         let Some((_, current)) = leader else { return self.read(request, now) };
-        let asked = request.current_leader_epoch;
-        if asked != LeaderEpoch::NONE && asked < current {
-            return Err(PartitionError::FencedLeaderEpoch { asked, current });
+        let requested = request.current_leader_epoch;
+        if requested != LeaderEpoch::NONE && requested < current {
+            return Err(PartitionError::FencedLeaderEpoch { requested, current });
         }
-        if asked > current {
-            return Err(PartitionError::UnknownLeaderEpoch { asked, current });
+        if requested > current {
+            return Err(PartitionError::UnknownLeaderEpoch { requested, current });
         }
         match self.following(current, now) {
             Ok(mut state) => {
@@ -162,7 +162,7 @@ impl Partition {
     /// If this broker leads and another replica that satisfies `is_near` has `offset`, returns that preferred
     /// read replica without records.
     #[must_use]
-    pub fn read_elsewhere(
+    pub fn redirect_to_read_replica(
         &self,
         offset: Offset,
         is_near: impl Fn(BrokerId) -> bool,
@@ -209,7 +209,7 @@ impl Partition {
         } else if request.isolation != FetchIsolation::LogEnd {
             drop(log);
             let effects = open.step(Event::CommitAwaited);
-            self.carry_out(state, effects);
+            self.apply_effects(state, effects);
         }
         Ok(read)
     }
@@ -255,7 +255,7 @@ fn out_of_range(log: &Log, offset: Offset) -> PartitionError {
 }
 
 #[test]
-fn a_leader_too_new_to_know_the_end_does_not_tell_one() {
+fn new_leader_withholds_the_end_offset_until_it_is_known() {
     let of = |high_watermark| PartitionOffsets {
         log_start_offset: Offset(0),
         local_log_start_offset: Offset(0),

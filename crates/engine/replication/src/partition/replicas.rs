@@ -33,8 +33,8 @@ pub struct IsrProposal {
 
 /// The controller's response to a proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum IsrAnswer {
-    Agreed {
+pub enum IsrResponse {
+    Accepted {
         leader_epoch: LeaderEpoch,
         isr: Vec<BrokerId>,
         partition_epoch: i32,
@@ -66,7 +66,7 @@ impl Partition {
         let leader = open.leader().ok_or(PartitionError::Deleted)?;
         let known = leader.follower_epoch(replica.id).ok_or(PartitionError::NotReplica(replica.id))?;
         if replica.broker_epoch < known {
-            return Err(PartitionError::StaleBrokerEpoch { asked: replica.broker_epoch, current: known });
+            return Err(PartitionError::StaleBrokerEpoch { requested: replica.broker_epoch, current: known });
         }
         let is_member = leader.isr().committed().contains(&replica.id);
         let mut log = open.log.lock()?;
@@ -86,7 +86,7 @@ impl Partition {
             now: (self.host.monotonic_clock)(),
         };
         let effects = open.step(Event::FollowerFetched(fetch));
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
         state.waiters.wake_deleted();
         let me = self.host.node_id;
         let throttle = &self.host.throttles.leader;
@@ -106,7 +106,7 @@ impl Partition {
     }
 
     /// Checks for lagging followers. Call this several times per `replica.lag.time.max.ms`.
-    pub fn look_for_lagging(&self, now: Millis) {
+    pub fn check_lagging_followers(&self, now: Millis) {
         let mut state = self.lock();
         if state.image.replicas.len() < 2 || self.check_leading(&state).is_err() {
             return;
@@ -123,7 +123,7 @@ impl Partition {
         }
         let tick = Event::Tick { now: (self.host.monotonic_clock)() };
         let effects = state.open.as_mut().map(|open| open.step(tick)).unwrap_or_default();
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
     }
 
     /// Returns the ISR change to send to the controller, if there is one.
@@ -142,7 +142,7 @@ impl Partition {
     }
 
     /// Applies the controller's response to a proposal.
-    pub fn isr_answered(&self, proposal: &IsrProposal, answer: IsrAnswer) {
+    pub fn apply_isr_response(&self, proposal: &IsrProposal, answer: IsrResponse) {
         let mut state = self.lock();
         if state.leader_epoch() != proposal.leader_epoch {
             return;
@@ -153,19 +153,19 @@ impl Partition {
             return;
         }
         let effects = match answer {
-            IsrAnswer::Agreed { leader_epoch, isr, partition_epoch }
+            IsrResponse::Accepted { leader_epoch, isr, partition_epoch }
                 if leader_epoch == proposal.leader_epoch =>
             {
                 tracing::info!(partition = %self.id, ?isr, partition_epoch, "in-sync replicas changed");
-                leader.isr_agreed(&isr, partition_epoch)
+                leader.isr_accepted(&isr, partition_epoch)
             }
-            IsrAnswer::Refused => leader.isr_refused(),
-            IsrAnswer::Agreed { .. } | IsrAnswer::Outdated => Effects::default(),
+            IsrResponse::Refused => leader.isr_refused(),
+            IsrResponse::Accepted { .. } | IsrResponse::Outdated => Effects::default(),
         };
         let after = self.isr_len(&state.open);
         self.counters.isr_shrinks.add(u64::from(after < before));
         self.counters.isr_expands.add(u64::from(after > before));
-        self.carry_out(&mut state, effects);
+        self.apply_effects(&mut state, effects);
     }
 
     fn isr_len(&self, open: &Option<OpenPartition>) -> usize {

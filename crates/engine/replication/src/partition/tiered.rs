@@ -23,7 +23,7 @@ use super::{FetchIsolation, Partition, PartitionError, PartitionRead, ReadReques
 /// Reads records that are no longer on a partition's local disk.
 pub trait RemoteRecords: Send + Sync + fmt::Debug {
     /// Returns whole batches, starting with the one that holds the offset. Returns `None` while they are
-    /// being fetched, and calls [`Partition::remote_records_came`] when they arrive. Does not block. Called
+    /// being fetched, and calls [`Partition::notify_remote_read`] when they arrive. Does not block. Called
     /// without the partition's lock.
     ///
     /// # Errors
@@ -31,17 +31,17 @@ pub trait RemoteRecords: Send + Sync + fmt::Debug {
     fn read(
         &self,
         partition: &Arc<Partition>,
-        wish: RemoteWish,
+        remote_request: RemoteReadRequest,
     ) -> Result<Option<RemoteBatches>, PartitionError>;
 
     /// Starts a follower whose next records the leader has only in remote storage. Looks up the leader's
-    /// local log start offset and calls [`Partition::begin_behind_remote_storage`]. Does not block.
+    /// local log start offset and calls [`Partition::restart_after_remote_log`]. Does not block.
     fn begin_replica(&self, partition: &Arc<Partition>);
 }
 
 /// A request to read from remote storage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RemoteWish {
+pub struct RemoteReadRequest {
     pub offset: Offset,
     pub max_bytes: usize,
     /// Whether the reader needs the aborted transactions.
@@ -69,12 +69,12 @@ impl Partition {
         let (Some(remote), Some(this)) = (self.host.remote.get(), self.this.upgrade()) else {
             return Err(PartitionError::NoRemoteStorage);
         };
-        let wish = RemoteWish {
+        let remote_request = RemoteReadRequest {
             offset: request.offset,
             max_bytes: request.max_bytes,
             needs_aborted: request.isolation == FetchIsolation::TxnCommitted,
         };
-        Ok(match remote.read(&this, wish)? {
+        Ok(match remote.read(&this, remote_request)? {
             Some(RemoteBatches { slice, aborted_transactions }) => {
                 PartitionRead { slice: Some(slice), aborted_transactions, ..read }
             }
@@ -84,7 +84,7 @@ impl Partition {
 
     /// Wakes the readers that wait at `offset`, after a pending [`RemoteRecords::read`] has completed or
     /// failed.
-    pub fn remote_records_came(&self, offset: Offset) {
+    pub fn notify_remote_read(&self, offset: Offset) {
         self.lock().waiters.watchers.wake_at(offset);
     }
 
@@ -162,7 +162,7 @@ impl Partition {
     }
 
     /// Restarts this follower after the leader reported that its fetch offset is only in remote storage.
-    pub(crate) fn begin_elsewhere(&self) {
+    pub(crate) fn restart_from_remote(&self) {
         if let (Some(remote), Some(this)) = (self.host.remote.get(), self.this.upgrade()) {
             remote.begin_replica(&this);
         }
@@ -173,7 +173,7 @@ impl Partition {
     ///
     /// # Errors
     /// The leader epoch is stale, or the disk fails.
-    pub fn begin_behind_remote_storage(
+    pub fn restart_after_remote_log(
         &self,
         leader_epoch: LeaderEpoch,
         start: TieredStart,
@@ -184,11 +184,11 @@ impl Partition {
         let at = start.local_log_start_offset;
         let mut log = open.log.lock()?;
         tracing::info!(partition = %self.id, offset = %at, from = %log.log_end_offset(), "restarting a log at the leader's local log start offset; earlier records are in remote storage");
-        let begun = log.begin_behind_remote_storage(start, now);
+        let begun = log.restart_after_remote_log(start, now);
         drop(log);
         begun.map_err(|error| failed(&open.log, error))?;
-        if let Role::Follower { high_watermark, flush_asked, .. } = &mut open.role {
-            (*high_watermark, *flush_asked) = (at, at);
+        if let Role::Follower { high_watermark, flush_requested_at, .. } = &mut open.role {
+            (*high_watermark, *flush_requested_at) = (at, at);
             open.log.set_high_watermark(at);
         }
         let log = Arc::clone(&open.log);

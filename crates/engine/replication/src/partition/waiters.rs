@@ -50,7 +50,7 @@ impl Waiters {
     pub(crate) fn unregister(&mut self, signal: &Arc<Notify>) {
         for list in [&mut self.committed, &mut self.durable, &mut self.deleted] {
             list.retain(|waiter| !Arc::ptr_eq(&waiter.signal, signal));
-            give_back(list);
+            shrink_if_empty(list);
         }
     }
 
@@ -88,11 +88,11 @@ fn wake(list: &mut Vec<Waiter>, offset: Offset) {
     for waiter in list.extract_if(.., |waiter| waiter.offset <= offset) {
         wakeups::wake(move || waiter.signal.notify_one());
     }
-    give_back(list);
+    shrink_if_empty(list);
 }
 
 /// Frees a large, empty list, so that an idle partition does not hold its memory.
-fn give_back(list: &mut Vec<Waiter>) {
+fn shrink_if_empty(list: &mut Vec<Waiter>) {
     if list.is_empty() && list.capacity() > 64 {
         *list = Vec::new();
     }
@@ -108,7 +108,7 @@ mod tests {
     use super::Waiters;
 
     #[tokio::test]
-    async fn only_who_waits_for_that_offset_is_woken() {
+    async fn only_waiters_for_that_offset_are_woken() {
         let mut waiters = Waiters::default();
         let (early, late) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
         waiters.register_committed(Offset(5), &early);

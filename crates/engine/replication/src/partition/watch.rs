@@ -25,29 +25,29 @@ use super::{FetchIsolation, Partition};
 /// Collects the change notifications for one reader.
 #[derive(Debug, Default)]
 pub struct Watch {
-    news: Mutex<Vec<u32>>,
+    changed_tokens: Mutex<Vec<u32>>,
     signal: Notify,
-    on_news: Option<Arc<dyn OnNews>>,
+    callback: Option<Arc<dyn WatchCallback>>,
 }
 
 /// A callback that runs as soon as a partition has the awaited records.
-pub trait OnNews: fmt::Debug + Send + Sync {
+pub trait WatchCallback: fmt::Debug + Send + Sync {
     /// Called under the partition's lock, so it must not take any lock that is held while calling into a
     /// partition.
-    fn has_news(&self);
+    fn on_change(&self);
 }
 
 impl Watch {
-    /// Creates a watch for a single partition that calls `on_news` instead of waking a waiter.
+    /// Creates a watch for a single partition that calls `callback` instead of waking a waiter.
     #[must_use]
-    pub fn calling(on_news: Arc<dyn OnNews>) -> Self {
-        Self { on_news: Some(on_news), ..Self::default() }
+    pub fn with_callback(callback: Arc<dyn WatchCallback>) -> Self {
+        Self { callback: Some(callback), ..Self::default() }
     }
 
     /// Calls `take` with the token of each changed partition. A token may appear twice, or belong to a
     /// partition that is no longer watched.
-    pub fn take_news(&self, take: impl FnMut(u32)) {
-        self.news.lock().drain(..).for_each(take);
+    pub fn take_changed(&self, take: impl FnMut(u32)) {
+        self.changed_tokens.lock().drain(..).for_each(take);
     }
 
     /// Waits until a partition has the awaited records, which may already be the case.
@@ -55,15 +55,15 @@ impl Watch {
         self.signal.notified().await;
     }
 
-    fn tell(&self, token: u32) {
-        if self.on_news.is_none() {
-            self.news.lock().push(token);
+    fn notify(&self, token: u32) {
+        if self.callback.is_none() {
+            self.changed_tokens.lock().push(token);
         }
     }
 
     fn wake(self: &Arc<Self>) {
-        match &self.on_news {
-            Some(on_news) => on_news.has_news(),
+        match &self.callback {
+            Some(callback) => callback.on_change(),
             None => {
                 let watch = Arc::clone(self);
                 wakeups::wake(move || watch.signal.notify_one());
@@ -89,7 +89,7 @@ impl Watching {
             token,
             isolation: FetchIsolation::LogEnd,
             offset: Offset::NONE,
-            told: Told::All,
+            notified_state: Notified::All,
         });
         Self { partition: Arc::clone(partition), watch: Arc::clone(watch), token }
     }
@@ -110,7 +110,8 @@ impl Watching {
     pub fn arm(&self, offset: Offset, isolation: FetchIsolation) {
         self.partition.with_watchers(|watchers| {
             if let Some(watcher) = watchers.find(&self.watch, self.token) {
-                (watcher.offset, watcher.isolation, watcher.told) = (offset, isolation, Told::Nothing);
+                (watcher.offset, watcher.isolation, watcher.notified_state) =
+                    (offset, isolation, Notified::Nothing);
             }
         });
     }
@@ -132,11 +133,11 @@ pub(crate) struct Watcher {
     token: u32,
     isolation: FetchIsolation,
     offset: Offset,
-    told: Told,
+    notified_state: Notified,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Told {
+enum Notified {
     Nothing,
     /// The change was reported, but the reader was not woken.
     Noted,
@@ -167,13 +168,17 @@ impl Watchers {
     /// be.
     pub(crate) fn await_commit(&self, high_watermark: Offset) -> bool {
         self.0.iter().any(|it| {
-            it.isolation != FetchIsolation::LogEnd && it.told != Told::All && it.offset >= high_watermark
+            it.isolation != FetchIsolation::LogEnd
+                && it.notified_state != Notified::All
+                && it.offset >= high_watermark
         })
     }
 
     /// Returns whether a watcher waits for the last stable offset.
     pub(crate) fn await_stable(&self) -> bool {
-        self.0.iter().any(|it| it.isolation == FetchIsolation::TxnCommitted && it.told != Told::All)
+        self.0
+            .iter()
+            .any(|it| it.isolation == FetchIsolation::TxnCommitted && it.notified_state != Notified::All)
     }
 
     /// Wakes the watchers at `isolation`, whose visible end has advanced to `end`. Readers at stricter levels
@@ -182,7 +187,7 @@ impl Watchers {
     pub(crate) fn moved(&mut self, isolation: FetchIsolation, end: Offset) {
         for watcher in &mut self.0 {
             if watcher.isolation == isolation && end > watcher.offset {
-                watcher.tell(Told::All);
+                watcher.notify(Notified::All);
             }
         }
     }
@@ -190,36 +195,36 @@ impl Watchers {
     /// Marks the partition as changed without waking readers, so that their next response carries the new
     /// high watermark.
     pub(crate) fn note(&mut self) {
-        self.0.iter_mut().for_each(|watcher| watcher.tell(Told::Noted));
+        self.0.iter_mut().for_each(|watcher| watcher.notify(Notified::Noted));
     }
 
     /// Wakes the watchers that wait for `offset`. Callback watchers are always notified, since they may read
     /// at an offset other than the one they watch.
     pub(crate) fn wake_at(&mut self, offset: Offset) {
         for watcher in &mut self.0 {
-            if watcher.offset == offset || watcher.watch.on_news.is_some() {
-                watcher.tell(Told::All);
+            if watcher.offset == offset || watcher.watch.callback.is_some() {
+                watcher.notify(Notified::All);
             }
         }
     }
 
     /// Wakes all watchers, because the partition was deleted, went offline or changed leader.
     pub(crate) fn wake_all(&mut self) {
-        self.0.iter_mut().for_each(|watcher| watcher.tell(Told::All));
+        self.0.iter_mut().for_each(|watcher| watcher.notify(Notified::All));
     }
 }
 
 impl Watcher {
     #[inline]
-    fn tell(&mut self, what: Told) {
-        if self.told >= what {
+    fn notify(&mut self, what: Notified) {
+        if self.notified_state >= what {
             return;
         }
-        if self.told == Told::Nothing {
-            self.watch.tell(self.token);
+        if self.notified_state == Notified::Nothing {
+            self.watch.notify(self.token);
         }
-        self.told = what;
-        if what == Told::All {
+        self.notified_state = what;
+        if what == Notified::All {
             self.watch.wake();
         }
     }
@@ -230,40 +235,46 @@ mod tests {
     use super::*;
 
     fn watcher(watch: &Arc<Watch>, token: u32, isolation: FetchIsolation, offset: i64) -> Watcher {
-        Watcher { watch: Arc::clone(watch), token, isolation, offset: Offset(offset), told: Told::Nothing }
+        Watcher {
+            watch: Arc::clone(watch),
+            token,
+            isolation,
+            offset: Offset(offset),
+            notified_state: Notified::Nothing,
+        }
     }
 
-    fn news(watch: &Watch) -> Vec<u32> {
+    fn changed_tokens(watch: &Watch) -> Vec<u32> {
         let mut tokens = Vec::new();
-        watch.take_news(|token| tokens.push(token));
+        watch.take_changed(|token| tokens.push(token));
         tokens
     }
 
     #[tokio::test]
-    async fn a_reader_is_woken_for_what_it_waits_for_and_told_once() {
+    async fn watcher_is_notified_once_when_its_records_arrive() {
         let watch = Arc::new(Watch::default());
         let mut watchers = Watchers::default();
         watchers.add(watcher(&watch, 3, FetchIsolation::HighWatermark, 5));
         watchers.add(watcher(&watch, 4, FetchIsolation::LogEnd, 7));
         watchers.moved(FetchIsolation::LogEnd, Offset(7));
         watchers.moved(FetchIsolation::HighWatermark, Offset(5));
-        assert!(news(&watch).is_empty(), "nothing that they have not read");
+        assert!(changed_tokens(&watch).is_empty(), "nothing that they have not read");
 
         watchers.note();
         watchers.note();
-        assert_eq!(news(&watch), [3, 4]);
+        assert_eq!(changed_tokens(&watch), [3, 4]);
         watchers.moved(FetchIsolation::HighWatermark, Offset(6));
         watch.notified().await;
-        assert!(news(&watch).is_empty(), "told before");
+        assert!(changed_tokens(&watch).is_empty(), "told before");
 
-        watchers.find(&watch, 3).unwrap().told = Told::Nothing;
+        watchers.find(&watch, 3).unwrap().notified_state = Notified::Nothing;
         watchers.moved(FetchIsolation::HighWatermark, Offset(6));
         watchers.moved(FetchIsolation::HighWatermark, Offset(7));
-        assert_eq!(news(&watch), [3]);
+        assert_eq!(changed_tokens(&watch), [3]);
     }
 
     #[test]
-    fn who_leaves_is_told_nothing() {
+    fn removed_watcher_is_not_notified() {
         let watch = Arc::new(Watch::default());
         let mut watchers = Watchers::default();
         watchers.add(watcher(&watch, 0, FetchIsolation::LogEnd, 0));
@@ -272,6 +283,6 @@ mod tests {
         watchers.remove(&watch, 1);
         assert!(!watchers.await_stable() && !watchers.await_commit(Offset(0)));
         watchers.wake_all();
-        assert_eq!(news(&watch), [0]);
+        assert_eq!(changed_tokens(&watch), [0]);
     }
 }

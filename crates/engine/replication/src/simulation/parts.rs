@@ -7,9 +7,9 @@ use crate::follower::Epochs;
 use crate::leader::Leader;
 
 /// A xorshift random number generator.
-pub(super) struct Chance(pub(super) u64);
+pub(super) struct Xorshift(pub(super) u64);
 
-impl Chance {
+impl Xorshift {
     pub(super) fn below(&mut self, n: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -76,7 +76,7 @@ pub(super) struct Broker {
     pub(super) high_watermark: Offset,
     pub(super) incarnation: i64,
     /// Number of the broker's last fetch. Only the response to that fetch is accepted.
-    pub(super) asked: u64,
+    pub(super) requested: u64,
 }
 
 pub(super) enum Message {
@@ -86,16 +86,16 @@ pub(super) enum Message {
         last_epoch: LeaderEpoch,
         durable: usize,
         incarnation: i64,
-        asked: u64,
+        requested: u64,
     },
     Answer {
-        asked: u64,
+        requested: u64,
         epoch: LeaderEpoch,
         records: Vec<Record>,
         high_watermark: Offset,
     },
     Diverging {
-        asked: u64,
+        requested: u64,
         epoch: LeaderEpoch,
         shared: (LeaderEpoch, Offset),
     },

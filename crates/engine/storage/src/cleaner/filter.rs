@@ -41,7 +41,7 @@ pub(crate) struct FilterRules {
 pub(crate) enum Verdict<'a> {
     Removed,
     /// All records are retained and the batch is unchanged.
-    AsItIs,
+    Unchanged,
     /// The batch is replaced with this one.
     Rewritten(BatchHeader, &'a [u8]),
 }
@@ -49,7 +49,7 @@ pub(crate) enum Verdict<'a> {
 /// A `Verdict` whose bytes are in the scratch buffers.
 enum Decision {
     Removed,
-    AsItIs,
+    Unchanged,
     Rewritten(BatchHeader),
 }
 
@@ -77,14 +77,14 @@ pub(crate) struct Filter<'a> {
 #[derive(Debug, Default)]
 struct Scratch {
     plain: Vec<u8>,
-    records: Vec<Seen>,
+    records: Vec<ScannedRecord>,
     block: Vec<u8>,
     out: Vec<u8>,
 }
 
 /// A record of the current batch.
 #[derive(Clone, Copy, Debug)]
-struct Seen {
+struct ScannedRecord {
     key: Option<Fingerprint>,
     offset_delta: i32,
     timestamp_delta: i64,
@@ -92,7 +92,7 @@ struct Seen {
     start: usize,
     end: usize,
     is_tombstone: bool,
-    stays: bool,
+    is_retained: bool,
 }
 
 impl<'a> Filter<'a> {
@@ -116,7 +116,7 @@ impl<'a> Filter<'a> {
         self.scratch = scratch;
         Ok(match decided? {
             Decision::Removed => Verdict::Removed,
-            Decision::AsItIs => Verdict::AsItIs,
+            Decision::Unchanged => Verdict::Unchanged,
             Decision::Rewritten(header) => Verdict::Rewritten(header, &self.scratch.out),
         })
     }
@@ -142,10 +142,10 @@ impl<'a> Filter<'a> {
         let is_past_horizon = horizon.is_some_and(|horizon| horizon <= self.rules.now.0);
         let discards_all = discardable && (!is_control || is_past_horizon);
         self.see(header, plain, records, discards_all || is_control)?;
-        self.judge(header, records, (discards_all, is_control), horizon);
+        self.select_records(header, records, (discards_all, is_control), horizon);
 
-        let kept = records.iter().filter(|record| record.stays).count();
-        let has_tombstone = records.iter().any(|record| record.stays && record.is_tombstone);
+        let kept = records.iter().filter(|record| record.is_retained).count();
+        let has_tombstone = records.iter().any(|record| record.is_retained && record.is_tombstone);
         self.counts.read += records.len() as u64;
         self.counts.kept += kept as u64;
         let needs_horizon = horizon.is_none() && (has_tombstone && !is_control || discardable && is_control);
@@ -155,7 +155,7 @@ impl<'a> Filter<'a> {
             return Ok(empty.map_or(Decision::Removed, Decision::Rewritten));
         }
         if kept == records.len() && !needs_horizon {
-            return Ok(Decision::AsItIs);
+            return Ok(Decision::Unchanged);
         }
         let horizon = needs_horizon.then(|| self.rules.now.0.saturating_add(self.rules.delete_retention_ms));
         self.rewrite(header, (codec, plain), records, horizon, (block, out)).map(Decision::Rewritten)
@@ -166,7 +166,7 @@ impl<'a> Filter<'a> {
         &self,
         header: &BatchHeader,
         plain: &[u8],
-        seen: &mut Vec<Seen>,
+        seen: &mut Vec<ScannedRecord>,
         without_keys: bool,
     ) -> Result<(), String> {
         seen.clear();
@@ -175,28 +175,28 @@ impl<'a> Filter<'a> {
             let start = plain.len() - records.remaining_bytes();
             let Some(record) = records.next() else { return Ok(()) };
             let record = record.map_err(|error| error.to_string())?;
-            seen.push(Seen {
+            seen.push(ScannedRecord {
                 key: record.key.filter(|_| !without_keys).map(|key| self.newest.fingerprint(key)),
                 offset_delta: record.offset_delta,
                 timestamp_delta: record.timestamp_delta,
                 start,
                 end: plain.len() - records.remaining_bytes(),
                 is_tombstone: record.value.is_none(),
-                stays: true,
+                is_retained: true,
             });
         }
     }
 
     /// Decides for each record whether it is retained.
-    fn judge(
+    fn select_records(
         &mut self,
         header: &BatchHeader,
-        seen: &mut [Seen],
+        seen: &mut [ScannedRecord],
         (discards_all, is_control): (bool, bool),
         horizon: Option<i64>,
     ) {
         if discards_all || is_control {
-            seen.iter_mut().for_each(|record| record.stays = !discards_all);
+            seen.iter_mut().for_each(|record| record.is_retained = !discards_all);
             return;
         }
         let end_offset = self.newest.end_offset;
@@ -213,7 +213,7 @@ impl<'a> Filter<'a> {
             if offset >= end_offset {
                 continue;
             }
-            record.stays = match record.key {
+            record.is_retained = match record.key {
                 Some(key) => {
                     !self.newest.is_superseded(key, offset, records_before)
                         && (!record.is_tombstone || keeps_tombstones)
@@ -245,7 +245,7 @@ impl<'a> Filter<'a> {
         &self,
         header: &BatchHeader,
         (codec, plain): (Compression, &[u8]),
-        seen: &[Seen],
+        seen: &[ScannedRecord],
         horizon: Option<i64>,
         (block, out): (&mut Vec<u8>, &mut Vec<u8>),
     ) -> Result<BatchHeader, String> {
@@ -253,7 +253,7 @@ impl<'a> Filter<'a> {
         block.clear();
         let mut max_timestamp = i64::MIN;
         let mut count = 0;
-        for kept in seen.iter().filter(|record| record.stays) {
+        for kept in seen.iter().filter(|record| record.is_retained) {
             count += 1;
             max_timestamp = max_timestamp.max(header.base_timestamp.saturating_add(kept.timestamp_delta));
             let bytes = plain.get(kept.start..kept.end).unwrap_or_default();

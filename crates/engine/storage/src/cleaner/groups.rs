@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_that_an_index_cannot_express_begin_another_one() {
+    fn relative_offset_overflow_starts_a_new_group() {
         let far = i64::from(i32::MAX);
         let segments = [shape(0, 10, 1), shape(10, far + 1, 1), shape(far + 1, far + 2, 1)];
         assert_eq!(lengths(&segments, 1000, 1000), [2, 1]);

@@ -65,7 +65,7 @@ pub struct CleanerReport {
     pub max_dirty_ratio: f64,
     /// The largest amount by which any log exceeds `max.compaction.lag.ms`.
     pub max_compaction_delay_ms: i64,
-    pub last_look: Option<Millis>,
+    pub last_scan: Option<Millis>,
 }
 
 /// Compacts the logs of a manager.
@@ -80,16 +80,16 @@ pub struct LogCleaner {
 
 #[derive(Debug, Default)]
 struct State {
-    under_way: HashSet<TopicPartition>,
-    set_aside: HashMap<TopicPartition, SetAside>,
+    in_progress: HashSet<TopicPartition>,
+    failed_logs: HashMap<TopicPartition, FailedLog>,
     /// Files of replaced segments, and when they may be deleted.
-    doomed: Vec<(Monotonic, Vec<PathBuf>)>,
+    pending_deletes: Vec<(Monotonic, Vec<PathBuf>)>,
     report: CleanerReport,
 }
 
 /// A log whose compaction failed.
 #[derive(Debug)]
-struct SetAside {
+struct FailedLog {
     topic_id: Uuid,
     dir: PathBuf,
     dirty_bytes: u64,
@@ -118,7 +118,7 @@ impl LogCleaner {
     #[must_use]
     pub fn uncleanable(&self, path: &Path) -> Uncleanable {
         let state = self.state.lock();
-        let aside = state.set_aside.values().filter(|aside| aside.dir == path);
+        let aside = state.failed_logs.values().filter(|aside| aside.dir == path);
         aside.fold(Uncleanable::default(), |sum, aside| Uncleanable {
             partitions: sum.partitions + 1,
             bytes: sum.bytes + aside.dirty_bytes,
@@ -130,13 +130,13 @@ impl LogCleaner {
     pub fn clean_filthiest(&self, pace: &dyn Pace) -> Option<CleanedLog> {
         let (log, candidate) = self.choose(pace)?;
         let cleaned = self.clean(&log, candidate, pace);
-        self.state.lock().under_way.remove(log.partition());
+        self.state.lock().in_progress.remove(log.partition());
         cleaned
     }
 
     /// Removes the files of replaced segments whose deletion delay has expired.
     pub fn remove_replaced_files(&self, now: Monotonic) {
-        let due: Vec<_> = self.state.lock().doomed.extract_if(.., |(at, _)| *at <= now).collect();
+        let due: Vec<_> = self.state.lock().pending_deletes.extract_if(.., |(at, _)| *at <= now).collect();
         for path in due.into_iter().flat_map(|(_, paths)| paths) {
             match self.logs.fs().remove_file(&path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -156,13 +156,13 @@ impl LogCleaner {
         let ids: HashMap<&TopicPartition, Uuid> =
             logs.iter().map(|log| (log.partition(), log.topic_id())).collect();
         // A deleted topic's failure must not affect a new topic with the same name.
-        state.set_aside.retain(|partition, aside| ids.get(partition) == Some(&aside.topic_id));
+        state.failed_logs.retain(|partition, aside| ids.get(partition) == Some(&aside.topic_id));
         let mut best: Option<(&Arc<ManagedLog>, Candidate)> = None;
         let (mut max_dirty_ratio, mut max_compaction_delay_ms) = (0f64, 0);
         for log in &logs {
-            let aside = state.set_aside.get(log.partition());
+            let aside = state.failed_logs.get(log.partition());
             let is_aside = aside.is_some_and(|aside| aside.retry_at.is_none_or(|at| at > monotonic));
-            if is_aside || state.under_way.contains(log.partition()) || log.dir().is_offline() {
+            if is_aside || state.in_progress.contains(log.partition()) || log.dir().is_offline() {
                 continue;
             }
             let Some((candidate, min_ratio)) = self.candidate(log, now) else { continue };
@@ -174,9 +174,9 @@ impl LogCleaner {
                 best = Some((log, candidate));
             }
         }
-        state.report = CleanerReport { max_dirty_ratio, max_compaction_delay_ms, last_look: Some(now) };
+        state.report = CleanerReport { max_dirty_ratio, max_compaction_delay_ms, last_scan: Some(now) };
         let (log, candidate) = best?;
-        state.under_way.insert(log.partition().clone());
+        state.in_progress.insert(log.partition().clone());
         Some((Arc::clone(log), candidate))
     }
 
@@ -213,11 +213,11 @@ impl LogCleaner {
         let started = pace.monotonic();
         let mut run = Run::new(log, run_options, pace);
         let outcome = run.clean(&candidate);
-        let doomed = std::mem::take(&mut run.doomed);
-        if !doomed.is_empty() {
+        let pending_deletes = std::mem::take(&mut run.pending_deletes);
+        if !pending_deletes.is_empty() {
             let delay = log.lock().map_or(0, |log| log.config().file_delete_delay_ms);
             let due = pace.monotonic().plus_ms(delay);
-            self.state.lock().doomed.push((due, doomed));
+            self.state.lock().pending_deletes.push((due, pending_deletes));
         }
         let noted = outcome.and_then(|RunOutcome { end_offset, stats }| {
             log.note_cleaned(end_offset)?;
@@ -232,7 +232,7 @@ impl LogCleaner {
         });
         match noted {
             Ok(cleaned) => {
-                self.state.lock().set_aside.remove(log.partition());
+                self.state.lock().failed_logs.remove(log.partition());
                 Some(cleaned)
             }
             Err(error) => {
@@ -254,12 +254,12 @@ impl LogCleaner {
         } else {
             tracing::error!(%topic, partition, %error, "failed to compact a log; it will not be compacted until the broker restarts");
         }
-        let aside = SetAside {
+        let aside = FailedLog {
             topic_id: log.topic_id(),
             dir: log.dir().path().to_owned(),
             dirty_bytes: candidate.dirty_bytes,
             retry_at: is_full.then(|| now.plus_ms(RETRY_MS)),
         };
-        self.state.lock().set_aside.insert(log.partition().clone(), aside);
+        self.state.lock().failed_logs.insert(log.partition().clone(), aside);
     }
 }

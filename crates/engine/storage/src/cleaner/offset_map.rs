@@ -167,7 +167,7 @@ mod tests {
     use super::{Fingerprint, Full, OffsetMap};
 
     #[test]
-    fn it_says_what_a_map_of_whole_keys_says_until_it_is_full() {
+    fn matches_a_map_of_full_keys_until_full() {
         for (bytes, load_factor) in [(1 << 10, 0.9), (1 << 14, 1.0), (1 << 16, 0.5), (0, 0.9)] {
             let mut map = OffsetMap::new(bytes, load_factor, u64::MAX, Offset(1_000));
             let mut oracle = HashMap::new();

@@ -58,15 +58,15 @@ pub(super) struct Run<'a> {
     pub(super) now: Millis,
     pub(super) stats: RunStats,
     /// Files to be removed later.
-    pub(super) doomed: Vec<PathBuf>,
+    pub(super) pending_deletes: Vec<PathBuf>,
     pub(super) window: Window,
 }
 
 impl<'a> Run<'a> {
     pub(super) fn new(log: &'a ManagedLog, options: RunOptions, pace: &'a dyn Pace) -> Self {
         let window = Window::new(options.read_bytes);
-        let (stats, doomed) = (RunStats::default(), Vec::new());
-        Self { log, options, pace, now: pace.now(), stats, doomed, window }
+        let (stats, pending_deletes) = (RunStats::default(), Vec::new());
+        Self { log, options, pace, now: pace.now(), stats, pending_deletes, window }
     }
 
     /// # Errors
@@ -121,7 +121,7 @@ impl<'a> Run<'a> {
         }
         let new = output.finish(&filter.transactions.take_kept())?;
         self.stats.bytes_written += new.size;
-        self.doomed.append(&mut swap(self.log, group, &new)?);
+        self.pending_deletes.append(&mut swap(self.log, group, &new)?);
         Ok(())
     }
 
@@ -145,7 +145,7 @@ impl<'a> Run<'a> {
                 let keep_header = header.base_offset == last_batch;
                 match filter.filter(&header, batch, keep_header) {
                     Ok(Verdict::Removed) => {}
-                    Ok(Verdict::AsItIs) => output.push(&header, batch)?,
+                    Ok(Verdict::Unchanged) => output.push(&header, batch)?,
                     Ok(Verdict::Rewritten(header, batch)) => output.push(&header, batch)?,
                     Err(reason) => return Err(reader.corrupt_before(&header, reason).into()),
                 }

@@ -56,7 +56,7 @@ pub(super) fn swap(
     };
     new.close_files();
     sync_names(&location)?;
-    let doomed = put_aside(&replaced)?;
+    let pending_deletes = rename_for_deletion(&replaced)?;
     sync_names(&location)?;
     {
         let mut log = log.lock()?;
@@ -66,7 +66,7 @@ pub(super) fn swap(
         );
     }
     sync_names(&location)?;
-    Ok(doomed)
+    Ok(pending_deletes)
 }
 
 fn sync_names(location: &LogLocation) -> Result<(), StorageError> {
@@ -74,12 +74,12 @@ fn sync_names(location: &LogLocation) -> Result<(), StorageError> {
 }
 
 /// Renames the files of replaced segments, which readers can no longer find, for deletion.
-fn put_aside(replaced: &[Segment]) -> Result<Vec<PathBuf>, StorageError> {
-    let mut doomed = Vec::new();
+fn rename_for_deletion(replaced: &[Segment]) -> Result<Vec<PathBuf>, StorageError> {
+    let mut pending_deletes = Vec::new();
     for segment in replaced {
-        doomed.extend(segment.put_aside()?);
+        pending_deletes.extend(segment.rename_for_deletion()?);
     }
-    Ok(doomed)
+    Ok(pending_deletes)
 }
 
 /// Returns the end offset of the last segment.

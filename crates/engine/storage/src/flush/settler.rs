@@ -81,7 +81,7 @@ impl Shared {
                 queue.targets.push_back(target);
             }
         }
-        if queue.targets.is_empty() || queue.stopping || self.fs.flushes_by_hand() {
+        if queue.targets.is_empty() || queue.stopping || self.fs.flushes_manually() {
             return;
         }
         self.settling.work.notify_one();
@@ -98,7 +98,7 @@ impl Shared {
     }
 
     /// Does the thread's work on the calling thread, for manual flushing.
-    pub(super) fn settle_by_hand(&self) {
+    pub(super) fn settle_manually(&self) {
         let mut queue = self.settling.queue.lock();
         queue.queued.clear();
         let targets = std::mem::take(&mut queue.targets);

@@ -65,10 +65,10 @@ impl SyncPool {
         round.error.take().map_or(Ok(()), Err)
     }
 
-    /// Starts helpers until there are `wished`. If spawning fails, the existing threads do the work.
-    fn start(&self, wished: usize) {
+    /// Starts helpers until there are `helper_count`. If spawning fails, the existing threads do the work.
+    fn start(&self, helper_count: usize) {
         let mut helpers = self.helpers.lock();
-        while helpers.len() < wished {
+        while helpers.len() < helper_count {
             let shared = Arc::clone(&self.shared);
             let thread = thread::Builder::new().name("flush-helper".into()).stack_size(STACK_BYTES);
             match thread.spawn(move || shared.help()) {

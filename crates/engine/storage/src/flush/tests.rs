@@ -77,7 +77,7 @@ fn target(files: Vec<Arc<dyn File>>) -> (Arc<Target>, Receiver<Event>) {
 }
 
 #[test]
-fn what_was_asked_for_is_durable_when_the_target_is_told() {
+fn data_is_durable_when_the_target_is_notified() {
     let (fs, flusher) = setup();
     let (target, events) = target(vec![file(&fs, "a")]);
     flusher.request(target);

@@ -3,7 +3,7 @@
 //! A log refers to its files through [`FileSlot`]s. A slot holds no descriptor: it finds the open file, or
 //! reopens it if it has been closed. Code that needs a file to stay open (for unsynced bytes or an in-flight
 //! response) keeps the `Arc` it was given. Many logs with unsynced bytes could therefore exhaust the
-//! descriptors; `is_crowded` warns before that happens.
+//! descriptors; `is_scarce` warns before that happens.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -20,14 +20,14 @@ const FILES_MIN: usize = 64;
 /// The cache takes the descriptor limit divided by this. Connections need the rest.
 const SHARE_OF_DESCRIPTORS: u64 = 4;
 /// When open files reach the descriptor limit divided by this, files that are held open should be synced.
-const SHARE_OF_A_CROWD: u64 = 2;
+const SCARCITY_DIVISOR: u64 = 2;
 
 /// The open files of a file system, evicted with the clock algorithm. A file that was used since the hand
 /// last passed gets a second chance; a file that was accessed only once is evicted first.
 #[derive(Debug)]
 pub struct FileCache {
     files_max: usize,
-    crowded_from: usize,
+    scarce_from: usize,
     /// Number of open files, including those held outside the cache.
     descriptors: Arc<AtomicUsize>,
     clock: Mutex<Clock>,
@@ -64,7 +64,7 @@ impl FileCache {
     pub fn new(files_max: usize) -> Self {
         Self {
             files_max: files_max.max(1),
-            crowded_from: usize::MAX,
+            scarce_from: usize::MAX,
             descriptors: Arc::default(),
             clock: Mutex::default(),
         }
@@ -76,7 +76,7 @@ impl FileCache {
         let limit = platform::limits::descriptors();
         let share = |of: u64| usize::try_from(limit.unwrap_or(u64::MAX) / of).unwrap_or(usize::MAX);
         Self {
-            crowded_from: share(SHARE_OF_A_CROWD),
+            scarce_from: share(SCARCITY_DIVISOR),
             ..Self::new(share(SHARE_OF_DESCRIPTORS).clamp(FILES_MIN, FILES_MAX))
         }
     }
@@ -84,8 +84,8 @@ impl FileCache {
     /// Returns whether descriptors are scarce enough that files with unsynced bytes should be synced now, so
     /// that they can be closed.
     #[must_use]
-    pub fn is_crowded(&self) -> bool {
-        self.descriptors.load(Ordering::Relaxed) >= self.crowded_from
+    pub fn is_scarce(&self) -> bool {
+        self.descriptors.load(Ordering::Relaxed) >= self.scarce_from
     }
 
     /// Counts a newly opened file.

@@ -24,9 +24,9 @@ use super::{File, FileCache, Fs, Open, Viewed, ZEROS};
 const RESERVE_BYTES: u64 = 8 << 20;
 /// Distance between page cache probes. The kernel reads ahead and evicts in larger units than this.
 const PROBE_STEP_BYTES: usize = 64 << 10;
-/// Number of times an open is retried when descriptors are exhausted, `BETWEEN_ATTEMPTS` apart.
+/// Number of times an open is retried when descriptors are exhausted, `RETRY_DELAY` apart.
 const DESCRIPTOR_ATTEMPTS: usize = 1_000;
-const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(10);
+const RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// The file system of the operating system.
 #[derive(Clone, Debug)]
@@ -85,7 +85,7 @@ impl RealFs {
                 Err(error) if is_out_of_descriptors(&error) && attempts < DESCRIPTOR_ATTEMPTS => {
                     attempts += 1;
                     self.cache.close_idle();
-                    thread::sleep(BETWEEN_ATTEMPTS);
+                    thread::sleep(RETRY_DELAY);
                 }
                 opened => return opened,
             }
@@ -114,13 +114,13 @@ impl Fs for RealFs {
         let file = self.with_descriptor(|| options.open(path))?;
         let descriptor = self.cache.descriptor();
         let has_large_pages = how != Open::Read && large_folios::are_used_for(&file);
-        let (was_cut, is_direct, maps) = Default::default();
+        let (was_truncated, is_direct, maps) = Default::default();
         Ok(Arc::new(RealFile {
             maps,
             map_cache: Arc::clone(&self.maps),
             file,
             _descriptor: descriptor,
-            was_cut,
+            was_truncated,
             is_direct,
             has_large_pages,
         }))
@@ -174,7 +174,7 @@ impl Fs for RealFs {
                 Err(error) if is_out_of_descriptors(&error) => {
                     tracing::warn!(path = %path.display(), %error, "fsync is waiting for a free file descriptor");
                     self.cache.close_idle();
-                    thread::sleep(BETWEEN_ATTEMPTS);
+                    thread::sleep(RETRY_DELAY);
                 }
                 synced => return synced,
             }
@@ -233,7 +233,7 @@ struct RealFile {
     _descriptor: Descriptor,
     /// The file was truncated. Whether `fdatasync` makes that durable depends on the file system, so the next
     /// sync is an `fsync`.
-    was_cut: AtomicBool,
+    was_truncated: AtomicBool,
     /// `O_DIRECT` is set.
     is_direct: AtomicBool,
     has_large_pages: bool,
@@ -270,7 +270,7 @@ impl RealFile {
         }
     }
 
-    fn read_waiting(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+    fn read_blocking(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         let mut filled = 0;
         while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
             match self.file.read_at(rest, at + filled as u64) {
@@ -293,7 +293,7 @@ impl RealFile {
                 Ok(read) => filled += read,
                 Err(Errno::INTR) => {}
                 Err(Errno::AGAIN) => return Ok(Cached::UpTo(filled)),
-                Err(_) => return Ok(Cached::All(filled + self.read_waiting(rest, at + filled as u64)?)),
+                Err(_) => return Ok(Cached::All(filled + self.read_blocking(rest, at + filled as u64)?)),
             }
         }
         Ok(Cached::All(filled))
@@ -329,14 +329,14 @@ impl File for RealFile {
 
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         if !serving::is_serving() {
-            return self.read_waiting(buffer, at);
+            return self.read_blocking(buffer, at);
         }
         match self.read_cached(buffer, at)? {
             Cached::All(read) => Ok(read),
             Cached::UpTo(filled) => {
                 let rest = buffer.get_mut(filled..).unwrap_or_default();
-                let read = || self.read_waiting(rest, at + filled as u64);
-                Ok(filled + serving::read_elsewhere(read)?)
+                let read = || self.read_blocking(rest, at + filled as u64);
+                Ok(filled + serving::run_blocking_read(read)?)
             }
         }
     }
@@ -347,7 +347,7 @@ impl File for RealFile {
 
     fn set_len(&self, len: u64) -> io::Result<()> {
         refuse("set_len");
-        self.was_cut.store(true, Ordering::Release);
+        self.was_truncated.store(true, Ordering::Release);
         self.maps()?.without_maps(|| self.file.set_len(len))
     }
 
@@ -368,8 +368,8 @@ impl File for RealFile {
 
     fn sync_data(&self) -> io::Result<()> {
         refuse("sync_data");
-        let was_cut = self.was_cut.swap(false, Ordering::AcqRel);
-        let synced = if was_cut { self.file.sync_all() } else { self.file.sync_data() };
+        let was_truncated = self.was_truncated.swap(false, Ordering::AcqRel);
+        let synced = if was_truncated { self.file.sync_all() } else { self.file.sync_data() };
         // Pages that failed to write stay readable but may be dropped at any time, so clear the marker.
         synced.inspect_err(|_| inode_marker::clear(&self.file))
     }
@@ -422,7 +422,7 @@ mod tests {
     use crate::fs::{Fs, Open, serving};
 
     #[test]
-    fn a_serving_thread_reads_all_whatever_is_in_the_page_cache() {
+    fn serving_thread_reads_cached_and_uncached_data() {
         let dir = tempfile::tempdir().unwrap();
         let file = RealFs::default().open(&dir.path().join("a"), Open::CreateNew).unwrap();
         let bytes: Vec<u8> = (0..500_000u32).map(|i| (i % 251) as u8).collect();
@@ -452,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_written_past_the_page_cache_goes_through_it() {
+    fn direct_io_falls_back_to_buffered_writes() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("a");
         let file = RealFs::default().open(&path, Open::CreateNew).unwrap();
@@ -465,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_are_written_one_behind_the_other_and_read_back() {
+    fn vectored_writes_round_trip() {
         let dir = tempfile::tempdir().unwrap();
         let fs = RealFs::default();
         let file = fs.open(&dir.path().join("a"), Open::CreateNew).unwrap();

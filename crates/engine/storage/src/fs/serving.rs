@@ -29,11 +29,11 @@ thread_local! {
     static ATTEMPT: Cell<Attempt> = const { Cell::new(Attempt::None) };
 }
 
-/// The state of a `without_waiting` call, which aborts its work instead of blocking.
+/// The state of a `try_nonblocking` call, which aborts its work instead of blocking.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Attempt {
     None,
-    UnderWay,
+    InProgress,
     /// The work reached a blocking call and received an error instead.
     Failed,
 }
@@ -50,7 +50,7 @@ pub fn is_serving() -> bool {
 }
 
 /// Runs `work`, which may block on disk I/O, without stalling the other tasks of this thread.
-pub fn elsewhere<T>(work: impl FnOnce() -> T) -> T {
+pub fn run_blocking<T>(work: impl FnOnce() -> T) -> T {
     wakeups::wake_now();
     let Some(hand_over) = HAND_OVER.get() else { return work() };
     let (mut work, mut done) = (Some(work), None);
@@ -61,20 +61,20 @@ pub fn elsewhere<T>(work: impl FnOnce() -> T) -> T {
 /// Runs the read-only `work` without blocking. Returns `None` if this is a serving thread and the work would
 /// have blocked; run it again where blocking is allowed. Its result, including any apparent disk error, is
 /// then meaningless.
-pub fn without_waiting<T>(work: impl FnOnce() -> T) -> Option<T> {
+pub fn try_nonblocking<T>(work: impl FnOnce() -> T) -> Option<T> {
     if !is_serving() {
         return Some(work());
     }
-    ATTEMPT.set(Attempt::UnderWay);
+    ATTEMPT.set(Attempt::InProgress);
     let done = work();
-    (ATTEMPT.replace(Attempt::None) == Attempt::UnderWay).then_some(done)
+    (ATTEMPT.replace(Attempt::None) == Attempt::InProgress).then_some(done)
 }
 
-/// Like [`elsewhere`], but fails instead of blocking inside [`without_waiting`].
+/// Like [`run_blocking`], but fails instead of blocking inside [`try_nonblocking`].
 ///
 /// # Errors
-/// The error of `work`, or `WouldBlock` inside [`without_waiting`].
-pub fn read_elsewhere<T>(work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+/// The error of `work`, or `WouldBlock` inside [`try_nonblocking`].
+pub fn run_blocking_read<T>(work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     if !is_serving() {
         return work();
     }
@@ -82,12 +82,12 @@ pub fn read_elsewhere<T>(work: impl FnOnce() -> io::Result<T>) -> io::Result<T> 
         ATTEMPT.set(Attempt::Failed);
         return Err(io::ErrorKind::WouldBlock.into());
     }
-    elsewhere(work)
+    run_blocking(work)
 }
 
 /// Wraps `work` for the blocking pool so that it may block. A runtime's threads are interchangeable: any of
 /// them may serve connections next.
-pub fn may_wait<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
+pub fn allow_blocking<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
     move || waiting(work)
 }
 
@@ -105,15 +105,15 @@ fn waiting<T>(work: impl FnOnce() -> T) -> T {
 
 /// Locks `mutex`. If its holder is blocked on disk I/O, the other tasks of this thread are not stalled.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.try_lock().unwrap_or_else(|| lock_taken(mutex))
+    mutex.try_lock().unwrap_or_else(|| lock_contended(mutex))
 }
 
 #[cold]
-fn lock_taken<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+fn lock_contended<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     if !is_serving() {
         return mutex.lock();
     }
-    mutex.try_lock_for(LOCK_WAIT_MAX).unwrap_or_else(|| elsewhere(|| mutex.lock()))
+    mutex.try_lock_for(LOCK_WAIT_MAX).unwrap_or_else(|| run_blocking(|| mutex.lock()))
 }
 
 /// Asserts that this thread may block. A file system calls this before any operation that may block on disk
@@ -150,7 +150,7 @@ mod tests {
     use super::{begin, is_serving, lock};
 
     #[test]
-    fn whoever_waits_long_for_a_lock_has_left_the_serving_thread() {
+    fn long_lock_wait_hands_off_the_serving_thread() {
         static LOCK: Mutex<()> = Mutex::new(());
         static TAKEN: Barrier = Barrier::new(2);
         static LEFT: Barrier = Barrier::new(2);

@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn no_bytes_make_it_fail() {
+    fn decoding_arbitrary_bytes_never_fails() {
         let good = frame(1, 0, &["some bytes", ""]);
         for cut in 0..good.len() {
             drop(decode(good[..cut].to_vec().into()));

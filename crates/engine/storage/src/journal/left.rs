@@ -11,13 +11,13 @@ use super::{FILE_BYTES_MAX, FILE_NAMES};
 use crate::fs::{Fs, Open, read_exact_at, remove_if_exists};
 
 /// Journaled tails by partition, in write order.
-pub(crate) type LeftBehind = HashMap<TopicPartition, Vec<JournaledTail>>;
+pub(crate) type RecoveredTails = HashMap<TopicPartition, Vec<JournaledTail>>;
 
 /// Reads both files, the older one first.
 ///
 /// # Errors
 /// A file exists but cannot be read.
-pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<LeftBehind> {
+pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<RecoveredTails> {
     let mut files = Vec::new();
     for name in FILE_NAMES {
         let file = match fs.open(&dir.join(name), Open::Read) {
@@ -29,7 +29,7 @@ pub(crate) fn load(fs: &dyn Fs, dir: &Path) -> io::Result<LeftBehind> {
         files.push(decode(bytes.into()));
     }
     files.sort_by_key(|(generation, _)| *generation);
-    let mut left = LeftBehind::new();
+    let mut left = RecoveredTails::new();
     for tail in files.into_iter().flat_map(|(_, tails)| tails) {
         left.entry(tail.partition.clone()).or_default().push(tail);
     }

@@ -51,7 +51,7 @@ impl Preparation {
             let floor = self.floor.lock();
             if at.max(*floor) < end {
                 match self.file.allocate_zeroed(at.max(*floor), end) {
-                    Err(error) if Fault::of(&error).passes() => break,
+                    Err(error) if Fault::of(&error).is_transient() => break,
                     allocated => allocated?,
                 }
             }

@@ -17,7 +17,7 @@ use super::stored::Stored;
 use super::{AppendError, Gaps, Log, StorageError};
 use crate::checkpoint::with_suffix;
 use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache};
-use crate::fs::serving::elsewhere;
+use crate::fs::serving::run_blocking;
 use crate::fs::{Open, remove_if_exists};
 use crate::location::LOG_SUFFIX;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
@@ -107,7 +107,7 @@ impl Log {
         let Some(base_offset) = self.begins_within(&batches) else {
             return self.append_following(&batches, now);
         };
-        elsewhere(|| self.truncate_fully_and_start_at(base_offset, now))?;
+        run_blocking(|| self.truncate_fully_and_start_at(base_offset, now))?;
         let info = self.append_following(&batches, now)?;
         self.delete_records_before(start.min(self.log_end_offset))?;
         Ok(AppendInfo { log_start_offset: self.log_start_offset, ..info })
@@ -209,14 +209,14 @@ impl Log {
             return Err(StorageError::Failed { partition: self.partition.clone() });
         }
         let refused = |error| StorageError::io(&self.location.dir, error);
-        self.location.fs.check_takes_records().map_err(refused)?;
+        self.location.fs.check_accepts_records().map_err(refused)?;
         let (Some(first), Some(last)) = (headers.first(), headers.last()) else { return Ok(()) };
         self.catch_up()?;
         let bytes = parts.iter().map(|part| part.len() as u64).sum();
         if self.stored.is_none() {
-            elsewhere(|| self.create(first.base_offset, now))?;
+            run_blocking(|| self.create(first.base_offset, now))?;
         } else if self.must_roll(headers, bytes, now)? && (self.may_roll() || !self.has_room(last, bytes)) {
-            elsewhere(|| self.roll(first.base_offset, now))?;
+            run_blocking(|| self.roll(first.base_offset, now))?;
         }
         let epochs_before = self.assign_epochs(headers);
         let written = self.write_in_segment(headers, (parts, bytes), now);
@@ -299,7 +299,7 @@ impl Log {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.epochs_changed) else { return Ok(()) };
         let (fs, path) = (&*self.location.fs, self.location.dir.join(LEADER_EPOCH_CHECKPOINT));
         let temporary = with_suffix(&path, ".tmp");
-        let replaced = elsewhere(|| {
+        let replaced = run_blocking(|| {
             remove_if_exists(fs, &temporary)?;
             let file = fs.open(&temporary, Open::CreateNew)?;
             file.write_at(&[IoSlice::new(self.epochs.encode().as_bytes())], 0)?;

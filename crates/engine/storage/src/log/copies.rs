@@ -12,7 +12,7 @@ use model::batch::{Batches, check_crc};
 use model::{BatchError, LeaderEpoch, Millis, Offset};
 
 use super::{AppendError, AppendInfo, Log};
-use crate::fs::serving::elsewhere;
+use crate::fs::serving::run_blocking;
 
 /// Position of the leader epoch in a batch. The checksum does not cover it.
 const LEADER_EPOCH_AT: usize = 12;
@@ -110,7 +110,7 @@ impl CopiedBatches {
     }
 
     /// Returns the batches with their leader epoch set to `leader_epoch`.
-    fn led_in(&self, leader_epoch: LeaderEpoch) -> Bytes {
+    fn with_leader_epoch(&self, leader_epoch: LeaderEpoch) -> Bytes {
         let mut bytes = self.bytes.to_vec();
         for position in &self.positions {
             if let Some(field) =
@@ -137,7 +137,7 @@ impl Log {
     ) -> Result<AppendInfo, AppendError> {
         let is_empty = self.log_start_offset == self.log_end_offset;
         if is_empty && copies.log_start_offset > self.log_end_offset {
-            elsewhere(|| self.truncate_fully_and_start_at(copies.log_start_offset, now))?;
+            run_blocking(|| self.truncate_fully_and_start_at(copies.log_start_offset, now))?;
             self.assign_epoch_start(leader_epoch);
         }
         if copies.is_empty() {
@@ -154,6 +154,6 @@ impl Log {
             let (base_offset, log_end_offset) = (copies.base_offset, self.log_end_offset);
             return Err(AppendError::OffsetTaken { base_offset, log_end_offset });
         }
-        Ok(self.append_as_follower(copies.led_in(leader_epoch), now)?)
+        Ok(self.append_as_follower(copies.with_leader_epoch(leader_epoch), now)?)
     }
 }

@@ -175,7 +175,7 @@ impl Log {
     /// append.
     #[must_use]
     pub fn holds_scarce_files(&self) -> bool {
-        self.location.fs.file_cache().is_crowded() && self.recovery_point < self.log_end_offset
+        self.location.fs.file_cache().is_scarce() && self.recovery_point < self.log_end_offset
     }
 
     /// Makes everything durable and leaves the files as Kafka expects after a clean shutdown: complete

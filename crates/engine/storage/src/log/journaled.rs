@@ -37,7 +37,7 @@ impl Log {
                 };
                 let batch = tail.batches.slice(position..position + bytes.len());
                 position += bytes.len();
-                if self.lacks(&header)? {
+                if self.needs_batch(&header)? {
                     self.append_as_follower(batch, now)?;
                     appended += 1;
                 }
@@ -48,7 +48,7 @@ impl Log {
     }
 
     /// Returns whether the batch must be appended. Truncates any records of an earlier leader at its offsets.
-    fn lacks(&mut self, header: &BatchHeader) -> Result<bool, StorageError> {
+    fn needs_batch(&mut self, header: &BatchHeader) -> Result<bool, StorageError> {
         if self.epochs.latest() > Some(header.partition_leader_epoch) {
             return Ok(false);
         }

@@ -15,7 +15,7 @@ use model::Millis;
 
 use super::stored::Stored;
 use super::{Log, LogConfig, StorageError};
-use crate::fs::serving::elsewhere;
+use crate::fs::serving::run_blocking;
 use crate::fs::{File, ZEROS};
 use crate::segment::END_MARK;
 
@@ -64,12 +64,12 @@ impl Stored {
         if page_end > self.padding.end && position >= step {
             let to = (page_end + step).min(limit);
             self.file_len = self.file_len.max(to);
-            match elsewhere(|| file.allocate(position, to)) {
+            match run_blocking(|| file.allocate(position, to)) {
                 Ok(()) => self.padding.grow(to),
                 // Leave the last free space to records. If the disk has a problem, the write will report it.
                 Err(_) => {
                     self.forget_zeros();
-                    drop(elsewhere(|| file.set_len(position)));
+                    drop(run_blocking(|| file.set_len(position)));
                 }
             }
         }

@@ -9,7 +9,7 @@ use model::{LeaderEpoch, Millis, Offset};
 use super::stored::Stored;
 use super::{AppendInfo, Log, StorageError};
 use crate::fs::File;
-use crate::fs::serving::elsewhere;
+use crate::fs::serving::run_blocking;
 use crate::producer_replay::{apply_batch, marker, remember_batches, replay};
 use crate::producer_snapshots::{load_snapshot, remove_snapshots, snapshots, write_snapshot};
 use crate::producer_state::{ProducerEntry, ProducerError, ProducerState, Verdict};
@@ -17,7 +17,7 @@ use crate::producer_state::{ProducerEntry, ProducerError, ProducerState, Verdict
 /// Bytes appended between producer snapshots.
 const SNAPSHOT_BYTES: u64 = 64 << 20;
 /// With at most this many producers, the snapshot is written inline during an append.
-const PRODUCERS_FEW: usize = 1_000;
+const INLINE_SNAPSHOT_PRODUCERS_MAX: usize = 1_000;
 
 impl Log {
     /// Returns the first offset of the earliest transaction that has no marker below the high watermark.
@@ -98,7 +98,7 @@ impl Log {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.snapshot_offset != offset) else {
             return Ok(None);
         };
-        let written = elsewhere(|| write_snapshot(&self.location, offset, &self.producers));
+        let written = run_blocking(|| write_snapshot(&self.location, offset, &self.producers));
         // Reset the counter even on failure, so that the next attempt waits a full interval.
         stored.bytes_since_snapshot = 0;
         let file = written?;
@@ -109,11 +109,12 @@ impl Log {
     /// Like [`Self::maybe_store_snapshot`], but only if the snapshot is small. For serving threads.
     pub(super) fn maybe_store_small_snapshot(&mut self) {
         let is_due = |stored: &Stored| stored.bytes_since_snapshot > SNAPSHOT_BYTES;
-        if self.stored.as_deref().is_none_or(|stored| !is_due(stored)) || self.producers.len() > PRODUCERS_FEW
+        if self.stored.as_deref().is_none_or(|stored| !is_due(stored))
+            || self.producers.len() > INLINE_SNAPSHOT_PRODUCERS_MAX
         {
             return;
         }
-        if let Err(error) = elsewhere(|| self.maybe_store_snapshot()) {
+        if let Err(error) = run_blocking(|| self.maybe_store_snapshot()) {
             tracing::warn!(partition = %self.partition, %error, "failed to write a producer snapshot; recovery will use an older one");
         }
     }
@@ -153,7 +154,7 @@ impl Log {
         stored.snapshot_offset = from;
         remember_batches(&stored.segments, from, &mut producers, Millis(i64::MIN))?;
         replay(&stored.segments, from, end, &mut producers)?;
-        producers.keep_decided_of(&self.producers, end);
+        producers.inherit_decided_transactions(&self.producers, end);
         self.producers = producers;
         Ok(())
     }

@@ -42,7 +42,7 @@ impl Expired {
 
 /// Files that were renamed for deletion and are to be removed after a delay.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PutAside {
+pub struct PendingDeletion {
     pub segments: u64,
     pub files: Vec<PathBuf>,
     /// `file.delete.delay.ms`
@@ -71,7 +71,7 @@ fn is_older(segment: &mut Segment, now: Millis, retention_ms: i64) -> Result<boo
 
 impl Log {
     /// Advances the log start offset past the segments that exceed `retention.ms` or `retention.bytes`.
-    /// Nothing at or above `high_watermark` is deleted. `put_old_segments_aside` later removes the files.
+    /// Nothing at or above `high_watermark` is deleted. `rename_old_segments` later removes the files.
     ///
     /// # Errors
     /// `Io`, `Corrupt`: the log's start may not have been raised.
@@ -165,13 +165,13 @@ impl Log {
         Ok(first.size - position + segments.map(|segment| segment.size).sum::<u64>())
     }
 
-    /// Like `put_old_segments_aside`, but deletes the files immediately. Returns the number of segments
+    /// Like `rename_old_segments`, but deletes the files immediately. Returns the number of segments
     /// deleted.
     ///
     /// # Errors
     /// `Io`. Some segments remain until the next call.
     pub fn remove_old_segments(&mut self, checkpointed: Offset) -> Result<u64, StorageError> {
-        let gone = self.put_old_segments_aside(checkpointed)?;
+        let gone = self.rename_old_segments(checkpointed)?;
         for path in &gone.files {
             remove_if_exists(&*self.location.fs, path).map_err(|error| StorageError::io(path, error))?;
         }
@@ -184,26 +184,27 @@ impl Log {
     ///
     /// # Errors
     /// `Io`. Some segments remain until the next call.
-    pub fn put_old_segments_aside(&mut self, checkpointed: Offset) -> Result<PutAside, StorageError> {
-        let mut gone = PutAside { delay_ms: self.config.file_delete_delay_ms, ..PutAside::default() };
+    pub fn rename_old_segments(&mut self, checkpointed: Offset) -> Result<PendingDeletion, StorageError> {
+        let mut gone =
+            PendingDeletion { delay_ms: self.config.file_delete_delay_ms, ..PendingDeletion::default() };
         let Some(stored) = &mut self.stored else { return Ok(gone) };
         let old = stored.segment_of(self.log_start_offset.min(checkpointed));
         for _ in 0..old {
             let Some(first) = stored.segments.first() else { break };
-            gone.files.extend(first.put_aside()?);
+            gone.files.extend(first.rename_for_deletion()?);
             gone.segments += 1;
             stored.segments.remove(0);
             stored.unsynced.dir(self.log_end_offset);
         }
         if old > 0 {
-            self.put_old_snapshots_aside(&mut gone.files)?;
+            self.rename_old_snapshots(&mut gone.files)?;
         }
         Ok(gone)
     }
 
     /// Renames for deletion the producer snapshots before the first segment. They are useless, since replay
     /// begins at the log's start.
-    fn put_old_snapshots_aside(&self, files: &mut Vec<PathBuf>) -> Result<(), StorageError> {
+    fn rename_old_snapshots(&self, files: &mut Vec<PathBuf>) -> Result<(), StorageError> {
         let Some(first) = self.stored.as_ref().and_then(|stored| stored.segments.first()) else {
             return Ok(());
         };

@@ -98,7 +98,7 @@ impl Log {
     }
 
     /// Treats the records from `offset` on as not copied, since other records may replace them.
-    pub(super) fn forget_copies_behind(&mut self, offset: Offset) {
+    pub(super) fn forget_copies_from(&mut self, offset: Offset) {
         self.tiered.iter_mut().for_each(|tiered| tiered.copied_up_to = tiered.copied_up_to.min(offset));
     }
 
@@ -298,11 +298,7 @@ impl Log {
     ///
     /// # Errors
     /// `Io`. The log must be reopened.
-    pub fn begin_behind_remote_storage(
-        &mut self,
-        start: TieredStart,
-        now: Millis,
-    ) -> Result<(), StorageError> {
+    pub fn restart_after_remote_log(&mut self, start: TieredStart, now: Millis) -> Result<(), StorageError> {
         let at = start.local_log_start_offset;
         self.truncate_fully_and_start_at(at, now)?;
         self.tiered = Some(Tiered::beginning_at(start.log_start_offset));
@@ -318,7 +314,7 @@ impl Log {
     }
 
     /// Truncates to an offset that is only in remote storage, which discards all local segments.
-    pub(super) fn begin_anew_at(&mut self, offset: Offset) -> Result<Offset, StorageError> {
+    pub(super) fn truncate_into_remote_log(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         let offset = offset.max(self.earliest_offset());
         let now = self.stored.as_ref().map_or(Millis(0), |stored| stored.active().created);
         let mut epochs = self.epochs.clone();

@@ -15,7 +15,7 @@ impl Log {
     /// `Io`. The log must be reopened.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         if self.is_tiered_before(offset) {
-            return self.begin_anew_at(offset);
+            return self.truncate_into_remote_log(offset);
         }
         if offset >= self.log_end_offset {
             // Drop an epoch in which this broker led but wrote no record: no other replica knows it.
@@ -33,7 +33,7 @@ impl Log {
         self.failed = failed_before;
         self.log_end_offset = end;
         self.truncate_gaps();
-        self.forget_copies_behind(end);
+        self.forget_copies_from(end);
         // The log start offset may lie within the removed batch.
         self.log_start_offset = self.log_start_offset.min(end);
         self.recovery_point = self.recovery_point.min(end);
@@ -117,7 +117,7 @@ impl Log {
             }
         }
         self.epochs.clear();
-        self.forget_copies_behind(Offset(0));
+        self.forget_copies_from(Offset(0));
         self.flush_ceiling.store(offset.0, Ordering::Relaxed);
         self.settling_ceiling.store(offset.0, Ordering::Relaxed);
         (self.log_start_offset, self.log_end_offset) = (offset, offset);
@@ -133,7 +133,7 @@ impl Log {
     }
 
     /// Advances the log start offset to `offset`, unless it is already higher. Returns the log start offset,
-    /// which may be in remote storage. `put_old_segments_aside` removes the segments below it.
+    /// which may be in remote storage. `rename_old_segments` removes the segments below it.
     ///
     /// # Errors
     /// `OffsetOutOfRange` if `offset` is past the log's end. After `Io`, the log start offset has been
@@ -154,7 +154,7 @@ impl Log {
             }
             match self.store_epochs() {
                 // Opening the log trims the old epochs again, and the next write stores the checkpoint.
-                Err(error) if error.fault().passes() => {
+                Err(error) if error.fault().is_transient() => {
                     tracing::debug!(partition = %self.partition, %error, "failed to write the leader epoch checkpoint; will retry");
                 }
                 stored => stored?,

@@ -13,7 +13,7 @@ use std::sync::atomic::Ordering;
 use super::stored::Stored;
 use super::{Log, StorageError};
 use crate::fs::File;
-use crate::fs::serving::elsewhere;
+use crate::fs::serving::run_blocking;
 use crate::txn_index::AbortedTxn;
 
 impl Log {
@@ -22,7 +22,7 @@ impl Log {
         let Some(stored) = &mut self.stored else { return };
         stored.forget_zeros();
         stored.file_len = stored.active().size;
-        stored.has_torn_end = elsewhere(|| file.set_len(stored.file_len)).is_err();
+        stored.has_torn_end = run_blocking(|| file.set_len(stored.file_len)).is_err();
     }
 
     /// Completes the work that earlier writes left unfinished on a full or read-only disk. Until that
@@ -36,7 +36,7 @@ impl Log {
         let failed = |error| StorageError::io(&path, error);
         if stored.has_torn_end {
             let (file, len) = (stored.active().file()?, stored.active().size);
-            elsewhere(|| file.set_len(len)).map_err(failed)?;
+            run_blocking(|| file.set_len(len)).map_err(failed)?;
             stored.has_torn_end = false;
         }
         while let Some(aborted) = stored.unindexed.first().copied() {

@@ -40,7 +40,7 @@ impl LogManager {
     pub fn finish_deletions(&self) {
         let partitions: Vec<TopicPartition> = self.deletions.0.lock().keys().cloned().collect();
         self.finish_deletions_of(&partitions, None);
-        self.note_never_begun();
+        self.persist_never_created();
     }
 
     /// Like [`Self::finish_deletions`], for these partitions only. `own` is the entry whose state the caller
@@ -52,7 +52,7 @@ impl LogManager {
             let mut found = self.deletions.0.lock().get(partition).cloned().unwrap_or_default();
             found.retain(|deletion| own.is_none_or(|own| !Arc::ptr_eq(own, &deletion.entry)));
             for deletion in &found {
-                let renamed = self.put_deleted_aside(partition, deletion);
+                let renamed = self.rename_deleted_log(partition, deletion);
                 by_dir.entry(deletion.entry.dir.path().to_owned()).or_default().extend(renamed);
             }
             done.push((partition, found));
@@ -72,17 +72,18 @@ impl LogManager {
     }
 
     /// Renames a deleted log's directory, without syncing. Returns the new path if any files remain.
-    fn put_deleted_aside(&self, partition: &TopicPartition, deletion: &Deletion) -> Option<PathBuf> {
+    fn rename_deleted_log(&self, partition: &TopicPartition, deletion: &Deletion) -> Option<PathBuf> {
         if let Some(future) = deletion.future.lock().take() {
-            self.put_future_aside(&future);
+            self.rename_future_for_deletion(&future);
         }
         // Another thread that is handling the same deletion holds this lock until it is done.
         let mut state = deletion.entry.state.lock();
         if matches!(*state, State::Gone) {
             return None;
         }
-        let put_aside = self.set_aside(&deletion.entry, &mut state, partition, Uuid::ZERO, DELETE_SUFFIX);
-        put_aside.unwrap_or_else(|error| {
+        let rename_for_deletion =
+            self.close_and_rename(&deletion.entry, &mut state, partition, Uuid::ZERO, DELETE_SUFFIX);
+        rename_for_deletion.unwrap_or_else(|error| {
             tracing::warn!(%partition, %error, "failed to rename a log for deletion");
             None
         })

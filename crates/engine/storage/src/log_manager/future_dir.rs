@@ -9,7 +9,7 @@ use crate::fs::Fs;
 use crate::moved_dir::{remove_log_dir, rename_dir};
 
 /// Returns the name that the original's directory gets when the copy replaces it.
-pub(super) fn twin(future: &Path) -> Option<String> {
+pub(super) fn replaced_dir_name(future: &Path) -> Option<String> {
     let name = future.file_name()?.to_str()?;
     Some(format!("{}{DELETE_SUFFIX}", name.strip_suffix(FUTURE_SUFFIX)?))
 }
@@ -31,8 +31,8 @@ pub(super) fn finish_moves(fs: &dyn Fs, dirs: &[&Path]) -> Result<(), LogManager
         for name in fs.read_dir(dir).unwrap_or_default() {
             let Some(partition) = parse_future_name(&name) else { continue };
             let (path, new) = (dir.join(&name), dir.join(dir_name(&partition)));
-            let Some(twin) = twin(&path) else { continue };
-            let is_old = |other: &&&Path| *other != dir && fs.exists(&other.join(&twin));
+            let Some(replaced_dir_name) = replaced_dir_name(&path) else { continue };
+            let is_old = |other: &&&Path| *other != dir && fs.exists(&other.join(&replaced_dir_name));
             let Some(old) = dirs.iter().find(is_old).map(|other| other.join(dir_name(&partition))) else {
                 continue;
             };

@@ -19,16 +19,16 @@ use log_config::LogConfig;
 use model::{Millis, Offset, TopicPartition, Uuid};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
-use super::future_dir::{parse_future_name, twin};
+use super::future_dir::{parse_future_name, replaced_dir_name};
 use super::log_dir::{LogDir, LogOffsets};
 use super::logs::FILE_NAME_BYTES_MAX;
 use super::{
-    Entry, FUTURE_SUFFIX, LogGone, LogManager, LogManagerError, ManagedLog, Placed, STRAY_SUFFIX, State,
-    dir_name,
+    Entry, FUTURE_SUFFIX, LogGone, LogManager, LogManagerError, LogPlacement, ManagedLog, STRAY_SUFFIX,
+    State, dir_name,
 };
 use crate::error::StorageError;
 use crate::log::{Log, OpenHint};
-use crate::moved_dir::{remove_log_dir, rename_dir, take_away};
+use crate::moved_dir::{remove_log_dir, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 
 /// The copy of a log that is moving to another directory.
@@ -153,11 +153,12 @@ impl LogManager {
         }
         // Avoid a name whose `-delete` counterpart is still awaiting removal.
         let is_free = |path: &Path| {
-            let twin = twin(path);
-            let in_any = self
-                .dirs
-                .iter()
-                .any(|dir| twin.as_ref().is_some_and(|twin| self.fs.exists(&dir.path().join(twin))));
+            let replaced_dir_name = replaced_dir_name(path);
+            let in_any = self.dirs.iter().any(|dir| {
+                replaced_dir_name
+                    .as_ref()
+                    .is_some_and(|replaced_dir_name| self.fs.exists(&dir.path().join(replaced_dir_name)))
+            });
             !in_any && !self.fs.exists(path)
         };
         let mut unique = to.id().as_u128();
@@ -256,17 +257,17 @@ impl LogManager {
     /// Abandons the move of a log. [`LogManager::remove_deleted`] removes the copy's files.
     pub fn discard_future(&self, partition: &TopicPartition) {
         let future = self.futures.lock().remove(partition);
-        future.iter().for_each(|future| self.put_future_aside(future));
+        future.iter().for_each(|future| self.rename_future_for_deletion(future));
     }
 
     /// Closes a future log that was already removed from `futures`, and renames it for deletion.
-    pub(super) fn put_future_aside(&self, future: &FutureLog) {
+    pub(super) fn rename_future_for_deletion(&self, future: &FutureLog) {
         *future.state.lock() = FutureState::Gone;
         future.dir.remove_log(&future.partition);
-        let Some(name) = twin(&future.path) else { return };
+        let Some(name) = replaced_dir_name(&future.path) else { return };
         // This name does not signal a completed move: it would only do so in a different log directory.
         let path = future.dir.path().join(name);
-        match take_away(&*self.fs, &future.path, &path) {
+        match rename_or_remove(&*self.fs, &future.path, &path) {
             Ok(true) => self.deleted.lock().push(path),
             Ok(false) => {}
             Err(error) => {
@@ -338,7 +339,7 @@ impl LogManager {
             }
         };
         if let Some(before) = before
-            && let Err(error) = log.succeed(before)
+            && let Err(error) = log.inherit_from(before)
         {
             tracing::warn!(%partition, %error, "failed to store the producer state of a moved log");
         }
@@ -348,7 +349,7 @@ impl LogManager {
         let new = Entry::new(Arc::clone(&future.dir), State::Open(Arc::clone(&log)));
         self.logs.lock().insert(partition.clone(), Arc::new(new));
         let (partition, topic_id) = (partition.clone(), current.topic_id());
-        self.placed.lock().push(Placed { partition, topic_id, dir: future.dir.id() });
+        self.placed.lock().push(LogPlacement { partition, topic_id, dir: future.dir.id() });
         Ok(log)
     }
 
@@ -388,7 +389,7 @@ impl LogManager {
     fn exchange(&self, entry: &Entry, future: &FutureLog) -> Result<(), LogManagerError> {
         let old = entry.dir.path().join(dir_name(&future.partition));
         let new = future.dir.path().join(dir_name(&future.partition));
-        if let Some(deleted) = twin(&future.path).filter(|_| self.fs.exists(&old)) {
+        if let Some(deleted) = replaced_dir_name(&future.path).filter(|_| self.fs.exists(&old)) {
             let deleted = entry.dir.path().join(deleted);
             let renamed = match self.fs.rename(&old, &deleted) {
                 // The new name, even as an empty directory, tells the next startup that the copy replaces the
@@ -422,7 +423,7 @@ impl LogManager {
                     && !self.futures.lock().contains_key(&partition);
                 if current.is_none() {
                     if is_whole {
-                        self.set_future_aside(dir, &partition, &path);
+                        self.quarantine_future(dir, &partition, &path);
                     }
                     continue;
                 }
@@ -436,7 +437,7 @@ impl LogManager {
         }
     }
 
-    fn set_future_aside(&self, dir: &LogDir, partition: &TopicPartition, path: &Path) {
+    fn quarantine_future(&self, dir: &LogDir, partition: &TopicPartition, path: &Path) {
         let kept_as = self.free_name(dir.path(), &dir_name(partition), Uuid::ZERO, STRAY_SUFFIX);
         match rename_dir(&*self.fs, path, &kept_as) {
             Ok(()) => {

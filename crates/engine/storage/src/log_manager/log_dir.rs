@@ -24,7 +24,7 @@ use crate::checkpoint::{
 use crate::error::StorageError;
 use crate::flush::Flusher;
 use crate::fs::{File, Fs};
-use crate::journal::{self, JournaledTail, LeftBehind};
+use crate::journal::{self, JournaledTail, RecoveredTails};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 use crate::recovery::Origin;
 use checkpoints::Checkpoints;
@@ -60,7 +60,7 @@ pub struct LogDir {
     /// Held while `checkpoints` is changed and written, including the syncs. Taken before a log's lock.
     writing: Mutex<()>,
     /// Journal entries from the previous process, for logs that have not been opened since.
-    journaled: Mutex<LeftBehind>,
+    journaled: Mutex<RecoveredTails>,
     room: Room,
     provenance: Provenance,
     /// Holds the lock.
@@ -123,7 +123,7 @@ pub(super) fn open_all(
             opened => Arc::new(opened.unwrap_or_else(|(path, error)| LogDir::offline(fs, path, &error))),
         });
     }
-    refuse_same_id_twice(&dirs)?;
+    reject_duplicate_ids(&dirs)?;
     let is_of_metadata = |dir: &&Arc<LogDir>| metadata_log_dir.as_deref() == Some(dir.path());
     let metadata_dir = dirs.iter().find(is_of_metadata).cloned();
     dirs.truncate(paths.len());
@@ -160,7 +160,7 @@ fn check_identity(
 ) -> Result<(), LogManagerError> {
     let Some(properties) = properties else { return Ok(()) };
     let foreign = |key, found: String, expected: String| {
-        Err(LogManagerError::Foreign { path: dir.join(META_PROPERTIES), key, found, expected })
+        Err(LogManagerError::IdentityMismatch { path: dir.join(META_PROPERTIES), key, found, expected })
     };
     if properties.cluster_id != cluster_id {
         return foreign("cluster.id", properties.cluster_id.clone(), cluster_id.to_owned());
@@ -189,11 +189,11 @@ fn identify(
 }
 
 /// Rejects duplicate directory IDs: copies of one directory must not be used as two.
-fn refuse_same_id_twice(dirs: &[Arc<LogDir>]) -> Result<(), LogManagerError> {
+fn reject_duplicate_ids(dirs: &[Arc<LogDir>]) -> Result<(), LogManagerError> {
     let online: Vec<_> = dirs.iter().filter(|dir| !dir.is_offline()).collect();
     for (index, dir) in online.iter().enumerate() {
         if online.iter().take(index).any(|other| other.id == dir.id) {
-            return Err(LogManagerError::Foreign {
+            return Err(LogManagerError::IdentityMismatch {
                 path: dir.path.join(META_PROPERTIES),
                 key: "directory.id",
                 found: dir.id.to_string(),
@@ -222,11 +222,11 @@ impl LogDir {
             Ok(both) => both,
             Err(error) => return Err((path, error)),
         };
-        let read = || -> io::Result<(Option<i64>, Vec<String>, LeftBehind)> {
+        let read = || -> io::Result<(Option<i64>, Vec<String>, RecoveredTails)> {
             let clean = take_marker(&**fs, &path)?;
             let names = fs.read_dir(&path)?;
             let mut journaled =
-                if clean.is_some() { LeftBehind::new() } else { journal::load(&**fs, &path)? };
+                if clean.is_some() { RecoveredTails::new() } else { journal::load(&**fs, &path)? };
             journaled.retain(|partition, _| names.contains(&dir_name(partition)));
             if journaled.is_empty() {
                 journal::remove(&**fs, &path)?;
@@ -250,7 +250,7 @@ impl LogDir {
             cleaned_up_to: load(CLEANER_OFFSET_CHECKPOINT),
             stale: BTreeSet::new(),
             version: 0,
-            put_back: BTreeSet::new(),
+            mark_undeleted: BTreeSet::new(),
         };
         checkpoints.forget_all_but(&names.iter().filter_map(|name| parse_dir_name(name)).collect());
         let is_same_boot = boot_marker::is_current(&**fs, &path);

@@ -9,11 +9,11 @@ use model::{Millis, TopicPartition, Uuid};
 
 use super::log_dir::LogDir;
 use super::managed_log::ManagedLog;
-use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, Placed, STRAY_SUFFIX, State, dir_name};
+use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, STRAY_SUFFIX, State, dir_name};
 use crate::fs::{Open, remove_if_exists, serving};
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::RecoveryReport;
-use crate::moved_dir::{UNFINISHED_SUFFIX, rename_dir, take_away};
+use crate::moved_dir::{UNFINISHED_SUFFIX, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 use crate::reserve::{User, with_share_of};
 
@@ -71,10 +71,10 @@ impl LogManager {
                     return Err(LogManagerError::Offline { dir: entry.dir.path().to_owned() });
                 }
                 State::Open(log) if log.topic_id() == topic_id => return Ok(Arc::clone(log)),
-                State::New if !self.is_left_behind(&entry.dir, partition, topic_id)? => {}
+                State::New if !self.has_stale_dir(&entry.dir, partition, topic_id)? => {}
                 State::Closed if self.is_of(&entry.dir, partition, topic_id)? => {}
                 State::New | State::Open(_) | State::Closed => {
-                    self.set_aside(&entry, &mut state, partition, topic_id, STRAY_SUFFIX)?;
+                    self.close_and_rename(&entry, &mut state, partition, topic_id, STRAY_SUFFIX)?;
                     self.sync(&entry.dir)?;
                     continue;
                 }
@@ -91,10 +91,10 @@ impl LogManager {
         if let Some(entry) = logs.get(partition) {
             return Ok(Arc::clone(entry));
         }
-        let wished = self.wished.lock().remove(partition).filter(|dir| !dir.is_offline());
+        let preferred_dirs = self.preferred_dirs.lock().remove(partition).filter(|dir| !dir.is_offline());
         let online = self.dirs.iter().filter(|dir| !dir.is_offline());
         let emptiest = || online.min_by_key(|dir| (dir.is_cordoned(), dir.log_count())).cloned();
-        let dir = wished.or_else(emptiest).ok_or(LogManagerError::NoneOnline)?;
+        let dir = preferred_dirs.or_else(emptiest).ok_or(LogManagerError::NoneOnline)?;
         dir.add_log();
         let entry = Arc::new(Entry::new(dir, State::New));
         logs.insert(partition.clone(), Arc::clone(&entry));
@@ -123,7 +123,7 @@ impl LogManager {
             Ok((log, _)) => {
                 *state = State::Open(Arc::clone(log));
                 let partition = partition.clone();
-                self.placed.lock().push(Placed { partition, topic_id, dir: dir.id() });
+                self.placed.lock().push(LogPlacement { partition, topic_id, dir: dir.id() });
             }
             Err(error) => {
                 if let LogManagerError::Log { source, .. } = error
@@ -157,13 +157,13 @@ impl LogManager {
     #[must_use]
     pub fn has_log_of(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
         let Some(dir) = self.dir_of(partition) else { return false };
-        let found = serving::elsewhere(|| load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)));
+        let found = serving::run_blocking(|| load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)));
         found.is_ok_and(|found| found == Some(topic_id))
     }
 
     /// Returns whether a new log's directory already exists with another topic's records, because it could
     /// not be removed.
-    fn is_left_behind(
+    fn has_stale_dir(
         &self,
         dir: &LogDir,
         partition: &TopicPartition,
@@ -186,23 +186,23 @@ impl LogManager {
     ///
     /// # Errors
     /// There is no such log, or its directory cannot be renamed. In the latter case the log is still closed.
-    pub fn set_aside_stray(&self, partition: &TopicPartition) -> Result<(), LogManagerError> {
-        serving::elsewhere(|| self.take_stray_away(partition))
+    pub fn quarantine_stray(&self, partition: &TopicPartition) -> Result<(), LogManagerError> {
+        serving::run_blocking(|| self.rename_stray(partition))
     }
 
     /// Sets the directory in which the partition's log will be created. Returns false if the log already
     /// exists.
-    pub fn wish(&self, partition: &TopicPartition, dir: &Arc<LogDir>) -> bool {
+    pub fn set_preferred_dir(&self, partition: &TopicPartition, dir: &Arc<LogDir>) -> bool {
         // Hold both locks, as `entry` does when it creates a log.
         let logs = self.logs.lock();
         let is_new = !logs.contains_key(partition);
         if is_new {
-            self.wished.lock().insert(partition.clone(), Arc::clone(dir));
+            self.preferred_dirs.lock().insert(partition.clone(), Arc::clone(dir));
         }
         is_new
     }
 
-    fn take_stray_away(&self, partition: &TopicPartition) -> Result<(), LogManagerError> {
+    fn rename_stray(&self, partition: &TopicPartition) -> Result<(), LogManagerError> {
         let unknown = || LogManagerError::Unknown { path: PathBuf::from(dir_name(partition)) };
         let entry = self.logs.lock().get(partition).cloned().ok_or_else(unknown)?;
         self.discard_future(partition);
@@ -210,12 +210,12 @@ impl LogManager {
         if matches!(*state, State::Gone) {
             return Err(unknown());
         }
-        self.set_aside(&entry, &mut state, partition, Uuid::ZERO, STRAY_SUFFIX)?;
+        self.close_and_rename(&entry, &mut state, partition, Uuid::ZERO, STRAY_SUFFIX)?;
         self.sync(&entry.dir)
     }
 
     /// Closes the log and renames its directory, if it has one, without syncing. Returns the new path.
-    pub(super) fn set_aside(
+    pub(super) fn close_and_rename(
         &self,
         entry: &Arc<Entry>,
         state: &mut State,
@@ -226,7 +226,7 @@ impl LogManager {
         let (dir, name) = (entry.dir.path(), dir_name(partition));
         let from = dir.join(&name);
         if suffix == DELETE_SUFFIX {
-            self.note_offsets(entry, state, partition, &from);
+            self.save_offsets(entry, state, partition, &from);
         }
         if let State::Open(log) = &*state {
             log.close();
@@ -236,7 +236,7 @@ impl LogManager {
         let renamed = if !self.fs.exists(&from) {
             Ok(None)
         } else if suffix == DELETE_SUFFIX {
-            take_away(&*self.fs, &from, &to).map(|is_left| is_left.then_some(to))
+            rename_or_remove(&*self.fs, &from, &to).map(|is_left| is_left.then_some(to))
         } else {
             self.keep_journaled(&entry.dir, partition, &from);
             rename_dir(&*self.fs, &from, &to).map(|()| Some(to))

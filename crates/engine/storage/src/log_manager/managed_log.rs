@@ -14,7 +14,7 @@ use super::log_dir::{CheckpointedLog, LogDir, LogOffsets};
 use crate::error::StorageError;
 use crate::flush::{FlushHandle, FlushTarget};
 use crate::fs::serving;
-use crate::log::{Log, PutAside};
+use crate::log::{Log, PendingDeletion};
 use crate::wakeups;
 
 /// A log and its associated state. Nothing slow happens under its lock; flushes sync without holding it.
@@ -33,7 +33,7 @@ pub struct ManagedLog {
     /// The log's checkpointed offsets, with the version of the checkpoints. See `LogDir::write_checkpoints`.
     checkpointed: Mutex<Option<(u64, LogOffsets)>>,
     /// The log end offset at the last call to `maintain`.
-    end_at_last_look: AtomicI64,
+    end_at_last_maintenance: AtomicI64,
     /// The first unflushed offset that `flush_if_overdue` saw, and when it first saw it.
     unflushed: Mutex<Option<(Offset, Monotonic)>>,
 }
@@ -63,7 +63,7 @@ impl ManagedLog {
             high_watermark: AtomicI64::new(high_watermark.0),
             listener: RwLock::new(None),
             checkpointed: Mutex::new(None),
-            end_at_last_look: AtomicI64::new(-1),
+            end_at_last_maintenance: AtomicI64::new(-1),
             unflushed: Mutex::new(None),
         }
     }
@@ -186,7 +186,7 @@ impl ManagedLog {
     }
 
     /// Performs the log's periodic maintenance. Returns the files of deleted segments, if any.
-    pub(super) fn maintain(self: &Arc<Self>) -> Option<PutAside> {
+    pub(super) fn maintain(self: &Arc<Self>) -> Option<PendingDeletion> {
         // If compaction is swapping in a segment, wait for the next call.
         let _structure = self.structure.try_lock()?;
         let mut log = self.lock().ok()?;
@@ -194,12 +194,12 @@ impl ManagedLog {
         let caught_up = log.catch_up();
         let gone = if log.segment_count() > 1 {
             let checkpointed = self.dir.log_start_offset(&self.partition).unwrap_or(Offset(0));
-            log.put_old_segments_aside(checkpointed)
+            log.rename_old_segments(checkpointed)
         } else {
-            Ok(PutAside::default())
+            Ok(PendingDeletion::default())
         };
         let end = log.log_end_offset();
-        let is_idle = self.end_at_last_look.swap(end.0, Ordering::Relaxed) == end.0;
+        let is_idle = self.end_at_last_maintenance.swap(end.0, Ordering::Relaxed) == end.0;
         let cut = log.cut_unused_padding();
         let tidied = gone.as_ref().and(caught_up.as_ref()).and(cut.as_ref());
         if let Err(error) = tidied.and(log.maybe_store_snapshot().as_ref().map(drop)) {
@@ -218,7 +218,7 @@ impl ManagedLog {
         }
         let mut gone = gone.unwrap_or_default();
         if has_copied {
-            self.put_copied_segments_aside(&mut gone);
+            self.rename_tiered_segments(&mut gone);
         }
         Some(gone).filter(|gone| gone.segments > 0)
     }
@@ -257,7 +257,7 @@ impl ManagedLog {
         self.dir.flusher().request(Arc::clone(self) as Arc<dyn FlushTarget>);
     }
 
-    fn tell_flushed(&self, up_to: Offset) {
+    fn notify_flushed(&self, up_to: Offset) {
         if let Some(listener) = self.listener() {
             wakeups::together(|| listener.flushed(up_to));
         }
@@ -324,7 +324,7 @@ impl FlushTarget for ManagedLog {
         drop(log);
         // Requests may still be waiting from a flush that failed to write the checkpoint.
         if has_due_gap && self.checkpoint_gaps() {
-            self.tell_flushed(up_to);
+            self.notify_flushed(up_to);
         }
     }
 
@@ -334,7 +334,7 @@ impl FlushTarget for ManagedLog {
         let has_due_gap = log.checkpoint_for_gaps().is_some();
         drop(log);
         if !has_due_gap || self.checkpoint_gaps() {
-            self.tell_flushed(up_to);
+            self.notify_flushed(up_to);
         }
     }
 

@@ -12,7 +12,7 @@ use timebase::Monotonic;
 
 use super::LogManager;
 use crate::fs::remove_if_exists;
-use crate::log::PutAside;
+use crate::log::PendingDeletion;
 
 /// Files that are waiting to be removed.
 #[derive(Debug, Default)]
@@ -30,7 +30,7 @@ struct Waiting {
 }
 
 impl OldFiles {
-    pub(super) fn add(&self, gone: PutAside) {
+    pub(super) fn add(&self, gone: PendingDeletion) {
         self.segments.fetch_add(gone.segments, Ordering::Relaxed);
         self.waiting.lock().push(Waiting { files: gone.files, delay_ms: gone.delay_ms, due: None });
     }

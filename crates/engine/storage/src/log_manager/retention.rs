@@ -21,7 +21,7 @@ use crate::log::Expired;
 use crate::reserve::{User, with_share_of};
 
 /// Maximum number of closed logs scanned per pass, at 10 to 20 microseconds each.
-const LOOKS_MAX: usize = 1_000;
+const SCANS_MAX: usize = 1_000;
 /// Maximum number of logs opened per pass.
 const OPENED_MAX: usize = 100;
 
@@ -30,7 +30,7 @@ const OPENED_MAX: usize = 100;
 pub struct RetentionPass {
     pub expired: Expired,
     /// Number of closed logs scanned for the first time.
-    pub looked_at: usize,
+    pub scanned: usize,
     pub opened: usize,
     /// The pass reached a limit, so the next one should run soon.
     pub is_cut_short: bool,
@@ -38,7 +38,7 @@ pub struct RetentionPass {
 
 /// The result of scanning a closed log's files for retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ClosedLook {
+pub(super) enum ClosedLogScan {
     /// Nothing can be deleted, regardless of the configuration.
     Empty,
     /// The log must be opened, because it needs cleanup or the scan was inconclusive.
@@ -92,27 +92,27 @@ impl LogManager {
         now: Millis,
         pass: &mut RetentionPass,
     ) -> Option<Arc<ManagedLog>> {
-        let seen = *entry.look.lock();
-        if seen == Some(ClosedLook::Empty) {
+        let seen = *entry.retention_scan.lock();
+        if seen == Some(ClosedLogScan::Empty) {
             return None;
         }
         let (topic_id, config) = known(partition)?;
-        let look = match seen {
-            Some(look) => look,
-            None if pass.looked_at == LOOKS_MAX => {
+        let retention_scan = match seen {
+            Some(retention_scan) => retention_scan,
+            None if pass.scanned == SCANS_MAX => {
                 pass.is_cut_short = true;
                 return None;
             }
             None => {
-                pass.looked_at += 1;
+                pass.scanned += 1;
                 let dir = entry.dir.path().join(dir_name(partition));
                 let log_start_offset = entry.dir.log_start_offset(partition).unwrap_or(Offset(0));
-                let look = ClosedLook::of(&*self.fs, &dir, log_start_offset);
-                *entry.look.lock() = Some(look);
-                look
+                let retention_scan = ClosedLogScan::of(&*self.fs, &dir, log_start_offset);
+                *entry.retention_scan.lock() = Some(retention_scan);
+                retention_scan
             }
         };
-        if !look.is_due(&config, now) {
+        if !retention_scan.is_due(&config, now) {
             return None;
         }
         if pass.opened == OPENED_MAX {
@@ -155,7 +155,7 @@ impl ManagedLog {
     }
 }
 
-impl ClosedLook {
+impl ClosedLogScan {
     /// Scans a log's directory, and removes `.deleted` files left by an earlier process.
     fn of(fs: &dyn Fs, dir: &Path, log_start_offset: Offset) -> Self {
         Self::read(fs, dir, log_start_offset).unwrap_or_else(|error| match error.kind() {

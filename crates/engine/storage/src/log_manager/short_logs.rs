@@ -143,15 +143,15 @@ impl LogManager {
 }
 
 fn hint_and_trust(dir: &LogDir, partition: &TopicPartition) -> (OpenHint, Trust) {
-    let was_put_back = dir.was_put_back(partition);
+    let was_undeleted = dir.was_undeleted(partition);
     let hint = OpenHint {
         recovery_point: dir.recovery_point(partition),
         log_start_offset: dir.log_start_offset(partition),
-        clean_shutdown: !was_put_back && dir.was_closed(partition),
+        clean_shutdown: !was_undeleted && dir.was_closed(partition),
     };
     let trust = if hint.clean_shutdown {
         Trust::Closed
-    } else if dir.is_same_boot() && !was_put_back {
+    } else if dir.is_same_boot() && !was_undeleted {
         Trust::Written
     } else {
         Trust::Flushed

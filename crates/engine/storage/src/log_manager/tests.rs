@@ -152,7 +152,7 @@ fn a_copy_of_a_directory_is_refused() {
     properties.store(&fs, Path::new("/b/meta.properties")).unwrap();
     assert!(matches!(
         open_as(&fs, &["/a", "/b"], 1, None),
-        Err(LogManagerError::Foreign { key: "directory.id", .. })
+        Err(LogManagerError::IdentityMismatch { key: "directory.id", .. })
     ));
 }
 
@@ -181,7 +181,7 @@ fn a_directory_in_use_is_refused_by_name() {
 }
 
 #[test]
-fn new_logs_go_where_the_fewest_are() {
+fn new_logs_go_to_the_directory_with_the_fewest_logs() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a", "/b", "/c"]);
     for number in 0..9 {
@@ -217,7 +217,7 @@ fn a_start_lists_names_and_opens_no_log() {
 }
 
 #[test]
-fn the_same_log_is_given_to_all_who_ask() {
+fn all_callers_get_the_same_log() {
     let logs = open(&SimFs::new(), &["/a"]);
     let tp = partition("orders", 0);
     assert!(Arc::ptr_eq(&create(&logs, &tp, 7), &create(&logs, &tp, 7)));
@@ -225,7 +225,7 @@ fn the_same_log_is_given_to_all_who_ask() {
 }
 
 #[test]
-fn files_of_an_older_topic_of_the_same_name_are_set_aside() {
+fn files_of_an_older_topic_with_the_same_name_are_quarantined() {
     let fs = SimFs::new();
     plant(&fs, "/a", "orders-0", 6);
     let logs = open(&fs, &["/a"]);
@@ -239,7 +239,7 @@ fn files_of_an_older_topic_of_the_same_name_are_set_aside() {
 }
 
 #[test]
-fn a_log_that_cannot_be_opened_stays_as_it_is_is_nowhere_and_is_tried_again() {
+fn unreadable_log_is_left_untouched_reported_lost_and_retried() {
     let fs = SimFs::new();
     plant(&fs, "/a", "orders-0", 7);
     let file = fs.open(&Path::new("/a/orders-0").join(PARTITION_METADATA), Open::Write).unwrap();
@@ -248,7 +248,7 @@ fn a_log_that_cannot_be_opened_stays_as_it_is_is_nowhere_and_is_tried_again() {
     let retry = |after_ms: i64| {
         let known = |_: &TopicPartition| Some((id(7), LogConfig::default()));
         logs.retry_unreadable(&known, Millis(NOW.0 + after_ms));
-        logs.take_placed().iter().map(|placed| placed.dir).collect::<Vec<_>>()
+        logs.take_placements().iter().map(|placed| placed.dir).collect::<Vec<_>>()
     };
     let refused = logs.get_or_create(&tp, id(7), LogConfig::default(), NOW);
     assert!(matches!(refused, Err(LogManagerError::Unreadable { .. })), "{refused:?}");
@@ -310,7 +310,7 @@ fn deleting_one_partition_over_and_over_finds_free_names_and_long_names_fit() {
 }
 
 #[test]
-fn the_marker_of_a_clean_stop_is_there_between_runs_only() {
+fn clean_shutdown_marker_exists_only_between_runs() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a"]);
     assert!(!logs.dirs()[0].was_clean());

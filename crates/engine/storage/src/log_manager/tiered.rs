@@ -10,14 +10,14 @@ use model::Offset;
 
 use super::managed_log::ManagedLog;
 use crate::error::StorageError;
-use crate::log::PutAside;
+use crate::log::PendingDeletion;
 
 impl ManagedLog {
     /// Renames the locally expired segments for deletion and adds their files to `gone`. The caller must hold
     /// `structure`.
-    pub(super) fn put_copied_segments_aside(&self, gone: &mut PutAside) {
+    pub(super) fn rename_tiered_segments(&self, gone: &mut PendingDeletion) {
         while let Some(end) = self.lock().ok().and_then(|log| log.end_of_copied_segment()) {
-            if let Err(error) = self.put_first_segment_aside(end, gone) {
+            if let Err(error) = self.rename_first_segment(end, gone) {
                 self.check_disk(&error);
                 tracing::warn!(partition = %self.partition(), %error, "failed to delete the local copy of a tiered segment");
                 return;
@@ -25,11 +25,11 @@ impl ManagedLog {
         }
     }
 
-    fn put_first_segment_aside(&self, end: Offset, gone: &mut PutAside) -> Result<(), StorageError> {
+    fn rename_first_segment(&self, end: Offset, gone: &mut PendingDeletion) -> Result<(), StorageError> {
         // Otherwise the log would appear to have lost its beginning after a power loss.
         self.store_recovery_point(end)?;
         let Ok(mut log) = self.lock() else { return Ok(()) };
-        let PutAside { segments, files, delay_ms } = log.put_old_segments_aside(end)?;
+        let PendingDeletion { segments, files, delay_ms } = log.rename_old_segments(end)?;
         gone.segments += segments;
         gone.files.extend(files);
         gone.delay_ms = delay_ms;

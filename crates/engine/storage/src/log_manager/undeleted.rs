@@ -16,7 +16,7 @@ use std::sync::Arc;
 use model::{Offset, TopicPartition, Uuid};
 
 use super::log_dir::{LogDir, LogOffsets};
-use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, Placed, State, dir_name};
+use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
 use crate::checkpoint::load_text;
 use crate::fs::{Open, remove_if_exists};
 use crate::moved_dir::rename_dir;
@@ -26,18 +26,18 @@ use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_
 const NOTE: &str = "deleted-log";
 /// File that lists the partitions of a deleted topic that had no files here because they were never written
 /// to. It has its own directory.
-const NEVER_BEGUN: &str = "never-begun";
+const NEVER_CREATED: &str = "never-begun";
 
 /// Deleted topics that can still be restored.
 #[derive(Debug, Default)]
-pub(super) struct Kept {
+pub(super) struct RestorableTopics {
     /// For each topic, the partitions that had no files here, or `None` if that is not known yet.
     topics: HashMap<Uuid, Option<BTreeSet<i32>>>,
     /// Partitions without files that are not yet recorded on disk.
-    unnoted: HashMap<Uuid, Vec<TopicPartition>>,
+    unpersisted: HashMap<Uuid, Vec<TopicPartition>>,
 }
 
-impl Kept {
+impl RestorableTopics {
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }
@@ -52,22 +52,22 @@ impl LogManager {
 
     /// Records that these partitions of a topic being deleted never had files here, so they are restored
     /// empty.
-    pub fn never_begun(&self, topic_id: Uuid, partitions: Vec<TopicPartition>) {
+    pub fn never_created(&self, topic_id: Uuid, partitions: Vec<TopicPartition>) {
         let mut kept = self.kept.lock();
         // An offline directory might hold such a log after all.
         if let Some(known) = kept.topics.get_mut(&topic_id)
             && !self.dirs.iter().any(|dir| dir.is_offline())
         {
             known.get_or_insert_default().extend(partitions.iter().map(|id| id.partition));
-            kept.unnoted.entry(topic_id).or_default().extend(partitions);
+            kept.unpersisted.entry(topic_id).or_default().extend(partitions);
         }
     }
 
-    /// Persists [`Self::never_begun`] for the next startup. The note is not synced: without it, those logs
+    /// Persists [`Self::never_created`] for the next startup. The note is not synced: without it, those logs
     /// are reported as lost.
-    pub(super) fn note_never_begun(&self) {
-        let unnoted = std::mem::take(&mut self.kept.lock().unnoted);
-        for (topic_id, partitions) in unnoted {
+    pub(super) fn persist_never_created(&self) {
+        let unpersisted = std::mem::take(&mut self.kept.lock().unpersisted);
+        for (topic_id, partitions) in unpersisted {
             let dir = self.dirs.iter().find(|dir| !dir.is_offline());
             let Some((first, dir)) = partitions.first().zip(dir) else { continue };
             let path = self.free_name(dir.path(), &dir_name(first), Uuid::ZERO, DELETE_SUFFIX);
@@ -77,7 +77,7 @@ impl LogManager {
             };
             let written = self.fs.create_dir_all(&path).and_then(|()| {
                 write(PARTITION_METADATA, &encode_topic_id(topic_id))?;
-                write(NEVER_BEGUN, &numbers.join("\n"))
+                write(NEVER_CREATED, &numbers.join("\n"))
             });
             self.deleted.lock().push(path);
             if let Err(error) = written {
@@ -86,13 +86,13 @@ impl LogManager {
         }
     }
 
-    fn was_never_begun(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
+    fn was_never_created(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
         if let Some(Some(known)) = self.kept.lock().topics.get(&topic_id) {
             return known.contains(&partition.partition);
         }
         let deleted = self.deleted.lock().clone();
         let notes = deleted.iter().filter_map(|path| {
-            let note = load_text(&*self.fs, &path.join(NEVER_BEGUN)).ok()??;
+            let note = load_text(&*self.fs, &path.join(NEVER_CREATED)).ok()??;
             let id = load_topic_id(&*self.fs, &path.join(PARTITION_METADATA)).ok()?;
             (id == Some(topic_id)).then_some(note)
         });
@@ -119,7 +119,7 @@ impl LogManager {
 
     /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The note is
     /// not synced: without it, the log is verified from its beginning.
-    pub(super) fn note_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
+    pub(super) fn save_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
         if self.kept.lock().topics.is_empty() {
             return;
         }
@@ -128,7 +128,7 @@ impl LogManager {
             && log.lock().is_ok_and(|log| log.log_end_offset() == Offset(0))
             && !self.fs.exists(dir)
         {
-            return self.never_begun(log.topic_id(), vec![partition.clone()]);
+            return self.never_created(log.topic_id(), vec![partition.clone()]);
         }
         let offsets = match state {
             State::Open(log) => log.offsets(),
@@ -153,22 +153,22 @@ impl LogManager {
     /// Schedules the restore of a topic; `partitions` must be all its partitions on this broker. The next
     /// [`Self::retry_unreadable`] searches for their files and places those without any in
     /// [`Uuid::LOST_DIR`]. The files are kept until then.
-    pub fn comes_back(&self, partitions: &[TopicPartition], topic_id: Uuid) {
+    pub fn schedule_restore(&self, partitions: &[TopicPartition], topic_id: Uuid) {
         self.keep_deleted(topic_id);
-        self.unreadable.comes_back(partitions, topic_id);
+        self.unreadable.schedule_restore(partitions, topic_id);
     }
 
     /// Lets a replica whose files were not found start empty and replicate from the leader. Call this only if
     /// another replica leads and nothing depends on this one.
-    pub fn begins_anew(&self, partition: &TopicPartition) {
-        self.unreadable.begins_anew(partition);
+    pub fn allow_empty_restart(&self, partition: &TopicPartition) {
+        self.unreadable.allow_empty_restart(partition);
     }
 
     /// Finds a deleted log's files and restores the log. Returns false if there are none.
     ///
     /// # Errors
     /// The OS error. The call may be retried.
-    pub(super) fn bring_back(
+    pub(super) fn restore_deleted(
         &self,
         partition: &TopicPartition,
         topic_id: Uuid,
@@ -180,7 +180,7 @@ impl LogManager {
             return self.is_of(&entry.dir, partition, topic_id);
         }
         let Some((dir, path, offsets)) = self.find_deleted(partition, topic_id) else {
-            return Ok(self.was_never_begun(partition, topic_id));
+            return Ok(self.was_never_created(partition, topic_id));
         };
         if let Some(offsets) = offsets {
             dir.store_offsets_of(&*self.fs, partition, &offsets)?;
@@ -191,7 +191,7 @@ impl LogManager {
             .and_then(|()| remove_if_exists(&*self.fs, &to.join(NOTE)));
         renamed.map_err(|source| LogManagerError::Io { path: path.clone(), source })?;
         self.deleted.lock().retain(|deleted| *deleted != path);
-        dir.put_back(partition);
+        dir.mark_undeleted(partition);
         dir.add_log();
         self.logs.lock().insert(partition.clone(), Arc::new(Entry::new(dir, State::Closed)));
         Ok(true)
@@ -211,7 +211,7 @@ impl LogManager {
             found.is_some_and(|(found, _)| name.starts_with(found))
         };
         let mut candidates: Vec<PathBuf> = self.deleted.lock().iter().filter(is_of_name).cloned().collect();
-        candidates.retain(|path| !self.fs.exists(&path.join(NEVER_BEGUN)));
+        candidates.retain(|path| !self.fs.exists(&path.join(NEVER_CREATED)));
         let found = candidates.into_iter().filter_map(|path| {
             let id = load_topic_id(&*self.fs, &path.join(PARTITION_METADATA)).ok()?;
             let dir = self.dirs.iter().find(|dir| Some(dir.path()) == path.parent() && !dir.is_offline())?;
@@ -233,20 +233,24 @@ impl LogManager {
 
     /// Tries to restore a log and returns whether it succeeded. A log that was found is opened next; a
     /// missing one goes offline. After the topic's last log, its remaining deleted files may be removed.
-    pub(super) fn look_for_deleted(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
-        let found = match self.bring_back(partition, topic_id) {
+    pub(super) fn try_restore_deleted(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
+        let found = match self.restore_deleted(partition, topic_id) {
             Ok(found) => found,
             Err(error) => {
                 tracing::warn!(%partition, %error, "failed to restore a log of a deleted topic; will retry");
                 return false;
             }
         };
-        if self.unreadable.looked_for(partition, topic_id, found) {
+        if self.unreadable.record_search(partition, topic_id, found) {
             self.release_deleted(topic_id);
         }
         if !found {
             tracing::error!(%partition, "failed to restore a log of a deleted topic: its files are no longer on this broker");
-            self.placed.lock().push(Placed { partition: partition.clone(), topic_id, dir: Uuid::LOST_DIR });
+            self.placed.lock().push(LogPlacement {
+                partition: partition.clone(),
+                topic_id,
+                dir: Uuid::LOST_DIR,
+            });
         }
         found
     }

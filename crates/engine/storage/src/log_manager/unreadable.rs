@@ -16,7 +16,7 @@ use model::{Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
 use super::recover::Known;
-use super::{LogManager, LogManagerError, Placed, RESTORED, dir_name};
+use super::{LogManager, LogManagerError, LogPlacement, RESTORED, dir_name};
 use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fault::Fault;
@@ -44,33 +44,33 @@ struct Attempt {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Search {
     Due,
-    InVain,
+    NotFound,
 }
 
 impl Unreadable {
-    /// See [`LogManager::comes_back`].
-    pub(super) fn comes_back(&self, partitions: &[TopicPartition], topic_id: Uuid) {
+    /// See [`LogManager::schedule_restore`].
+    pub(super) fn schedule_restore(&self, partitions: &[TopicPartition], topic_id: Uuid) {
         let reason = "still searching for the files of the deleted topic".to_owned();
         let attempt = Attempt { topic_id, reason, wait_ms: 0, next: Millis(0), search: Some(Search::Due) };
         // Insert all under one lock: the topic's search counts as finished when none is due.
         self.0.lock().extend(partitions.iter().map(|partition| (partition.clone(), attempt.clone())));
     }
 
-    /// Records the result of a search. A log without files stays unreadable until `begins_anew`. Returns true
+    /// Records the result of a search. A log without files stays unreadable until `allow_empty_restart`. Returns true
     /// once all of the topic's logs have been searched for.
-    pub(super) fn looked_for(&self, partition: &TopicPartition, topic_id: Uuid, found: bool) -> bool {
+    pub(super) fn record_search(&self, partition: &TopicPartition, topic_id: Uuid, found: bool) -> bool {
         let mut attempts = self.0.lock();
         if found {
             attempts.remove(partition);
         } else if let Some(last) = attempts.get_mut(partition) {
-            last.search = Some(Search::InVain);
+            last.search = Some(Search::NotFound);
         }
         !attempts.values().any(|other| other.search == Some(Search::Due) && other.topic_id == topic_id)
     }
 
-    pub(super) fn begins_anew(&self, partition: &TopicPartition) {
+    pub(super) fn allow_empty_restart(&self, partition: &TopicPartition) {
         let mut attempts = self.0.lock();
-        if attempts.get(partition).is_some_and(|last| last.search == Some(Search::InVain)) {
+        if attempts.get(partition).is_some_and(|last| last.search == Some(Search::NotFound)) {
             attempts.remove(partition);
         }
     }
@@ -129,14 +129,18 @@ impl LogManager {
                 }
                 return Ok(opened);
             }
-            Err(error) if !lasts(&error) => return Err(error),
+            Err(error) if !is_permanent(&error) => return Err(error),
             Err(error) => error,
         };
         let before = attempts.get(partition).filter(|last| last.topic_id == topic_id);
         let wait_ms = before.map_or(0, |last| last.wait_ms * 2).clamp(WAIT_MIN_MS, WAIT_MAX_MS);
         if before.is_none_or(|last| last.reason.is_empty()) {
             tracing::error!(%partition, %error, "failed to open a log, so its replica is offline; {}", self.remedy(partition, &error));
-            self.placed.lock().push(Placed { partition: partition.clone(), topic_id, dir: Uuid::LOST_DIR });
+            self.placed.lock().push(LogPlacement {
+                partition: partition.clone(),
+                topic_id,
+                dir: Uuid::LOST_DIR,
+            });
         }
         let reason = error.to_string();
         let next = Millis(now.0.saturating_add(wait_ms));
@@ -181,8 +185,9 @@ impl LogManager {
         let has_searched = partitions.iter().any(|(_, search)| *search == Some(Search::Due));
         for (partition, search) in partitions {
             match known(&partition) {
-                Some(_) if search == Some(Search::InVain) => {}
-                Some((topic_id, _)) if search.is_some() && !self.look_for_deleted(&partition, topic_id) => {}
+                Some(_) if search == Some(Search::NotFound) => {}
+                Some((topic_id, _))
+                    if search.is_some() && !self.try_restore_deleted(&partition, topic_id) => {}
                 // `get_or_create` records the result.
                 Some((topic_id, config)) => drop(self.get_or_create(&partition, topic_id, config, now)),
                 None => drop(self.unreadable.0.lock().remove(&partition)),
@@ -198,7 +203,7 @@ impl LogManager {
 
 /// Returns whether the error persists until an operator repairs the files. Failed or full disks and exhausted
 /// system resources are handled elsewhere.
-fn lasts(error: &LogManagerError) -> bool {
+fn is_permanent(error: &LogManagerError) -> bool {
     match error {
         LogManagerError::Short { .. }
         | LogManagerError::Log { source: StorageError::Corrupt { .. }, .. }
@@ -214,8 +219,8 @@ fn lasts(error: &LogManagerError) -> bool {
 impl LogManagerError {
     /// Returns whether the error is transient: a retry may succeed without repairing the disk.
     #[must_use]
-    pub fn passes(&self) -> bool {
-        io_error(self).is_some_and(|error| Fault::of(error).passes())
+    pub fn is_transient(&self) -> bool {
+        io_error(self).is_some_and(|error| Fault::of(error).is_transient())
     }
 }
 

@@ -139,7 +139,7 @@ fn testdata() -> PathBuf {
 }
 
 #[test]
-fn conversations_go_as_with_kafka() {
+fn recorded_exchanges_match_kafka() {
     let text = std::fs::read_to_string(testdata().join("producers.txt")).unwrap();
     let (mut partition, mut name) = (Partition::default(), "");
     for line in text.lines() {
@@ -244,7 +244,7 @@ fn any_question() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn no_bytes_make_reading_a_snapshot_panic(bytes: Vec<u8>, count in any::<i32>()) {
+    fn arbitrary_snapshot_bytes_never_panic(bytes: Vec<u8>, count in any::<i32>()) {
         drop(ProducerState::decode(&bytes));
         let mut framed = vec![0, 1, 0, 0, 0, 0];
         let mut rest = count.to_be_bytes().to_vec();
@@ -255,7 +255,7 @@ proptest! {
     }
 
     #[test]
-    fn any_conversation_leaves_a_state_that_agrees_with_itself(
+    fn any_exchange_preserves_the_invariants(
         questions in prop::collection::vec(any_question(), 0..40),
         restart_at in 0usize..40,
     ) {

@@ -76,12 +76,13 @@ impl ProducerState {
     /// Records the coordinator's response. `is_known` means that the partition is part of the transaction.
     pub fn end_verification(&mut self, producer_id: ProducerId, guard: VerificationGuard, is_known: bool) {
         let verifications = &mut self.verifications.by_producer;
-        let Some(asked) = verifications.get_mut(&producer_id).filter(|asked| asked.guard == guard) else {
+        let Some(pending) = verifications.get_mut(&producer_id).filter(|pending| pending.guard == guard)
+        else {
             return;
         };
         if is_known {
-            asked.is_verified = true;
-        } else if !asked.is_verified {
+            pending.is_verified = true;
+        } else if !pending.is_verified {
             verifications.remove(&producer_id);
         }
     }
@@ -127,7 +128,7 @@ impl ProducerState {
 
     pub(super) fn expire_verifications(&mut self, now: Millis, expiration_ms: i64) {
         let verifications = &mut self.verifications.by_producer;
-        verifications.retain(|_, asked| now.0.saturating_sub(asked.asked_at.0) < expiration_ms);
+        verifications.retain(|_, pending| now.0.saturating_sub(pending.asked_at.0) < expiration_ms);
     }
 }
 
@@ -162,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_passes_when_the_coordinator_knows_of_it_and_the_next_ones_need_no_question() {
+    fn only_the_first_batch_needs_verification() {
         let mut state = ProducerState::default();
         let first = batch(0, 0);
         assert!(matches!(state.check_verified(&first), Err(ProducerError::NotVerified { .. })));
@@ -176,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_marker_makes_an_answer_that_is_on_its_way_worthless() {
+    fn marker_invalidates_a_pending_verification() {
         let mut state = ProducerState::default();
         let first = batch(0, 0);
         let guard = begin(&mut state, &first);
@@ -190,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn the_marker_of_the_last_transaction_leaves_the_question_about_the_next_one() {
+    fn previous_marker_keeps_the_verification_of_the_next_transaction() {
         let mut state = ProducerState::default();
         state.update(&batch(0, 0));
         let next = batch(1, 0);
@@ -205,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn the_answer_to_an_older_incarnation_counts_for_nobody() {
+    fn verification_of_an_older_epoch_is_ignored() {
         let mut state = ProducerState::default();
         let new = begin(&mut state, &batch(2, 0));
         let old = begin(&mut state, &batch(1, 0));
@@ -245,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_coordinator_does_not_know_is_forgotten() {
+    fn failed_verification_is_dropped() {
         let mut state = ProducerState::default();
         let guard = begin(&mut state, &batch(0, 3));
         state.end_verification(ProducerId(7), guard, false);

@@ -4,7 +4,7 @@
 use model::Offset;
 
 use super::files::Files;
-use super::set_aside::set_aside;
+use super::quarantine::quarantine;
 use crate::error::StorageError;
 use crate::location::LogLocation;
 use crate::producer_snapshots::remove_snapshots;
@@ -14,7 +14,7 @@ use crate::segment::Segment;
 /// Returns whether nothing of the log was flushed and its first segment is missing although later ones exist.
 /// A power loss can drop directory entries in any order, whereas retention removes segments only after the
 /// checkpoint is updated. Proving this takes both checkpoints.
-pub(super) fn lost_its_beginning(segments: &[Segment], hint: OpenHint) -> bool {
+pub(super) fn lost_first_segment(segments: &[Segment], hint: OpenHint) -> bool {
     let (Some(recovery_point), Some(start)) = (hint.recovery_point, hint.log_start_offset) else {
         return false;
     };
@@ -43,7 +43,7 @@ pub(super) fn remove_all(
 ) -> Result<(), StorageError> {
     // Remove the last segment first, so that a crash midway leaves no gap.
     while let Some(last) = segments.pop() {
-        set_aside(location, &last, reason)?;
+        quarantine(location, &last, reason)?;
     }
     let removed = remove_snapshots(location, &files.snapshots);
     // The log restarts empty. Sync, so that its old files cannot reappear under the new log's recovery point.

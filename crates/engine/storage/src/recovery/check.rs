@@ -59,22 +59,22 @@ impl Check<'_> {
     /// # Errors
     /// `Corrupt` if a durable batch should be there.
     pub(super) fn next(&mut self, position: u64) -> Result<Option<BatchHeader>, StorageError> {
-        if position == self.file_len && (self.is_behind_flushed() || self.is_followed()) {
+        if position == self.file_len && (self.is_past_flushed() || self.is_followed()) {
             return Ok(None);
         }
-        let reason = match self.look(position)? {
+        let reason = match self.inspect_batch(position)? {
             Ok(header) => {
                 self.expected = Some(header.next_offset());
                 self.epoch = self.epoch.max(header.partition_leader_epoch);
                 return Ok(Some(header));
             }
-            Err(Mismatch::Empty) if self.trust == Trust::Closed || self.is_behind_flushed() => {
+            Err(Mismatch::Empty) if self.trust == Trust::Closed || self.is_past_flushed() => {
                 return Ok(None);
             }
             Err(Mismatch::Empty) => "found zeros instead of a batch".to_owned(),
             Err(Mismatch::NotABatch(reason)) => reason,
         };
-        if self.trust == Trust::Closed || !self.is_behind_flushed() {
+        if self.trust == Trust::Closed || !self.is_past_flushed() {
             return Err(StorageError::Corrupt { path: self.path.to_owned(), position, reason });
         }
         self.stopped_at = Some(reason);
@@ -82,7 +82,7 @@ impl Check<'_> {
     }
 
     /// Returns whether the next batch is past the flushed part, so that it may be missing.
-    fn is_behind_flushed(&self) -> bool {
+    fn is_past_flushed(&self) -> bool {
         self.trust == Trust::Closed || self.expected.is_some_and(|expected| expected >= self.flushed_below)
     }
 
@@ -110,9 +110,9 @@ impl Check<'_> {
         Ok(next.is_ok_and(|next| next.base_offset == header.next_offset()).not())
     }
 
-    fn look(&mut self, position: u64) -> Result<Result<BatchHeader, Mismatch>, StorageError> {
+    fn inspect_batch(&mut self, position: u64) -> Result<Result<BatchHeader, Mismatch>, StorageError> {
         let read_ahead =
-            if self.trust == Trust::Flushed && self.is_behind_flushed() { CHECK_BYTES } else { HOP_BYTES };
+            if self.trust == Trust::Flushed && self.is_past_flushed() { CHECK_BYTES } else { HOP_BYTES };
         let bytes = self.window.at(self.file, self.path, position, BATCH_HEADER_LEN, read_ahead)?;
         if is_padding(bytes.get(..BATCH_HEADER_LEN).unwrap_or(bytes)) {
             return Ok(Err(Mismatch::Empty));

@@ -45,7 +45,7 @@ impl Files {
             names => names,
         };
         let mut found = names().map_err(failed)?;
-        if tidy(location, &found)? {
+        if resolve_interrupted(location, &found)? {
             found = names().map_err(failed)?;
         }
         let with = |wanted: &str| -> BTreeSet<Offset> {
@@ -84,7 +84,7 @@ impl Files {
 }
 
 /// Completes or discards interrupted compactions and deletions. Returns whether anything changed.
-fn tidy(location: &LogLocation, names: &[String]) -> Result<bool, StorageError> {
+fn resolve_interrupted(location: &LogLocation, names: &[String]) -> Result<bool, StorageError> {
     let mut changed = false;
     let cleaned = names.iter().filter_map(|name| parse_file_name(name));
     let cleaned = cleaned.filter(|(_, suffix)| suffix.ends_with(CLEANED_SUFFIX)).map(|(offset, _)| offset);

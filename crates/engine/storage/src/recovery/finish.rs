@@ -28,7 +28,7 @@ impl Recovery {
         let bases = segments.iter().map(|segment| segment.base_offset);
         let ends: Vec<Offset> = bases.skip(1).chain([log_end_offset]).collect();
         match self.trust {
-            Trust::Flushed if !self.origin.is_copy() => self.write_again(&segments, &ends)?,
+            Trust::Flushed if !self.origin.is_copy() => self.rewrite_unflushed(&segments, &ends)?,
             // The walk skipped everything before the last index entry.
             Trust::Written => self.gaps = Gaps::find(&segments, self.recovery_point)?,
             Trust::Flushed | Trust::Closed => {}
@@ -80,7 +80,7 @@ impl Recovery {
 
     /// Rewrites the data after the recovery point, so that the next sync includes it. It may exist only in
     /// the page cache: pages that a sync failed to write stay readable, but no later sync writes them.
-    fn write_again(&self, segments: &[Segment], ends: &[Offset]) -> Result<(), StorageError> {
+    fn rewrite_unflushed(&self, segments: &[Segment], ends: &[Offset]) -> Result<(), StorageError> {
         let from = self.recovery_point;
         for (segment, _) in segments.iter().zip(ends).filter(|(_, end)| **end > from) {
             let at = segment.find(from)?.map_or(segment.size, |found| found.position);

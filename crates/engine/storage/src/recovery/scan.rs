@@ -5,7 +5,7 @@ use model::{LeaderEpoch, Offset};
 use super::check::{Check, Window};
 use super::epochs::note_epoch;
 use super::files::Files;
-use super::set_aside::{has_batch, set_aside, set_tail_aside};
+use super::quarantine::{has_batch, quarantine, quarantine_tail};
 use super::{MissingRecords, Origin, Recovery, Trust};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
@@ -27,7 +27,7 @@ impl Recovery {
         while let Some(segment) = segments.get(index) {
             if self.origin.is_copy() && segment.base_offset < end {
                 // Compaction merged it into the previous segment while the directory was being copied.
-                set_aside(
+                quarantine(
                     &self.location,
                     &segments.remove(index),
                     "the previous segment covers its offsets",
@@ -90,7 +90,7 @@ impl Recovery {
             let Some(last) = segments.pop() else { break };
             self.report.bytes_cut += last.size;
             self.report.segments_removed += 1;
-            set_aside(&self.location, &last, &reason)?;
+            quarantine(&self.location, &last, &reason)?;
         }
         Ok(())
     }
@@ -169,13 +169,13 @@ impl Recovery {
     ) -> Result<(), StorageError> {
         let path = segment.path();
         // Skip reading a tail that is known to be preallocated space.
-        if self.location.is_of_copy || reason.is_none() && self.hint.recovery_point.is_some() {
+        if self.location.is_future || reason.is_none() && self.hint.recovery_point.is_some() {
             return Ok(());
         }
         let tail = (segment.size, file_len);
         if has_batch(file, &path, tail, end)? {
             let reason = reason.unwrap_or_else(|| "found zeros instead of a batch".to_owned());
-            return set_tail_aside(&self.location, (file, &path), tail, end, &reason);
+            return quarantine_tail(&self.location, (file, &path), tail, end, &reason);
         }
         if let Some(reason) = reason {
             let (position, bytes) = (segment.size, file_len - segment.size);

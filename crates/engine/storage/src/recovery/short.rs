@@ -5,7 +5,7 @@
 use model::Offset;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
 
-use super::set_aside::has_batch;
+use super::quarantine::has_batch;
 use crate::error::StorageError;
 use crate::fs::{File, Open, read_exact_at};
 use crate::location::{LOG_SUFFIX, LogLocation, parse_file_name};

@@ -34,13 +34,17 @@ impl ReservedFs {
         of_path.max_by_key(|reserve| reserve.dir.as_os_str().len())
     }
 
-    fn with_room<T>(&self, path: &Path, act: impl Fn() -> io::Result<T>) -> io::Result<T> {
-        with_room(self.reserve_of(path).map(|reserve| &**reserve), self.user, act)
+    fn with_reserve_retry<T>(&self, path: &Path, act: impl Fn() -> io::Result<T>) -> io::Result<T> {
+        with_reserve_retry(self.reserve_of(path).map(|reserve| &**reserve), self.user, act)
     }
 }
 
 /// Retries `act` as long as it fails for lack of space and the reserve releases some.
-fn with_room<T>(reserve: Option<&Reserve>, user: User, act: impl Fn() -> io::Result<T>) -> io::Result<T> {
+fn with_reserve_retry<T>(
+    reserve: Option<&Reserve>,
+    user: User,
+    act: impl Fn() -> io::Result<T>,
+) -> io::Result<T> {
     loop {
         match act() {
             Err(error) if reserve.is_some_and(|reserve| reserve.help(Fault::of(&error), user)) => {}
@@ -51,7 +55,7 @@ fn with_room<T>(reserve: Option<&Reserve>, user: User, act: impl Fn() -> io::Res
 
 impl Fs for ReservedFs {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
-        let file = self.with_room(path, || self.inner.open(path, how))?;
+        let file = self.with_reserve_retry(path, || self.inner.open(path, how))?;
         let Some(reserve) = self.reserve_of(path).cloned() else { return Ok(file) };
         Ok(Arc::new(ReservedFile { file, reserve, user: self.user }))
     }
@@ -61,19 +65,19 @@ impl Fs for ReservedFs {
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.with_room(path, || self.inner.create_dir_all(path))
+        self.with_reserve_retry(path, || self.inner.create_dir_all(path))
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        self.with_room(path, || self.inner.remove_file(path))
+        self.with_reserve_retry(path, || self.inner.remove_file(path))
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.with_room(path, || self.inner.remove_dir_all(path))
+        self.with_reserve_retry(path, || self.inner.remove_dir_all(path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.with_room(to, || self.inner.rename(from, to))
+        self.with_reserve_retry(to, || self.inner.rename(from, to))
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
@@ -100,15 +104,15 @@ impl Fs for ReservedFs {
         self.inner.observe_flush(flush)
     }
 
-    fn flushes_by_hand(&self) -> bool {
-        self.inner.flushes_by_hand()
+    fn flushes_manually(&self) -> bool {
+        self.inner.flushes_manually()
     }
 
     fn file_cache(&self) -> &FileCache {
         self.inner.file_cache()
     }
 
-    fn check_takes_records(&self) -> io::Result<()> {
+    fn check_accepts_records(&self) -> io::Result<()> {
         let refusing = || self.reserves.iter().find(|reserve| reserve.refuses_records());
         match self.user.max(SHARE.get()) {
             User::Records => refusing().map_or(Ok(()), |reserve| Err(reserve.refusal())),
@@ -125,14 +129,14 @@ struct ReservedFile {
 }
 
 impl ReservedFile {
-    fn with_room<T>(&self, act: impl Fn() -> io::Result<T>) -> io::Result<T> {
-        with_room(Some(&self.reserve), self.user, act)
+    fn with_reserve_retry<T>(&self, act: impl Fn() -> io::Result<T>) -> io::Result<T> {
+        with_reserve_retry(Some(&self.reserve), self.user, act)
     }
 }
 
 impl File for ReservedFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
-        self.with_room(|| self.file.write_at(parts, at))
+        self.with_reserve_retry(|| self.file.write_at(parts, at))
     }
 
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
@@ -144,7 +148,7 @@ impl File for ReservedFile {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.with_room(|| self.file.set_len(len))
+        self.with_reserve_retry(|| self.file.set_len(len))
     }
 
     /// Preallocation does not draw on the reserve.

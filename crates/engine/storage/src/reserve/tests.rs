@@ -32,11 +32,11 @@ fn each_user_gets_its_share_of_a_full_disk_and_records_are_taken_again_when_ther
     assert_eq!(fs.file_len(Path::new("/a/.reserve")).unwrap(), BYTES);
     let [records, coordinators, metadata] =
         [User::Records, User::Coordinators, User::Metadata].map(|user| view(&fs, &reserve, user));
-    records.check_takes_records().unwrap();
+    records.check_accepts_records().unwrap();
     fs.set_capacity(Some(fs.used_bytes()));
     assert_eq!(fill(&*records, "/a/records"), BYTES / 4);
-    assert_eq!(records.check_takes_records().unwrap_err().kind(), io::ErrorKind::StorageFull);
-    coordinators.check_takes_records().unwrap();
+    assert_eq!(records.check_accepts_records().unwrap_err().kind(), io::ErrorKind::StorageFull);
+    coordinators.check_accepts_records().unwrap();
     assert_eq!(fill(&*coordinators, "/a/offsets"), BYTES / 4);
     assert_eq!(with_share_of(User::Retention, || fill(&*records, "/a/sealed")), BYTES / 4);
     assert_eq!(fill(&*records, "/a/none"), 0);
@@ -45,11 +45,11 @@ fn each_user_gets_its_share_of_a_full_disk_and_records_are_taken_again_when_ther
     // Space for part of the reserve is claimed, but is not enough to accept records.
     fs.set_capacity(Some(fs.used_bytes() + BYTES / 2));
     reserve.restore().unwrap();
-    assert!(records.check_takes_records().is_err());
+    assert!(records.check_accepts_records().is_err());
     assert_eq!(fill(&*metadata, "/a/more"), BYTES / 2);
     fs.set_capacity(Some(fs.used_bytes() + 2 * BYTES));
     reserve.restore().unwrap();
-    records.check_takes_records().unwrap();
+    records.check_accepts_records().unwrap();
     assert_eq!(fs.file_len(Path::new("/a/.reserve")).unwrap(), BYTES);
     assert_eq!(fill(&*records, "/a/again"), BYTES + BYTES / 4);
 }
@@ -76,12 +76,12 @@ fn a_read_only_disk_refuses_records_and_one_that_cannot_sync_is_broken() {
     let file = records.open(Path::new("/a/records"), Open::CreateNew).unwrap();
     fs.fail_write(0, Errno::ROFS);
     assert!(file.write_at(&[IoSlice::new(&[7])], 0).is_err());
-    assert_eq!(records.check_takes_records().unwrap_err().kind(), io::ErrorKind::ReadOnlyFilesystem);
+    assert_eq!(records.check_accepts_records().unwrap_err().kind(), io::ErrorKind::ReadOnlyFilesystem);
     fs.fail_write(0, Errno::ROFS);
     reserve.restore().unwrap();
-    assert!(records.check_takes_records().is_err());
+    assert!(records.check_accepts_records().is_err());
     reserve.restore().unwrap();
-    records.check_takes_records().unwrap();
+    records.check_accepts_records().unwrap();
     fs.fail_write(0, Errno::ROFS);
     fs.fail_sync(0, Errno::ROFS);
     assert!(reserve.restore().is_err());

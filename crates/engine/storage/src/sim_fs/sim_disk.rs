@@ -25,7 +25,7 @@ pub(super) struct SimDisk {
     pub(super) counts: Counts,
     /// The modification time given to written files.
     pub(super) time: Millis,
-    pub(super) flushes_by_hand: bool,
+    pub(super) flushes_manually: bool,
     pub(super) is_cold: bool,
     /// Number of calls to `File::view`.
     pub(super) views: u64,
@@ -88,7 +88,7 @@ impl SimDisk {
             reserve_bytes: 0,
             counts: Counts::default(),
             time: Millis(0),
-            flushes_by_hand: false,
+            flushes_manually: false,
             is_cold: false,
             views: 0,
             has_large_pages: true,
@@ -321,8 +321,8 @@ impl SimDisk {
                 _ => {}
             }
         }
-        let Self { time, flushes_by_hand, fixed_below, reserve_bytes, .. } = *self;
-        Self { nodes, time, flushes_by_hand, fixed_below, reserve_bytes, ..Self::new() }
+        let Self { time, flushes_manually, fixed_below, reserve_bytes, .. } = *self;
+        Self { nodes, time, flushes_manually, fixed_below, reserve_bytes, ..Self::new() }
     }
 }
 

@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_synced_survives_and_the_rest_may_tear() {
+    fn synced_data_survives_and_unsynced_data_may_tear() {
         let mut file = SimInode::default();
         file.write(0, vec![1; 512]);
         file.sync();

@@ -119,7 +119,7 @@ fn kafkas_answers() -> BTreeMap<String, (i16, Vec<i32>)> {
 }
 
 #[test]
-fn every_case_of_the_corpus_has_an_answer_of_kafkas() {
+fn every_corpus_case_has_a_recorded_kafka_response() {
     if std::env::var_os("UPDATE").is_some() {
         for case in cases() {
             let path = testdata().join(format!("{}.bin", case.name));
@@ -133,7 +133,7 @@ fn every_case_of_the_corpus_has_an_answer_of_kafkas() {
 }
 
 #[test]
-fn what_kafka_refuses_is_refused_with_its_error() {
+fn rejections_match_kafka() {
     let mut wrong = String::new();
     for (name, (code, indexes)) in kafkas_answers() {
         let (rules_name, _) = name.split_once('/').unwrap();
@@ -179,7 +179,7 @@ fn ok(sent: &Sent, rules: &ValidationRules) -> ValidBatch {
 }
 
 #[test]
-fn a_batch_in_order_is_stored_as_it_came() {
+fn valid_batch_is_stored_unchanged() {
     let bytes = Bytes::from(Sent::records(5).bytes());
     let valid = validate(&bytes, &rules("plain"), NOW).unwrap();
     assert_eq!((valid.bytes.as_ptr(), valid.bytes.len()), (bytes.as_ptr(), bytes.len()), "not a copy");
@@ -187,7 +187,7 @@ fn a_batch_in_order_is_stored_as_it_came() {
 }
 
 #[test]
-fn a_wrong_maximum_timestamp_is_put_right() {
+fn wrong_max_timestamp_is_corrected() {
     let valid = ok(&Sent::records(5).with(|h| h.max_timestamp = 7), &rules("plain"));
     assert_eq!(valid.header.max_timestamp, TIMESTAMP + 4);
 }
@@ -262,7 +262,7 @@ fn a_block_that_decompresses_past_the_limit_is_refused() {
 }
 
 #[test]
-fn the_answer_to_many_wrong_records_is_bounded() {
+fn record_errors_are_bounded() {
     let error = validate(
         &Sent::records(5000).with(|h| h.base_timestamp = i64::MAX).bytes().into(),
         &rules("plain"),
@@ -274,7 +274,7 @@ fn the_answer_to_many_wrong_records_is_bounded() {
 }
 
 #[test]
-fn what_the_broker_builds_is_one_whole_batch() {
+fn broker_built_batch_must_be_complete() {
     let marker = EndTxnMarker { marker: TransactionMarker::Commit, coordinator_epoch: 3 };
     let bytes = marker.batch(TIMESTAMP, 7.into(), 1.into());
     let valid = ValidBatch::built_here(bytes.clone()).unwrap();
@@ -299,12 +299,12 @@ fn any_sent() -> impl Strategy<Value = Sent> {
 
 proptest! {
     #[test]
-    fn no_bytes_make_it_panic(bytes: Vec<u8>) {
+    fn arbitrary_bytes_never_panic(bytes: Vec<u8>) {
         drop(validate(&bytes.into(), &rules("plain"), NOW));
     }
 
     #[test]
-    fn what_producers_write_is_valid(sent in any_sent()) {
+    fn well_formed_batches_are_valid(sent in any_sent()) {
         ok(&sent, &rules("plain"));
         ok(&sent, &rules("gzip"));
         ok(&sent, &rules("log-append-time"));

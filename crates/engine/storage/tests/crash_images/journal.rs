@@ -21,7 +21,7 @@ impl Random for Dice {
 }
 
 fn open(fs: &SimFs) -> (LogManager, Vec<Arc<ManagedLog>>) {
-    fs.set_flushes_by_hand(true);
+    fs.set_flushes_manually(true);
     let options = LogManagerOptions {
         log_dirs: vec![PathBuf::from("/data")],
         metadata_log_dir: None,

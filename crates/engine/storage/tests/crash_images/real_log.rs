@@ -102,11 +102,11 @@ fn judge_images(with_fault: bool) {
 }
 
 #[test]
-fn what_was_flushed_survives_every_power_cut_and_nothing_else_appears() {
+fn flushed_records_survive_power_loss_and_none_are_invented() {
     judge_images(false);
 }
 
 #[test]
-fn neither_does_a_failing_disk_make_a_promise_untrue() {
+fn flushed_records_survive_disk_failures() {
     judge_images(true);
 }

@@ -23,7 +23,7 @@ pub(super) enum Fault {
 
 pub(super) fn new_disk() -> SimFs {
     let disk = SimFs::new();
-    disk.set_flushes_by_hand(true);
+    disk.set_flushes_manually(true);
     disk.create_dir_all(Path::new(LOG_DIR)).unwrap();
     disk.create_dir_all(Path::new(BOOT_ID).parent().unwrap()).unwrap();
     boot(&disk, 0);

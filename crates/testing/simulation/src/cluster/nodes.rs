@@ -7,8 +7,8 @@ use controller::{BrokerHeartbeat, BrokerRegistration, DirectoryAssignment, IsrCh
 use futures_util::FutureExt as _;
 use metadata::LeaderRecoveryState;
 use model::{ApiError, BrokerEpoch, ErrorCode, Offset};
-use replication::{IsrAnswer, IsrProposal, Partition};
-use storage::log_manager::Placed;
+use replication::{IsrProposal, IsrResponse, Partition};
+use storage::log_manager::LogPlacement;
 
 use super::process::{LAG_TIME_MAX_MS, Process};
 use super::rng::set_clock;
@@ -104,7 +104,10 @@ impl World {
             Timer::Maintenance => self.run_maintenance(process_id),
             Timer::CheckLagging => {
                 let now = super::rng::clock();
-                self.process(node).partitions().iter().for_each(|partition| partition.look_for_lagging(now));
+                self.process(node)
+                    .partitions()
+                    .iter()
+                    .for_each(|partition| partition.check_lagging_followers(now));
                 Some(LAG_TIME_MAX_MS / 2)
             }
             Timer::Sync => {
@@ -224,9 +227,9 @@ impl World {
             self.timer_after(700, process_id, Timer::Restart);
             return None;
         }
-        process.replicas.flush_leftovers();
+        process.replicas.flush_unrequested();
         process.log_manager.remove_deleted();
-        process.placed.extend(process.log_manager.take_placed());
+        process.placed.extend(process.log_manager.take_placements());
         process.transactions.expire(super::rng::clocks());
         process.groups.expire(super::rng::clocks());
         process.share_states.expire(super::rng::clocks());
@@ -254,7 +257,7 @@ impl World {
             partition
                 .is_some_and(|partition| partition.directory(id).is_some_and(|known| known != placed.dir))
         });
-        let assignment = |placed: &Placed| DirectoryAssignment {
+        let assignment = |placed: &LogPlacement| DirectoryAssignment {
             topic_id: placed.topic_id,
             partition: placed.partition.partition,
             directory: placed.dir,
@@ -262,7 +265,7 @@ impl World {
         let assignments: Vec<_> = process.placed.iter().map(assignment).collect();
         if let Some(leader) = self.quorum.leader().filter(|_| !assignments.is_empty()) {
             let to = self.process_id(leader.0 as usize);
-            self.send(process_id, to, Message::Placed { broker: id, assignments });
+            self.send(process_id, to, Message::LogPlacement { broker: id, assignments });
         }
     }
 
@@ -304,7 +307,7 @@ impl World {
                     self.stop(node);
                 }
             }
-            Message::Placed { broker, assignments } => {
+            Message::LogPlacement { broker, assignments } => {
                 // A lost assignment is sent again.
                 drop(self.runtime.block_on(controller.assign_replicas_to_dirs(broker, &assignments)));
             }
@@ -449,7 +452,7 @@ impl World {
             return;
         };
         for ((partition, proposal), result) in proposals.into_iter().zip(results) {
-            partition.isr_answered(&proposal, isr_answer(result));
+            partition.apply_isr_response(&proposal, isr_answer(result));
         }
     }
 
@@ -472,16 +475,16 @@ fn submit_again(process: &Process, proposals: &[(Arc<Partition>, IsrProposal)]) 
 }
 
 /// Interprets the controller's response as the server does.
-fn isr_answer(result: Result<IsrChanged, ApiError>) -> IsrAnswer {
+fn isr_answer(result: Result<IsrChanged, ApiError>) -> IsrResponse {
     match result {
-        Ok(changed) => IsrAnswer::Agreed {
+        Ok(changed) => IsrResponse::Accepted {
             leader_epoch: changed.leader_epoch,
             isr: changed.isr,
             partition_epoch: changed.partition_epoch,
         },
         Err(error) => match error.code {
-            ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted => IsrAnswer::Refused,
-            _ => IsrAnswer::Outdated,
+            ErrorCode::IneligibleReplica | ErrorCode::OperationNotAttempted => IsrResponse::Refused,
+            _ => IsrResponse::Outdated,
         },
     }
 }

@@ -21,12 +21,12 @@ use model::{
 };
 use parking_lot::Mutex;
 use replication::{
-    Brokers, Host, IsrChanges, IsrProposal, Leftovers, Partition, PartitionError, ReplicaManager,
-    ReplicationThrottles, TopicConfigs, TopicThrottles,
+    Brokers, Host, IsrChanges, IsrProposal, Partition, PartitionError, ReplicaManager, ReplicationThrottles,
+    TopicConfigs, TopicThrottles, UnflushedPartitions,
 };
 use storage::flush::FlushRound;
 use storage::log::LogConfig;
-use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, Placed};
+use storage::log_manager::{LogManager, LogManagerError, LogManagerOptions, LogPlacement};
 use storage::sim_fs::SimFs;
 
 use super::committers::{CONSUMER_OFFSETS, PendingGroupRequest};
@@ -70,7 +70,7 @@ pub(super) struct Process {
     pub(super) waiting: Vec<Waiting>,
     pub(super) flushing: Option<FlushRound>,
     /// Logs whose directory the controller may not know yet.
-    pub(super) placed: Vec<Placed>,
+    pub(super) placed: Vec<LogPlacement>,
     pub(super) transactions: Arc<Runtime<TxnShard>>,
     pub(super) groups: Arc<Runtime<GroupShard>>,
     pub(super) share_states: Arc<Runtime<ShareShard>>,
@@ -131,7 +131,7 @@ impl Process {
             configs: Arc::clone(&live) as _,
             brokers: Arc::clone(&live) as _,
             isr_changes: IsrChanges::default(),
-            leftovers: Leftovers::default(),
+            unflushed_partitions: UnflushedPartitions::default(),
             throttles: ReplicationThrottles::default(),
             lag_time_max_ms: LAG_TIME_MAX_MS,
         })));

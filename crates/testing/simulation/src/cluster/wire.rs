@@ -51,7 +51,7 @@ pub(super) enum Message {
     Heartbeat(BrokerHeartbeat),
     HeartbeatReply(Result<HeartbeatReply, ApiError>),
     /// The directories in which the broker has placed its replicas. There is no response.
-    Placed {
+    LogPlacement {
         broker: BrokerId,
         assignments: Vec<DirectoryAssignment>,
     },

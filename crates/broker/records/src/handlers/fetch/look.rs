@@ -6,7 +6,7 @@ use model::ErrorCode;
 use node::clock;
 use replication::{Partition, ReplicaManager, Watching};
 use security::acl::{CLUSTER_NAME, ResourceType};
-use storage::fs::serving::{lock, without_waiting};
+use storage::fs::serving::{lock, try_nonblocking};
 use storage::log::LogSlice;
 use timebase::Now;
 
@@ -99,7 +99,7 @@ impl Fetch {
         let mut session = lock(&session);
         let session = &mut *session;
         let (partitions, watch) = (&mut session.partitions, &session.watch);
-        watch.take_news(|slot| partitions.mark(slot));
+        watch.take_changed(|slot| partitions.mark(slot));
         // Partitions tell a session what it waits for, and that the high watermark or, by request, the log start has moved. For the
         // rest (what retention deleted, a follower that is still there) all are checked periodically.
         if monotonic.0.abs_diff(session.looked_at.0) >= self.context.node.settings.look_at_all_ms {
@@ -132,7 +132,7 @@ impl Fetch {
                             read_one(partition, asked.wish, (left, self.round.bytes == 0), self.limits, now)
                         }
                     };
-                    let Some(found) = without_waiting(read) else {
+                    let Some(found) = try_nonblocking(read) else {
                         partitions.mark(slot);
                         self.round.is_cut_short = true;
                         continue;

@@ -9,7 +9,7 @@ use coordinator::share_partition::{AcquireOptions, Fetched};
 use model::{ErrorCode, LeaderEpoch, Offset};
 use node::clock;
 use replication::{PartitionError, PartitionRead, ReadRequest};
-use storage::fs::serving::{self, without_waiting};
+use storage::fs::serving::{self, try_nonblocking};
 use storage::log::LogSlice;
 use tokio::time::Instant;
 
@@ -59,7 +59,7 @@ impl GroupPartition {
                 Ok(_) => return Acquired::Nothing,
                 Err(closed) => return closed,
             };
-            let Some(read) = without_waiting(|| self.read(&range, asked)) else { return Acquired::Cold };
+            let Some(read) = try_nonblocking(|| self.read(&range, asked)) else { return Acquired::Cold };
             match read {
                 Ok(Err(error)) => {
                     let (group, partition) = (&*self.group.id, self.partition.id());
@@ -80,7 +80,7 @@ impl GroupPartition {
             last = Some(range);
         }
         // There may be more records further on.
-        replication::OnNews::has_news(&*self.queue);
+        replication::WatchCallback::on_change(&*self.queue);
         Acquired::Nothing
     }
 
@@ -89,7 +89,7 @@ impl GroupPartition {
     #[must_use]
     pub(crate) fn available_bytes(&self, now: Instant, asked: &Asked<'_>) -> Option<usize> {
         let Ok(Some(range)) = self.next_read(now, asked.wish.records_max) else { return Some(0) };
-        let read = without_waiting(|| self.read_log(self.request(range.start, asked)))?;
+        let read = try_nonblocking(|| self.read_log(self.request(range.start, asked)))?;
         match read {
             // Records from remote storage are cached only briefly.
             Ok(PartitionRead { is_remote: true, slice: Some(_), .. }) => None,

@@ -32,7 +32,7 @@ fn acl(random: &mut SeededRandom) -> Acl {
 }
 
 /// The simplest possible implementation of Kafka's rules, used as the oracle.
-fn naive(authorizer: &Authorizer, acls: &[(Uuid, Acl)], question: &Question<'_>) -> bool {
+fn naive(authorizer: &Authorizer, acls: &[(Uuid, Acl)], question: &AccessRequest<'_>) -> bool {
     let of_resource = |acl: &&Acl| {
         let (pattern, name) = (&*acl.resource_name, question.resource_name);
         let is_of = match acl.pattern_type {
@@ -66,7 +66,7 @@ fn naive(authorizer: &Authorizer, acls: &[(Uuid, Acl)], question: &Question<'_>)
 }
 
 #[test]
-fn the_index_decides_as_a_matcher_does_that_looks_at_every_acl() {
+fn index_agrees_with_a_linear_scan() {
     for seed in 1..=60u64 {
         let mut random = SeededRandom::new(seed);
         let authorizer = Authorizer::new("User:root; Group:b;", random.below(2) == 0).unwrap();
@@ -88,7 +88,7 @@ fn the_index_decides_as_a_matcher_does_that_looks_at_every_acl() {
                 .parse()
                 .unwrap();
             let host = random.pick(&["10.0.0.1", "10.0.0.2", "0:0:0:0:0:0:0:1"]).unwrap();
-            let question = Question {
+            let question = AccessRequest {
                 principal: &principal,
                 host,
                 operation: random.pick(&OPERATIONS[1..]).unwrap(),
@@ -118,7 +118,7 @@ fn by_resource_type(
     seed: u64,
     authorizer: &Authorizer,
     (index, acls): (&AclIndex, &[(Uuid, Acl)]),
-    question: &Question<'_>,
+    question: &AccessRequest<'_>,
 ) {
     let wanted = (Operation::Write, question.resource_type);
     let decided = authorizer.authorize_by_resource_type(index, question.principal, question.host, wanted);
@@ -126,7 +126,11 @@ fn by_resource_type(
     let names = NAMES.iter().map(ToString::to_string).chain(longer).filter(|name| name != "*");
     let mut names = names.chain(["hardcode".to_owned()]);
     let expected = names.any(|name| {
-        naive(authorizer, acls, &Question { resource_name: &name, operation: Operation::Write, ..*question })
+        naive(
+            authorizer,
+            acls,
+            &AccessRequest { resource_name: &name, operation: Operation::Write, ..*question },
+        )
     });
     assert_eq!(decided, expected, "seed {seed}: {question:?} {acls:#?}");
 }
@@ -144,7 +148,7 @@ fn allow(principal: &str, pattern_type: PatternType, name: &str) -> Acl {
 }
 
 fn may_read(index: &AclIndex, principal: &str, name: &str) -> bool {
-    let question = Question {
+    let question = AccessRequest {
         principal: &principal.parse().unwrap(),
         host: "10.0.0.1",
         operation: Operation::Read,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use model::{Millis, Offset};
 use parking_lot::Mutex;
-use storage::fs::serving::may_wait;
+use storage::fs::serving::allow_blocking;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -103,7 +103,7 @@ impl RaftNode {
         let files = Arc::clone(&self.snapshot_task.files);
         let written = snapshot.clone();
         let began = Instant::now();
-        let stored = tokio::task::spawn_blocking(may_wait(move || files.store(id, &written))).await;
+        let stored = tokio::task::spawn_blocking(allow_blocking(move || files.store(id, &written))).await;
         let StoredSnapshot { bytes, .. } = stored.map_err(io::Error::other)??;
         let (end_offset, took_ms) =
             (id.end_offset.0, u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX));

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset};
-use storage::fs::serving::{elsewhere, may_wait};
+use storage::fs::serving::{allow_blocking, run_blocking};
 use storage::fs::{Fs, Open};
 
 use super::batches::{SnapshotBatches, SnapshotReader};
@@ -86,13 +86,13 @@ impl SnapshotFiles {
         let id = snapshot.meta.last_log_id.as_ref().and_then(SnapshotId::of);
         let id = id.ok_or_else(|| io::Error::other("the snapshot has no last log id"))?;
         let (files, snapshot) = (Arc::clone(self), snapshot.clone());
-        let stored = tokio::task::spawn_blocking(may_wait(move || files.store(id, &snapshot))).await;
+        let stored = tokio::task::spawn_blocking(allow_blocking(move || files.store(id, &snapshot))).await;
         stored.map_err(io::Error::other)?.map(|stored| stored.id)
     }
 
     /// Returns all snapshots, oldest first.
     pub(in crate::raft) fn list(&self) -> io::Result<Vec<StoredSnapshot>> {
-        elsewhere(|| {
+        run_blocking(|| {
             let ids = snapshot_ids(&self.fs.read_dir(&self.dir)?);
             let stored = |id| {
                 let path = self.path(id, SUFFIX);
@@ -193,7 +193,7 @@ impl SnapshotFiles {
         let mut stored = self.list()?;
         stored.retain(|snapshot| snapshot.id.end_offset < log_start);
         let remove = |snapshot: &StoredSnapshot| self.fs.remove_file(&self.path(snapshot.id, SUFFIX));
-        elsewhere(|| stored.iter().try_for_each(remove))?;
+        run_blocking(|| stored.iter().try_for_each(remove))?;
         Ok(stored.len())
     }
 

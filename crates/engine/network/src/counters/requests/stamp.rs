@@ -48,7 +48,7 @@ impl RequestStamp {
     }
 
     /// Records that sending of the response begins.
-    pub(crate) fn turn_came(&mut self) {
+    pub(crate) fn start_sending(&mut self) {
         if self.waited_for == Wait::Turn {
             self.waited_us = micros(self.received.elapsed()).saturating_sub(self.first_stage_us);
         }
@@ -80,22 +80,22 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_a_request_waits_for_is_told_apart() {
+    async fn wait_times_are_attributed_by_cause() {
         let mut at_once = stamp();
         at_once.answered_at_once(at_once.received + MS, true);
         tokio::time::advance(5 * MS).await;
-        at_once.turn_came();
+        at_once.start_sending();
         assert_eq!(at_once.parts(), [MS, Duration::ZERO, Duration::ZERO]);
 
         let mut behind = stamp();
         behind.answered_at_once(behind.received + MS, false);
         tokio::time::advance(5 * MS).await;
-        behind.turn_came();
+        behind.start_sending();
         assert_eq!(behind.parts(), [MS, Duration::ZERO, 4 * MS]);
 
         let mut replicated = stamp();
         replicated.answered_later(replicated.received + MS, replicated.received + 3 * MS);
-        replicated.turn_came();
+        replicated.start_sending();
         assert_eq!(replicated.parts(), [MS, 2 * MS, Duration::ZERO]);
     }
 }

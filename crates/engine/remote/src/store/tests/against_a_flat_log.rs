@@ -197,7 +197,7 @@ impl Run {
 }
 
 #[tokio::test]
-async fn remote_segments_tell_what_a_flat_log_tells() {
+async fn remote_reads_match_a_flat_log() {
     for seed in 0..12 {
         let mut random = SeededRandom::new(seed);
         let (objects, store) = store(seed).await;

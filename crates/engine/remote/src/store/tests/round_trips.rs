@@ -207,7 +207,7 @@ async fn where_the_size_of_records_changes_within_a_segment_it_takes_two() {
 }
 
 #[tokio::test]
-async fn who_reads_from_the_start_waits_for_the_store_once() {
+async fn sequential_reader_waits_for_the_store_once() {
     let large = |start: i64| (vec![150_000; 40], vec![aborted(start + 5, start + 10, start + 11)]);
     let small = |start: i64| (vec![150_000], vec![aborted(start + 5, start + 10, start + 11)]);
     let segments = [large(0), large(40_000), small(80_000), small(81_000), large(82_000)];

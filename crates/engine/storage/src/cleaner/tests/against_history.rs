@@ -29,7 +29,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 60, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_reader_finds_what_the_rules_allow(
+    fn reads_match_the_compaction_rules(
         operations in prop::collection::vec(operation(900), 0..150),
         buffer in prop_oneof![Just(0u64), Just(1 << 20)],
     ) {

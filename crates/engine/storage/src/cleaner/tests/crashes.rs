@@ -48,7 +48,7 @@ fn images(fs: &SimFs, work: impl FnOnce()) -> Vec<SimFs> {
 }
 
 #[test]
-fn a_crash_at_any_point_leaves_what_a_reader_may_find() {
+fn crash_at_any_point_leaves_a_valid_log() {
     // Once with a map that holds all keys, and once with a tiny one.
     for (salt, dedupe_buffer_bytes) in [(0, 1 << 20), (1, 0)] {
         let options = CleanerOptions { dedupe_buffer_bytes, ..CleanerOptions::default() };
@@ -92,7 +92,7 @@ fn a_crash_at_any_point_leaves_what_a_reader_may_find() {
 
 /// Compaction gaps do not count as corruption, even if the topic is no longer compacted.
 #[test]
-fn a_log_that_was_compacted_outlives_a_power_cut_under_another_policy() {
+fn compacted_log_survives_power_loss_after_a_policy_change() {
     for seed in 0..20 {
         let mut world = World::new(compacted());
         write_some(&mut world, 60, 1);

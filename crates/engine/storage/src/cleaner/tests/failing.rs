@@ -50,7 +50,7 @@ fn a_full_disk_ends_the_run_and_it_is_tried_again_later() {
 }
 
 #[test]
-fn without_room_for_the_file_of_keys_as_much_is_compacted_as_the_map_holds() {
+fn no_space_for_the_key_file_compacts_as_much_as_the_map_holds() {
     let mut world = dirty_with_a_small_map();
     let all = dirty_with_a_small_map().clean().unwrap().end_offset;
     world.fs.fail_write(0, Errno::NOSPC);
@@ -77,7 +77,7 @@ fn a_failure_of_any_operation_leaves_a_log_that_reads_and_starts() {
 }
 
 #[test]
-fn a_damaged_segment_sets_the_log_aside_and_others_go_on() {
+fn corrupt_segment_marks_only_its_log_uncleanable() {
     let mut world = dirty();
     let path = Path::new(DIR).join("00000000000000000000.log");
     let file = world.fs.open(&path, Open::Write).unwrap();

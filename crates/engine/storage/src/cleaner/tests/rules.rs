@@ -52,7 +52,7 @@ fn the_newest_record_of_each_key_stays_where_it_was() {
 }
 
 #[test]
-fn the_active_segment_and_what_is_not_stable_stay() {
+fn active_segment_and_unstable_records_are_kept() {
     let mut world = World::new(compacted());
     world.write(&[(1, Some(1)), (1, Some(2))], Compression::None);
     assert!(world.clean().is_none(), "there is only the active segment");
@@ -88,7 +88,7 @@ fn a_tombstone_stays_until_its_horizon_and_then_goes() {
 }
 
 #[test]
-fn aborted_records_go_at_once_and_the_marker_when_nothing_is_left() {
+fn aborted_records_are_removed_before_their_marker() {
     let mut world = World::new(compacted());
     world.write_in_transaction(0, &[(1, Some(1)), (2, Some(2))]);
     world.end_transaction(0, TransactionMarker::Abort);
@@ -205,7 +205,7 @@ fn more_records_than_bits_take_several_runs() {
 }
 
 #[test]
-fn records_before_the_log_start_are_no_concern() {
+fn records_before_the_log_start_are_ignored() {
     let mut world = World::new(compacted());
     for value in 0..40 {
         world.write(&[(1, Some(value)), (2, Some(value)), (3, None)], Compression::None);
@@ -244,7 +244,7 @@ fn truncation_lowers_the_checkpoint_first() {
 }
 
 #[test]
-fn what_is_younger_than_the_lag_waits() {
+fn records_within_the_min_compaction_lag_are_kept() {
     let config = LogConfig { min_compaction_lag_ms: 500, ..compacted() };
     let mut world = World::new(config);
     world.write(&[(1, Some(1)), (1, Some(2))], Compression::None);
@@ -265,7 +265,7 @@ fn a_log_that_is_not_compacted_is_left_alone() {
 }
 
 #[test]
-fn readers_go_on_with_what_they_hold_of_a_replaced_segment() {
+fn open_slices_of_a_replaced_segment_stay_readable() {
     let mut world = World::new(LogConfig { file_delete_delay_ms: 1_000, ..compacted() });
     for value in 0..60 {
         world.write(&[(1, Some(value)); 3], Compression::None);

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use super::{IDLE_SWEEPS, MapCache, POPULATED_BYTES_MAX, WINDOW_BYTES, WINDOW_STEP, maps_allowed};
 use crate::fs::mapped_reads::{append_to, inspect, try_inspect};
-use crate::fs::serving::{while_serving, without_waiting};
+use crate::fs::serving::{try_nonblocking, while_serving};
 use crate::fs::{File, Fs, Open, RealFs, Viewed};
 
 /// A sweep interval that leaves sweeping to the test.
@@ -190,7 +190,7 @@ fn a_serving_thread_takes_no_major_fault_on_evicted_pages() {
         evict(&disk, &*file);
         let before = major_faults_of_this_thread();
         assert_eq!(while_serving(|| file.view(at, 1000, &mut |_| ())), Viewed::Unavailable);
-        let read = while_serving(|| without_waiting(|| inspect(&*file, at, 1000, <[u8]>::to_vec)));
+        let read = while_serving(|| try_nonblocking(|| inspect(&*file, at, 1000, <[u8]>::to_vec)));
         assert_eq!(major_faults_of_this_thread(), before);
         // `None` sends the work to the blocking pool. A fast disk may have answered the read already.
         assert!(read.is_none_or(|bytes| bytes.unwrap() == pattern(at as usize, 1000)));

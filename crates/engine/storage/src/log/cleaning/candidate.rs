@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_stable_not_durable_or_too_young_is_left_alone() {
+    fn unstable_unflushed_and_recent_segments_are_uncleanable() {
         for (bounds, config) in [
             (Bounds { last_stable_offset: Offset(25), ..BOUNDS }, LogConfig::default()),
             (Bounds { recovery_point: Offset(29), ..BOUNDS }, LogConfig::default()),
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_checkpoint_outside_the_log_is_that_of_its_start() {
+    fn out_of_range_checkpoint_resets_to_the_log_start() {
         for (start, checkpoint) in [(15, 10), (15, 51)] {
             let (log_start_offset, cleaned_up_to) = (Offset(start), Some(Offset(checkpoint)));
             let candidate = of(Bounds { log_start_offset, cleaned_up_to, ..BOUNDS }, &LogConfig::default());
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_old_is_due_whatever_the_ratio() {
+    fn max_compaction_lag_overrides_the_dirty_ratio() {
         let config = LogConfig { max_compaction_lag_ms: 750, ..LogConfig::default() };
         let bounds = Bounds { cleaned_up_to: Some(Offset(20)), ..BOUNDS };
         let candidate = of(bounds, &config);

@@ -38,7 +38,7 @@ fn copies_keep_their_offsets_and_get_the_epoch_of_this_leader() {
 }
 
 #[test]
-fn an_empty_log_begins_where_the_other_does_also_within_a_batch() {
+fn empty_log_adopts_the_source_log_start_even_within_a_batch() {
     let mut log = log();
     log.append_copies(&copies(&[], 1_002), EPOCH, NOW).unwrap();
     assert_eq!((log.log_start_offset(), log.log_end_offset()), (Offset(1_002), Offset(1_002)));
@@ -49,7 +49,7 @@ fn an_empty_log_begins_where_the_other_does_also_within_a_batch() {
 }
 
 #[test]
-fn an_offset_is_given_once() {
+fn copies_cannot_reuse_an_offset() {
     let mut log = log();
     log.append_copies(&copies(&[at(0, 3)], 0), EPOCH, NOW).unwrap();
     let again = log.append_copies(&copies(&[at(2, 3)], 0), EPOCH, NOW);
@@ -57,7 +57,7 @@ fn an_offset_is_given_once() {
 }
 
 #[test]
-fn what_is_damaged_or_out_of_order_is_no_copy() {
+fn corrupt_or_out_of_order_copies_are_rejected() {
     let check = |bytes: Vec<u8>| CopiedBatches::check(bytes.into(), Offset(0)).map(|_| ());
     let (first, second) = (at(0, 2).bytes(), at(2, 2).bytes());
     assert_eq!(check([&first[..], &second[..]].concat()), Ok(()));

@@ -42,7 +42,7 @@ fn overwrite(fs: &SimFs, name: &str, at: u64, bytes: &[u8]) {
 const BATCH_BYTES: u64 = 61 + 209;
 
 #[test]
-fn a_damaged_byte_behind_the_recovery_point_ends_the_log_wherever_it_is() {
+fn any_corrupt_byte_past_the_recovery_point_truncates_the_log() {
     let (fs, config, bytes) = written();
     for position in (0..9 * BATCH_BYTES).step_by(7) {
         let image = fs.crash(position);
@@ -64,7 +64,7 @@ fn a_damaged_byte_behind_the_recovery_point_ends_the_log_wherever_it_is() {
 }
 
 #[test]
-fn a_damaged_end_that_cannot_be_kept_leaves_nothing_behind_and_is_kept_later() {
+fn failed_quarantine_of_a_corrupt_tail_cleans_up_and_is_retried() {
     let (fs, config, _) = written();
     overwrite(&fs, "00000000000000000006.log", 100, &[0xff]);
     let kept = |fs: &SimFs| {
@@ -75,7 +75,7 @@ fn a_damaged_end_that_cannot_be_kept_leaves_nothing_behind_and_is_kept_later() {
     fs.set_capacity(Some(fs.used_bytes() + BATCH_BYTES));
     for _ in 0..3 {
         let error = open(&fs, &config, hint).unwrap_err();
-        assert_eq!((error.fault(), kept(&fs)), (Fault::NoRoom, Vec::new()));
+        assert_eq!((error.fault(), kept(&fs)), (Fault::NoSpace, Vec::new()));
     }
     fs.set_capacity(None);
     assert_eq!(open(&fs, &config, hint).unwrap().0.log_end_offset(), Offset(6));
@@ -83,7 +83,7 @@ fn a_damaged_end_that_cannot_be_kept_leaves_nothing_behind_and_is_kept_later() {
 }
 
 #[test]
-fn a_batch_that_was_flushed_and_is_none_any_more_is_reported_and_left_alone() {
+fn corrupt_flushed_batch_is_reported_and_left_untouched() {
     let (fs, config, _) = written();
     for (recovery_point, batch) in [(9, 7), (8, 7), (9, 8)] {
         let image = fs.crash(1);
@@ -131,7 +131,7 @@ fn a_read_that_would_not_advance_is_reported_as_corruption() {
 }
 
 #[test]
-fn damaged_or_missing_indexes_are_made_anew() {
+fn corrupt_or_missing_indexes_are_rebuilt() {
     let (fs, config, bytes) = written();
     for suffix in ["index", "timeindex"] {
         for segment in [0, 3, 6] {
@@ -156,7 +156,7 @@ fn damaged_or_missing_indexes_are_made_anew() {
 }
 
 #[test]
-fn zeros_behind_the_end_are_space_made_ready() {
+fn trailing_zeros_are_preallocated_space() {
     let (fs, config, bytes) = written();
     for clean in [true, false] {
         let image = fs.crash(1);
@@ -186,7 +186,7 @@ fn epochs_are_read_from_the_batches_if_the_checkpoint_is_lost() {
 }
 
 #[test]
-fn what_compaction_left_unfinished_is_finished_or_thrown_away() {
+fn interrupted_compaction_is_completed_or_discarded() {
     let (fs, config, bytes) = written();
     let path = |name: &str| Path::new(DIR).join(name);
     let put = |name: &str, contents: &[u8]| {
@@ -212,7 +212,7 @@ fn what_compaction_left_unfinished_is_finished_or_thrown_away() {
 }
 
 #[test]
-fn a_write_that_a_kill_cut_short_is_cut_off_and_nothing_else_is_looked_at() {
+fn after_a_kill_only_the_torn_write_is_checked_and_truncated() {
     let fs = SimFs::new();
     fs.create_dir_all(Path::new("/data")).unwrap();
     let config = LogConfig { segment_bytes: 1000, index_interval_bytes: 100, ..LogConfig::default() };

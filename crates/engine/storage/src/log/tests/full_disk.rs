@@ -78,7 +78,7 @@ fn an_aborted_transaction_is_known_to_readers_and_after_a_crash_though_its_index
     }
 
     fs.fail_write(0, Errno::NOSPC);
-    assert_eq!(append(&mut log, 1).unwrap_err().fault(), Fault::NoRoom);
+    assert_eq!(append(&mut log, 1).unwrap_err().fault(), Fault::NoSpace);
     assert_eq!(append(&mut log, 1).unwrap(), Offset(2));
     assert_eq!(abort(&mut log), Offset(3));
     assert_eq!(aborted(&log), [(0, 1), (2, 3)]);

@@ -51,7 +51,7 @@ fn reopen(fs: &SimFs, config: &LogConfig, hint: OpenHint) -> (Log, RecoveryRepor
 }
 
 #[test]
-fn a_log_that_begins_behind_0_begins_with_its_first_segment() {
+fn log_start_defaults_to_the_first_segment() {
     let (fs, config) = (disk(), small_segments());
     let mut log = new_log(&fs, &config);
     for _ in 0..9 {
@@ -74,7 +74,7 @@ fn a_log_that_begins_behind_0_begins_with_its_first_segment() {
 }
 
 #[test]
-fn gaps_are_what_compaction_left_unless_a_recovery_point_says_otherwise() {
+fn gaps_count_as_compaction_without_a_recovery_point() {
     for config in [LogConfig::default(), small_segments()] {
         let fs = disk();
         let log = log_at(&fs, &config, &[3, 4, 9, 17, 18]);
@@ -95,7 +95,7 @@ fn gaps_are_what_compaction_left_unless_a_recovery_point_says_otherwise() {
 }
 
 #[test]
-fn what_follows_a_damaged_batch_is_kept_beside_the_log_and_a_torn_end_is_not() {
+fn corrupt_tail_is_quarantined_but_a_torn_write_is_not() {
     for config in [LogConfig::default(), small_segments()] {
         let fs = disk();
         let log = log_at(&fs, &config, &[0, 1, 2, 3]);

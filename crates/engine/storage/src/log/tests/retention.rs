@@ -63,7 +63,7 @@ fn ms(retention_ms: i64) -> LogConfig {
 }
 
 #[test]
-fn segments_go_when_their_largest_timestamp_is_too_old() {
+fn segments_expire_by_their_max_timestamp() {
     let fs = disk();
     let mut log = log_of(&fs, &[1_000, 3_000, 2_000, 9_000], &ms(500));
     assert_eq!(retain(&mut log, END, 1_500), (0, 0, 0), "as old as allowed");
@@ -86,7 +86,7 @@ fn segments_that_were_written_since_the_start_are_not_read_to_know_their_age() {
 }
 
 #[test]
-fn a_time_index_that_was_cut_short_makes_no_segment_old() {
+fn truncated_time_index_does_not_expire_a_segment() {
     for entries in 0..3 {
         let fs = disk();
         let segment_bytes = BatchOf::default().bytes().len() as i32 * 4;
@@ -106,13 +106,13 @@ fn a_time_index_that_was_cut_short_makes_no_segment_old() {
 }
 
 #[test]
-fn the_active_segment_is_rolled_and_goes_too_and_the_log_goes_on() {
+fn expired_active_segment_is_rolled_and_deleted() {
     let fs = disk();
     let mut log = log_of(&fs, &[1_000, 2_000], &ms(500));
     assert_eq!(retain(&mut log, END, 10_000), (0, 2, 2));
     assert_eq!((log.log_end_offset(), log.size_bytes()), (Offset(2), 0));
     assert_eq!(retain(&mut log, END, 1 << 40), (0, 0, 2), "an empty segment is never old");
-    log.put_old_segments_aside(Offset(2)).unwrap();
+    log.rename_old_segments(Offset(2)).unwrap();
     assert_eq!(names(&fs, ".log").len(), 3, "{:?}", names(&fs, ""));
     append(&mut log, BatchOf { first_timestamp: 20_000, ..BatchOf::default() });
     assert_eq!(
@@ -126,7 +126,7 @@ fn the_active_segment_is_rolled_and_goes_too_and_the_log_goes_on() {
 }
 
 #[test]
-fn nothing_at_or_above_the_high_watermark_goes() {
+fn retention_stops_at_the_high_watermark() {
     let fs = disk();
     let mut log = log_of(&fs, &[1_000, 1_000, 1_000], &LogConfig { retention_bytes: 0, ..ms(0) });
     assert_eq!(retain(&mut log, Offset(0), 9_000).2, 0);
@@ -137,7 +137,7 @@ fn nothing_at_or_above_the_high_watermark_goes() {
 
 /// Similar to KAFKA-20732: after an election, size-based retention counted records that were later truncated.
 #[test]
-fn what_the_next_leader_may_cut_does_not_cost_older_records() {
+fn uncommitted_bytes_do_not_count_for_size_retention() {
     let fs = disk();
     let bytes = i64::try_from(BatchOf::default().bytes().len()).unwrap();
     let mut log = log_of(&fs, &[1, 1, 1, 1, 1], &LogConfig { retention_bytes: 3 * bytes, ..ms(-1) });
@@ -158,7 +158,7 @@ fn what_the_next_leader_may_cut_does_not_cost_older_records() {
 }
 
 #[test]
-fn the_first_segments_go_as_long_as_what_is_left_is_enough() {
+fn size_retention_keeps_at_least_the_limit() {
     let fs = disk();
     let bytes = i64::try_from(BatchOf::default().bytes().len()).unwrap();
     let keep = |retention_bytes: i64| LogConfig { retention_bytes, ..ms(-1) };
@@ -174,7 +174,7 @@ fn the_first_segments_go_as_long_as_what_is_left_is_enough() {
 }
 
 #[test]
-fn both_limits_count_and_neither_without_the_policy() {
+fn both_limits_apply_only_with_the_delete_policy() {
     let fs = disk();
     let bytes = i64::try_from(BatchOf::default().bytes().len()).unwrap();
     let none = CleanupPolicy { compact: true, delete: false };
@@ -187,7 +187,7 @@ fn both_limits_count_and_neither_without_the_policy() {
 }
 
 #[test]
-fn timestamps_from_the_future_keep_and_without_any_the_files_own_time_counts() {
+fn future_timestamps_retain_and_missing_ones_use_the_file_time() {
     let fs = disk();
     fs.set_time(Millis(5_000));
     let mut log = log_of(&fs, &[1 << 50, 1_000, -1, -1], &ms(500));
@@ -198,7 +198,7 @@ fn timestamps_from_the_future_keep_and_without_any_the_files_own_time_counts() {
 }
 
 #[test]
-fn files_are_renamed_once_the_checkpoint_knows_with_those_of_snapshots_and_transactions() {
+fn segment_snapshot_and_txn_files_are_renamed_after_the_checkpoint() {
     let fs = disk();
     let bytes = BatchOf::default().bytes().len() as i32;
     let mut log = new_log(&fs, &LogConfig { segment_bytes: 2 * bytes, file_delete_delay_ms: 77, ..ms(500) });
@@ -211,9 +211,9 @@ fn files_are_renamed_once_the_checkpoint_knows_with_those_of_snapshots_and_trans
     assert_eq!(names(&fs, ".txnindex").len(), 1);
     let before = names(&fs, "");
     assert_eq!(retain(&mut log, Offset(4), 9_000).1, 2);
-    assert_eq!(log.put_old_segments_aside(Offset(0)).unwrap().segments, 0);
+    assert_eq!(log.rename_old_segments(Offset(0)).unwrap().segments, 0);
     assert_eq!(names(&fs, ""), before, "the checkpoint still has the old start");
-    let gone = log.put_old_segments_aside(Offset(4)).unwrap();
+    let gone = log.rename_old_segments(Offset(4)).unwrap();
     assert_eq!((gone.segments, gone.delay_ms), (2, 77));
     let deleted = names(&fs, ".deleted");
     assert_eq!(deleted.len(), gone.files.len());
@@ -228,7 +228,7 @@ fn files_are_renamed_once_the_checkpoint_knows_with_those_of_snapshots_and_trans
 }
 
 #[test]
-fn an_open_transaction_holds_nothing_back_and_counts_from_the_logs_start() {
+fn open_transaction_does_not_block_retention() {
     let fs = disk();
     let mut log = log_of(&fs, &[], &ms(500));
     log.append_as_follower(TRANSACTIONAL.bytes(), NOW).unwrap();
@@ -236,14 +236,14 @@ fn an_open_transaction_holds_nothing_back_and_counts_from_the_logs_start() {
     assert_eq!(log.first_unstable_offset(END), Some(Offset(0)));
     assert_eq!(retain(&mut log, END, 9_001), (0, 1, 1));
     assert_eq!(log.first_unstable_offset(END), Some(Offset(1)));
-    log.put_old_segments_aside(Offset(1)).unwrap();
+    log.rename_old_segments(Offset(1)).unwrap();
     flush(&fs, &mut log);
     let mut again = open(&fs.crash(1), log.config(), hint(log.recovery_point(), Offset(1), false));
     assert_eq!(again.first_unstable_offset(END), Some(Offset(1)), "the snapshot remembers it");
 }
 
 #[test]
-fn what_a_segment_may_hold_can_be_set_aside_when_it_is_begun() {
+fn new_segment_can_be_preallocated() {
     let fs = disk();
     let bytes = BatchOf::default().bytes().len() as i32;
     let config = LogConfig { preallocate: true, segment_bytes: 3 * bytes, ..ms(-1) };

@@ -7,7 +7,7 @@ use model::{LeaderEpoch, Offset};
 
 use super::batches::{BatchOf, DIR, NOW, new_log};
 use crate::fs::Fs;
-use crate::fs::serving::{self, without_waiting};
+use crate::fs::serving::{self, try_nonblocking};
 use crate::log::{Log, LogConfig};
 use crate::producer_snapshots::snapshots;
 use crate::sim_fs::SimFs;
@@ -40,7 +40,7 @@ fn append(log: &mut Log) {
 }
 
 #[test]
-fn an_append_leaves_the_serving_thread_for_new_files_alone() {
+fn append_blocks_only_to_create_files() {
     let mut log = log_on(&SimFs::new());
     serving::begin(hand_over);
     let left = [(); 5].map(|()| leaves(|| append(&mut log)));
@@ -58,13 +58,13 @@ fn producers_are_stored_in_the_middle_of_a_segment_without_a_wait() {
         log.stored.as_mut().unwrap().bytes_since_snapshot = 1 << 30;
         serving::begin(hand_over);
         assert!(leaves(|| append(&mut log)));
-        let names = serving::may_wait(|| fs.read_dir(Path::new(DIR)).unwrap())();
+        let names = serving::allow_blocking(|| fs.read_dir(Path::new(DIR)).unwrap())();
         assert_eq!(snapshots(&names), [Offset(end)], "the one before is gone");
     }
 }
 
 #[test]
-fn what_is_not_in_the_page_cache_is_read_elsewhere_or_not_at_all() {
+fn uncached_reads_never_block_the_serving_thread() {
     let fs = SimFs::new();
     let mut log = log_on(&fs);
     (0..4).for_each(|_| append(&mut log));
@@ -76,10 +76,10 @@ fn what_is_not_in_the_page_cache_is_read_elsewhere_or_not_at_all() {
     assert!(leaves(|| assert!(read(0) > 0)));
     assert!(!leaves(|| assert!(read(3) > 0)), "where the last batches lie is known without a look");
     let attempt = || log.read(Offset(0), Offset(4), 1 << 20, true);
-    assert!(!leaves(|| assert!(without_waiting(attempt).is_none())));
-    assert!(serving::may_wait(|| without_waiting(attempt))().unwrap().is_ok());
+    assert!(!leaves(|| assert!(try_nonblocking(attempt).is_none())));
+    assert!(serving::allow_blocking(|| try_nonblocking(attempt))().unwrap().is_ok());
     fs.set_cold(false);
-    assert!(without_waiting(attempt).unwrap().is_ok(), "the attempt before is forgotten");
+    assert!(try_nonblocking(attempt).unwrap().is_ok(), "the attempt before is forgotten");
 }
 
 #[test]

@@ -114,7 +114,7 @@ fn a_segment_is_rolled_when_it_is_full_or_old_or_an_index_is_full() {
 }
 
 #[test]
-fn offsets_that_an_index_cannot_express_begin_a_segment() {
+fn relative_offset_overflow_rolls_a_segment() {
     let fs = disk();
     let mut log = new_log(&fs, &LogConfig::default());
     let far = i64::from(i32::MAX);
@@ -127,7 +127,7 @@ fn offsets_that_an_index_cannot_express_begin_a_segment() {
 }
 
 #[test]
-fn where_offsets_are_missing_a_reader_goes_on_with_the_next_batch() {
+fn read_in_a_gap_returns_the_next_batch() {
     let mut log = new_log(&disk(), &LogConfig::default());
     for base_offset in [0, 5, 9] {
         log.append_as_follower(BatchOf { base_offset, ..BatchOf::default() }.bytes(), NOW).unwrap();
@@ -177,7 +177,7 @@ fn a_full_disk_refuses_the_append_and_leaves_the_log_as_it_was() {
 }
 
 #[test]
-fn what_a_full_disk_kept_out_of_a_follower_is_taken_when_it_comes_again() {
+fn follower_append_succeeds_on_retry_after_a_full_disk() {
     let batches = |base_offset: i32| -> bytes::Bytes {
         let of = |n: i32| BatchOf {
             base_offset: (base_offset + n).into(),
@@ -328,7 +328,7 @@ fn a_truncation_during_a_flush_is_not_undone_by_it() {
 }
 
 #[test]
-fn a_follower_takes_only_what_follows() {
+fn follower_rejects_batches_that_do_not_continue_the_log() {
     let fs = disk();
     let mut log = new_log(&fs, &LogConfig::default());
     let batch = |base_offset, epoch| BatchOf { base_offset, epoch, ..BatchOf::default() }.bytes();
@@ -348,7 +348,7 @@ fn a_follower_takes_only_what_follows() {
 }
 
 #[test]
-fn starting_anew_forgets_everything() {
+fn full_truncation_clears_all_state() {
     let fs = disk();
     let mut log = new_log(&fs, &LogConfig { segment_bytes: 200, ..LogConfig::default() });
     for _ in 0..5 {
@@ -368,7 +368,7 @@ fn starting_anew_forgets_everything() {
 }
 
 #[test]
-fn a_new_log_does_not_believe_what_a_power_cut_left_of_an_earlier_one() {
+fn new_log_ignores_files_left_by_an_earlier_one() {
     let fs = disk();
     let config = LogConfig { segment_bytes: 1000, index_interval_bytes: 0, ..LogConfig::default() };
     let batch = |value_len, producer_id, sequence| BatchOf {
@@ -446,7 +446,7 @@ fn a_follower_begins_within_the_first_batch_of_a_leader_that_does() {
 
 /// Covers as many batches as a producer can have in flight, since it retries those whose responses were lost.
 #[test]
-fn a_batch_that_is_sent_again_is_known_after_a_restart_and_after_a_cut() {
+fn duplicate_is_detected_after_restart_and_truncation() {
     let fs = disk();
     let mut log = new_log(&fs, &LogConfig { segment_bytes: 300, ..LogConfig::default() });
     let batch = |sequence| BatchOf { producer: Some((7, 0, sequence)), ..BatchOf::default() };
@@ -467,7 +467,7 @@ fn a_batch_that_is_sent_again_is_known_after_a_restart_and_after_a_cut() {
 }
 
 #[test]
-fn what_a_failed_sync_left_in_the_page_cache_is_written_again_at_the_next_start() {
+fn data_of_a_failed_sync_is_rewritten_at_startup() {
     let fs = disk();
     let mut log = new_log(&fs, &LogConfig { segment_bytes: 300, ..LogConfig::default() });
     append(&mut log, &BatchOf::default());

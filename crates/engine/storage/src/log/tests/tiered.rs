@@ -47,7 +47,7 @@ fn starts(log: &Log) -> (i64, i64) {
 }
 
 #[test]
-fn only_what_is_copied_goes_from_the_disk_and_the_log_as_a_whole_begins_where_it_did() {
+fn local_retention_deletes_only_uploaded_segments_and_keeps_the_log_start() {
     let fs = SimFs::new();
     let mut log = log_of(&fs, 6, &config(tiered()));
     assert_eq!(log.enforce_retention(END, LATER).unwrap().segments(), 0, "nothing is copied");
@@ -62,7 +62,7 @@ fn only_what_is_copied_goes_from_the_disk_and_the_log_as_a_whole_begins_where_it
     assert!(log.is_in_remote_storage(Offset(3)) && !log.is_in_remote_storage(Offset(4)));
     assert_eq!(log.epoch_for_offset(Offset(0)), Some(LeaderEpoch(3)), "epochs are those of the whole log");
     while let Some(end) = log.end_of_copied_segment() {
-        log.put_old_segments_aside(end).unwrap();
+        log.rename_old_segments(end).unwrap();
     }
     assert_eq!(log.segment_count(), 2);
 
@@ -73,7 +73,7 @@ fn only_what_is_copied_goes_from_the_disk_and_the_log_as_a_whole_begins_where_it
 }
 
 #[test]
-fn how_far_copies_went_is_known_when_all_of_them_are_deleted_and_not_when_they_are_lost() {
+fn upload_progress_survives_deletion_but_not_loss_of_remote_segments() {
     let fs = SimFs::new();
     let mut log = log_of(&fs, 6, &config(tiered()));
     log.set_copied_up_to(Offset(4));
@@ -87,7 +87,7 @@ fn how_far_copies_went_is_known_when_all_of_them_are_deleted_and_not_when_they_a
 }
 
 #[test]
-fn the_active_segment_is_closed_to_be_copied_when_it_alone_is_left_and_too_old() {
+fn expired_sole_active_segment_is_rolled_for_upload() {
     let fs = SimFs::new();
     let mut log = log_of(&fs, 3, &config(tiered()));
     let mut segments_when = |copied_up_to, high_watermark| {
@@ -106,7 +106,7 @@ fn the_active_segment_is_closed_to_be_copied_when_it_alone_is_left_and_too_old()
 }
 
 #[test]
-fn a_log_without_remote_storage_any_more_begins_where_its_disk_does() {
+fn disabling_tiering_moves_the_log_start_to_the_local_start() {
     let fs = SimFs::new();
     let mut log = log_of(&fs, 6, &config(tiered()));
     log.set_copied_up_to(Offset(4));
@@ -116,7 +116,7 @@ fn a_log_without_remote_storage_any_more_begins_where_its_disk_does() {
     log.update_config(off.clone());
     assert_eq!(starts(&log), (4, 4));
     assert!(!log.is_in_remote_storage(Offset(3)));
-    log.put_old_segments_aside(Offset(4)).unwrap();
+    log.rename_old_segments(Offset(4)).unwrap();
     log.close_clean().unwrap();
 
     // No checkpoint has the new log start offset yet.
@@ -196,7 +196,7 @@ fn leader_epochs_that_a_crash_has_destroyed_come_back_from_a_copy() {
     log.set_copied_up_to(Offset(4));
     log.enforce_retention(END, LATER).unwrap();
     while let Some(end) = log.end_of_copied_segment() {
-        log.put_old_segments_aside(end).unwrap();
+        log.rename_old_segments(end).unwrap();
     }
     let known = log.epochs().clone();
     log.close_clean().unwrap();
@@ -208,7 +208,7 @@ fn leader_epochs_that_a_crash_has_destroyed_come_back_from_a_copy() {
 }
 
 #[test]
-fn a_log_that_another_leader_cuts_before_its_disk_begins_anew_there() {
+fn truncation_below_the_local_start_restarts_the_log() {
     let fs = SimFs::new();
     let mut log = log_of(&fs, 6, &config(tiered()));
     log.set_copied_up_to(Offset(4));
@@ -219,7 +219,7 @@ fn a_log_that_another_leader_cuts_before_its_disk_begins_anew_there() {
 }
 
 #[test]
-fn a_replica_begins_behind_what_is_in_remote_storage_alone() {
+fn replica_starts_after_the_remote_only_records() {
     let fs = SimFs::new();
     let mut log = log_of(&fs, 2, &config(tiered()));
     let mut epochs = LeaderEpochCache::default();
@@ -231,7 +231,7 @@ fn a_replica_begins_behind_what_is_in_remote_storage_alone() {
         epochs,
         producers: ProducerState::default(),
     };
-    log.begin_behind_remote_storage(start, NOW).unwrap();
+    log.restart_after_remote_log(start, NOW).unwrap();
     assert_eq!((starts(&log), log.log_end_offset()), ((20, 100), Offset(100)));
     assert_eq!(log.latest_epoch(), Some(LeaderEpoch(7)));
     let batch = BatchOf { base_offset: 100, epoch: 7, ..BatchOf::default() };

@@ -89,7 +89,7 @@ fn a_marker_for_a_producer_that_wrote_nothing_fences_it() {
 }
 
 #[test]
-fn a_log_that_verifies_refuses_what_no_coordinator_knows_of() {
+fn unverified_transactional_writes_are_rejected() {
     let mut log = empty_log();
     log.update_config(LogConfig::default());
     let refused = write(&mut log, 0, 0).unwrap_err();

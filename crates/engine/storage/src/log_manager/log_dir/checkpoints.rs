@@ -48,13 +48,13 @@ pub(super) struct Checkpoints {
     /// entries.
     pub(super) version: u64,
     /// Deleted logs that have been restored since startup.
-    pub(super) put_back: BTreeSet<TopicPartition>,
+    pub(super) mark_undeleted: BTreeSet<TopicPartition>,
 }
 
 impl Checkpoints {
     pub(super) fn forget(&mut self, partition: &TopicPartition) {
         self.version += 1;
-        self.put_back.remove(partition);
+        self.mark_undeleted.remove(partition);
         let recovery_point = self.recovery_points.remove(partition);
         let log_start_offset = self.log_start_offsets.remove(partition);
         let high_watermark = self.high_watermarks.remove(partition);
@@ -110,14 +110,14 @@ impl LogDir {
     }
 
     /// Records that a deleted log has been restored.
-    pub(in crate::log_manager) fn put_back(&self, partition: &TopicPartition) {
-        self.checkpoints.lock().put_back.insert(partition.clone());
+    pub(in crate::log_manager) fn mark_undeleted(&self, partition: &TopicPartition) {
+        self.checkpoints.lock().mark_undeleted.insert(partition.clone());
     }
 
     /// Returns whether the log was restored. Its end must then be verified even after a clean shutdown,
     /// because it was neither flushed nor recovered while deleted.
-    pub(in crate::log_manager) fn was_put_back(&self, partition: &TopicPartition) -> bool {
-        self.checkpoints.lock().put_back.contains(partition)
+    pub(in crate::log_manager) fn was_undeleted(&self, partition: &TopicPartition) -> bool {
+        self.checkpoints.lock().mark_undeleted.contains(partition)
     }
 
     /// Runs `truncate`, which removes the records from `end` on, after lowering the checkpoints so that none

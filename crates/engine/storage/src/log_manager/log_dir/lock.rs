@@ -28,12 +28,12 @@ pub(super) struct Locked {
 /// Locks a directory if it has a lock file, without modifying it. I/O errors are left for [`lock`] to report.
 ///
 /// # Errors
-/// `Held` by another process.
+/// `AlreadyLocked` by another process.
 pub(super) fn lock_existing(fs: &dyn Fs, path: &Path) -> Result<Option<Arc<dyn File>>, LogManagerError> {
     let lock = fs.open(&path.join(LOCK_FILE), Open::Write).ok();
     let taken = lock.as_ref().and_then(|lock| lock.as_fd()).map_or(Ok(()), try_lock);
     if let Err(TryLockError::WouldBlock) = taken {
-        return Err(LogManagerError::Held { dir: path.to_owned() });
+        return Err(LogManagerError::AlreadyLocked { dir: path.to_owned() });
     }
     Ok(lock.filter(|_| taken.is_ok()))
 }
@@ -55,7 +55,7 @@ pub(super) fn lock(fs: &dyn Fs, path: &Path, held: Option<Arc<dyn File>>) -> Res
             let lock = opened.map_err(failed)?;
             match lock.as_fd().map_or(Ok(()), try_lock) {
                 Err(TryLockError::WouldBlock) => {
-                    return Err(LogManagerError::Held { dir: path.to_owned() });
+                    return Err(LogManagerError::AlreadyLocked { dir: path.to_owned() });
                 }
                 Err(TryLockError::Error(source)) => return Err(failed(source)),
                 Ok(()) => {}

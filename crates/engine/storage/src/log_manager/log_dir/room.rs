@@ -62,7 +62,7 @@ impl LogDir {
     }
 
     /// Checks whether records can be accepted again.
-    pub(in crate::log_manager) fn restore_room(&self) {
+    pub(in crate::log_manager) fn refill_reserve(&self) {
         if let Some(Err(error)) = self.reserve().map(|reserve| reserve.restore()) {
             self.take_offline(&error);
         }
@@ -71,7 +71,7 @@ impl LogDir {
     /// Handles a failed write to the log directory's own files. The directory goes offline unless the fault
     /// is transient.
     pub(in crate::log_manager) fn failed(&self, error: &StorageError) {
-        if error.fault().passes() {
+        if error.fault().is_transient() {
             tracing::warn!(log_dir = %self.path().display(), %error, "failed to write to a log directory; will retry");
         } else {
             self.take_offline(&io::Error::other(error.to_string()));

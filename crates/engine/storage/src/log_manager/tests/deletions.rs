@@ -19,7 +19,7 @@ fn append(log: &ManagedLog) {
 }
 
 #[test]
-fn many_logs_are_deleted_with_one_sync_and_without_a_wait_for_who_says_so() {
+fn bulk_deletion_takes_one_sync_and_does_not_block_the_caller() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a"]);
     let partitions: Vec<_> = (0..50).map(|index| partition("orders", index)).collect();
@@ -67,7 +67,7 @@ fn a_new_log_begins_empty_though_the_deleted_one_of_its_name_is_still_there() {
 }
 
 #[test]
-fn a_stop_finishes_what_was_deleted() {
+fn shutdown_finishes_pending_deletions() {
     let fs = SimFs::new();
     plant(&fs, "/a", "orders-0", 7);
     let logs = open(&fs, &["/a"]);
@@ -83,7 +83,7 @@ fn a_deleted_log_does_not_come_back_beside_a_new_one_in_another_directory() {
     let logs = Arc::new(open(&fs, &["/a", "/b"]));
     let partitions = [0, 1].map(|index| partition("orders", index));
     for tp in &partitions {
-        logs.wish(tp, &logs.dirs()[0]);
+        logs.set_preferred_dir(tp, &logs.dirs()[0]);
         append(&create(&logs, tp, 7));
     }
     fs.sync_all();
@@ -97,7 +97,7 @@ fn a_deleted_log_does_not_come_back_beside_a_new_one_in_another_directory() {
             None => *first = partitions.iter().find(is_gone).cloned(),
             // The other log is being renamed, and nothing is synced yet.
             Some(tp) if !is_judged.swap(true, Ordering::Relaxed) => {
-                assert!(manager.wish(tp, &manager.dirs()[1]));
+                assert!(manager.set_preferred_dir(tp, &manager.dirs()[1]));
                 append(&create(&manager, tp, 8));
                 fs.sync_dir(Path::new("/b")).unwrap();
                 for seed in 0..20 {

@@ -24,9 +24,9 @@ fn a_disk_that_fails_takes_its_own_logs_offline_and_no_others() {
     let all: Vec<_> = (0..4).map(|number| partition("orders", number)).collect();
     let opened: Vec<_> = all.iter().map(|tp| create(&logs, tp, 7)).collect();
     opened.iter().for_each(|log| append(log).unwrap());
-    let placed = logs.take_placed();
+    let placed = logs.take_placements();
     assert_eq!(placed.len(), 4);
-    assert!(placed.iter().all(|placed| placed.topic_id == id(7)) && logs.take_placed().is_empty());
+    assert!(placed.iter().all(|placed| placed.topic_id == id(7)) && logs.take_placements().is_empty());
 
     // A full disk is not a disk failure.
     fs.fail_write(0, Errno::NOSPC);

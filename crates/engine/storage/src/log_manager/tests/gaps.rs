@@ -39,7 +39,7 @@ impl Follower {
     }
 
     fn on(fs: SimFs) -> Self {
-        fs.set_flushes_by_hand(true);
+        fs.set_flushes_manually(true);
         let logs = open(&fs, &["/a"]);
         let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
         let log = logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap();
@@ -83,7 +83,7 @@ impl Follower {
 }
 
 #[test]
-fn a_small_batch_behind_a_gap_is_not_left_to_the_journal() {
+fn small_batch_after_a_gap_is_not_journaled() {
     let follower = Follower::new();
     follower.append(5);
     follower.flush();
@@ -108,7 +108,7 @@ fn a_gap_that_comes_during_a_flush_does_not_hide_the_one_before() {
 }
 
 #[test]
-fn who_waits_is_told_when_the_checkpoint_has_room_again() {
+fn waiters_are_notified_once_the_checkpoint_can_be_written() {
     let by_the_next_look: fn(&Follower) = |follower| {
         follower.logs.write_checkpoints();
         let mut round = follower.log.dir().flusher().begin_round().expect("it was asked for");
@@ -133,7 +133,7 @@ fn who_waits_is_told_when_the_checkpoint_has_room_again() {
 }
 
 #[test]
-fn a_gap_that_was_cut_off_holds_nothing_back() {
+fn truncated_gap_does_not_delay_durability() {
     let follower = Follower::new();
     follower.append(5);
     assert_eq!(follower.log.truncate_to(Offset(1)).unwrap(), Offset(1));
@@ -143,7 +143,7 @@ fn a_gap_that_was_cut_off_holds_nothing_back() {
 }
 
 #[test]
-fn a_log_that_is_cut_in_a_gap_ends_behind_its_last_batch_and_opens_again() {
+fn truncation_into_a_gap_ends_at_the_last_batch_and_reopens() {
     for offset in 1..=5 {
         let follower = Follower::new();
         follower.append(5);
@@ -157,7 +157,7 @@ fn a_log_that_is_cut_in_a_gap_ends_behind_its_last_batch_and_opens_again() {
 }
 
 #[test]
-fn a_gap_is_not_forgotten_with_the_process() {
+fn gap_survives_a_process_crash() {
     let boot_id = Path::new("/proc/sys/kernel/random/boot_id");
     let fs = SimFs::new();
     fs.create_dir_all(boot_id.parent().unwrap()).unwrap();

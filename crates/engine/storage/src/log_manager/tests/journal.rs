@@ -180,7 +180,7 @@ fn marks(log: &super::super::ManagedLog) -> Vec<i64> {
 }
 
 #[test]
-fn what_is_durable_outlives_power_cuts_wherever_it_lies() {
+fn durable_records_survive_power_loss_in_journal_or_log() {
     let mut journals_left = 0;
     for seed in 0..60 {
         let mut world = World::new(seed);

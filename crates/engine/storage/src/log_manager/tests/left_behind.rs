@@ -38,7 +38,7 @@ fn a_new_topic_does_not_find_the_records_of_one_whose_directory_cannot_be_rename
 }
 
 #[test]
-fn a_directory_with_a_long_name_is_set_aside_by_copying_too() {
+fn directory_with_a_long_name_is_quarantined_by_copying() {
     let (fs, long) = (SimFs::new(), partition(&"x".repeat(249), 0));
     let logs = open(&fs, &["/a"]);
     append(&create(&logs, &long, 7));
@@ -47,7 +47,7 @@ fn a_directory_with_a_long_name_is_set_aside_by_copying_too() {
         let names = fs.read_dir(Path::new("/a")).unwrap();
         assert!(names.iter().all(|name| name.len() <= 255), "{names:?}");
     });
-    logs.set_aside_stray(&long).unwrap();
+    logs.quarantine_stray(&long).unwrap();
     assert_eq!(names_like(&fs, "/a", "-stray").len(), 1);
 }
 
@@ -66,7 +66,7 @@ fn a_new_topic_does_not_find_the_records_of_one_that_could_not_be_taken_away() {
 fn a_log_moves_from_and_to_directories_that_cannot_be_renamed_whatever_the_moment_of_a_crash() {
     let (fs, orders) = (SimFs::new(), partition("orders", 0));
     let logs = open(&fs, &["/a", "/b"]);
-    assert!(logs.wish(&orders, &logs.dirs()[0]));
+    assert!(logs.set_preferred_dir(&orders, &logs.dirs()[0]));
     let log = create(&logs, &orders, 7);
     append(&log);
     logs.write_checkpoints();
@@ -140,7 +140,7 @@ fn nothing_is_taken_over_before_locks_and_identities_are_certain() {
     }
     let (error, taken) = open(&fs);
     assert!(
-        matches!(error, LogManagerError::Foreign { key: "cluster.id", .. }) && taken.is_empty(),
+        matches!(error, LogManagerError::IdentityMismatch { key: "cluster.id", .. }) && taken.is_empty(),
         "{error}"
     );
 

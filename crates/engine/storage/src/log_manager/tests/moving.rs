@@ -18,9 +18,9 @@ fn orders() -> TopicPartition {
 /// Creates a log of five records in `/a`, with the first two deleted.
 fn written(fs: &SimFs) -> (LogManager, Arc<ManagedLog>) {
     let logs = open(fs, &["/a", "/b"]);
-    assert!(logs.wish(&orders(), &logs.dirs()[0]));
+    assert!(logs.set_preferred_dir(&orders(), &logs.dirs()[0]));
     let log = create(&logs, &orders(), 7);
-    assert!(!logs.wish(&orders(), &logs.dirs()[1]), "it has its place");
+    assert!(!logs.set_preferred_dir(&orders(), &logs.dirs()[1]), "it has its place");
     for sequence in 0..RECORDS {
         let batch = BatchOf { producer: Some((4, 0, sequence as i32)), ..BatchOf::default() };
         log.lock().unwrap().append_as_leader(&batch.valid(), LeaderEpoch(3), NOW).unwrap();
@@ -60,16 +60,16 @@ fn check(log: &ManagedLog) {
 }
 
 #[test]
-fn a_copy_takes_the_place_of_its_log() {
+fn future_log_replaces_the_current_log() {
     let fs = SimFs::new();
     let (logs, log) = written(&fs);
-    assert_eq!(logs.take_placed().len(), 1);
+    assert_eq!(logs.take_placements().len(), 1);
     let new = moved(&logs, &log);
     assert!(log.lock().is_err(), "the old one is closed");
     assert!(Arc::ptr_eq(new.dir(), &logs.dirs()[1]) && Arc::ptr_eq(&logs.get(&orders()).unwrap(), &new));
     assert_eq!((new.high_watermark(), logs.moving().len()), (Offset(RECORDS), 0));
     check(&new);
-    assert_eq!(logs.take_placed()[0].dir, logs.dirs()[1].id());
+    assert_eq!(logs.take_placements()[0].dir, logs.dirs()[1].id());
     assert_eq!((logs.dirs()[0].log_count(), logs.dirs()[1].log_count()), (0, 1));
     assert_eq!(logs.remove_deleted(), 1);
     assert_eq!(names_like(&fs, "/a", "orders"), Vec::<String>::new());
@@ -85,7 +85,7 @@ fn a_copy_takes_the_place_of_its_log() {
 }
 
 #[test]
-fn a_move_is_given_up_for_another_and_with_the_log() {
+fn move_is_cancelled_by_another_move_or_by_deletion() {
     let fs = SimFs::new();
     let (logs, log) = written(&fs);
     assert!(logs.begin_move(&orders(), &logs.dirs()[1]).unwrap());
@@ -104,7 +104,7 @@ fn a_move_is_given_up_for_another_and_with_the_log() {
 }
 
 #[test]
-fn a_copy_that_lacks_something_does_not_replace_its_log() {
+fn incomplete_future_log_does_not_replace_the_current_log() {
     let fs = SimFs::new();
     let (logs, log) = written(&fs);
     logs.begin_move(&orders(), &logs.dirs()[1]).unwrap();
@@ -119,7 +119,7 @@ fn a_copy_that_lacks_something_does_not_replace_its_log() {
 }
 
 #[test]
-fn a_start_goes_on_with_a_copy_and_knows_of_an_older_topic() {
+fn startup_resumes_a_move_and_detects_an_older_topic() {
     let fs = SimFs::new();
     let (logs, log) = written(&fs);
     logs.begin_move(&orders(), &logs.dirs()[1]).unwrap();
@@ -147,10 +147,10 @@ fn a_start_goes_on_with_a_copy_and_knows_of_an_older_topic() {
 }
 
 #[test]
-fn a_copy_of_a_compacted_log_is_gone_on_with_and_keeps_nothing_twice() {
+fn move_of_a_compacted_log_resumes_without_duplicates() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a", "/b"]);
-    logs.wish(&orders(), &logs.dirs()[0]);
+    logs.set_preferred_dir(&orders(), &logs.dirs()[0]);
     let log = create(&logs, &orders(), 7);
     for base_offset in [0, 5, 9] {
         let batch = BatchOf { base_offset, ..BatchOf::default() }.bytes();
@@ -195,7 +195,7 @@ fn a_crash_at_any_point_leaves_one_whole_log() {
 }
 
 #[test]
-fn names_of_copies() {
+fn future_directory_names() {
     let unique = "0123456789abcdef0123456789abcdef";
     assert_eq!(parse_future_name(&format!("a.b-7.{unique}-future")), Some(partition("a.b", 7)));
     for name in [format!("a-7.{unique}-delete"), format!("a-7.{}-future", &unique[1..]), "a-7-future".into()]

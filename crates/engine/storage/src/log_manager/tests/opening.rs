@@ -27,7 +27,7 @@ fn not_closed(fs: &SimFs) -> Vec<TopicPartition> {
 }
 
 #[test]
-fn who_asks_for_a_log_waits_for_that_one_alone() {
+fn opening_a_log_does_not_wait_for_other_logs() {
     let fs = SimFs::new();
     let partitions = not_closed(&fs);
     let fs = fs.crash(1);
@@ -79,7 +79,7 @@ fn all_logs_are_recovered_and_then_the_next_start_need_not_check_them() {
 }
 
 #[test]
-fn whoever_knows_of_a_log_may_wait_for_it_while_all_are_recovered() {
+fn metadata_lookup_may_wait_for_a_log_during_recovery() {
     let fs = SimFs::new();
     not_closed(&fs);
     let fs = fs.crash(1);
@@ -92,7 +92,7 @@ fn whoever_knows_of_a_log_may_wait_for_it_while_all_are_recovered() {
 }
 
 #[test]
-fn a_log_that_is_made_and_deleted_by_many_is_there_once() {
+fn concurrent_create_and_delete_leave_one_log() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a", "/b"]);
     thread::scope(|scope| {

@@ -177,7 +177,7 @@ fn a_short_log_opens_unless_the_cluster_counts_on_it() {
         let end = 8 + (len / size) as i64;
         let logs = open(&cut(), &["/a"]);
         assert!(matches!(open_log(&logs, Redundancy::InSync), Err(LogManagerError::Unreadable { .. })));
-        assert_eq!(logs.take_placed()[0].dir, Uuid::LOST_DIR);
+        assert_eq!(logs.take_placements()[0].dir, Uuid::LOST_DIR);
         logs.set_redundancy(&partition("t", 0), Redundancy::OutOfSync);
         let later = logs.get_or_create(&partition("t", 0), id(7), config(), Millis(NOW.0 + 60_000)).unwrap();
         assert_eq!((offsets(&later).len() as i64, missing(&logs)), (end, vec![]));
@@ -209,7 +209,7 @@ fn a_corrupt_log_is_cut_only_if_it_can_be_refetched() {
 #[test]
 fn a_stray_log_keeps_its_batches_from_the_flush_journal() {
     let fs = SimFs::new();
-    fs.set_flushes_by_hand(true);
+    fs.set_flushes_manually(true);
     let logs = open(&fs, &["/a"]);
     let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
     let log = logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap();
@@ -222,7 +222,7 @@ fn a_stray_log_keeps_its_batches_from_the_flush_journal() {
         round.end();
     }
     let fs = fs.crash(1);
-    open(&fs, &["/a"]).set_aside_stray(&partition("t", 0)).unwrap();
+    open(&fs, &["/a"]).quarantine_stray(&partition("t", 0)).unwrap();
     let kept = Path::new("/a").join(&names_like(&fs, "/a", "-stray")[0]).join("journaled.log.stray");
     assert_eq!(fs.file_len(&kept).unwrap(), batches[1].len() as u64);
 }

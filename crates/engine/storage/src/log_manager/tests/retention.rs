@@ -47,16 +47,16 @@ fn starts(logs: &LogManager, count: i32) -> Vec<i64> {
 }
 
 #[test]
-fn a_log_that_is_not_open_is_looked_at_once_and_opened_when_it_is_due() {
+fn closed_log_is_scanned_once_and_opened_when_due() {
     let fs = SimFs::new();
     let logs = closed(&fs, 3, &[1_000, 2_000, 3_000]);
     let first = pass(&logs, 500, 1_500);
-    assert_eq!((first.looked_at, first.opened, first.expired.segments()), (3, 0, 0));
+    assert_eq!((first.scanned, first.opened, first.expired.segments()), (3, 0, 0));
     let counts = fs.counts();
     assert_eq!(pass(&logs, 500, 1_500), RetentionPass::default());
     assert_eq!(fs.counts(), counts, "nothing is read again");
     let due = pass(&logs, 500, 1_501);
-    assert_eq!((due.looked_at, due.opened, due.expired.by_time), (0, 3, 3));
+    assert_eq!((due.scanned, due.opened, due.expired.by_time), (0, 3, 3));
     assert_eq!(starts(&logs, 3), [1, 1, 1]);
     assert_eq!(pass(&logs, 500, 9_000).expired.by_time, 6);
     assert_eq!(starts(&logs, 3), [3, 3, 3]);
@@ -77,14 +77,14 @@ fn sizes_and_policies_count_for_logs_that_are_not_open() {
 }
 
 #[test]
-fn a_pass_looks_at_so_many_logs_and_opens_so_many() {
+fn pass_limits_the_logs_scanned_and_opened() {
     let fs = SimFs::new();
     for number in 0..2_500 {
         plant(&fs, "/a", &format!("orders-{number}"), 7);
     }
     let logs = open(&fs, &["/a"]);
     let looks: Vec<_> = (0..4).map(|_| pass(&logs, 0, 1_500)).collect();
-    let counted: Vec<_> = looks.iter().map(|pass| (pass.looked_at, pass.is_cut_short)).collect();
+    let counted: Vec<_> = looks.iter().map(|pass| (pass.scanned, pass.is_cut_short)).collect();
     assert_eq!(counted, [(1_000, true), (1_000, true), (500, false), (0, false)]);
     assert!(looks.iter().all(|pass| pass.opened == 0), "there is nothing in them");
     let fs = SimFs::new();
@@ -103,7 +103,7 @@ fn unknown_logs_and_those_of_other_topics_stay() {
 }
 
 #[test]
-fn files_go_after_their_delay_and_what_a_stop_leaves_goes_at_the_next_look() {
+fn deleted_files_are_removed_after_their_delay_or_after_a_restart() {
     let fs = SimFs::new();
     let logs = closed(&fs, 1, &[1_000, 2_000, 3_000]);
     let deleted = |fs: &SimFs| names_like(fs, "/a/orders-0", ".deleted").len();
@@ -171,7 +171,7 @@ fn records_are_flushed_when_they_have_waited_as_long_as_allowed() {
 }
 
 #[test]
-fn an_old_segment_goes_though_records_and_coordinators_have_used_up_their_room() {
+fn retention_works_after_records_and_coordinators_exhaust_their_reserve() {
     let fs = SimFs::new();
     fs.set_reserve(16 << 10);
     let logs = open(&fs, &["/a"]);

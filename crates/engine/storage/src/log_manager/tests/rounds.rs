@@ -26,7 +26,7 @@ impl Busy {
     }
 
     fn on(fs: SimFs) -> Self {
-        fs.set_flushes_by_hand(true);
+        fs.set_flushes_manually(true);
         let logs = open(&fs, &["/a"]);
         let config = LogConfig { flush_messages: 1, index_interval_bytes: 1, ..LogConfig::default() };
         let log = logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap();
@@ -91,7 +91,7 @@ fn a_round_that_finds_all_durable_syncs_nothing() {
 }
 
 #[test]
-fn nobody_waits_for_indexes_that_grew() {
+fn flush_does_not_wait_for_grown_indexes() {
     let busy = Busy::new();
     for _ in 0..2 {
         busy.log.store_offsets().unwrap();
@@ -106,7 +106,7 @@ fn nobody_waits_for_indexes_that_grew() {
 }
 
 #[test]
-fn the_journal_of_one_log_stays_small_and_has_all_while_its_files_take_turns() {
+fn journal_of_one_log_stays_small_and_complete_across_rotations() {
     let busy = Busy::new();
     for _ in 0..40 {
         busy.append(10);
@@ -157,7 +157,7 @@ fn large_batches_are_written_once() {
 }
 
 #[test]
-fn a_log_ends_in_zeros_while_it_is_busy_and_no_longer() {
+fn log_is_padded_only_while_busy() {
     let ends: [fn(&Busy); 3] = [
         |busy| (0..2).for_each(|_| busy.logs.write_checkpoints()),
         |busy| busy.logs.close(1),
@@ -178,7 +178,7 @@ fn a_log_ends_in_zeros_while_it_is_busy_and_no_longer() {
 }
 
 #[test]
-fn a_slow_log_has_no_zeros_though_it_is_never_idle_and_a_busy_one_that_gets_slow_loses_them() {
+fn slow_log_is_not_padded_and_loses_earlier_padding() {
     let busy = Busy::new();
     let mut seconds = 10..;
     let mut trickle = || busy.append_at(100, Millis(seconds.next().unwrap() * 1_000));
@@ -197,7 +197,7 @@ fn a_slow_log_has_no_zeros_though_it_is_never_idle_and_a_busy_one_that_gets_slow
 
 /// Apache Kafka's `FileLogInputStream.nextBatch` throws if a length is smaller than the smallest record.
 #[test]
-fn kafka_takes_what_follows_the_last_batch_for_one_that_is_being_written() {
+fn padding_looks_like_a_partial_batch_to_kafka() {
     let busy = Busy::new();
     let mut ends_seen = 0;
     // The last appends come slowly and land in the padding of the earlier ones.
@@ -218,7 +218,7 @@ fn kafka_takes_what_follows_the_last_batch_for_one_that_is_being_written() {
 }
 
 #[test]
-fn space_is_made_ready_for_small_flushes_only_while_the_journal_cannot_take_them() {
+fn small_flushes_preallocate_only_when_the_journal_is_unavailable() {
     let busy = Busy::new();
     for _ in 0..20 {
         // A new leader epoch is a change that the journal cannot take.
@@ -240,7 +240,7 @@ fn space_is_made_ready_for_small_flushes_only_while_the_journal_cannot_take_them
 }
 
 #[test]
-fn records_get_the_room_that_is_too_little_to_be_allocated_ahead() {
+fn appends_use_space_that_is_too_small_to_preallocate() {
     let busy = Busy::new();
     busy.append(5_000);
     busy.fs.set_capacity(Some(busy.fs.used_bytes() + 2_000));
@@ -252,7 +252,7 @@ fn records_get_the_room_that_is_too_little_to_be_allocated_ahead() {
 }
 
 #[test]
-fn a_journal_that_cannot_be_written_is_done_without_unless_the_disk_is_broken() {
+fn unwritable_journal_is_bypassed_unless_the_disk_failed() {
     for (errno, is_broken) in [(Errno::NOSPC, false), (Errno::IO, true)] {
         let busy = Busy::new();
         busy.append(10);

@@ -7,9 +7,9 @@ use crate::log::tests::batches::BatchOf;
 
 /// Compaction relies on these snapshots: it removes markers that a replay from an older snapshot would need.
 #[test]
-fn segments_behind_the_recovery_point_get_their_snapshots_again() {
+fn snapshots_past_the_recovery_point_are_rebuilt() {
     let open_log = |fs: &SimFs| {
-        fs.set_flushes_by_hand(true);
+        fs.set_flushes_manually(true);
         let (logs, config) = (open(fs, &["/a"]), LogConfig { segment_bytes: 200, ..LogConfig::default() });
         (logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap(), logs)
     };

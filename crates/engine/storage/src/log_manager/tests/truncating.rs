@@ -20,7 +20,7 @@ fn append_and_flush(log: &Arc<ManagedLog>) {
 #[test]
 fn no_checkpoint_counts_records_as_durable_that_were_cut_meanwhile() {
     let fs = SimFs::new();
-    fs.set_flushes_by_hand(true);
+    fs.set_flushes_manually(true);
     let (logs, tp) = (open(&fs, &["/a"]), partition("orders", 0));
     let log = create(&logs, &tp, 7);
     let path = Path::new("/a").join(RECOVERY_POINT_CHECKPOINT);
@@ -43,9 +43,9 @@ fn no_checkpoint_counts_records_as_durable_that_were_cut_meanwhile() {
 }
 
 #[test]
-fn a_log_that_was_cut_and_is_as_long_again_is_news_to_the_checkpoints() {
+fn log_regrown_to_the_same_offset_is_checkpointed_again() {
     let fs = SimFs::new();
-    fs.set_flushes_by_hand(true);
+    fs.set_flushes_manually(true);
     let (logs, tp) = (open(&fs, &["/a"]), partition("orders", 0));
     let log = create(&logs, &tp, 7);
     let recovery_point = || {

@@ -7,10 +7,10 @@ use crate::log_manager::{LogManager, LogManagerError};
 use crate::sim_fs::SimFs;
 
 /// Searches for the logs of restored topics and returns the IDs of their directories.
-fn look(logs: &LogManager) -> Vec<Uuid> {
+fn retention_scan(logs: &LogManager) -> Vec<Uuid> {
     let known = |_: &TopicPartition| Some((id(7), LogConfig::default()));
     logs.retry_unreadable(&known, Millis(NOW.0 + 1));
-    logs.take_placed().iter().map(|placed| placed.dir).collect()
+    logs.take_placements().iter().map(|placed| placed.dir).collect()
 }
 
 /// Writes three records, deletes the first, and then deletes the log.
@@ -23,7 +23,7 @@ fn deleted(fs: &SimFs, tp: &TopicPartition) -> LogManager {
     }
     log.set_high_watermark(Offset(3));
     log.lock().unwrap().delete_records_before(Offset(1)).unwrap();
-    drop(logs.take_placed());
+    drop(logs.take_placements());
     logs.keep_deleted(id(7));
     assert!(logs.delete_later(tp));
     logs.finish_deletions();
@@ -32,7 +32,7 @@ fn deleted(fs: &SimFs, tp: &TopicPartition) -> LogManager {
 }
 
 #[test]
-fn a_deleted_log_comes_back_with_its_records_and_its_start() {
+fn restored_log_keeps_its_records_and_start_offset() {
     for is_restarted in [false, true] {
         for tp in [partition("orders", 0), partition(&"t".repeat(249), 12)] {
             let fs = SimFs::new();
@@ -41,11 +41,11 @@ fn a_deleted_log_comes_back_with_its_records_and_its_start() {
                 drop(logs);
                 logs = open(&fs.crash_of_process(), &["/a", "/b"]);
             }
-            logs.comes_back(std::slice::from_ref(&tp), id(7));
+            logs.schedule_restore(std::slice::from_ref(&tp), id(7));
             assert_eq!(logs.remove_deleted(), 0, "its files are needed");
             let early = logs.get_or_create(&tp, id(7), LogConfig::default(), NOW);
             assert!(matches!(early, Err(LogManagerError::Unreadable { .. })), "nothing new in its place");
-            assert_eq!(look(&logs), [logs.dirs()[0].id()]);
+            assert_eq!(retention_scan(&logs), [logs.dirs()[0].id()]);
             let log = create(&logs, &tp, 7);
             let log = log.lock().unwrap();
             assert_eq!((log.log_start_offset(), log.log_end_offset()), (Offset(1), Offset(3)));
@@ -55,34 +55,34 @@ fn a_deleted_log_comes_back_with_its_records_and_its_start() {
 }
 
 #[test]
-fn a_log_whose_files_are_gone_is_nowhere_until_it_may_begin_anew() {
+fn log_without_files_is_offline_until_allowed_to_restart_empty() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
     logs.release_deleted(id(7));
     assert_eq!(logs.remove_deleted(), 1);
     assert!(names_like(&fs, "/a", "orders").is_empty());
-    logs.comes_back(std::slice::from_ref(&tp), id(7));
-    assert_eq!(look(&logs), [Uuid::LOST_DIR]);
-    assert_eq!(look(&logs), []);
+    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    assert_eq!(retention_scan(&logs), [Uuid::LOST_DIR]);
+    assert_eq!(retention_scan(&logs), []);
     assert!(logs.get_or_create(&tp, id(7), LogConfig::default(), NOW).is_err());
-    logs.begins_anew(&tp);
+    logs.allow_empty_restart(&tp);
     assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(0));
 }
 
 #[test]
-fn a_partition_that_nobody_had_written_to_comes_back_empty() {
+fn never_written_partition_is_restored_empty() {
     let (fs, tp, idle) = (SimFs::new(), partition("orders", 0), partition("orders", 1));
     let logs = deleted(&fs, &tp);
     let only_read = partition("orders", 2);
     create(&logs, &only_read, 7);
-    drop(logs.take_placed());
+    drop(logs.take_placements());
     assert!(logs.delete_later(&only_read));
-    logs.never_begun(id(7), vec![idle.clone()]);
+    logs.never_created(id(7), vec![idle.clone()]);
     logs.finish_deletions();
     let restarted = open(&fs.crash_of_process(), &["/a", "/b"]);
     for logs in [logs, restarted] {
-        logs.comes_back(&[tp.clone(), idle.clone(), only_read.clone()], id(7));
-        assert!(!look(&logs).contains(&Uuid::LOST_DIR));
+        logs.schedule_restore(&[tp.clone(), idle.clone(), only_read.clone()], id(7));
+        assert!(!retention_scan(&logs).contains(&Uuid::LOST_DIR));
         for (tp, end) in [(&tp, 3), (&idle, 0), (&only_read, 0)] {
             assert_eq!(create(&logs, tp, 7).lock().unwrap().log_end_offset(), Offset(end));
         }
@@ -92,7 +92,7 @@ fn a_partition_that_nobody_had_written_to_comes_back_empty() {
         log.lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();
         assert!(logs.delete_later(&idle));
         logs.remove_deleted();
-        logs.comes_back(std::slice::from_ref(&idle), id(7));
-        assert_eq!(look(&logs), [Uuid::LOST_DIR]);
+        logs.schedule_restore(std::slice::from_ref(&idle), id(7));
+        assert_eq!(retention_scan(&logs), [Uuid::LOST_DIR]);
     }
 }

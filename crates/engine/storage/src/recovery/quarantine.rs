@@ -27,10 +27,14 @@ const MAGIC: (usize, u8) = (16, 2);
 
 /// Removes a segment from the log and keeps its records under another name. Indexes, files without an intact
 /// batch, and segments of a future log are not kept.
-pub(super) fn set_aside(location: &LogLocation, segment: &Segment, reason: &str) -> Result<(), StorageError> {
+pub(super) fn quarantine(
+    location: &LogLocation,
+    segment: &Segment,
+    reason: &str,
+) -> Result<(), StorageError> {
     let path = segment.path();
     let file = segment.file()?;
-    if location.is_of_copy {
+    if location.is_future {
         tracing::info!(path = %path.display(), bytes = segment.size, reason, "removing an unusable segment from a future log");
     } else if has_batch(&*file, &path, (0, segment.size), segment.base_offset)? {
         let kept_as = free_name(location, segment.base_offset);
@@ -44,7 +48,7 @@ pub(super) fn set_aside(location: &LogLocation, segment: &Segment, reason: &str)
 }
 
 /// Durably copies the part of a file that is about to be truncated.
-pub(super) fn set_tail_aside(
+pub(super) fn quarantine_tail(
     location: &LogLocation,
     (file, path): (&dyn File, &Path),
     (from, to): (u64, u64),

@@ -8,9 +8,9 @@ use super::Partition;
 
 /// The queue. A partition appears in it at most once until it is taken.
 #[derive(Debug, Default)]
-pub struct Leftovers(Mutex<Vec<Weak<Partition>>>);
+pub struct UnflushedPartitions(Mutex<Vec<Weak<Partition>>>);
 
-impl Leftovers {
+impl UnflushedPartitions {
     pub(super) fn add(&self, partition: &Weak<Partition>) {
         self.0.lock().push(Weak::clone(partition));
     }
@@ -34,9 +34,9 @@ mod tests {
     use crate::testing::{NOW, TOPIC_ID, host, log_manager};
 
     #[test]
-    fn a_partition_is_left_over_once_until_its_flush_is_asked_for() {
+    fn partition_is_queued_once_until_its_flush_is_requested() {
         let fs = SimFs::new();
-        fs.set_flushes_by_hand(true);
+        fs.set_flushes_manually(true);
         let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
         let host = host(log_manager(&fs), &config);
         let image = PartitionImage {
@@ -51,17 +51,17 @@ mod tests {
         batch.push(NOW.0, None, Some(b"x"), &[]);
         let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
         let append = |is_awaited| partition.append_as_leader(&batch, is_awaited, NOW).unwrap();
-        let left_over = || host.leftovers.take().len();
+        let left_over = || host.unflushed_partitions.take().len();
 
         append(true);
         assert_eq!(left_over(), 0, "the flush was asked for");
         append(false);
         append(false);
-        let waiting = host.leftovers.take();
+        let waiting = host.unflushed_partitions.take();
         assert_eq!(waiting.len(), 1);
         append(false);
         assert_eq!(left_over(), 0, "whoever has it flushes this too");
-        waiting.iter().for_each(|partition| partition.flush_leftovers());
+        waiting.iter().for_each(|partition| partition.flush_unrequested());
         assert_eq!(left_over(), 0);
         append(false);
         assert_eq!(left_over(), 1);

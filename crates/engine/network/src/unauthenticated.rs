@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 /// All unauthenticated connections of a node.
 #[derive(Debug)]
-pub struct Newcomers {
+pub struct UnauthenticatedConnections {
     max: usize,
     waiting: Mutex<Waiting>,
 }
@@ -26,26 +26,26 @@ struct Waiting {
 
 /// Held until the client authenticates or disconnects.
 #[derive(Debug)]
-pub struct Newcomer {
-    all: Arc<Newcomers>,
+pub struct UnauthenticatedGuard {
+    all: Arc<UnauthenticatedConnections>,
     number: u64,
     settled: CancellationToken,
 }
 
 /// Bounds the lifetime of an unauthenticated connection.
 #[derive(Debug)]
-pub struct Welcome {
+pub struct AuthenticationDeadline {
     leave: CancellationToken,
     settled: CancellationToken,
 }
 
-impl Newcomers {
+impl UnauthenticatedConnections {
     #[must_use]
     pub fn new(max: usize) -> Arc<Self> {
         Arc::new(Self { max, waiting: Mutex::default() })
     }
 
-    pub fn admit(self: &Arc<Self>) -> (Newcomer, Welcome) {
+    pub fn admit(self: &Arc<Self>) -> (UnauthenticatedGuard, AuthenticationDeadline) {
         let (leave, settled) = (CancellationToken::new(), CancellationToken::new());
         let mut waiting = self.waiting.lock();
         if waiting.leave.len() >= self.max
@@ -56,15 +56,15 @@ impl Newcomers {
         let number = waiting.next;
         waiting.next += 1;
         waiting.leave.insert(number, leave.clone());
-        let newcomer = Newcomer { all: Arc::clone(self), number, settled: settled.clone() };
-        (newcomer, Welcome { leave, settled })
+        let newcomer = UnauthenticatedGuard { all: Arc::clone(self), number, settled: settled.clone() };
+        (newcomer, AuthenticationDeadline { leave, settled })
     }
 }
 
-impl Welcome {
+impl AuthenticationDeadline {
     /// Resolves when the connection must close because it is still unauthenticated: after `max`, or to make
     /// room.
-    pub async fn outstayed(self, max: Duration) {
+    pub async fn expired(self, max: Duration) {
         tokio::select! {
             () = self.settled.cancelled() => std::future::pending().await,
             () = self.leave.cancelled() => {}
@@ -73,7 +73,7 @@ impl Welcome {
     }
 }
 
-impl Drop for Newcomer {
+impl Drop for UnauthenticatedGuard {
     fn drop(&mut self) {
         self.settled.cancel();
         self.all.waiting.lock().leave.remove(&self.number);
@@ -89,24 +89,24 @@ mod tests {
     const MAX: Duration = Duration::from_secs(30);
 
     #[tokio::test(start_paused = true)]
-    async fn the_longest_wait_ends_when_there_are_too_many() {
-        let newcomers = Newcomers::new(2);
+    async fn oldest_connection_is_closed_at_the_limit() {
+        let unauthenticated = UnauthenticatedConnections::new(2);
         let [(first, of_first), (_second, of_second), (_third, of_third)] =
-            [(); 3].map(|()| newcomers.admit());
-        assert!(of_first.outstayed(MAX).now_or_never().is_some());
-        let mut of_second = Box::pin(of_second.outstayed(MAX));
+            [(); 3].map(|()| unauthenticated.admit());
+        assert!(of_first.expired(MAX).now_or_never().is_some());
+        let mut of_second = Box::pin(of_second.expired(MAX));
         assert!(of_second.as_mut().now_or_never().is_none());
         drop(first);
         of_second.await;
-        of_third.outstayed(MAX).await;
+        of_third.expired(MAX).await;
     }
 
     #[tokio::test(start_paused = true)]
-    async fn whoever_is_known_stays() {
-        let newcomers = Newcomers::new(1);
-        let (newcomer, welcome) = newcomers.admit();
+    async fn authenticated_connection_does_not_expire() {
+        let unauthenticated = UnauthenticatedConnections::new(1);
+        let (newcomer, welcome) = unauthenticated.admit();
         drop(newcomer);
-        let (_other, _) = newcomers.admit();
-        assert!(tokio::time::timeout(2 * MAX, welcome.outstayed(MAX)).await.is_err());
+        let (_other, _) = unauthenticated.admit();
+        assert!(tokio::time::timeout(2 * MAX, welcome.expired(MAX)).await.is_err());
     }
 }
