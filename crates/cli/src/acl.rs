@@ -88,8 +88,8 @@ fn resource(text: &str) -> Result<(ResourceType, String), String> {
 pub(super) fn run(verb: AclVerb) -> ExitCode {
     let AclVerb::Check(args) = verb else { return super::command("acl") };
     match check(&args) {
-        Ok((is_allowed, said)) => {
-            answer(&said);
+        Ok((is_allowed, report_text)) => {
+            answer(&report_text);
             if is_allowed { ExitCode::SUCCESS } else { ExitCode::from(EXIT_FAILED) }
         }
         Err(error) => {
@@ -100,7 +100,7 @@ pub(super) fn run(verb: AclVerb) -> ExitCode {
 }
 
 fn check(args: &CheckArgs) -> Result<(bool, String), String> {
-    let response = ask(args)?;
+    let response = fetch_acls(args)?;
     if response.error_code != 0 {
         let code = ErrorCode::from_code(response.error_code);
         return Err(format!("{code}: {}", response.error_message.unwrap_or_default()));
@@ -121,8 +121,8 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
         resource_name: &args.resource.1,
     };
     let decision = authorizer.authorize(&acls, &question);
-    let mut said = format!("{}: ", if decision.is_allowed { "allowed" } else { "denied" });
-    said.push_str(&match &decision.rule {
+    let mut report_text = format!("{}: ", if decision.is_allowed { "allowed" } else { "denied" });
+    report_text.push_str(&match &decision.rule {
         Rule::SuperUser => "the principal is in super.users".to_owned(),
         Rule::Acl(acl) => format!("by {acl}"),
         Rule::NoneMatches => "the resource has ACLs, and none allows this".to_owned(),
@@ -131,19 +131,19 @@ fn check(args: &CheckArgs) -> Result<(bool, String), String> {
             authorizer.allows_everyone_without_acl()
         ),
     });
-    said.push('\n');
+    report_text.push('\n');
     if settings.is_none() {
-        said.push_str("The broker does not reveal whether the principal is in super.users.\n");
+        report_text.push_str("The broker does not reveal whether the principal is in super.users.\n");
     }
     if !decision.is_allowed {
         let remedy = question.remedy(&decision.rule);
-        said.push_str(&format!("kafka-acls.sh --bootstrap-server {} {remedy}\n", args.bootstrap));
+        report_text.push_str(&format!("kafka-acls.sh --bootstrap-server {} {remedy}\n", args.bootstrap));
     }
-    Ok((decision.is_allowed, said))
+    Ok((decision.is_allowed, report_text))
 }
 
 /// Fetches all ACLs and the other settings that affect authorization.
-fn ask(args: &CheckArgs) -> Result<DescribeAclsResponse, String> {
+fn fetch_acls(args: &CheckArgs) -> Result<DescribeAclsResponse, String> {
     let (host, port) =
         split_address(&args.bootstrap).ok_or_else(|| "invalid address: expected HOST:PORT".to_owned())?;
     let mut request = DescribeAclsRequest::all();
@@ -159,15 +159,15 @@ fn ask(args: &CheckArgs) -> Result<DescribeAclsResponse, String> {
 
 /// Converts a resource's ACLs, skipping any with a type that this version does not know.
 fn acls_of(resource: &DescribeAclsResource) -> Vec<Acl> {
-    let acl = |told: &protocol::messages::describe_acls::AclDescription| {
+    let acl = |description: &protocol::messages::describe_acls::AclDescription| {
         Some(Acl {
             resource_type: ResourceType::from_code(resource.resource_type)?,
             resource_name: (&*resource.resource_name).into(),
             pattern_type: PatternType::from_code(resource.pattern_type)?,
-            principal: told.principal.parse().ok()?,
-            host: HostPattern::new(&told.host),
-            operation: Operation::from_code(told.operation)?,
-            permission: Permission::from_code(told.permission_type)?,
+            principal: description.principal.parse().ok()?,
+            host: HostPattern::new(&description.host),
+            operation: Operation::from_code(description.operation)?,
+            permission: Permission::from_code(description.permission_type)?,
         })
     };
     resource.acls.iter().filter_map(acl).collect()

@@ -25,14 +25,14 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use super::EXIT_FAILED;
-use child::{NodeProcess, Way};
+use child::{NodeProcess, Termination};
 use logging::output::{self, complain};
 use plan::{Node, Plan};
 
 /// Interval between checks for exited children.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Timeout for the graceful shutdown of all nodes.
-const STOP_MAX: Duration = Duration::from_secs(60);
+const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Args, Debug)]
 pub(super) struct DevArgs {
@@ -79,7 +79,7 @@ pub(super) fn run(args: &DevArgs) -> ExitCode {
         listen_to_commands(&events);
     }
     let mut cluster = Cluster::start(plan, events);
-    let failed = cluster.look_after(&received);
+    let failed = cluster.supervise(&received);
     cluster.stop(&received);
     if failed { ExitCode::from(EXIT_FAILED) } else { ExitCode::SUCCESS }
 }
@@ -141,20 +141,20 @@ impl Cluster {
             return;
         };
         if let Err(error) = process.start(index, &self.plan.arguments(node), &self.events) {
-            tell(node, &format!("failed to start: {error}"));
+            print_node_line(node, &format!("failed to start: {error}"));
         }
     }
 
     /// Supervises the nodes until it is time to stop. Returns true on failure.
-    fn look_after(&mut self, received: &Receiver<Event>) -> bool {
+    fn supervise(&mut self, received: &Receiver<Event>) -> bool {
         loop {
-            match received.recv_timeout(LOOK_INTERVAL) {
+            match received.recv_timeout(POLL_INTERVAL) {
                 Ok(Event::Signal) | Err(RecvTimeoutError::Disconnected) => return false,
-                Ok(Event::Command(command)) => self.obey(command.trim()),
-                Ok(event) => self.note(event),
+                Ok(Event::Command(command)) => self.run_command(command.trim()),
+                Ok(event) => self.handle_event(event),
                 Err(RecvTimeoutError::Timeout) => {}
             }
-            let ended = self.look_for_ended();
+            let ended = self.reap_exited();
             if ended && !self.is_announced {
                 return true;
             }
@@ -164,11 +164,11 @@ impl Cluster {
         }
     }
 
-    fn note(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
             Event::Line(index, line) => {
                 if let Some(node) = self.plan.nodes.get(index) {
-                    tell(node, &line);
+                    print_node_line(node, &line);
                 }
             }
             Event::Ready(index) => {
@@ -176,7 +176,7 @@ impl Cluster {
                     process.is_ready = true;
                 }
                 if self.is_announced {
-                    self.plan.nodes.get(index).into_iter().for_each(|node| tell(node, "ready"));
+                    self.plan.nodes.get(index).into_iter().for_each(|node| print_node_line(node, "ready"));
                 } else if self.nodes.iter().all(|node| node.is_ready) {
                     self.is_announced = true;
                     self.announce();
@@ -187,51 +187,51 @@ impl Cluster {
     }
 
     /// Returns whether a node has exited since the last check.
-    fn look_for_ended(&mut self) -> bool {
+    fn reap_exited(&mut self) -> bool {
         let mut any = false;
         for (node, process) in self.plan.nodes.iter().zip(&mut self.nodes) {
             if let Some(how) = process.ended() {
                 any = true;
-                tell(node, &format!("exited ({how}); type `start {}` to restart it", node.id));
+                print_node_line(node, &format!("exited ({how}); type `start {}` to restart it", node.id));
             }
         }
         any
     }
 
-    fn obey(&mut self, command: &str) {
+    fn run_command(&mut self, command: &str) {
         let mut words = command.split_whitespace();
         let (verb, node) = (words.next(), words.next().and_then(|word| word.parse::<usize>().ok()));
         let index = node.and_then(|id| id.checked_sub(1)).filter(|index| *index < self.nodes.len());
         match (verb, index) {
             (Some("start"), Some(index)) => self.start_node(index),
-            (Some("stop"), Some(index)) => self.end_node(index, Way::Stop),
-            (Some("kill"), Some(index)) => self.end_node(index, Way::Kill),
+            (Some("stop"), Some(index)) => self.terminate_node(index, Termination::Stop),
+            (Some("kill"), Some(index)) => self.terminate_node(index, Termination::Kill),
             (None, _) => {}
             _ => complain("start N, stop N, kill N; Ctrl-C stops all"),
         }
     }
 
-    fn end_node(&mut self, index: usize, way: Way) {
-        self.nodes.get_mut(index).into_iter().for_each(|process| process.end(way));
+    fn terminate_node(&mut self, index: usize, termination: Termination) {
+        self.nodes.get_mut(index).into_iter().for_each(|process| process.end(termination));
     }
 
     /// Stops all nodes and waits for them.
     fn stop(&mut self, received: &Receiver<Event>) {
-        let deadline = Instant::now() + STOP_MAX;
-        self.nodes.iter_mut().for_each(|process| process.end(Way::Stop));
+        let deadline = Instant::now() + STOP_TIMEOUT;
+        self.nodes.iter_mut().for_each(|process| process.end(Termination::Stop));
         while self.nodes.iter().any(NodeProcess::is_running) {
-            match received.recv_timeout(LOOK_INTERVAL) {
-                Ok(Event::Signal) => self.nodes.iter_mut().for_each(|process| process.end(Way::Kill)),
-                Ok(event) => self.note(event),
+            match received.recv_timeout(POLL_INTERVAL) {
+                Ok(Event::Signal) => self.nodes.iter_mut().for_each(|process| process.end(Termination::Kill)),
+                Ok(event) => self.handle_event(event),
                 Err(_) => {}
             }
             if Instant::now() >= deadline {
-                self.nodes.iter_mut().for_each(|process| process.end(Way::Kill));
+                self.nodes.iter_mut().for_each(|process| process.end(Termination::Kill));
             }
             self.nodes.iter_mut().for_each(|process| drop(process.ended()));
         }
         // Print their remaining output.
-        received.try_iter().for_each(|event| self.note(event));
+        received.try_iter().for_each(|event| self.handle_event(event));
     }
 
     fn announce(&self) {
@@ -291,7 +291,7 @@ impl Cluster {
 }
 
 /// Prints a node's line, prefixed with its ID in the node's colour.
-fn tell(node: &Node, line: &str) {
+fn print_node_line(node: &Node, line: &str) {
     let line = if std::io::stderr().is_terminal() {
         format!("\x1b[{}m[{}]\x1b[0m {line}\n", 31 + node.id % 6, node.id)
     } else {

@@ -17,13 +17,13 @@ use config::{BROKER, CONTROLLER, Config, Sources, keys};
 use logging::output::complain;
 
 use super::storage::format::format;
-use super::storage::wish::Wish;
+use super::storage::format_options::FormatOptions;
 use super::{EXIT_FAILED, EXIT_USAGE, report, serve};
 
 /// The default cluster ID of Apache Kafka's image.
-const CLUSTER_ID_OF_THE_IMAGE: &str = "5L6g3nShT-eMCtK--X86sw";
+const IMAGE_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// The variable with the initial users, one per line in the syntax of `ottla storage format --add-scram`.
-const FIRST_USERS: &str = "OTTLA_ADD_SCRAM";
+const INITIAL_USERS: &str = "OTTLA_ADD_SCRAM";
 /// Configuration file paths of the Apache Kafka and Bitnami images. The first that exists is used.
 const MOUNTED_FILES: [&str; 3] = [
     "/mnt/shared/config/server.properties",
@@ -32,10 +32,10 @@ const MOUNTED_FILES: [&str; 3] = [
 ];
 const DATA_DIR: &str = "/var/lib/kafka/data";
 /// The default data directory of Apache Kafka's image, where Compose files mount a volume.
-const DATA_DIR_OF_APACHE: &str = "/tmp/kraft-combined-logs";
+const APACHE_DATA_DIR: &str = "/tmp/kraft-combined-logs";
 /// The data directory of Bitnami's image. It always exists in our image, so that a volume initialized from it
 /// is owned by the image's user.
-const DATA_DIR_OF_BITNAMI: &str = "/bitnami/kafka/data";
+const BITNAMI_DATA_DIR: &str = "/bitnami/kafka/data";
 
 /// Returns whether the program was invoked under the name of the image's script.
 pub(super) fn is_called_as_script(program: &Path) -> bool {
@@ -70,7 +70,7 @@ pub(super) fn run(arguments: &[String]) -> ExitCode {
         logging::set_log_level("root", Some(&level.to_uppercase()));
     }
     let cluster_id = get("CLUSTER_ID").or(get("KAFKA_CLUSTER_ID")).or(get("KAFKA_KRAFT_CLUSTER_ID"));
-    if let Err(error) = give_identity(&config, cluster_id, get(FIRST_USERS).unwrap_or_default()) {
+    if let Err(error) = format_directories(&config, cluster_id, get(INITIAL_USERS).unwrap_or_default()) {
         complain(&format!("error: {error}"));
         return ExitCode::from(EXIT_FAILED);
     }
@@ -81,8 +81,8 @@ pub(super) fn run(arguments: &[String]) -> ExitCode {
 /// `KAFKA_LISTENERS`.
 fn value_of<'a>(environment: &'a [(String, String)], name: &str) -> Option<&'a str> {
     let key = name.strip_prefix("KAFKA_");
-    let is_it = |known: &str| known == name || key.is_some() && known.strip_prefix("KAFKA_CFG_") == key;
-    let found = environment.iter().find(|(known, value)| is_it(known) && !value.is_empty());
+    let is_match = |known: &str| known == name || key.is_some() && known.strip_prefix("KAFKA_CFG_") == key;
+    let found = environment.iter().find(|(known, value)| is_match(known) && !value.is_empty());
     found.map(|(_, value)| value.as_str())
 }
 
@@ -103,17 +103,18 @@ fn sources(
     let has = |name: &str| value_of(&environment, name).is_some();
     let mut defaults = Vec::new();
     let mut default = |key: &str, value: &str| defaults.push((key.to_owned(), value.to_owned()));
-    let data_dir = if exists(Path::new(DATA_DIR_OF_APACHE)) {
-        DATA_DIR_OF_APACHE
-    } else if is_in_volume(Path::new(DATA_DIR_OF_BITNAMI)) {
-        DATA_DIR_OF_BITNAMI
+    let data_dir = if exists(Path::new(APACHE_DATA_DIR)) {
+        APACHE_DATA_DIR
+    } else if is_in_volume(Path::new(BITNAMI_DATA_DIR)) {
+        BITNAMI_DATA_DIR
     } else {
         DATA_DIR
     };
     default(keys::LOG_DIR, data_dir);
     default(keys::OTTLA_METRICS_LISTENER, "0.0.0.0:9644");
-    let is_told = has("KAFKA_LISTENERS") || has("KAFKA_ADVERTISED_LISTENERS") || has("KAFKA_PROCESS_ROLES");
-    if !is_told && file.is_none() {
+    let is_configured =
+        has("KAFKA_LISTENERS") || has("KAFKA_ADVERTISED_LISTENERS") || has("KAFKA_PROCESS_ROLES");
+    if !is_configured && file.is_none() {
         default(keys::LISTENERS, "PLAINTEXT://0.0.0.0:9092");
         default(keys::ADVERTISED_LISTENERS, "PLAINTEXT://localhost:9092");
     }
@@ -153,25 +154,25 @@ fn through_published_ports(listeners: &str, controllers: &str) -> String {
 }
 
 /// Formats the empty directories if the cluster ID is known.
-fn give_identity(config: &Config, cluster_id: Option<&str>, first_users: &str) -> Result<(), String> {
+fn format_directories(config: &Config, cluster_id: Option<&str>, initial_users: &str) -> Result<(), String> {
     let is_alone = config.has_role(BROKER)
         && config.has_role(CONTROLLER)
         && config.get_list(keys::CONTROLLER_QUORUM_VOTERS).len() <= 1
         && config.get_list(keys::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).is_empty();
     let scram: Vec<String> =
-        first_users.lines().map(str::trim).filter(|user| !user.is_empty()).map(str::to_owned).collect();
+        initial_users.lines().map(str::trim).filter(|user| !user.is_empty()).map(str::to_owned).collect();
     if cluster_id.is_none() && is_alone && scram.is_empty() {
         return Ok(());
     }
-    let of_the_image = Some(CLUSTER_ID_OF_THE_IMAGE).filter(|_| !is_alone);
-    let wish = Wish {
+    let of_the_image = Some(IMAGE_CLUSTER_ID).filter(|_| !is_alone);
+    let format_options = FormatOptions {
         cluster_id: cluster_id.or(of_the_image).map(str::to_owned),
         ignore_formatted: true,
         infer_origin: true,
         scram,
-        ..Wish::default()
+        ..FormatOptions::default()
     };
-    for line in format(config, &wish)? {
+    for line in format(config, &format_options)? {
         tracing::info!("{line}");
     }
     Ok(())
@@ -196,12 +197,12 @@ mod tests {
         assert_eq!(value(&[], &[], keys::LISTENERS), "PLAINTEXT://0.0.0.0:9092");
         assert_eq!(value(&[], &[], keys::ADVERTISED_LISTENERS), "PLAINTEXT://localhost:9092");
         assert_eq!(value(&[], &[], keys::LOG_DIR), DATA_DIR);
-        assert_eq!(value(&[], &[DATA_DIR_OF_APACHE], keys::LOG_DIR), DATA_DIR_OF_APACHE);
+        assert_eq!(value(&[], &[APACHE_DATA_DIR], keys::LOG_DIR), APACHE_DATA_DIR);
         assert_eq!(value(&[], &[], keys::OTTLA_METRICS_LISTENER), "0.0.0.0:9644");
     }
 
     #[test]
-    fn variables_win_over_what_a_container_needs_and_leave_the_rest() {
+    fn variables_override_only_their_container_defaults() {
         let advertised = [("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://kafka:29092")];
         assert_eq!(value(&advertised, &[], keys::LISTENERS), "PLAINTEXT://0.0.0.0:29092");
         let dirs = [("KAFKA_LOG_DIRS", "/data/a,/data/b")];
@@ -215,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_to_the_image_of_bitnami_holds() {
+    fn bitnami_variables_are_honoured() {
         let mut variables = vec![
             ("KAFKA_CFG_NODE_ID", "0"),
             ("KAFKA_CFG_PROCESS_ROLES", "controller,broker"),
@@ -225,7 +226,7 @@ mod tests {
         ];
         assert_eq!(value(&variables, &[], keys::ADVERTISED_LISTENERS), "PLAINTEXT://localhost:9092");
         assert_eq!(value(&variables, &[], keys::LOG_DIR), DATA_DIR);
-        assert_eq!(value(&variables, &[DATA_DIR_OF_BITNAMI], keys::LOG_DIR), DATA_DIR_OF_BITNAMI);
+        assert_eq!(value(&variables, &[BITNAMI_DATA_DIR], keys::LOG_DIR), BITNAMI_DATA_DIR);
         variables.push(("KAFKA_CFG_CONTROLLER_QUORUM_VOTERS", "0@kafka:9093"));
         assert_eq!(value(&variables, &[], keys::ADVERTISED_LISTENERS), "", "the others know it by its name");
         assert_eq!(
@@ -262,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn the_name_of_the_script_calls_for_the_container() {
+    fn script_name_selects_container_mode() {
         for (program, expected) in [
             ("/etc/kafka/docker/run", true),
             ("/etc/confluent/docker/run", true),

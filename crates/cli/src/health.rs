@@ -16,12 +16,12 @@ use transport::web::{WebAddress, WebResponse};
 use super::{EXIT_FAILED, HealthArgs, report};
 
 /// Maximum response size.
-const ANSWER_BYTES_MAX: u64 = 1 << 20;
+const RESPONSE_BYTES_MAX: u64 = 1 << 20;
 
 pub(super) fn run(args: HealthArgs) -> ExitCode {
     let timeout = Duration::from_millis(args.timeout_ms.max(1));
     let checked = if let Some(bootstrap) = args.bootstrap {
-        speaks_kafka(&bootstrap, timeout)
+        probe_kafka(&bootstrap, timeout)
     } else if let Some(url) = args.url {
         is_ready(&url, timeout)
     } else {
@@ -31,21 +31,21 @@ pub(super) fn run(args: HealthArgs) -> ExitCode {
                 Some((host, port)) if port != 0 => is_ready(&host_and_port(&host, port), timeout),
                 _ => match config.broker_listeners().first() {
                     Some(listener) if listener.host.is_empty() => {
-                        speaks_kafka(&host_and_port("localhost", listener.port), timeout)
+                        probe_kafka(&host_and_port("localhost", listener.port), timeout)
                     }
-                    Some(listener) => speaks_kafka(&listener.address(), timeout),
+                    Some(listener) => probe_kafka(&listener.address(), timeout),
                     None => Err("no listener is configured".to_owned()),
                 },
             },
         }
     };
     match checked {
-        Ok(said) => {
-            answer(&format!("{said}\n"));
+        Ok(message) => {
+            answer(&format!("{message}\n"));
             ExitCode::SUCCESS
         }
-        Err(said) => {
-            answer(&format!("not healthy: {said}\n"));
+        Err(message) => {
+            answer(&format!("not healthy: {message}\n"));
             ExitCode::from(EXIT_FAILED)
         }
     }
@@ -79,9 +79,9 @@ fn probe(address: &WebAddress, timeout: Duration) -> io::Result<WebResponse> {
 }
 
 /// Sends ApiVersions, which every listener answers before authentication.
-fn speaks_kafka(address: &str, timeout: Duration) -> Result<String, String> {
+fn probe_kafka(address: &str, timeout: Duration) -> Result<String, String> {
     let failed = |error: &dyn std::fmt::Display| format!("{address}: {error}");
-    let answer = ask_versions(address, timeout).map_err(|error| failed(&error))?;
+    let answer = request_api_versions(address, timeout).map_err(|error| failed(&error))?;
     let mut input = Decoder::new(answer.into());
     let read = ResponseHeader::read(&mut input, 0).and_then(|_| ApiVersionsResponse::read(&mut input, 0));
     match read {
@@ -96,7 +96,7 @@ fn speaks_kafka(address: &str, timeout: Duration) -> Result<String, String> {
 }
 
 /// Sends an ApiVersions request and returns the response frame without its size prefix.
-fn ask_versions(address: &str, timeout: Duration) -> io::Result<Vec<u8>> {
+fn request_api_versions(address: &str, timeout: Duration) -> io::Result<Vec<u8>> {
     let mut stream = connect(address, timeout)?;
     let mut out = Encoder::default();
     out.put(&[0; 4]);
@@ -114,7 +114,7 @@ fn ask_versions(address: &str, timeout: Duration) -> io::Result<Vec<u8>> {
     let mut size = [0; 4];
     stream.read_exact(&mut size)?;
     let mut answer = Vec::new();
-    stream.take(u64::from(u32::from_be_bytes(size)).min(ANSWER_BYTES_MAX)).read_to_end(&mut answer)?;
+    stream.take(u64::from(u32::from_be_bytes(size)).min(RESPONSE_BYTES_MAX)).read_to_end(&mut answer)?;
     Ok(answer)
 }
 

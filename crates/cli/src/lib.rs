@@ -259,7 +259,7 @@ fn run(commit: &str) -> ExitCode {
     if arguments.next().is_some_and(|program| docker::is_called_as_script(program.as_ref())) {
         return docker::run(&arguments.collect::<Vec<_>>());
     }
-    if let Some(noun) = help_wanted() {
+    if let Some(noun) = help_noun() {
         return run_noun(noun, vec!["--help".into()]);
     }
     let cli = Cli::parse();
@@ -304,7 +304,7 @@ fn run(commit: &str) -> ExitCode {
 }
 
 /// Returns the noun of `ottla help NOUN` if that noun parses its own arguments.
-fn help_wanted() -> Option<&'static str> {
+fn help_noun() -> Option<&'static str> {
     let mut arguments = std::env::args_os().skip(1);
     let name = arguments.next().filter(|first| first == "help").and_then(|_| arguments.next())?;
     // These two also have node-local subcommands.

@@ -17,7 +17,7 @@ use client::admin::deleted_topics;
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::text::plural;
 use client::{Reader, ReaderOptions, Topics};
-use commands::{Answer, Column, Common, Failure, Session, col};
+use commands::{Column, Common, Failure, Outcome, Session, col};
 use model::{ErrorCode, Uuid};
 use serde_json::{Value, json};
 
@@ -81,7 +81,7 @@ fn run_verb(verb: RemoteVerb) -> ExitCode {
     match verb {
         RemoteVerb::ListUnknown(args) => args.common.clone().run("remote list-unknown", async |session| {
             let unknown = find_unknown(session, &open_store(session).await?, &args.topics).await?;
-            Ok(Answer::table(COLUMNS, unknown.iter().map(Unknown::item).collect()))
+            Ok(Outcome::table(COLUMNS, unknown.iter().map(Unknown::item).collect()))
         }),
         RemoteVerb::DeleteUnknown(args) => args
             .common
@@ -90,7 +90,7 @@ fn run_verb(verb: RemoteVerb) -> ExitCode {
     }
 }
 
-async fn delete(session: &Session, topics: &[String]) -> Result<Answer, Failure> {
+async fn delete(session: &Session, topics: &[String]) -> Result<Outcome, Failure> {
     let store = open_store(session).await?;
     if store.is_read_only() {
         let message = format!(
@@ -99,27 +99,27 @@ async fn delete(session: &Session, topics: &[String]) -> Result<Answer, Failure>
         return Err(Failure::new("READ_ONLY", message).with_hint("run the command against the live cluster"));
     }
     let unknown = find_unknown(session, &store, topics).await?;
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     let Some(newest) = unknown.iter().flat_map(|it| &it.objects).map(|object| object.written.0).max() else {
-        return Ok(answer.text("no unknown objects\n".to_owned()));
+        return Ok(outcome.text("no unknown objects\n".to_owned()));
     };
-    let question = format!(
+    let prompt = format!(
         "Permanently delete {} of {}? The newest was written {} minutes ago. If another cluster uses this store, they are its data.",
         plural(unknown.iter().map(|it| it.objects.len()).sum(), "object"),
         plural(unknown.len(), "partition"),
         client::now_ms().saturating_sub(newest).max(0) / 60_000,
     );
-    let is_confirmed = session.may_destroy(&question)?;
+    let is_confirmed = session.confirm_destructive(&prompt)?;
     let verb = if is_confirmed { "deleted" } else { "would delete" };
     for found in &unknown {
         if is_confirmed && let Err(error) = store.remove_objects(&found.objects).await {
-            return Ok(answer.failed(store_failure(error)));
+            return Ok(outcome.failed(store_failure(error)));
         }
         let TopicIdPartition { topic, partition, .. } = &found.partition;
         let objects = plural(found.objects.len(), "object");
-        answer.done(&format!("{verb} {objects} of {topic}-{partition}"), found.item());
+        outcome.done(&format!("{verb} {objects} of {topic}-{partition}"), found.item());
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
 /// Opens the store that a broker is configured with.
@@ -230,6 +230,6 @@ fn store_failure(error: RemoteError) -> Failure {
 }
 
 #[test]
-fn no_two_flags_of_a_verb_have_one_name() {
+fn flag_names_are_unique_per_verb() {
     command().debug_assert();
 }

@@ -109,20 +109,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_taken_port_says_who_has_it_and_what_helps() {
+    fn port_in_use_names_the_holder_and_a_remedy() {
         let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = taken.local_addr().unwrap().port();
-        let said = explain_start_error(&StartError::Bind {
+        let message = explain_start_error(&StartError::Bind {
             name: Arc::from("PLAINTEXT"),
             address: format!("localhost:{port}"),
             source: io::Error::from(ErrorKind::AddrInUse),
         });
-        assert!(said.contains(&format!("(pid {})", std::process::id())), "{said}");
-        assert!(said.contains("--override listeners=PLAINTEXT://localhost:"), "{said}");
+        assert!(message.contains(&format!("(pid {})", std::process::id())), "{message}");
+        assert!(message.contains("--override listeners=PLAINTEXT://localhost:"), "{message}");
     }
 
     #[test]
-    fn a_full_disk_is_called_full() {
+    fn full_disk_is_reported() {
         let error = LogManagerError::Io {
             path: PathBuf::from("/data"),
             source: io::Error::from(ErrorKind::StorageFull),

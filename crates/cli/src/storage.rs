@@ -3,12 +3,12 @@
 
 mod export;
 pub(super) mod format;
+pub(crate) mod format_options;
 mod info;
 mod levels;
 mod quorum;
 mod recover_quorum;
 mod scram;
-pub(crate) mod wish;
 
 use std::process::ExitCode;
 
@@ -83,7 +83,7 @@ pub(super) struct FormatArgs {
 pub(super) fn run(verb: StorageVerb) -> ExitCode {
     match verb {
         StorageVerb::Format(args) => with_config(args.config, |config| {
-            let wish = wish::Wish {
+            let format_options = format_options::FormatOptions {
                 cluster_id: args.cluster_id,
                 ignore_formatted: args.ignore_formatted,
                 release_version: args.release_version,
@@ -94,7 +94,7 @@ pub(super) fn run(verb: StorageVerb) -> ExitCode {
                 infer_origin: false,
                 scram: args.add_scram,
             };
-            format::format(config, &wish)
+            format::format(config, &format_options)
         }),
         StorageVerb::Info(args) => with_config(args, info::info),
         StorageVerb::ExportToKafka(args) => {

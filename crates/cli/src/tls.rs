@@ -15,13 +15,13 @@ use logging::output::{answer, complain};
 use node::clock;
 
 use super::EXIT_FAILED;
-use certificate::Authority;
+use certificate::CertificateAuthority;
 
 const DAY_S: i64 = 24 * 60 * 60;
 const VALID_S: i64 = 365 * DAY_S;
-const ALWAYS: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+const DEFAULT_HOSTS: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
-const AUTHORITY: &str = "ca.pem";
+const CA_FILE: &str = "ca.pem";
 const NODE: &str = "node.pem";
 const CLIENT: &str = "client.pem";
 
@@ -56,26 +56,27 @@ pub(super) fn run(TlsVerb::DevCerts(DevCertsArgs { dir, hosts }): &TlsVerb) -> E
 }
 
 fn make(dir: &Path, hosts: &[String]) -> io::Result<String> {
-    let place = |name: &str| dir.join(name).display().to_string();
-    let (authority, node, client) = (place(AUTHORITY), place(NODE), place(CLIENT));
-    if dir.join(AUTHORITY).exists() {
+    let path_of = |name: &str| dir.join(name).display().to_string();
+    let (authority, node, client) = (path_of(CA_FILE), path_of(NODE), path_of(CLIENT));
+    if dir.join(CA_FILE).exists() {
         return Ok(format!("{authority} and the certificates that it signed already exist\n"));
     }
     if let Some(name) = [NODE, CLIENT].into_iter().find(|name| dir.join(name).exists()) {
-        let reason = format!("{name} exists without {AUTHORITY}: remove it, or use another directory");
+        let reason = format!("{name} exists without {CA_FILE}: remove it, or use another directory");
         return Err(io::Error::other(reason));
     }
     let failed = |error| io::Error::other(format!("failed to generate a certificate: {error}"));
     let now_s = clock::now().0 / 1000;
     // Backdate by a day, because other machines' clocks may be behind.
-    let signer = Authority::new("ottla tls dev-certs", now_s - DAY_S..now_s + VALID_S).map_err(failed)?;
+    let signer =
+        CertificateAuthority::new("ottla tls dev-certs", now_s - DAY_S..now_s + VALID_S).map_err(failed)?;
     let hosts: Vec<String> =
-        ALWAYS.into_iter().chain(hosts.iter().map(String::as_str)).map(str::to_owned).collect();
+        DEFAULT_HOSTS.into_iter().chain(hosts.iter().map(String::as_str)).map(str::to_owned).collect();
     std::fs::create_dir_all(dir)?;
     write(dir, NODE, &signer.issue("node", &hosts).map_err(failed)?, SECRET)?;
     write(dir, CLIENT, &signer.issue("client", &[]).map_err(failed)?, SECRET)?;
     // Written last, so that its presence implies that the other files are complete.
-    write(dir, AUTHORITY, &signer.certificate(), PUBLIC)?;
+    write(dir, CA_FILE, &signer.certificate(), PUBLIC)?;
     Ok(format!(
         "{authority}: the CA certificate, for ssl.truststore.location\n{node}: the nodes' key and \
          certificate, CN=node, for ssl.keystore.location\n{client}: a client's key and certificate, \
@@ -97,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_made_is_for_the_hosts_and_stays() {
+    fn certificates_cover_the_hosts_and_are_not_overwritten() {
         let dir = tempfile::tempdir().unwrap();
         make(dir.path(), &["broker-1".to_owned()]).unwrap();
         let read = |name: &str| std::fs::read_to_string(dir.path().join(name)).unwrap();

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delegation_token_is_told_from_a_user() {
+    fn delegation_token_is_distinguished_from_a_user() {
         let line = "sasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
                     required username=\"id\" password=\"hmac\" tokenauth=\"true\";";
         assert!(matches!(logs_in(line), Ok(PeerLogin::DelegationToken { id, .. }) if id == "id"));
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_come_from_a_file_or_an_endpoint_by_the_names_of_all_clients() {
+    fn token_source_accepts_java_and_librdkafka_settings() {
         let file =
             logs_in(&format!("{BEARER}{ENDPOINT}=file:///a/token\nsasl.oauthbearer.extensions=a=b, c=d"));
         let Ok(PeerLogin::Bearer(file)) = file else { panic!("{file:?}") };
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_for_a_token_is_named() {
+    fn missing_oauth_settings_are_named() {
         for (text, said) in [
             (String::new(), ENDPOINT),
             (format!("{ENDPOINT}=token.txt"), "file:///path"),

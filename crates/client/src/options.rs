@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn names_of_java_and_of_librdkafka_say_the_same() {
+    fn java_and_librdkafka_names_are_equivalent() {
         let java = "bootstrap.servers=a:1, [::1]:2,b\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n\
                     sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
                     username=\"u\" password=\"p\";\nrequest.timeout.ms=5";
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_of_no_use_is_told_with_what_would_do() {
+    fn invalid_settings_are_reported_with_a_remedy() {
         for (text, said) in [
             ("bootstrap.servers=", "specify a broker"),
             ("bootstrap.servers=a:x", "expected HOST:PORT"),

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_named_in_the_url_asks_unless_another_setting_says_who() {
+    fn url_credentials_apply_unless_a_setting_overrides_them() {
         let url = "schema.registry.url=http://me:sesame@a:8081";
         for (text, user) in
             [(url.to_owned(), "me:sesame"), (format!("{url}\nbasic.auth.user.info=b:c"), "b:c")]

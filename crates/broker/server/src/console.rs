@@ -210,7 +210,7 @@ mod tests {
     fn without_logins_the_console_is_anybody() {
         let options = options_of(&[]);
         assert_eq!(options.bootstrap, ("127.0.0.1".to_owned(), 9092));
-        assert_eq!((&*options.advertised, options.has_logins()), ("kafka-1:9092", false));
+        assert_eq!((&*options.advertised, options.requires_authentication()), ("kafka-1:9092", false));
         assert!(options.names.contains(&"kafka-1".to_owned()));
     }
 

@@ -11,7 +11,7 @@ use super::Event;
 
 /// How to terminate a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum Termination {
     Stop,
     Kill,
 }
@@ -69,11 +69,11 @@ impl NodeProcess {
         self.child.as_ref().map_or(0, Child::id)
     }
 
-    pub(super) fn end(&mut self, way: Way) {
+    pub(super) fn end(&mut self, termination: Termination) {
         let Some(child) = &mut self.child else { return };
-        let sent = match way {
-            Way::Stop => platform::process::terminate(child),
-            Way::Kill => child.kill(),
+        let sent = match termination {
+            Termination::Stop => platform::process::terminate(child),
+            Termination::Kill => child.kill(),
         };
         // A failure means that the child has already exited, which the next check detects.
         drop(sent);

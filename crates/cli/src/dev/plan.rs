@@ -11,12 +11,12 @@ use platform::port_holder;
 use serde::{Deserialize, Serialize};
 
 use crate::storage::format::format;
-use crate::storage::wish::Wish;
+use crate::storage::format_options::FormatOptions;
 
 const FILE: &str = "dev.json";
 const PORT_DEFAULT: u16 = 9092;
-const CONTROLLERS_ABOVE: u16 = 100;
-const METRICS_ABOVE: u16 = 200;
+const CONTROLLER_PORT_OFFSET: u16 = 100;
+const METRICS_PORT_OFFSET: u16 = 200;
 
 /// The cluster stored in one directory.
 #[derive(Debug)]
@@ -75,14 +75,14 @@ impl Plan {
             }
             Err(error) => return Err(failed(error)),
         };
-        check_kept(&ports, count, port, dir)?;
+        check_saved_ports(&ports, count, port, dir)?;
         let nodes = (1u16..).zip(ports).map(|(id, ports)| {
             let dir = dir.join(format!("node-{id}"));
             Node { id, ports, dir }
         });
         let plan = Self { dir: dir.to_owned(), nodes: nodes.collect(), overrides: overrides.to_vec() };
         plan.check_ports()?;
-        plan.give_identity()?;
+        plan.format_directories()?;
         Ok(plan)
     }
 
@@ -151,7 +151,7 @@ impl Plan {
     }
 
     /// Formats new nodes with the cluster ID of the existing ones.
-    fn give_identity(&self) -> Result<(), String> {
+    fn format_directories(&self) -> Result<(), String> {
         let mut cluster_id = None;
         for node in &self.nodes {
             let sources = Sources {
@@ -160,8 +160,12 @@ impl Plan {
                 ..Sources::default()
             };
             let config = Config::load(&sources).map_err(|errors| errors.to_string())?;
-            let wish = Wish { cluster_id: cluster_id.clone(), ignore_formatted: true, ..Wish::default() };
-            format(&config, &wish)?;
+            let format_options = FormatOptions {
+                cluster_id: cluster_id.clone(),
+                ignore_formatted: true,
+                ..FormatOptions::default()
+            };
+            format(&config, &format_options)?;
             let path = node.dir.join(storage::meta_properties::META_PROPERTIES);
             let fs = storage::fs::RealFs::default();
             let known = storage::meta_properties::MetaProperties::load(&fs, &path);
@@ -172,7 +176,7 @@ impl Plan {
 }
 
 /// Checks that the requested node count and port match those saved in the directory.
-fn check_kept(ports: &[Ports], count: u16, port: Option<u16>, dir: &Path) -> Result<(), String> {
+fn check_saved_ports(ports: &[Ports], count: u16, port: Option<u16>, dir: &Path) -> Result<(), String> {
     let first = ports.first().map_or(0, |ports| ports.kafka);
     if ports.len() != usize::from(count) {
         return Err(format!(
@@ -195,8 +199,8 @@ fn choose_ports(count: u16, first: u16) -> std::io::Result<Vec<Ports>> {
     if first != 0 {
         let of = |index: u16| {
             let kafka = first.saturating_add(index);
-            let controller = kafka.saturating_add(CONTROLLERS_ABOVE);
-            Ports { kafka, controller, metrics: kafka.saturating_add(METRICS_ABOVE) }
+            let controller = kafka.saturating_add(CONTROLLER_PORT_OFFSET);
+            Ports { kafka, controller, metrics: kafka.saturating_add(METRICS_PORT_OFFSET) }
         };
         return Ok((0..count).map(of).collect());
     }
@@ -216,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ports_follow_each_other_and_are_kept_in_the_directory() {
+    fn ports_are_consecutive_and_saved_in_the_directory() {
         let dir = tempfile::tempdir().unwrap();
         let ports = choose_ports(3, 9092).unwrap();
         assert_eq!(ports[2], Ports { kafka: 9094, controller: 9194, metrics: 9294 });
@@ -231,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn every_node_is_told_of_all_and_the_person_has_the_last_word() {
+    fn nodes_list_all_voters_and_user_overrides_win() {
         let ports = choose_ports(3, 9092).unwrap();
         let nodes = (1u16..).zip(ports).map(|(id, ports)| Node { id, ports, dir: "/d".into() });
         let plan = Plan { dir: "/d".into(), nodes: nodes.collect(), overrides: vec!["a=b".to_owned()] };

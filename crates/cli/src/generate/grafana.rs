@@ -56,8 +56,8 @@ pub(super) fn dashboard() -> Result<String, serde_json::Error> {
                 (x, y) = (0, y + height);
             }
             height = if panel.kind == Kind::Stat { 4 } else { 8 };
-            let place = json!({"x": x, "y": y, "w": panel.width, "h": height});
-            panels.push(panel.to_json(panels.len() + 1, &place));
+            let grid_position = json!({"x": x, "y": y, "w": panel.width, "h": height});
+            panels.push(panel.to_json(panels.len() + 1, &grid_position));
             x += panel.width;
         }
         y += height;
@@ -94,7 +94,7 @@ fn source() -> Value {
 }
 
 impl Panel {
-    fn to_json(&self, id: usize, place: &Value) -> Value {
+    fn to_json(&self, id: usize, grid_position: &Value) -> Value {
         let targets = self.queries.iter().zip("ABCDEFGH".chars()).map(|((query, legend), letter)| {
             json!({
                 "refId": letter.to_string(), "datasource": source(),
@@ -105,7 +105,7 @@ impl Panel {
         steps.extend(self.red.map(|red| json!({"color": "red", "value": red})));
         json!({
             "type": if self.kind == Kind::Stat { "stat" } else { "timeseries" },
-            "id": id, "title": self.title, "description": self.help, "gridPos": place, "datasource": source(),
+            "id": id, "title": self.title, "description": self.help, "gridPos": grid_position, "datasource": source(),
             "targets": targets.collect::<Vec<Value>>(),
             "fieldConfig": {"overrides": [], "defaults": {
                 "unit": self.unit, "thresholds": {"mode": "absolute", "steps": steps},
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn panels_lie_beside_each_other_and_ask_for_something() {
+    fn panels_do_not_overlap_and_have_queries() {
         let dashboard: Value = serde_json::from_str(&dashboard().unwrap()).unwrap();
         let panels = dashboard["panels"].as_array().unwrap();
         let mut taken = std::collections::HashSet::new();

@@ -72,7 +72,7 @@ pub(super) fn export(config: &Config, options: &ExportOptions) -> Result<Vec<Str
     }
     let (mut lines, settings) = match &options.to {
         Some(to) => copy(&*fs, config, &dirs, metadata.as_ref(), to)?,
-        None => (make_ready(&*fs, &dirs, metadata.as_ref(), &metadata_dir)?, Vec::new()),
+        None => (convert_in_place(&*fs, &dirs, metadata.as_ref(), &metadata_dir)?, Vec::new()),
     };
     lines.extend(limits(config, metadata.as_ref()));
     if let Some(metadata) = metadata.as_ref().filter(|metadata| metadata.voters().len() > 1) {
@@ -133,7 +133,7 @@ fn stopped_dirs(config: &Config, fs: &dyn Fs) -> Result<Vec<StoppedDir>, String>
     }
 }
 
-fn make_ready(
+fn convert_in_place(
     fs: &dyn Fs,
     dirs: &[StoppedDir],
     metadata: Option<&MetadataExport>,

@@ -12,10 +12,10 @@ use storage::fs::{Fs, RealFs};
 use storage::log_manager::{LogManager, LogManagerOptions, Random};
 use storage::meta_properties::{META_PROPERTIES, MetaProperties};
 
+use super::format_options::FormatOptions;
 use super::levels::Levels;
-use super::quorum::{Beginning, beginning};
+use super::quorum::{QuorumBootstrap, quorum_bootstrap};
 use super::scram::users;
-use super::wish::Wish;
 
 const CLUSTER_ID_BYTES_MAX: usize = 64;
 
@@ -23,11 +23,11 @@ const CLUSTER_ID_BYTES_MAX: usize = 64;
 ///
 /// # Errors
 /// Fails if the options are invalid or a directory belongs to another cluster or node.
-pub(crate) fn format(config: &Config, wish: &Wish) -> Result<Vec<String>, String> {
-    let levels = Levels::of(wish, config.feature_levels())?;
+pub(crate) fn format(config: &Config, format_options: &FormatOptions) -> Result<Vec<String>, String> {
+    let levels = Levels::of(format_options, config.feature_levels())?;
     let directory_id = random_id();
-    let beginning = beginning(config, wish, directory_id)?;
-    let users = users(&wish.scram)?;
+    let quorum_bootstrap = quorum_bootstrap(config, format_options, directory_id)?;
+    let users = users(&format_options.scram)?;
     let fs: Arc<dyn Fs> = Arc::new(RealFs::default());
     let (mut formatted, mut empty) = (Vec::new(), Vec::new());
     for dir in directories(config) {
@@ -37,8 +37,8 @@ pub(crate) fn format(config: &Config, wish: &Wish) -> Result<Vec<String>, String
             Err(error) => return Err(error.to_string()),
         }
     }
-    let cluster_id = cluster_id(wish, formatted.first().map(|(_, properties)| properties))?;
-    check_formatted(config, &formatted, &cluster_id, wish.ignore_formatted)?;
+    let cluster_id = cluster_id(format_options, formatted.first().map(|(_, properties)| properties))?;
+    check_formatted(config, &formatted, &cluster_id, format_options.ignore_formatted)?;
     if empty.is_empty() {
         return Ok(vec!["All of the log directories are already formatted.".to_owned()]);
     }
@@ -46,18 +46,18 @@ pub(crate) fn format(config: &Config, wish: &Wish) -> Result<Vec<String>, String
     let node_id = BrokerId(config.node_id());
     if empty.contains(&metadata_dir) {
         levels.store(&*fs, &metadata_dir, &users)?;
-        if config.has_role(CONTROLLER) && !wish.infer_origin && joins(&beginning, node_id) {
+        if config.has_role(CONTROLLER) && !format_options.infer_origin && joins(&quorum_bootstrap, node_id) {
             write_join_marker(&*fs, &metadata_dir)
                 .map_err(|error| format!("{}: {error}", metadata_dir.display()))?;
         }
     }
     if empty.contains(&metadata_dir)
-        && let Beginning::With(voters) = &beginning
+        && let QuorumBootstrap::With(voters) = &quorum_bootstrap
         && let Some(me) = voters.iter().find(|voter| voter.id == node_id)
     {
         let identity =
             MetaProperties { cluster_id: cluster_id.clone(), node_id, directory_id: Some(me.directory_id) };
-        begin_log(&fs, &metadata_dir, voters, &identity)?;
+        create_metadata_log(&fs, &metadata_dir, voters, &identity)?;
     }
     let options = LogManagerOptions {
         log_dirs: empty.clone(),
@@ -68,24 +68,27 @@ pub(crate) fn format(config: &Config, wish: &Wish) -> Result<Vec<String>, String
     };
     LogManager::open(fs, options).map_err(|error| error.to_string())?;
     let line = |dir: &PathBuf| {
-        let kind =
-            if *dir == metadata_dir { kind_of_metadata_dir(&beginning, node_id) } else { "data directory" };
+        let kind = if *dir == metadata_dir {
+            kind_of_metadata_dir(&quorum_bootstrap, node_id)
+        } else {
+            "data directory"
+        };
         format!("Formatting {kind} {} with {METADATA_VERSION} {}.", dir.display(), levels.metadata_version())
     };
     Ok(empty.iter().map(line).collect())
 }
 
 /// Returns whether other controllers found the quorum.
-fn joins(beginning: &Beginning, node_id: BrokerId) -> bool {
-    match beginning {
-        Beginning::With(voters) => voters.iter().all(|voter| voter.id != node_id),
-        Beginning::Elsewhere => true,
-        Beginning::ByConfiguration => false,
+fn joins(quorum_bootstrap: &QuorumBootstrap, node_id: BrokerId) -> bool {
+    match quorum_bootstrap {
+        QuorumBootstrap::With(voters) => voters.iter().all(|voter| voter.id != node_id),
+        QuorumBootstrap::Elsewhere => true,
+        QuorumBootstrap::ByConfiguration => false,
     }
 }
 
 /// The log comes first: a directory that has an identity is complete.
-fn begin_log(
+fn create_metadata_log(
     fs: &Arc<dyn Fs>,
     dir: &Path,
     voters: &[Voter],
@@ -99,13 +102,13 @@ fn begin_log(
 }
 
 /// Describes the metadata directory in the words that Kafka's tool prints.
-fn kind_of_metadata_dir(beginning: &Beginning, node_id: BrokerId) -> &'static str {
-    match beginning {
-        Beginning::With(voters) if voters.iter().any(|voter| voter.id == node_id) => {
+fn kind_of_metadata_dir(quorum_bootstrap: &QuorumBootstrap, node_id: BrokerId) -> &'static str {
+    match quorum_bootstrap {
+        QuorumBootstrap::With(voters) if voters.iter().any(|voter| voter.id == node_id) => {
             "dynamic metadata voter directory"
         }
-        Beginning::With(_) => "dynamic metadata directory",
-        Beginning::ByConfiguration | Beginning::Elsewhere => "metadata directory",
+        QuorumBootstrap::With(_) => "dynamic metadata directory",
+        QuorumBootstrap::ByConfiguration | QuorumBootstrap::Elsewhere => "metadata directory",
     }
 }
 
@@ -119,17 +122,17 @@ pub(super) fn directories(config: &Config) -> Vec<PathBuf> {
     directories
 }
 
-fn cluster_id(wish: &Wish, formatted: Option<&MetaProperties>) -> Result<String, String> {
-    let Some(asked) = &wish.cluster_id else {
+fn cluster_id(format_options: &FormatOptions, formatted: Option<&MetaProperties>) -> Result<String, String> {
+    let Some(requested) = &format_options.cluster_id else {
         return Ok(formatted.map_or_else(|| random_id().to_string(), |known| known.cluster_id.clone()));
     };
-    let fits = (1..=CLUSTER_ID_BYTES_MAX).contains(&asked.len())
-        && asked.bytes().all(|byte| byte.is_ascii_graphic());
+    let fits = (1..=CLUSTER_ID_BYTES_MAX).contains(&requested.len())
+        && requested.bytes().all(|byte| byte.is_ascii_graphic());
     if fits {
-        Ok(asked.clone())
+        Ok(requested.clone())
     } else {
         Err(format!(
-            "--cluster-id {asked:?} is not a valid id: use up to {CLUSTER_ID_BYTES_MAX} letters and digits, such \
+            "--cluster-id {requested:?} is not a valid id: use up to {CLUSTER_ID_BYTES_MAX} letters and digits, such \
              as the output of `ottla storage random-uuid`"
         ))
     }
@@ -191,8 +194,8 @@ mod tests {
         Config::from_pairs(&[&[("log.dirs", &*dirs), ("node.id", "1")], more].concat()).unwrap()
     }
 
-    fn with_id(id: &str) -> Wish {
-        Wish { cluster_id: Some(id.to_owned()), ..Wish::default() }
+    fn with_id(id: &str) -> FormatOptions {
+        FormatOptions { cluster_id: Some(id.to_owned()), ..FormatOptions::default() }
     }
 
     #[test]
@@ -210,45 +213,50 @@ mod tests {
         );
         let again = format(&config, &with_id("mine")).unwrap_err();
         assert!(again.starts_with(&format!("Log directory {a} is already formatted.")), "{again}");
-        let ignoring = Wish { ignore_formatted: true, ..with_id("mine") };
+        let ignoring = FormatOptions { ignore_formatted: true, ..with_id("mine") };
         assert_eq!(
             format(&config, &ignoring).unwrap(),
             ["All of the log directories are already formatted."]
         );
-        let other = format(&config, &Wish { ignore_formatted: true, ..with_id("other") }).unwrap_err();
+        let other =
+            format(&config, &FormatOptions { ignore_formatted: true, ..with_id("other") }).unwrap_err();
         assert_eq!(
             other,
             format!("Invalid cluster.id in: {a}/meta.properties. Expected other, but read mine")
         );
         std::fs::remove_file(dir.path().join("b/meta.properties")).unwrap();
-        let lines = format(&config, &Wish { ignore_formatted: true, ..Wish::default() }).unwrap();
+        let lines =
+            format(&config, &FormatOptions { ignore_formatted: true, ..FormatOptions::default() }).unwrap();
         assert_eq!(lines, [format!("Formatting data directory {b} with metadata.version 4.4-IV2.")]);
         let found = super::super::info::info(&config).unwrap();
         assert!(found.last().unwrap().starts_with("Found metadata: {cluster.id=mine, "), "{found:?}");
     }
 
     #[test]
-    fn what_cannot_be_had_is_refused_before_anything_is_written() {
+    fn invalid_options_are_rejected_before_writing() {
         let dir = tempfile::tempdir().unwrap();
         let config = config(dir.path(), &[]);
-        let wishes = [
-            Wish { release_version: Some("4.5".to_owned()), ..Wish::default() },
-            Wish { features: vec!["no.such=1".to_owned()], ..Wish::default() },
-            Wish { features: vec!["metadata.version".to_owned()], ..Wish::default() },
-            Wish { scram: vec!["SCRAM-SHA-256=[name=a]".to_owned()], ..Wish::default() },
-            Wish { initial_controllers: Some("1@h:9093:abc".to_owned()), ..Wish::default() },
-            Wish { standalone: true, ..Wish::default() },
+        let cases = [
+            FormatOptions { release_version: Some("4.5".to_owned()), ..FormatOptions::default() },
+            FormatOptions { features: vec!["no.such=1".to_owned()], ..FormatOptions::default() },
+            FormatOptions { features: vec!["metadata.version".to_owned()], ..FormatOptions::default() },
+            FormatOptions { scram: vec!["SCRAM-SHA-256=[name=a]".to_owned()], ..FormatOptions::default() },
+            FormatOptions {
+                initial_controllers: Some("1@h:9093:abc".to_owned()),
+                ..FormatOptions::default()
+            },
+            FormatOptions { standalone: true, ..FormatOptions::default() },
             with_id("two words"),
             with_id(""),
         ];
-        for wish in wishes {
-            let refused = format(&config, &wish).unwrap_err();
-            assert!(refused.len() > 20 && !dir.path().join("a").exists(), "{wish:?}: {refused}");
+        for format_options in cases {
+            let refused = format(&config, &format_options).unwrap_err();
+            assert!(refused.len() > 20 && !dir.path().join("a").exists(), "{format_options:?}: {refused}");
         }
-        let fine = Wish {
+        let fine = FormatOptions {
             release_version: Some("3.9".to_owned()),
             features: vec!["transaction.version=1".to_owned()],
-            ..Wish::default()
+            ..FormatOptions::default()
         };
         assert_eq!(format(&config, &fine).unwrap().len(), 2);
     }

@@ -54,7 +54,7 @@ pub(super) fn info(config: &Config) -> Result<Vec<String>, String> {
             }
         }
     }
-    of_kafka(config, &fs, &mut lines, &mut problems);
+    describe_kafka_data(config, &fs, &mut lines, &mut problems);
     if problems.is_empty() {
         return Ok(lines);
     }
@@ -64,7 +64,7 @@ pub(super) fn info(config: &Config) -> Result<Vec<String>, String> {
 }
 
 /// Adds what the next start takes over from Apache Kafka, and why it would fail.
-fn of_kafka(config: &Config, fs: &RealFs, lines: &mut Vec<String>, problems: &mut Vec<String>) {
+fn describe_kafka_data(config: &Config, fs: &RealFs, lines: &mut Vec<String>, problems: &mut Vec<String>) {
     let Some(Inspection { survey, obstacles }) = inspect(config, fs) else { return };
     lines.push(String::new());
     lines.push("Written by Apache Kafka:".to_owned());

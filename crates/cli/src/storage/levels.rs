@@ -10,7 +10,7 @@ use node::clock;
 use protocol::records::metadata::user_scram_credential_record::UserScramCredentialRecord;
 use storage::fs::Fs;
 
-use super::wish::Wish;
+use super::format_options::FormatOptions;
 
 /// The levels requested when formatting, defaulting to the newest.
 #[derive(Debug, PartialEq, Eq)]
@@ -18,16 +18,17 @@ pub(super) struct Levels {
     metadata_version: MetadataVersion,
     levels: Vec<(&'static str, i16)>,
     /// Whether a release or level was requested explicitly.
-    is_told: bool,
+    is_explicit: bool,
 }
 
 impl Levels {
     /// # Errors
     /// Fails on an unknown release or level, or on incompatible levels.
-    pub(super) fn of(wish: &Wish, allowed: FeatureLevels) -> Result<Self, String> {
-        let told = wish.features.iter().map(|pair| parse(pair, allowed)).collect::<Result<Vec<_>, _>>()?;
-        let of_feature = told.iter().find(|(feature, _)| feature.name == METADATA_VERSION);
-        let metadata_version = match (&wish.release_version, of_feature) {
+    pub(super) fn of(format_options: &FormatOptions, allowed: FeatureLevels) -> Result<Self, String> {
+        let requested_levels =
+            format_options.features.iter().map(|pair| parse(pair, allowed)).collect::<Result<Vec<_>, _>>()?;
+        let of_feature = requested_levels.iter().find(|(feature, _)| feature.name == METADATA_VERSION);
+        let metadata_version = match (&format_options.release_version, of_feature) {
             (Some(_), Some(_)) => {
                 return Err(format!(
                     "--release-version and --feature {METADATA_VERSION} cannot be used together"
@@ -38,7 +39,7 @@ impl Levels {
             (None, None) => MetadataVersion::newest(),
         };
         let mut levels = initial_levels(metadata_version);
-        for (feature, level) in &told {
+        for (feature, level) in &requested_levels {
             levels.retain(|(name, _)| *name != feature.name);
             // The level of `kraft.version` is recorded in the quorum's log instead.
             if *level == 0 || feature.name == KRAFT_VERSION {
@@ -54,8 +55,8 @@ impl Levels {
             }
             levels.push((feature.name, *level));
         }
-        let is_told = wish.release_version.is_some() || !told.is_empty();
-        Ok(Self { metadata_version, levels, is_told })
+        let is_explicit = format_options.release_version.is_some() || !requested_levels.is_empty();
+        Ok(Self { metadata_version, levels, is_explicit })
     }
 
     /// Returns the version's name, such as `4.4-IV2`.
@@ -71,7 +72,7 @@ impl Levels {
         metadata_dir: &Path,
         users: &[UserScramCredentialRecord],
     ) -> Result<(), String> {
-        if !self.is_told && users.is_empty() {
+        if !self.is_explicit && users.is_empty() {
             return Ok(());
         }
         write_first_records(fs, metadata_dir, &self.levels, users, clock::now())
@@ -112,12 +113,16 @@ mod tests {
 
     fn levels(release: Option<&str>, features: &[&str]) -> Result<Vec<(&'static str, i16)>, String> {
         let features = features.iter().map(|pair| (*pair).to_owned()).collect();
-        let wish = Wish { release_version: release.map(str::to_owned), features, ..Wish::default() };
-        Levels::of(&wish, FeatureLevels::Final).map(|levels| levels.levels)
+        let format_options = FormatOptions {
+            release_version: release.map(str::to_owned),
+            features,
+            ..FormatOptions::default()
+        };
+        Levels::of(&format_options, FeatureLevels::Final).map(|levels| levels.levels)
     }
 
     #[test]
-    fn a_release_says_all_levels_and_single_ones_can_be_changed() {
+    fn release_sets_all_levels_and_features_override_them() {
         assert_eq!(
             levels(None, &[]),
             Ok(vec![
@@ -145,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_there_is_not_is_refused() {
+    fn unknown_releases_and_features_are_rejected() {
         for (release, features) in [
             (Some("4.5"), &[][..]),
             (Some("3.2"), &[]),

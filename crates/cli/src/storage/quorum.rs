@@ -9,11 +9,11 @@ use controller::{Voter, VoterListener};
 use metadata::KRAFT_VERSION;
 use model::{BrokerId, Uuid};
 
-use super::wish::Wish;
+use super::format_options::FormatOptions;
 
 /// How the node's quorum is bootstrapped.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Beginning {
+pub(super) enum QuorumBootstrap {
     /// From `controller.quorum.voters`. A standalone node that lists no voters forms the quorum by itself.
     ByConfiguration,
     /// With these initial voters, at `kraft.version` 1.
@@ -26,9 +26,13 @@ pub(super) enum Beginning {
 ///
 /// # Errors
 /// Fails if the options contradict each other or the configuration.
-pub(super) fn beginning(config: &Config, wish: &Wish, directory_id: Uuid) -> Result<Beginning, String> {
+pub(super) fn quorum_bootstrap(
+    config: &Config,
+    format_options: &FormatOptions,
+    directory_id: Uuid,
+) -> Result<QuorumBootstrap, String> {
     let has_static_voters = !config.get_list(keys::CONTROLLER_QUORUM_VOTERS).is_empty();
-    if has_static_voters && (wish.standalone || wish.initial_controllers.is_some()) {
+    if has_static_voters && (format_options.standalone || format_options.initial_controllers.is_some()) {
         return Err(
             "You cannot specify controller.quorum.voters and format the node with --initial-controllers or --standalone. If \
              you want to use dynamic quorum, please remove controller.quorum.voters and specify \
@@ -37,15 +41,15 @@ pub(super) fn beginning(config: &Config, wish: &Wish, directory_id: Uuid) -> Res
         );
     }
     let is_controller = config.has_role(CONTROLLER);
-    let beginning = if let Some(text) = &wish.initial_controllers {
-        Beginning::With(initial_controllers(text, &listener_name(config))?)
-    } else if wish.standalone {
+    let quorum_bootstrap = if let Some(text) = &format_options.initial_controllers {
+        QuorumBootstrap::With(initial_controllers(text, &listener_name(config))?)
+    } else if format_options.standalone {
         if !is_controller {
             return Err("You can only use --standalone on a controller.".to_owned());
         }
-        Beginning::With(vec![alone(config, directory_id)?])
-    } else if (wish.no_initial_controllers || wish.infer_origin) && !has_static_voters {
-        Beginning::Elsewhere
+        QuorumBootstrap::With(vec![standalone_voter(config, directory_id)?])
+    } else if (format_options.no_initial_controllers || format_options.infer_origin) && !has_static_voters {
+        QuorumBootstrap::Elsewhere
     } else {
         let names_others = !config.get_list(keys::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).is_empty();
         if is_controller && !has_static_voters && names_others {
@@ -55,17 +59,20 @@ pub(super) fn beginning(config: &Config, wish: &Wish, directory_id: Uuid) -> Res
                     .to_owned(),
             );
         }
-        Beginning::ByConfiguration
+        QuorumBootstrap::ByConfiguration
     };
-    check_level(wish, beginning != Beginning::ByConfiguration)?;
-    Ok(beginning)
+    check_level(format_options, quorum_bootstrap != QuorumBootstrap::ByConfiguration)?;
+    Ok(quorum_bootstrap)
 }
 
 /// Checks that `--feature kraft.version=…` matches the kind of quorum.
-fn check_level(wish: &Wish, is_dynamic: bool) -> Result<(), String> {
-    let asked =
-        wish.features.iter().filter_map(|pair| pair.split_once('=')).find(|(name, _)| *name == KRAFT_VERSION);
-    match asked {
+fn check_level(format_options: &FormatOptions, is_dynamic: bool) -> Result<(), String> {
+    let requested = format_options
+        .features
+        .iter()
+        .filter_map(|pair| pair.split_once('='))
+        .find(|(name, _)| *name == KRAFT_VERSION);
+    match requested {
         Some((_, "0")) if is_dynamic => Err(
             "Cannot set kraft.version to 0 if controller.quorum.voters is empty and one of the flags --standalone, \
              --initial-controllers, or --no-initial-controllers is used. For dynamic controllers support, try removing the \
@@ -85,14 +92,14 @@ fn listener_name(config: &Config) -> String {
     config.get_list(keys::CONTROLLER_LISTENER_NAMES).first().cloned().unwrap_or_default()
 }
 
-fn alone(config: &Config, directory_id: Uuid) -> Result<Voter, String> {
+fn standalone_voter(config: &Config, directory_id: Uuid) -> Result<Voter, String> {
     let listeners = config.controller_listeners();
     let Some(own) = listeners.first() else {
         return Err("No controller listeners found. Add CONTROLLER://host:port to listeners.".to_owned());
     };
     let advertised = config.advertised_listeners();
     let Listener { name, host, port, .. } =
-        advertised.iter().find(|told| told.name == own.name).unwrap_or(own);
+        advertised.iter().find(|requested_levels| requested_levels.name == own.name).unwrap_or(own);
     let host = if host.is_empty() { "localhost" } else { host };
     let listener = VoterListener { name: name.as_str().into(), host: host.into(), port: *port };
     let id = BrokerId(config.node_id());
@@ -135,9 +142,9 @@ mod tests {
     const LISTENERS: [(&str, &str); 2] =
         [("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093"), ("controller.listener.names", "CONTROLLER")];
 
-    fn begin(more: &[(&str, &str)], wish: &Wish) -> Result<Beginning, String> {
+    fn begin(more: &[(&str, &str)], format_options: &FormatOptions) -> Result<QuorumBootstrap, String> {
         let pairs = [&LISTENERS[..], more].concat();
-        beginning(&Config::from_pairs(&pairs).unwrap(), wish, DIRECTORY)
+        quorum_bootstrap(&Config::from_pairs(&pairs).unwrap(), format_options, DIRECTORY)
     }
 
     fn voter(id: i32, host: &str, directory_id: Uuid) -> Voter {
@@ -146,49 +153,56 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_begins_with_this_node_with_several_or_elsewhere() {
-        let standalone = Wish { standalone: true, ..Wish::default() };
-        let joining = Wish { no_initial_controllers: true, ..Wish::default() };
+    fn quorum_starts_standalone_with_initial_controllers_or_by_joining() {
+        let standalone = FormatOptions { standalone: true, ..FormatOptions::default() };
+        let joining = FormatOptions { no_initial_controllers: true, ..FormatOptions::default() };
         let others = [("controller.quorum.bootstrap.servers", "a:9093,b:9093")];
-        assert_eq!(begin(&others, &standalone), Ok(Beginning::With(vec![voter(1, "localhost", DIRECTORY)])));
-        assert_eq!(begin(&others, &joining), Ok(Beginning::Elsewhere));
         assert_eq!(
-            begin(&[], &Wish::default()),
-            Ok(Beginning::ByConfiguration),
+            begin(&others, &standalone),
+            Ok(QuorumBootstrap::With(vec![voter(1, "localhost", DIRECTORY)]))
+        );
+        assert_eq!(begin(&others, &joining), Ok(QuorumBootstrap::Elsewhere));
+        assert_eq!(
+            begin(&[], &FormatOptions::default()),
+            Ok(QuorumBootstrap::ByConfiguration),
             "a single node stays simple"
         );
         assert!(
-            begin(&others, &Wish::default()).unwrap_err().starts_with("Because controller.quorum.voters")
+            begin(&others, &FormatOptions::default())
+                .unwrap_err()
+                .starts_with("Because controller.quorum.voters")
         );
         let id = Uuid([9; 16]);
-        let initial =
-            Wish { initial_controllers: Some(format!("1@a:9093:{id},2@[::1]:9093:{id}")), ..Wish::default() };
+        let initial = FormatOptions {
+            initial_controllers: Some(format!("1@a:9093:{id},2@[::1]:9093:{id}")),
+            ..FormatOptions::default()
+        };
         assert_eq!(
             begin(&others, &initial),
-            Ok(Beginning::With(vec![voter(1, "a", id), voter(2, "::1", id)]))
+            Ok(QuorumBootstrap::With(vec![voter(1, "a", id), voter(2, "::1", id)]))
         );
     }
 
     #[test]
-    fn a_quorum_of_the_configuration_is_none_that_changes() {
+    fn configured_voters_form_a_static_quorum() {
         let configured = [("controller.quorum.voters", "1@a:9093")];
-        let standalone = Wish { standalone: true, ..Wish::default() };
+        let standalone = FormatOptions { standalone: true, ..FormatOptions::default() };
         assert!(
             begin(&configured, &standalone).unwrap_err().starts_with("You cannot specify controller.quorum")
         );
-        assert_eq!(begin(&configured, &Wish::default()), Ok(Beginning::ByConfiguration));
-        let level = |level: &str, wish: &Wish| Wish {
+        assert_eq!(begin(&configured, &FormatOptions::default()), Ok(QuorumBootstrap::ByConfiguration));
+        let level = |level: &str, format_options: &FormatOptions| FormatOptions {
             features: vec![format!("kraft.version={level}")],
-            ..wish.clone()
+            ..format_options.clone()
         };
-        assert!(begin(&configured, &level("1", &Wish::default())).is_err());
-        assert!(begin(&configured, &level("0", &Wish::default())).is_ok());
+        assert!(begin(&configured, &level("1", &FormatOptions::default())).is_err());
+        assert!(begin(&configured, &level("0", &FormatOptions::default())).is_ok());
         assert!(begin(&[], &level("0", &standalone)).is_err());
         assert!(begin(&[], &level("1", &standalone)).is_ok());
     }
 
     #[test]
-    fn controllers_are_ids_at_addresses_with_directories() {
+    fn initial_controllers_are_parsed() {
         let id = Uuid([9; 16]);
         let wrong = [
             String::new(),

@@ -14,20 +14,20 @@ use security::scram::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
 ///
 /// # Errors
 /// Fails if a field is missing or unknown. The message never contains a password.
-pub(super) fn users(asked: &[String]) -> Result<Vec<UserScramCredentialRecord>, String> {
-    asked.iter().map(|user| parse(user).map_err(|reason| format!("--add-scram: {reason}"))).collect()
+pub(super) fn users(requested: &[String]) -> Result<Vec<UserScramCredentialRecord>, String> {
+    requested.iter().map(|user| parse(user).map_err(|reason| format!("--add-scram: {reason}"))).collect()
 }
 
-fn parse(asked: &str) -> Result<UserScramCredentialRecord, String> {
-    const SHAPE: &str = "expected 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'";
-    let (mechanism, rest) = asked.trim().split_once('=').ok_or(SHAPE)?;
+fn parse(requested: &str) -> Result<UserScramCredentialRecord, String> {
+    const SYNTAX_HINT: &str = "expected 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'";
+    let (mechanism, rest) = requested.trim().split_once('=').ok_or(SYNTAX_HINT)?;
     let mechanism = ScramMechanism::from_name(mechanism)
         .ok_or_else(|| format!("the mechanism {mechanism} is not supported"))?;
-    let settings = rest.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).ok_or(SHAPE)?;
+    let settings = rest.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).ok_or(SYNTAX_HINT)?;
     let (mut name, mut password, mut salted_password) = (None, None, None);
     let (mut salt, mut iterations) = (None, ITERATIONS_MIN);
     for setting in settings.split(',') {
-        let (key, value) = setting.split_once('=').ok_or(SHAPE)?;
+        let (key, value) = setting.split_once('=').ok_or(SYNTAX_HINT)?;
         let value = value.strip_prefix('"').and_then(|value| value.strip_suffix('"')).unwrap_or(value);
         let bytes = || STANDARD.decode(value).map_err(|_| format!("{key} is not valid base64"));
         match key {

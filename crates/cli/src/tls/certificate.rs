@@ -9,13 +9,13 @@ use rcgen::{
 };
 
 /// A certificate authority (CA).
-pub(super) struct Authority {
+pub(super) struct CertificateAuthority {
     issuer: CertifiedIssuer<'static, KeyPair>,
     /// Validity period of all certificates that it signs, in seconds since the epoch.
     valid: Range<i64>,
 }
 
-impl Authority {
+impl CertificateAuthority {
     pub(super) fn new(name: &str, valid: Range<i64>) -> Result<Self, Error> {
         let mut parameters = parameters(name, &[], &valid)?;
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -68,7 +68,7 @@ mod tests {
     fn certificates_have_the_validity_period_of_their_authority() {
         // The encoding of dates changes in 2050.
         for valid in [0..951_786_061, 2_524_607_999..2_524_608_000] {
-            let authority = Authority::new("ca", valid.clone()).unwrap();
+            let authority = CertificateAuthority::new("ca", valid.clone()).unwrap();
             for pem in [authority.certificate(), authority.issue("client", &[]).unwrap()] {
                 let der = PemBlock::all(&pem).unwrap().pop().unwrap().content;
                 let certificate = Certificate::parse(&der).unwrap();

@@ -141,7 +141,7 @@ async fn of_one_broker() -> Cluster {
 }
 
 #[tokio::test]
-async fn an_old_broker_is_asked_in_its_own_way() {
+async fn old_broker_gets_a_request_version_it_supports() {
     let cluster = of_one_broker().await;
     let committed = groups::offsets(&cluster, "billing").await.unwrap();
     assert_eq!((&*committed[0].topic, committed[0].offset), ("orders", 7));
@@ -151,7 +151,7 @@ async fn an_old_broker_is_asked_in_its_own_way() {
 }
 
 #[tokio::test]
-async fn a_leader_that_does_not_know_the_end_yet_is_asked_again() {
+async fn request_is_retried_until_the_leader_knows_its_end_offset() {
     let cluster = of_one_broker().await;
     *END.lock() = vec![ErrorCode::OffsetNotAvailable, ErrorCode::UnknownTopicOrPartition];
     let wanted = [Wanted::new("orders", 0, OffsetSpec::Latest)];
@@ -161,7 +161,7 @@ async fn a_leader_that_does_not_know_the_end_yet_is_asked_again() {
 }
 
 #[tokio::test]
-async fn the_next_broker_is_asked_when_one_is_silent() {
+async fn unresponsive_broker_fails_over_to_the_next() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();

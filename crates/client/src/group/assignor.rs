@@ -43,7 +43,7 @@ pub(super) fn assign(mut members: Vec<Subscriber>, partitions: &BTreeMap<Str, us
 }
 
 #[test]
-fn partitions_that_do_not_come_out_even_go_to_the_first_members() {
+fn leftover_partitions_go_to_the_first_members() {
     let member = |id: &'static str, instance: Option<&'static str>, topics: &[&'static str]| Subscriber {
         member_id: Str::from_static(id),
         instance_id: instance.map(Str::from_static),

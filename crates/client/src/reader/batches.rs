@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn records_outside_of_what_was_asked_for_are_left_out() {
+    fn records_outside_the_requested_range_are_skipped() {
         for codec in Compression::ALL {
             let bytes =
                 [batch(0, None, codec, &["a", "b", "c"]), batch(3, None, codec, &["d", "e"])].concat();

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_stands_before_the_bytes_and_a_guid_in_a_header() {
+    fn numeric_id_is_a_prefix_and_guid_is_a_header() {
         let number = SchemaId::Number(7);
         let bytes = [&number.to_bytes(), &b"ab"[..]].concat();
         assert_eq!(
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_id_is_not_taken_for_one() {
+    fn invalid_schema_ids_are_not_recognized() {
         assert_eq!("7".parse(), Ok(SchemaId::Number(7)));
         for text in
             ["", "-7", "latest", "6f9619ff8b86d011b42d00cf4fc964ff", "6f9619ff-8b86-d011-b42d-00cf4fc964fg"]

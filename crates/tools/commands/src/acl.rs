@@ -11,7 +11,7 @@ use security::acl::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceTy
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Column, Failure, col};
+use super::ui::{Column, Failure, Outcome, col};
 use super::words::plural;
 
 #[derive(Subcommand, Debug)]
@@ -170,11 +170,11 @@ async fn matching(session: &Session, args: &FilterArgs) -> Result<Vec<Value>, Fa
     Ok(items.collect())
 }
 
-async fn list(session: &Session, args: &FilterArgs) -> Result<Answer, Failure> {
-    Ok(Answer::table(COLUMNS, matching(session, args).await?))
+async fn list(session: &Session, args: &FilterArgs) -> Result<Outcome, Failure> {
+    Ok(Outcome::table(COLUMNS, matching(session, args).await?))
 }
 
-async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure> {
+async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure> {
     let permission = if args.deny { Permission::Deny } else { Permission::Allow };
     let mut creations = Vec::new();
     for principal in &args.principal {
@@ -205,7 +205,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     });
     let items: Vec<Value> = items.collect();
     if session.common.dry_run {
-        return Ok(Answer::table(COLUMNS, items));
+        return Ok(Outcome::table(COLUMNS, items));
     }
     let (mut made, mut failures) = (Vec::new(), Vec::new());
     for (item, created) in items.into_iter().zip(acls::create(&session.cluster, creations).await?) {
@@ -214,18 +214,18 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
             Err(error) => failures.push(error),
         }
     }
-    Ok(failures.into_iter().fold(Answer::table(COLUMNS, made), Answer::failed))
+    Ok(failures.into_iter().fold(Outcome::table(COLUMNS, made), Outcome::failed))
 }
 
-async fn delete(session: &Session, args: &FilterArgs) -> Result<Answer, Failure> {
+async fn delete(session: &Session, args: &FilterArgs) -> Result<Outcome, Failure> {
     if args.principal.is_none() && args.operation.is_none() && args.resource.is_none() && args.host.is_none()
     {
-        let said = "select the ACLs with --principal, --operation, --resource or --host";
-        return Err(Failure::usage(said.to_owned()));
+        let message = "select the ACLs with --principal, --operation, --resource or --host";
+        return Err(Failure::usage(message.to_owned()));
     }
     let found = matching(session, args).await?;
-    if found.is_empty() || !session.may_destroy(&format!("Delete {}?", plural(found.len(), "ACL")))? {
-        return Ok(Answer::table(COLUMNS, found));
+    if found.is_empty() || !session.confirm_destructive(&format!("Delete {}?", plural(found.len(), "ACL")))? {
+        return Ok(Outcome::table(COLUMNS, found));
     }
     let deleted = acls::delete(&session.cluster, vec![filter(args).into()]).await?;
     let items = deleted.iter().map(|acl| {
@@ -233,5 +233,5 @@ async fn delete(session: &Session, args: &FilterArgs) -> Result<Answer, Failure>
         let (principal, host) = (&*acl.principal, &*acl.host);
         Acl { resource, principal, host, operation: acl.operation, permission: acl.permission_type }.item()
     });
-    Ok(Answer::table(COLUMNS, items.collect()))
+    Ok(Outcome::table(COLUMNS, items.collect()))
 }

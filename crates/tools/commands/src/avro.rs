@@ -96,7 +96,7 @@ mod tests {
         {"name": "before", "type": ["null", "Order"]}]}"#;
 
     #[test]
-    fn a_record_becomes_bytes_and_the_same_json_again() {
+    fn record_round_trips_through_avro() {
         let schema = Schema::parse(ORDER).unwrap();
         let text = r#"{"id":-65,"note":"a\"b","total":"-12.05","state":"PAID","tags":["x","y"],"sizes":{"a":1.5},"raw":{"base64":"AAE="},"before":{"id":1,"note":null,"total":"0.10","state":"NEW","tags":[],"sizes":{},"raw":{"base64":"AAE="},"before":null}}"#;
         let bytes = schema.encode(&serde_json::from_str(text).unwrap()).unwrap();
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_may_be_left_out_that_have_a_default_and_a_union_may_name_its_type() {
+    fn defaults_fill_missing_fields_and_unions_may_name_their_type() {
         let schema = Schema::parse(ORDER).unwrap();
         let order = |note: Value| json!({ "id": 1, "note": note, "total": "1", "state": "NEW", "sizes": {}, "raw": "ab", "before": null });
         let mut short = order(json!(null));
@@ -121,10 +121,10 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_named_by_its_field() {
+    fn encoding_errors_name_the_field() {
         let schema = Schema::parse(ORDER).unwrap();
         let good = json!({ "id": 1, "total": "1", "state": "NEW", "sizes": {}, "raw": "ab", "before": null });
-        for (field, value, said) in [
+        for (field, value, expected_error) in [
             ("id", json!("one"), "id: \"one\" is not a valid long"),
             ("state", json!("LOST"), "state: \"LOST\" is not one of NEW, PAID"),
             ("raw", json!("abc"), "raw: 3 bytes instead of 2"),
@@ -135,15 +135,15 @@ mod tests {
             let mut order = good.clone();
             order[field] = value;
             let error = schema.encode(&order).unwrap_err();
-            assert!(error.contains(said), "{error}");
+            assert!(error.contains(expected_error), "{error}");
         }
         let missing = schema.encode(&json!({})).unwrap_err();
         assert!(missing.contains("id is missing"), "{missing}");
     }
 
     #[test]
-    fn wrong_schemas_and_bytes_of_strangers_do_no_harm() {
-        for (text, said) in [
+    fn invalid_schemas_and_untrusted_bytes_are_rejected() {
+        for (text, expected_error) in [
             ("{", "not valid JSON"),
             ("\"Order\"", "Order"),
             (r#"{"type": "record", "name": "A"}"#, "fields"),
@@ -153,7 +153,7 @@ mod tests {
             ("[\"int\", [\"int\"]]", "union"),
         ] {
             let error = Schema::parse(text).unwrap_err();
-            assert!(error.contains(said), "{text}: {error}");
+            assert!(error.contains(expected_error), "{text}: {error}");
         }
         let nothings = Schema::parse(r#"{"type": "array", "items": "null"}"#).unwrap();
         // A count of 2^62, which takes only a few bytes to encode.
@@ -167,7 +167,7 @@ mod tests {
         assert!(endless.decode(&[0; 9]).unwrap_err().contains("deep"));
     }
     #[test]
-    fn a_schema_makes_no_more_of_a_value_than_there_is_room_for() {
+    fn schema_expansion_is_bounded() {
         // Each level offers two record types and no leaf matches, which gives 2^24 combinations to try.
         let record = |name: String, of: &str| {
             format!(r#"{{"type": "record", "name": "{name}", "fields": [{{"name": "a", "type": {of}}}]}}"#)

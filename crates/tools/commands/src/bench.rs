@@ -14,8 +14,8 @@ use tokio::time::Instant;
 
 use super::common::{Common, Session};
 use super::topic;
-use super::ui::{Answer, Column, Failure, Progress, col};
-use super::words::{Place, end_of, parse_span, starts_of};
+use super::ui::{Column, Failure, Outcome, Progress, col};
+use super::words::{Position, end_of, parse_span, starts_of};
 
 /// Number of unacknowledged records at which the producer waits for half of them.
 const ROUND: usize = 10_000;
@@ -83,14 +83,14 @@ const COLUMNS: &[Column] = &[
     col("MAX-MS", "max_ms"),
 ];
 
-struct Measured {
+struct Measurement {
     records: u64,
     bytes: u64,
     time: Duration,
     latencies: Vec<Duration>,
 }
 
-impl Measured {
+impl Measurement {
     fn item(mut self) -> Value {
         self.latencies.sort_unstable();
         let seconds = self.time.as_secs_f64().max(0.001);
@@ -112,12 +112,12 @@ impl Measured {
     }
 }
 
-async fn produce(session: &Session, args: &ProduceArgs) -> Result<Answer, Failure> {
+async fn produce(session: &Session, args: &ProduceArgs) -> Result<Outcome, Failure> {
     topic::partitions(session, &args.topic, None).await?;
     if session.common.dry_run {
-        let mut answer = Answer::default();
-        answer.done("nothing was written", json!({ "topic": args.topic, "records": 0 }));
-        return Ok(answer);
+        let mut outcome = Outcome::default();
+        outcome.done("nothing was written", json!({ "topic": args.topic, "records": 0 }));
+        return Ok(outcome);
     }
     let options = ProducerOptions { compression: args.compression, ..ProducerOptions::default() };
     let producer = Producer::new(Arc::clone(&session.cluster), options);
@@ -147,8 +147,8 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Answer, Failur
     collect(&mut waiting, &mut latencies, 0).await?;
     drop(progress);
     let bytes = sent * args.size as u64;
-    let result = Measured { records: sent, bytes, time: started.elapsed(), latencies };
-    Ok(Answer::table(COLUMNS, vec![result.item()]))
+    let result = Measurement { records: sent, bytes, time: started.elapsed(), latencies };
+    Ok(Outcome::table(COLUMNS, vec![result.item()]))
 }
 
 /// Collects latencies until at most `left` records are in flight.
@@ -168,9 +168,9 @@ async fn collect(
     Ok(())
 }
 
-async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Answer, Failure> {
+async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failure> {
     let partitions = topic::partitions(session, &args.topic, None).await?;
-    let starts = starts_of(&session.cluster, &partitions, Place::Start, false).await?;
+    let starts = starts_of(&session.cluster, &partitions, Position::Start, false).await?;
     let ends = end_of(&session.cluster, &partitions, false).await?;
     let total: i64 = starts.iter().zip(&ends).map(|(start, end)| end - start).sum();
     let mut reader = Reader::new(Arc::clone(&session.cluster), ReaderOptions::default());
@@ -186,6 +186,6 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Answer, Failur
         progress.show(records, total.unsigned_abs(), bytes);
     }
     drop(progress);
-    let result = Measured { records, bytes, time: started.elapsed(), latencies: Vec::new() };
-    Ok(Answer::table(COLUMNS, vec![result.item()]))
+    let result = Measurement { records, bytes, time: started.elapsed(), latencies: Vec::new() };
+    Ok(Outcome::table(COLUMNS, vec![result.item()]))
 }

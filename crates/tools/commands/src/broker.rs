@@ -11,7 +11,7 @@ use model::BrokerId;
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Column, Failure, col};
+use super::ui::{Column, Failure, Outcome, col};
 use super::words::size;
 
 #[derive(Subcommand, Debug)]
@@ -98,7 +98,7 @@ const BROKERS: &[Column] = &[
     col("STATE", "state"),
 ];
 
-async fn list(session: &Session) -> Result<Answer, Failure> {
+async fn list(session: &Session) -> Result<Outcome, Failure> {
     let metadata = session.cluster.metadata(Topics::All).await?;
     let partitions = || metadata.topics.iter().flat_map(|topic| &topic.partitions);
     let mut brokers = metadata.brokers.clone();
@@ -124,7 +124,7 @@ async fn list(session: &Session) -> Result<Answer, Failure> {
             "state": if metadata.broker(id).is_some() { "up" } else { "down" },
         })
     };
-    Ok(Answer::table(BROKERS, brokers.iter().map(item).collect()))
+    Ok(Outcome::table(BROKERS, brokers.iter().map(item).collect()))
 }
 
 const DISKS: &[Column] = &[
@@ -137,7 +137,7 @@ const DISKS: &[Column] = &[
     col("STATE", "state"),
 ];
 
-async fn disks(session: &Session) -> Result<Answer, Failure> {
+async fn disks(session: &Session) -> Result<Outcome, Failure> {
     let (mut items, mut failures) = (Vec::new(), Vec::new());
     for (broker, dirs) in log_dirs::describe(&session.cluster).await? {
         let dirs = match dirs {
@@ -165,5 +165,5 @@ async fn disks(session: &Session) -> Result<Answer, Failure> {
             }));
         }
     }
-    Ok(failures.into_iter().fold(Answer::table(DISKS, items), Answer::failed))
+    Ok(failures.into_iter().fold(Outcome::table(DISKS, items), Outcome::failed))
 }

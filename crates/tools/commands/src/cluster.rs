@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::common::{Common, Session};
 use super::controllers;
 use super::doctor::cluster_health;
-use super::ui::{Answer, Column, Failure, col, escape};
+use super::ui::{Column, Failure, Outcome, col, escape};
 use super::words::{iso, parse_span, plural};
 
 #[derive(Subcommand, Debug)]
@@ -85,7 +85,7 @@ pub(crate) fn run(verb: ClusterVerb) -> ExitCode {
 
 const INFO: &[Column] = &[col("CLUSTER", "cluster")];
 
-async fn info(session: &Session) -> Result<Answer, Failure> {
+async fn info(session: &Session) -> Result<Outcome, Failure> {
     let metadata = session.cluster.metadata(Topics::All).await?;
     let partitions: usize = metadata.topics.iter().map(|topic| topic.partitions.len()).sum();
     let id = metadata.cluster_id.as_deref().unwrap_or("-");
@@ -106,7 +106,7 @@ async fn info(session: &Session) -> Result<Answer, Failure> {
         "topics": metadata.topics.len(),
         "partitions": partitions,
     });
-    Ok(Answer::table(INFO, vec![item]).text(text))
+    Ok(Outcome::table(INFO, vec![item]).text(text))
 }
 
 const QUORUM: &[Column] = &[
@@ -117,7 +117,7 @@ const QUORUM: &[Column] = &[
     col("CAUGHT-UP", "caught_up"),
 ];
 
-async fn quorum(session: &Session) -> Result<Answer, Failure> {
+async fn quorum(session: &Session) -> Result<Outcome, Failure> {
     let (state, _) = quorum::describe(&session.cluster).await?;
     let voters = state.current_voters.iter().map(|node| (node, "voter"));
     let observers = state.observers.iter().map(|node| (node, "observer"));
@@ -132,20 +132,20 @@ async fn quorum(session: &Session) -> Result<Answer, Failure> {
             "directory": node.replica_directory_id.to_string(),
         })
     };
-    Ok(Answer::table(QUORUM, voters.chain(observers).map(item).collect()))
+    Ok(Outcome::table(QUORUM, voters.chain(observers).map(item).collect()))
 }
 
 const FEATURES: &[Column] =
     &[col("FEATURE", "feature"), col("LEVEL", "level"), col("LOWEST", "lowest"), col("HIGHEST", "highest")];
 
-async fn features(session: &Session, set: Option<&(String, i16)>) -> Result<Answer, Failure> {
+async fn features(session: &Session, set: Option<&(String, i16)>) -> Result<Outcome, Failure> {
     if let Some((feature, level)) = set {
-        let is_try = session.common.dry_run;
-        quorum::update_feature(&session.cluster, feature, *level, is_try).await?;
-        let mut answer = Answer::default();
-        let verb = if is_try { "could be set to" } else { "is at" };
-        answer.done(&format!("{feature} {verb} {level}"), json!({ "feature": feature, "level": level }));
-        return Ok(answer);
+        let is_dry_run = session.common.dry_run;
+        quorum::update_feature(&session.cluster, feature, *level, is_dry_run).await?;
+        let mut outcome = Outcome::default();
+        let verb = if is_dry_run { "could be set to" } else { "is at" };
+        outcome.done(&format!("{feature} {verb} {level}"), json!({ "feature": feature, "level": level }));
+        return Ok(outcome);
     }
     let versions = session.cluster.versions(None).await?;
     let level = |name: &str| {
@@ -164,5 +164,5 @@ async fn features(session: &Session, set: Option<&(String, i16)>) -> Result<Answ
         })
         .collect();
     items.sort_by_key(|item| item["feature"].as_str().unwrap_or_default().to_owned());
-    Ok(Answer::table(FEATURES, items))
+    Ok(Outcome::table(FEATURES, items))
 }

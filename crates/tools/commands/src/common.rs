@@ -11,48 +11,48 @@ use clap::Args;
 use client::{ClientOptions, Cluster, Properties};
 
 use super::profile;
-use super::ui::{Answer, Failure, Output, clear_screen, confirm};
+use super::ui::{Failure, Outcome, Output, clear_screen, confirm};
 use super::words::parse_span;
 
-const CONNECTION: &str = "Connection";
-const ANSWER: &str = "Output";
+const CONNECTION_HEADING: &str = "Connection";
+const OUTPUT_HEADING: &str = "Output";
 const WATCH_PAUSE_MIN: Duration = Duration::from_millis(100);
 
 #[derive(Args, Clone, Debug)]
 pub struct Common {
     /// Bootstrap brokers [default: localhost:9092; environment: OTTLA_BROKERS, KAFKA_BROKERS]
-    #[arg(short, long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,…", help_heading = CONNECTION)]
+    #[arg(short, long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,…", help_heading = CONNECTION_HEADING)]
     brokers: Option<String>,
     /// A client setting, by its Java or librdkafka name; repeatable
-    #[arg(short = 'X', value_name = "KEY=VALUE", help_heading = CONNECTION)]
+    #[arg(short = 'X', value_name = "KEY=VALUE", help_heading = CONNECTION_HEADING)]
     properties: Vec<String>,
     /// A client.properties file, as for Kafka's tools
-    #[arg(long, value_name = "FILE", help_heading = CONNECTION)]
+    #[arg(long, value_name = "FILE", help_heading = CONNECTION_HEADING)]
     config: Option<PathBuf>,
     /// A connection profile, saved with ottla profile create
-    #[arg(short, long, value_name = "NAME", env = "OTTLA_PROFILE", help_heading = CONNECTION)]
+    #[arg(short, long, value_name = "NAME", env = "OTTLA_PROFILE", help_heading = CONNECTION_HEADING)]
     profile: Option<String>,
     /// How long to wait for a broker's response
-    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_span, help_heading = CONNECTION)]
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_span, help_heading = CONNECTION_HEADING)]
     timeout: Duration,
     /// The output format
-    #[arg(short, long, value_enum, default_value_t = Output::Table, value_name = "FORMAT", help_heading = ANSWER)]
+    #[arg(short, long, value_enum, default_value_t = Output::Table, value_name = "FORMAT", help_heading = OUTPUT_HEADING)]
     pub(crate) output: Output,
     /// Print only the requested output and errors
-    #[arg(short, long, help_heading = ANSWER)]
+    #[arg(short, long, help_heading = OUTPUT_HEADING)]
     pub(crate) quiet: bool,
     /// Repeat a read-only command until Ctrl-C
     #[arg(short, long, value_name = "PAUSE", num_args = 0..=1, default_missing_value = "2s", value_parser = parse_span,
-          help_heading = ANSWER)]
+          help_heading = OUTPUT_HEADING)]
     watch: Option<Duration>,
     /// Disable colours (same as the environment variable NO_COLOR)
-    #[arg(long, help_heading = ANSWER)]
+    #[arg(long, help_heading = OUTPUT_HEADING)]
     pub(crate) no_color: bool,
     /// Do not ask for confirmation of destructive actions
-    #[arg(short, long, help_heading = ANSWER)]
+    #[arg(short, long, help_heading = OUTPUT_HEADING)]
     yes: bool,
     /// Show what would be done, and change nothing
-    #[arg(long, help_heading = ANSWER)]
+    #[arg(long, help_heading = OUTPUT_HEADING)]
     pub(crate) dry_run: bool,
 }
 
@@ -66,12 +66,12 @@ pub struct Session {
 impl Session {
     /// Asks for confirmation of a destructive action. Returns whether to proceed, which is false with
     /// `--dry-run`.
-    pub fn may_destroy(&self, question: &str) -> Result<bool, Failure> {
+    pub fn confirm_destructive(&self, prompt: &str) -> Result<bool, Failure> {
         if self.common.dry_run {
             return Ok(false);
         }
         if !self.common.yes {
-            confirm(question)?;
+            confirm(prompt)?;
         }
         Ok(true)
     }
@@ -151,7 +151,7 @@ impl Common {
     /// Connects, runs `work` and prints the result.
     // Taken by value because callers write the closure inline.
     #[allow(clippy::needless_pass_by_value)]
-    pub fn run(self, command: &str, work: impl AsyncFn(&Session) -> Result<Answer, Failure>) -> ExitCode {
+    pub fn run(self, command: &str, work: impl AsyncFn(&Session) -> Result<Outcome, Failure>) -> ExitCode {
         self.run_any(command, &work)
     }
 
@@ -161,15 +161,15 @@ impl Common {
         let runtime = match runtime {
             Ok(runtime) => runtime,
             Err(error) => {
-                return Answer::report(Failure::new("NO_RUNTIME", error.to_string()), command, output);
+                return Outcome::report(Failure::new("NO_RUNTIME", error.to_string()), command, output);
             }
         };
-        let told = |done: Result<Answer, Failure>| match done {
-            Ok(answer) => answer.print(command, output, self.quiet),
-            Err(failure) => Answer::report(failure, command, output),
+        let report_result = |done: Result<Outcome, Failure>| match done {
+            Ok(outcome) => outcome.print(command, output, self.quiet),
+            Err(failure) => Outcome::report(failure, command, output),
         };
         let session = self.options().and_then(|options| {
-            if self.watch.is_some() && !changes_nothing(command) {
+            if self.watch.is_some() && !is_read_only(command) {
                 return Err(Failure::usage(format!(
                     "ottla {command} does not support --watch, which is only for read-only commands"
                 )));
@@ -178,13 +178,13 @@ impl Common {
         });
         let session = match session {
             Ok(session) => session,
-            Err(failure) => return told(Err(failure)),
+            Err(failure) => return report_result(Err(failure)),
         };
         let code = loop {
             let done = runtime.block_on(work.begin(&session));
-            let Some(pause) = self.watch else { break told(done) };
+            let Some(pause) = self.watch else { break report_result(done) };
             clear_screen(output);
-            told(done);
+            report_result(done);
             std::thread::sleep(pause.max(WATCH_PAUSE_MIN));
         };
         // Do not wait for tasks that are still running: their results are no longer needed.
@@ -199,11 +199,11 @@ fn read_properties(path: &Path) -> Result<Properties, Failure> {
 
 /// Refuses settings that seem to name brokers under a key that is not read. Ignoring them would send the command to another cluster.
 fn refuse_misspelled_brokers(properties: &Properties) -> Result<(), Failure> {
-    const ENDINGS: [&str; 4] = ["bootstrapservers", "bootstrapserver", "brokerlist", "brokers"];
+    const SUFFIXES: [&str; 4] = ["bootstrapservers", "bootstrapserver", "brokerlist", "brokers"];
     const NAMES: [&str; 5] = ["bootstrap", "broker", "servers", "server", "seeds"];
     let names_brokers = |key: &str| {
         let letters: String = key.to_lowercase().chars().filter(char::is_ascii_alphanumeric).collect();
-        ENDINGS.iter().any(|ending| letters.ends_with(ending))
+        SUFFIXES.iter().any(|ending| letters.ends_with(ending))
             || NAMES.contains(&&*letters)
             || ::config::nearest(key, ["bootstrap.servers"].into_iter()).is_some()
     };
@@ -220,19 +220,19 @@ trait Work {
     fn begin<'a>(
         &'a self,
         session: &'a Session,
-    ) -> Pin<Box<dyn Future<Output = Result<Answer, Failure>> + 'a>>;
+    ) -> Pin<Box<dyn Future<Output = Result<Outcome, Failure>> + 'a>>;
 }
 
-impl<F: AsyncFn(&Session) -> Result<Answer, Failure>> Work for F {
+impl<F: AsyncFn(&Session) -> Result<Outcome, Failure>> Work for F {
     fn begin<'a>(
         &'a self,
         session: &'a Session,
-    ) -> Pin<Box<dyn Future<Output = Result<Answer, Failure>> + 'a>> {
+    ) -> Pin<Box<dyn Future<Output = Result<Outcome, Failure>> + 'a>> {
         Box::pin(self(session))
     }
 }
 
-fn changes_nothing(command: &str) -> bool {
+fn is_read_only(command: &str) -> bool {
     const VERBS: [&str; 13] = [
         "list",
         "describe",

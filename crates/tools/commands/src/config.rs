@@ -10,7 +10,7 @@ use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Column, Failure, col, wide};
+use super::ui::{Column, Failure, Outcome, col, wide};
 use super::words::parse_assignment;
 
 #[derive(Subcommand, Debug)]
@@ -134,7 +134,7 @@ async fn describe(
     Ok(found)
 }
 
-async fn get(session: &Session, args: &GetArgs) -> Result<Answer, Failure> {
+async fn get(session: &Session, args: &GetArgs) -> Result<Outcome, Failure> {
     let found = describe(session, &args.resource).await?;
     let mut answer_failures = Vec::new();
     for key in &args.keys {
@@ -148,8 +148,8 @@ async fn get(session: &Session, args: &GetArgs) -> Result<Answer, Failure> {
         true => args.all || source(config.config_source).1,
         false => args.keys.iter().any(|key| config.name == **key),
     };
-    let answer = Answer::table(COLUMNS, found.iter().filter(is_wanted).map(item).collect());
-    Ok(answer_failures.into_iter().fold(answer, Answer::failed))
+    let outcome = Outcome::table(COLUMNS, found.iter().filter(is_wanted).map(item).collect());
+    Ok(answer_failures.into_iter().fold(outcome, Outcome::failed))
 }
 
 /// Returns the name of a config source and whether its values were set explicitly.
@@ -179,30 +179,31 @@ fn item(config: &DescribeConfigsResourceResult) -> Value {
     })
 }
 
-async fn alter(session: &Session, resource: &Resource, changes: Vec<KeyChange>) -> Result<Answer, Failure> {
-    let is_try = session.common.dry_run;
+async fn alter(session: &Session, resource: &Resource, changes: Vec<KeyChange>) -> Result<Outcome, Failure> {
+    let is_dry_run = session.common.dry_run;
     let wanted = [(resource.clone(), changes.clone())];
-    for (_, altered) in configs::alter(&session.cluster, &wanted, is_try).await {
+    for (_, altered) in configs::alter(&session.cluster, &wanted, is_dry_run).await {
         altered?;
     }
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     for (key, _, value) in changes {
         let is_secret =
             ["password", "jaas.config", "secret", "keystore.key"].iter().any(|word| key.contains(word));
         let value = value.map(|value| if is_secret { "(hidden)".to_owned() } else { value });
-        let verb = if is_try { "would be" } else { "is" };
+        let verb = if is_dry_run { "would be" } else { "is" };
         let line = match &value {
             Some(value) => format!("{key} {verb} {value}"),
             None => format!("{key} {verb} reset to its default"),
         };
-        answer.done(&crate::ui::escape(&line), json!({ "key": key, "value": value, "altered": !is_try }));
+        outcome
+            .done(&crate::ui::escape(&line), json!({ "key": key, "value": value, "altered": !is_dry_run }));
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
 const DIFFERENCES: &[Column] = &[col("KEY", "key"), col("FIRST", "first"), col("SECOND", "second")];
 
-async fn diff(session: &Session, args: &DiffArgs) -> Result<Answer, Failure> {
+async fn diff(session: &Session, args: &DiffArgs) -> Result<Outcome, Failure> {
     let mut keys: BTreeMap<String, [Value; 2]> = BTreeMap::new();
     for (at, resource) in [&args.one, &args.other].into_iter().enumerate() {
         for config in describe(session, resource).await? {
@@ -214,5 +215,5 @@ async fn diff(session: &Session, args: &DiffArgs) -> Result<Answer, Failure> {
     let items: Vec<Value> = different
         .map(|(key, [first, second])| json!({ "key": key, "first": first, "second": second }))
         .collect();
-    Ok(Answer::table(DIFFERENCES, items))
+    Ok(Outcome::table(DIFFERENCES, items))
 }

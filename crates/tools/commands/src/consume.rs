@@ -12,8 +12,8 @@ use serde_json::json;
 use super::common::{Common, Session};
 use super::expression::Expression;
 use super::schemas::Schemas;
-use super::ui::{Answer, Failure, Output, write_out};
-use super::words::{Place, parse_partitions};
+use super::ui::{Failure, Outcome, Output, write_out};
+use super::words::{Position, parse_partitions};
 use format::Format;
 use source::Source;
 
@@ -26,11 +26,11 @@ pub(crate) struct ConsumeArgs {
     #[arg(required = true, value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topics: Vec<(String, Option<Vec<i32>>)>,
     /// Where to start: start, end, -100, an offset, or a time [default: start; end with --follow]
-    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true)]
-    from: Option<Place>,
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true)]
+    from: Option<Position>,
     /// Where to stop
-    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true, conflicts_with_all = ["follow", "group"])]
-    to: Option<Place>,
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true, conflicts_with_all = ["follow", "group"])]
+    to: Option<Position>,
     /// Read only this many of the most recent records, by timestamp
     #[arg(long, value_name = "COUNT", conflicts_with_all = ["from", "to", "group"])]
     tail: Option<usize>,
@@ -61,7 +61,7 @@ pub(crate) fn run(args: &ConsumeArgs) -> ExitCode {
 }
 
 /// Prints records as they arrive. With `-o json`, each is one object per line, without the usual envelope.
-async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Answer, Failure> {
+async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failure> {
     let format = match (&args.format, args.common.output) {
         (Some(format), _) => format.clone(),
         (None, Output::Json) => Format::json(),
@@ -76,14 +76,14 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Answer, Failur
     let mut schemas = Schemas::new(session)?;
     let mut source = Source::open(session, args).await?;
     let read = tokio::select! {
-        read = copy_out(&mut source, &mut schemas, args, &format) => read,
+        read = print_records(&mut source, &mut schemas, args, &format) => read,
         _ = tokio::signal::ctrl_c() => Ok(()),
     };
     source.close().await?;
-    read.map(|()| Answer::written())
+    read.map(|()| Outcome::written())
 }
 
-async fn copy_out(
+async fn print_records(
     source: &mut Source,
     schemas: &mut Schemas,
     args: &ConsumeArgs,

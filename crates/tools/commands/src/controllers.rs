@@ -13,7 +13,7 @@ use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Failure};
+use super::ui::{Failure, Outcome};
 
 /// Time for the new controller to catch up; below the default of `--timeout`.
 const CATCH_UP_TIMEOUT_MS: i32 = 25_000;
@@ -50,7 +50,7 @@ pub(crate) fn run_remove(args: &RemoveArgs) -> ExitCode {
     args.common.clone().run("cluster remove-controller", async |session| remove(session, args.id).await)
 }
 
-async fn add(session: &Session, args: &AddArgs) -> Result<Answer, Failure> {
+async fn add(session: &Session, args: &AddArgs) -> Result<Outcome, Failure> {
     let id = args.id;
     let (state, nodes) = describe_dynamic(session).await?;
     let old = state.current_voters.iter().find(|voter| voter.replica_id == id);
@@ -69,7 +69,7 @@ async fn add(session: &Session, args: &AddArgs) -> Result<Answer, Failure> {
     };
     let listener = listener(&nodes, args)?;
     let proceed = match old {
-        Some(old) => session.may_destroy(&format!(
+        Some(old) => session.confirm_destructive(&format!(
             "Replace voter {id}, directory {}, with the controller that has directory {}?",
             old.replica_directory_id, new.replica_directory_id
         ))?,
@@ -92,12 +92,12 @@ async fn add(session: &Session, args: &AddArgs) -> Result<Answer, Failure> {
             format!("controller {id}")
         })?;
     }
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     let verb = if proceed { "is now" } else { "would become" };
     let item =
         json!({ "controller": id, "directory": new.replica_directory_id.to_string(), "added": proceed });
-    answer.done(&format!("controller {id} {verb} a voter"), item);
-    Ok(answer)
+    outcome.done(&format!("controller {id} {verb} a voter"), item);
+    Ok(outcome)
 }
 
 /// Returns the new voter's endpoint, under the listener name that the other voters use.
@@ -119,22 +119,22 @@ fn listener(nodes: &[Node], args: &AddArgs) -> Result<Listener, Failure> {
     })
 }
 
-async fn remove(session: &Session, id: i32) -> Result<Answer, Failure> {
+async fn remove(session: &Session, id: i32) -> Result<Outcome, Failure> {
     let (state, _) = describe_dynamic(session).await?;
     let Some(voter) = state.current_voters.iter().find(|voter| voter.replica_id == id) else {
         let failure = Failure::new("VOTER_NOT_FOUND", format!("controller {id} is not a voter"));
         return Err(failure.with_hint("`ottla cluster quorum` lists the voters"));
     };
     let remaining = state.current_voters.len() - 1;
-    let proceed =
-        session.may_destroy(&format!("Remove voter {id} from the metadata quorum, leaving {remaining}?"))?;
+    let proceed = session
+        .confirm_destructive(&format!("Remove voter {id} from the metadata quorum, leaving {remaining}?"))?;
     if proceed {
         remove_voter(session, voter).await?;
     }
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     let verb = if proceed { "is no longer" } else { "would no longer be" };
-    answer.done(&format!("controller {id} {verb} a voter"), json!({ "controller": id, "removed": proceed }));
-    Ok(answer)
+    outcome.done(&format!("controller {id} {verb} a voter"), json!({ "controller": id, "removed": proceed }));
+    Ok(outcome)
 }
 
 async fn remove_voter(session: &Session, voter: &ReplicaState) -> Result<(), ClientError> {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Column, Failure, col, escape};
+use super::ui::{Column, Failure, Outcome, col, escape};
 use super::words::plural;
 
 const HELP: &str = "Checks controllers, brokers, partitions, disks, listeners, certificates, topic settings, groups and transactions.\n\n\
@@ -38,7 +38,7 @@ const COLUMNS: &[Column] = &[
 ];
 const HEALTH: &[Column] = &[col("HEALTHY", "healthy")];
 
-async fn doctor(session: &Session) -> Result<Answer, Failure> {
+async fn doctor(session: &Session) -> Result<Outcome, Failure> {
     let snapshot = collect(session).await?;
     let findings = health::inspect(&session.cluster, &snapshot, PROBE_TIMEOUT).await;
     let mut text: String = findings.iter().map(lines).collect();
@@ -50,11 +50,11 @@ async fn doctor(session: &Session) -> Result<Answer, Failure> {
     let topics = plural(snapshot.metadata.topics.len(), "topic");
     text.push_str(&format!("{verdict}: checked {brokers} and {topics}.\n"));
     let has_failed = findings.iter().any(Finding::is_failure);
-    Ok(Answer::table(COLUMNS, findings.iter().map(item).collect()).text(text).bad_if(has_failed))
+    Ok(Outcome::table(COLUMNS, findings.iter().map(item).collect()).text(text).unhealthy_if(has_failed))
 }
 
 /// Runs the quick checks, again and again for up to `wait`, until none has failed.
-pub(crate) async fn cluster_health(session: &Session, wait: Option<Duration>) -> Result<Answer, Failure> {
+pub(crate) async fn cluster_health(session: &Session, wait: Option<Duration>) -> Result<Outcome, Failure> {
     let started = Instant::now();
     loop {
         let verdict = collect(session).await.map(|snapshot| {
@@ -72,7 +72,7 @@ pub(crate) async fn cluster_health(session: &Session, wait: Option<Duration>) ->
     }
 }
 
-fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Answer {
+fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Outcome {
     let brokers = snapshot.metadata.brokers.len();
     let verdict = if failures.is_empty() { "healthy" } else { "not healthy" };
     let details: String = failures.iter().map(lines).collect();
@@ -84,7 +84,7 @@ fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Answer {
         "findings": failures.iter().map(item).collect::<Value>(),
     });
     let text = format!("{verdict}: {}\n{details}", plural(brokers, "broker"));
-    Answer::table(HEALTH, vec![row]).text(text).bad_if(!failures.is_empty())
+    Outcome::table(HEALTH, vec![row]).text(text).unhealthy_if(!failures.is_empty())
 }
 
 async fn collect(session: &Session) -> Result<Snapshot, ClientError> {

@@ -7,15 +7,15 @@
 //!
 //! The target cluster holds the only state: the next run resumes at its log end offsets.
 
+mod access_control;
 mod brokers;
+mod copy_positions;
 mod entity_settings;
 mod groups;
 mod identity;
 mod news;
-mod places;
 mod producers;
 mod records;
-mod rights;
 mod shares;
 mod topic_settings;
 mod topics;
@@ -33,16 +33,16 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Failure, Progress, escape, say};
+use super::ui::{Failure, Outcome, Progress, escape, print_stderr};
 use super::words::{count, plural};
+use copy_positions::Ends;
 use groups::Groups;
-use places::Ends;
 use records::Copier;
 use topic_settings::{assignments, is_retention};
-use topics::Ready;
+use topics::PreparedTopic;
 
 /// Interval at which groups and new topics are checked in follow mode.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 const HELP: &str = "Examples:\n  ottla import --from kafka:9092 --dry-run                 show what would be copied\n  \
      ottla import --from kafka:9092                           all topics, groups, ACLs, quotas …\n  ottla \
@@ -115,22 +115,22 @@ pub(crate) fn run(args: &ImportArgs) -> ExitCode {
     args.common.clone().run("import", async |session| import(session, args).await)
 }
 
-async fn import(session: &Session, args: &ImportArgs) -> Result<Answer, Failure> {
+async fn import(session: &Session, args: &ImportArgs) -> Result<Outcome, Failure> {
     if args.follow && !args.only.is_empty() && !args.only.contains(&Kind::Topics) {
         return Err(Failure::usage("--follow applies to records: add topics to --only".to_owned()));
     }
     let from = session.common.connect_to(args.from.as_deref(), args.from_config.as_ref())?;
     let import = Import { args, from, to: Arc::clone(&session.cluster) };
     let chosen = topics::choose(&import).await?;
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     // Copy these first, because the records may take days.
-    copy_rights(&import, &mut answer).await;
+    copy_access_control(&import, &mut outcome).await;
     if !import.wants(Kind::Topics) && !import.wants(Kind::Groups) {
-        return Ok(answer);
+        return Ok(outcome);
     }
     if !import.wants(Kind::Topics) {
-        copy_groups(&import, &chosen, &mut answer).await?;
-        return Ok(answer);
+        copy_groups(&import, &chosen, &mut outcome).await?;
+        return Ok(outcome);
     }
     let (mut ready, mut refused) = (Vec::new(), BTreeSet::new());
     for (name, topic) in topics::prepare(&import, &chosen).await? {
@@ -138,57 +138,57 @@ async fn import(session: &Session, args: &ImportArgs) -> Result<Answer, Failure>
             Ok(topic) => ready.push(topic),
             Err(failure) => {
                 refused.insert(name.into());
-                answer.fail(failure);
+                outcome.fail(failure);
             }
         }
     }
-    copy(&import, ready, refused, &mut answer).await?;
-    Ok(answer)
+    copy(&import, ready, refused, &mut outcome).await?;
+    Ok(outcome)
 }
 
-async fn copy_rights(import: &Import<'_>, answer: &mut Answer) {
+async fn copy_access_control(import: &Import<'_>, outcome: &mut Outcome) {
     // Broker settings go first, because topics inherit their defaults from them.
     if import.wants(Kind::Brokers)
-        && let Err(failure) = brokers::copy(import, answer).await
+        && let Err(failure) = brokers::copy(import, outcome).await
     {
-        answer.fail(failure);
+        outcome.fail(failure);
     }
     if import.wants(Kind::Quotas)
-        && let Err(failure) = rights::copy_quotas(import, answer).await
+        && let Err(failure) = access_control::copy_quotas(import, outcome).await
     {
-        answer.fail(failure);
+        outcome.fail(failure);
     }
     if import.wants(Kind::ClientMetrics)
-        && let Err(failure) = entity_settings::copy_client_metrics(import, answer).await
+        && let Err(failure) = entity_settings::copy_client_metrics(import, outcome).await
     {
-        answer.fail(failure);
+        outcome.fail(failure);
     }
     if import.wants(Kind::Acls)
-        && let Err(failure) = rights::copy_acls(import, answer).await
+        && let Err(failure) = access_control::copy_acls(import, outcome).await
     {
-        answer.fail(failure);
+        outcome.fail(failure);
     }
     if import.wants(Kind::Users)
-        && let Err(failure) = rights::name_users(import, answer).await
+        && let Err(failure) = access_control::report_missing_users(import, outcome).await
     {
-        answer.fail(failure);
+        outcome.fail(failure);
     }
 }
 
 /// Copies records and then groups, whose committed offsets must refer to records already in the target.
 async fn copy(
     import: &Import<'_>,
-    mut ready: Vec<Ready>,
+    mut ready: Vec<PreparedTopic>,
     mut refused: BTreeSet<Arc<str>>,
-    answer: &mut Answer,
+    outcome: &mut Outcome,
 ) -> Result<(), Failure> {
     let mut found = Vec::new();
-    for (key, place) in places::find(import, places::partitions(&ready).collect()).await? {
-        match place {
-            Ok(place) => found.push((key, place)),
+    for (key, position) in copy_positions::find(import, copy_positions::partitions(&ready).collect()).await? {
+        match position {
+            Ok(position) => found.push((key, position)),
             Err(failure) => {
                 if refused.insert(key.0) {
-                    answer.fail(failure);
+                    outcome.fail(failure);
                 }
             }
         }
@@ -202,15 +202,15 @@ async fn copy(
     } else {
         topics::record_sources(import, &ready, &copier.failed).await;
         copier.fill().await;
-        copy_records(import, &mut copier, &mut ready, &mut groups, answer).await?
+        copy_records(import, &mut copier, &mut ready, &mut groups, outcome).await?
     };
     if import.wants(Kind::Groups) {
         groups.copy(import, &ends(&copier, import.is_dry_run())).await?;
     }
-    tell_topics(import, &ready, &copier, answer);
-    groups.tell(import.is_dry_run(), answer);
+    report_topics(import, &ready, &copier, outcome);
+    groups.report_copied(import.is_dry_run(), outcome);
     if import.wants(Kind::Groups) {
-        copy_group_settings(import, answer).await;
+        copy_group_settings(import, outcome).await;
     }
     if !import.is_dry_run() {
         for ((topic, index), offset) in copier.open_transactions().await {
@@ -221,51 +221,51 @@ async fn copy(
             );
             let item =
                 json!({ "kind": "open_transaction", "name": &**topic, "partition": index, "offset": offset });
-            answer.done(&line, item);
+            outcome.done(&line, item);
         }
     }
-    copier.failures.into_iter().for_each(|failure| answer.fail(failure));
+    copier.failures.into_iter().for_each(|failure| outcome.fail(failure));
     if !is_whole {
         let failure = Failure::new("INTERRUPTED", "the import is incomplete".to_owned());
-        answer.fail(failure.with_hint("run the same command again to resume"));
+        outcome.fail(failure.with_hint("run the same command again to resume"));
     }
     Ok(())
 }
 
 /// Copies the groups of topics that were imported earlier, without writing to those topics.
-async fn copy_groups(import: &Import<'_>, chosen: &[Topic], answer: &mut Answer) -> Result<(), Failure> {
+async fn copy_groups(import: &Import<'_>, chosen: &[Topic], outcome: &mut Outcome) -> Result<(), Failure> {
     let mut known = Vec::new();
     for topic in topics::known(import, chosen).await? {
         match topic {
             Ok(topic) => known.push(topic),
-            Err(failure) => answer.fail(failure),
+            Err(failure) => outcome.fail(failure),
         }
     }
     let mut ends = Ends::new();
-    for (key, place) in places::find(import, places::partitions(&known).collect()).await? {
-        match place {
-            Ok(place) => drop(ends.insert(key, place.next)),
-            Err(failure) => answer.fail(failure),
+    for (key, position) in copy_positions::find(import, copy_positions::partitions(&known).collect()).await? {
+        match position {
+            Ok(position) => drop(ends.insert(key, position.next)),
+            Err(failure) => outcome.fail(failure),
         }
     }
     let mut groups = Groups::default();
     groups.copy(import, &ends).await?;
-    groups.tell(import.is_dry_run(), answer);
-    copy_group_settings(import, answer).await;
+    groups.report_copied(import.is_dry_run(), outcome);
+    copy_group_settings(import, outcome).await;
     Ok(())
 }
 
-async fn copy_group_settings(import: &Import<'_>, answer: &mut Answer) {
-    if let Err(failure) = entity_settings::copy_those_of_groups(import, answer).await {
-        answer.fail(failure);
+async fn copy_group_settings(import: &Import<'_>, outcome: &mut Outcome) {
+    if let Err(failure) = entity_settings::copy_group_configs(import, outcome).await {
+        outcome.fail(failure);
     }
 }
 
 /// Returns the highest offset that groups may have in each target partition.
 fn ends(copier: &Copier, is_dry_run: bool) -> Ends {
-    let copied = copier.places.iter().filter(|((topic, _), _)| !copier.failed.contains(topic));
+    let copied = copier.copy_positions.iter().filter(|((topic, _), _)| !copier.failed.contains(topic));
     copied
-        .map(|(key, known)| (key.clone(), if is_dry_run { known.place.end } else { known.place.next }))
+        .map(|(key, known)| (key.clone(), if is_dry_run { known.position.end } else { known.position.next }))
         .collect()
 }
 
@@ -273,13 +273,13 @@ fn ends(copier: &Copier, is_dry_run: bool) -> Ends {
 async fn copy_records(
     import: &Import<'_>,
     copier: &mut Copier,
-    ready: &mut Vec<Ready>,
+    ready: &mut Vec<PreparedTopic>,
     groups: &mut Groups,
-    answer: &mut Answer,
+    outcome: &mut Outcome,
 ) -> Result<bool, Failure> {
     let is_quiet = import.args.common.quiet;
     // Report failures now, because the copy may take days.
-    answer.say_failures();
+    outcome.print_failures();
     let mut progress = Progress::new(is_quiet);
     let total = copier.lag();
     let (mut looked, mut told) = (Instant::now(), None);
@@ -290,27 +290,27 @@ async fn copy_records(
             _ = &mut interrupted => {
                 let is_complete = copier.drop_recreated().await.is_ok()
                     && import.args.follow
-                    && news::take_up(import, ready, copier).await.is_ok();
+                    && news::start_new_topics(import, ready, copier).await.is_ok();
                 return Ok(is_complete && copier.lag() == 0 && copier.failed.is_empty());
             }
         };
         copier.write(read).await;
         if !copier.failures.is_empty() {
             progress.clear();
-            copier.failures.drain(..).for_each(|failure| answer.fail(failure));
-            answer.say_failures();
+            copier.failures.drain(..).for_each(|failure| outcome.fail(failure));
+            outcome.print_failures();
         }
-        if import.args.follow && copier.is_level() {
+        if import.args.follow && copier.is_caught_up() {
             if import.args.until_caught_up && copier.has_caught_up().await {
-                news::take_up(import, ready, copier).await?;
-                if copier.is_level() {
+                news::start_new_topics(import, ready, copier).await?;
+                if copier.is_caught_up() {
                     break;
                 }
             }
             let news = if copier.failed.is_empty() { SWITCH } else { NO_SWITCH };
             if told.replace(news) != Some(news) && !is_quiet && !import.args.until_caught_up {
                 progress.clear();
-                say(news);
+                print_stderr(news);
             }
         }
         let lag = copier.lag();
@@ -319,13 +319,13 @@ async fn copy_records(
         } else {
             progress.show(total.saturating_sub(lag), total, copier.bytes);
         }
-        if import.args.follow && looked.elapsed() > LOOK_EVERY {
+        if import.args.follow && looked.elapsed() > POLL_INTERVAL {
             // Errors are reported if they persist until the end. Group offsets and deletions must wait until the topic ids are confirmed.
             if copier.drop_recreated().await.is_ok() {
                 if import.wants(Kind::Groups) {
                     drop(groups.copy(import, &ends(copier, false)).await);
                 }
-                drop(news::take_up(import, ready, copier).await);
+                drop(news::start_new_topics(import, ready, copier).await);
                 copier.trim().await;
             }
             looked = Instant::now();
@@ -343,13 +343,13 @@ const SWITCH: &str = "The copy has caught up, and new records are being copied. 
 const NO_SWITCH: &str = "The copy has caught up except for the topics with errors, and new records are being copied. Do not \
      switch yet:\n  press Ctrl-C, fix the errors, and run the same command again to resume";
 
-fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &mut Answer) {
+fn report_topics(import: &Import<'_>, ready: &[PreparedTopic], copier: &Copier, outcome: &mut Outcome) {
     for topic in ready.iter().filter(|topic| !copier.failed.contains(&*topic.name)) {
-        let places = copier.places.iter().filter(|((name, _), _)| **name == *topic.name);
-        let places: Vec<_> = places.map(|(_, known)| known).collect();
-        let missing: u64 = places.iter().map(|known| known.missing()).sum();
-        let copied: u64 = places.iter().map(|known| known.records).sum();
-        let partitions = plural(places.len(), "partition");
+        let copy_positions = copier.copy_positions.iter().filter(|((name, _), _)| **name == *topic.name);
+        let copy_positions: Vec<_> = copy_positions.map(|(_, known)| known).collect();
+        let missing: u64 = copy_positions.iter().map(|known| known.missing()).sum();
+        let copied: u64 = copy_positions.iter().map(|known| known.records).sum();
+        let partitions = plural(copy_positions.len(), "partition");
         let mut line = match (import.is_dry_run(), topic.is_new) {
             (true, true) => {
                 format!("topic {} would be created: {partitions}, {} records", topic.name, count(missing))
@@ -385,7 +385,7 @@ fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &m
         let item = json!({
             "kind": "topic",
             "name": topic.name,
-            "partitions": places.len(),
+            "partitions": copy_positions.len(),
             "records": copied,
             "missing": missing,
             "made": topic.is_new && !import.is_dry_run(),
@@ -394,6 +394,6 @@ fn tell_topics(import: &Import<'_>, ready: &[Ready], copier: &Copier, answer: &m
             "overridden": assignments(&topic.overridden),
             "untrimmed": untrimmed,
         });
-        answer.done(&escape(&line), item);
+        outcome.done(&escape(&line), item);
     }
 }

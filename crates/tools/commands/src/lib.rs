@@ -42,7 +42,7 @@ use clap::{Args, Command, FromArgMatches, Subcommand};
 
 pub use common::{Common, Session};
 use ui::Output;
-pub use ui::{Answer, Column, Failure, col};
+pub use ui::{Column, Failure, Outcome, col};
 
 const NOUNS: [&str; 19] = [
     "topic",
@@ -99,7 +99,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "import" => verb(noun, &arguments, import::run),
         _ => {
             let failure = Failure::usage(format!("unknown command: ottla {noun}"));
-            Answer::report(failure, noun, Output::Table)
+            Outcome::report(failure, noun, Output::Table)
         }
     }
 }
@@ -161,7 +161,7 @@ fn parse<T: FromArgMatches>(
         }
         Err(error) => {
             if common::wants_json(arguments) {
-                Answer::default()
+                Outcome::default()
                     .failed(Failure::usage(error.to_string().trim().to_owned()))
                     .print_json(noun);
             }
@@ -172,7 +172,7 @@ fn parse<T: FromArgMatches>(
 }
 
 #[test]
-fn no_two_flags_of_a_verb_have_one_name() {
+fn flag_names_are_unique_per_verb() {
     for noun in NOUNS {
         command(noun).unwrap().debug_assert();
     }

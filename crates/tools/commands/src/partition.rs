@@ -13,9 +13,9 @@ use serde_json::json;
 
 use super::common::{Common, Session};
 use super::topic;
-use super::ui::{Answer, Column, Failure, col, say};
+use super::ui::{Column, Failure, Outcome, col, print_stderr};
 use super::words::{parse_partitions, plural};
-use plan::Placed;
+use plan::Assignment;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum PartitionVerb {
@@ -124,7 +124,7 @@ fn numbers(ids: &[BrokerId]) -> Vec<i32> {
     ids.iter().map(|id| id.0).collect()
 }
 
-async fn list(session: &Session, args: &ListArgs) -> Result<Answer, Failure> {
+async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
     let (topics, missing) = if args.topics.is_empty() {
         (session.cluster.metadata(Topics::All).await?.topics, Vec::new())
     } else {
@@ -132,9 +132,9 @@ async fn list(session: &Session, args: &ListArgs) -> Result<Answer, Failure> {
     };
     let all =
         topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
-    let is_ailing = |p: &client::Partition| p.leader.is_none() || p.isr.len() < p.replicas.len();
+    let is_unhealthy = |p: &client::Partition| p.leader.is_none() || p.isr.len() < p.replicas.len();
     let items =
-        all.filter(|(_, partition)| !args.ailing || is_ailing(partition)).map(|(topic, partition)| {
+        all.filter(|(_, partition)| !args.ailing || is_unhealthy(partition)).map(|(topic, partition)| {
             json!({
                 "partition": format!("{}-{}", topic.name, partition.index),
                 "leader": partition.leader.map(|id| id.0),
@@ -143,50 +143,50 @@ async fn list(session: &Session, args: &ListArgs) -> Result<Answer, Failure> {
                 "offline": numbers(&partition.offline),
             })
         });
-    let answer = Answer::table(COLUMNS, items.collect());
-    Ok(missing.into_iter().fold(answer, Answer::failed))
+    let outcome = Outcome::table(COLUMNS, items.collect());
+    Ok(missing.into_iter().fold(outcome, Outcome::failed))
 }
 
-async fn relocate(session: &Session, args: &MoveArgs) -> Result<Answer, Failure> {
-    let (name, asked) = &args.topic;
-    let wanted = topic::partitions(session, name, asked.as_deref()).await?;
+async fn relocate(session: &Session, args: &MoveArgs) -> Result<Outcome, Failure> {
+    let (name, requested) = &args.topic;
+    let wanted = topic::partitions(session, name, requested.as_deref()).await?;
     let target = Some(args.to.clone()).filter(|_| !args.cancel);
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     let what = if args.cancel { "Cancel the reassignment of" } else { "Move" };
-    if !session.may_destroy(&format!("{what} {} of {name}?", plural(wanted.len(), "partition")))? {
+    if !session.confirm_destructive(&format!("{what} {} of {name}?", plural(wanted.len(), "partition")))? {
         for (topic, index) in wanted {
             let item = json!({ "partition": format!("{topic}-{index}"), "to": target, "moved": false });
-            answer.done(&format!("would move {topic}-{index}"), item);
+            outcome.done(&format!("would move {topic}-{index}"), item);
         }
-        return Ok(answer);
+        return Ok(outcome);
     }
     let wanted: Vec<_> = wanted.into_iter().map(|(topic, index)| (topic, index, target.clone())).collect();
     for (partition, begun) in partitions::reassign(&session.cluster, &wanted).await? {
         match begun {
             Ok(()) => {
                 let verb = if args.cancel { "stays" } else { "moves" };
-                answer.done(&format!("{partition} {verb}"), json!({ "partition": partition, "to": target }));
+                outcome.done(&format!("{partition} {verb}"), json!({ "partition": partition, "to": target }));
             }
-            Err(error) => answer.fail(error),
+            Err(error) => outcome.fail(error),
         }
     }
     if args.wait && !args.cancel {
         wait(session, &[name]).await?;
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
-async fn balance(session: &Session, waits: bool) -> Result<Answer, Failure> {
+async fn balance(session: &Session, waits: bool) -> Result<Outcome, Failure> {
     let (all, brokers) = placed(session).await?;
-    carry_out(session, &plan::balance(&all, &brokers), waits).await
+    execute_plan(session, &plan::balance(&all, &brokers), waits).await
 }
 
 /// Returns all partitions, and the live brokers that accept new replicas.
-pub(crate) async fn placed(session: &Session) -> Result<(Vec<Placed>, plan::Brokers), Failure> {
+pub(crate) async fn placed(session: &Session) -> Result<(Vec<Assignment>, plan::Brokers), Failure> {
     let cordoned = log_dirs::cordoned_brokers(&session.cluster).await?;
     let metadata = session.cluster.metadata(Topics::All).await?;
     let all = metadata.topics.iter().flat_map(|topic| {
-        topic.partitions.iter().map(|partition| Placed {
+        topic.partitions.iter().map(|partition| Assignment {
             topic: topic.name.to_string(),
             index: partition.index,
             replicas: numbers(&partition.replicas),
@@ -204,53 +204,54 @@ pub(crate) async fn placed(session: &Session) -> Result<(Vec<Placed>, plan::Brok
 }
 
 /// Reassigns the partitions according to the plan.
-async fn carry_out(session: &Session, plan: &[Placed], waits: bool) -> Result<Answer, Failure> {
-    let may =
-        !plan.is_empty() && session.may_destroy(&format!("Move {}?", plural(plan.len(), "partition")))?;
-    reassign(session, plan, may, waits).await
+async fn execute_plan(session: &Session, plan: &[Assignment], waits: bool) -> Result<Outcome, Failure> {
+    let is_confirmed = !plan.is_empty()
+        && session.confirm_destructive(&format!("Move {}?", plural(plan.len(), "partition")))?;
+    reassign(session, plan, is_confirmed, waits).await
 }
 
-/// Starts the planned moves, or only lists them if `may` is false.
+/// Starts the planned moves, or only lists them if `is_confirmed` is false.
 pub(crate) async fn reassign(
     session: &Session,
-    plan: &[Placed],
-    may: bool,
+    plan: &[Assignment],
+    is_confirmed: bool,
     waits: bool,
-) -> Result<Answer, Failure> {
-    let mut answer = Answer::default();
+) -> Result<Outcome, Failure> {
+    let mut outcome = Outcome::default();
     if plan.is_empty() {
-        answer.done("no partitions need to move", json!({ "moved": false }));
-        return Ok(answer);
+        outcome.done("no partitions need to move", json!({ "moved": false }));
+        return Ok(outcome);
     }
-    let verb = if may { "moves" } else { "would move" };
+    let verb = if is_confirmed { "moves" } else { "would move" };
     let wanted: Vec<_> = plan
         .iter()
         .map(|placed| (placed.topic.clone(), placed.index, Some(placed.replicas.clone())))
         .collect();
-    let begun = if may { partitions::reassign(&session.cluster, &wanted).await? } else { Vec::new() };
+    let begun =
+        if is_confirmed { partitions::reassign(&session.cluster, &wanted).await? } else { Vec::new() };
     for placed in plan {
         let name = format!("{}-{}", placed.topic, placed.index);
         if let Some((_, Err(error))) = begun.iter().find(|(known, begun)| *known == name && begun.is_err()) {
-            answer.fail(error.clone());
+            outcome.fail(error.clone());
             continue;
         }
         let to: Vec<String> = placed.replicas.iter().map(ToString::to_string).collect();
-        let item = json!({ "partition": name, "to": placed.replicas, "moved": may });
-        answer.done(&format!("{name} {verb} to {}", to.join(",")), item);
+        let item = json!({ "partition": name, "to": placed.replicas, "moved": is_confirmed });
+        outcome.done(&format!("{name} {verb} to {}", to.join(",")), item);
     }
-    if may && waits {
+    if is_confirmed && waits {
         wait(session, &plan.iter().map(|placed| placed.topic.as_str()).collect::<Vec<_>>()).await?;
         partitions::elect(&session.cluster, None, false).await?;
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
 /// Waits until these topics have no reassignment in progress.
 async fn wait(session: &Session, topics: &[&str]) -> Result<(), Failure> {
     let mut before = usize::MAX;
     loop {
-        let going_on = partitions::reassignments(&session.cluster).await?;
-        let left = going_on
+        let in_progress = partitions::reassignments(&session.cluster).await?;
+        let left = in_progress
             .iter()
             .filter(|moving| topics.contains(&&*moving.name))
             .map(|moving| moving.partitions.len());
@@ -259,7 +260,7 @@ async fn wait(session: &Session, topics: &[&str]) -> Result<(), Failure> {
             return Ok(());
         }
         if left != before && !session.common.quiet {
-            say(&format!("{} still moving", plural(left, "partition")));
+            print_stderr(&format!("{} still moving", plural(left, "partition")));
         }
         before = left;
         tokio::time::sleep(Duration::from_millis(500)).await;
@@ -273,9 +274,9 @@ const MOVES: &[Column] = &[
     col("REMOVING", "removing"),
 ];
 
-async fn moves(session: &Session) -> Result<Answer, Failure> {
-    let going_on = partitions::reassignments(&session.cluster).await?;
-    let items = going_on.iter().flat_map(|topic| {
+async fn moves(session: &Session) -> Result<Outcome, Failure> {
+    let in_progress = partitions::reassignments(&session.cluster).await?;
+    let items = in_progress.iter().flat_map(|topic| {
         topic.partitions.iter().map(|partition| {
             json!({
                 "partition": format!("{}-{}", topic.name, partition.partition_index),
@@ -285,36 +286,35 @@ async fn moves(session: &Session) -> Result<Answer, Failure> {
             })
         })
     });
-    Ok(Answer::table(MOVES, items.collect()))
+    Ok(Outcome::table(MOVES, items.collect()))
 }
 
-async fn elect(session: &Session, args: &ElectArgs) -> Result<Answer, Failure> {
+async fn elect(session: &Session, args: &ElectArgs) -> Result<Outcome, Failure> {
     let mut wanted = Vec::new();
-    for (name, asked) in &args.topics {
-        wanted.extend(topic::partitions(session, name, asked.as_deref()).await?);
+    for (name, requested) in &args.topics {
+        wanted.extend(topic::partitions(session, name, requested.as_deref()).await?);
     }
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     let is_dangerous = args.unclean;
     if session.common.dry_run || is_dangerous {
-        let question =
-            format!("Elect leaders that may lack records in {}?", plural(wanted.len(), "partition"));
-        if !session.may_destroy(&question)? {
-            answer.done("no leader was elected", json!({ "elected": false }));
-            return Ok(answer);
+        let prompt = format!("Elect leaders that may lack records in {}?", plural(wanted.len(), "partition"));
+        if !session.confirm_destructive(&prompt)? {
+            outcome.done("no leader was elected", json!({ "elected": false }));
+            return Ok(outcome);
         }
     }
     let wanted = Some(&wanted[..]).filter(|wanted| !wanted.is_empty());
     let elected = partitions::elect(&session.cluster, wanted, args.unclean).await?;
     if elected.is_empty() {
-        answer.done("no partition needs an election", json!({ "elected": false }));
+        outcome.done("no partition needs an election", json!({ "elected": false }));
     }
     for (partition, elected) in elected {
         match elected {
             Ok(()) => {
-                answer.done(&format!("elected the leader of {partition}"), json!({ "partition": partition }))
+                outcome.done(&format!("elected the leader of {partition}"), json!({ "partition": partition }))
             }
-            Err(error) => answer.fail(error),
+            Err(error) => outcome.fail(error),
         }
     }
-    Ok(answer)
+    Ok(outcome)
 }

@@ -18,12 +18,12 @@ use tokio::time::Instant;
 
 use super::common::{Common, Session};
 use super::schemas::NewSchemas;
-use super::ui::{Answer, Failure, Progress, say};
+use super::ui::{Failure, Outcome, Progress, print_stderr};
 use super::words::{count, parse_assignment, parse_time};
 use lines::{Input, Lines};
 
 /// Number of input records read ahead of the producer.
-const AHEAD: usize = 1_024;
+const READ_AHEAD: usize = 1_024;
 /// Maximum number of deliveries whose result has not been checked.
 const DELIVERIES_MAX: usize = 20_000;
 
@@ -108,7 +108,7 @@ pub(crate) fn run(args: &ProduceArgs) -> ExitCode {
     args.common.clone().run("produce", async |session| produce(session, args).await)
 }
 
-async fn produce(session: &Session, args: &ProduceArgs) -> Result<Answer, Failure> {
+async fn produce(session: &Session, args: &ProduceArgs) -> Result<Outcome, Failure> {
     let now = client::now_ms();
     let timestamp = args.timestamp.as_deref().map(|text| parse_time(text, now)).transpose();
     let template = NewRecord {
@@ -137,17 +137,17 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Answer, Failur
     let wanted = [args.key_schema.as_deref(), args.value_schema.as_deref()];
     let schemas = NewSchemas::new(session, &args.topic, wanted).await?;
     let producer = Producer::new(Arc::clone(&session.cluster), options);
-    let mut sent = Sent { answer: Answer::default(), deliveries: Vec::new(), written: 0, failed: None };
+    let mut sent = Sent { outcome: Outcome::default(), deliveries: Vec::new(), written: 0, failed: None };
     let taken = if args.value.is_some() || args.tombstone {
         let mut record = NewRecord { value: args.value.clone().map(Bytes::from), ..template };
         schemas.encode(&mut record)?;
         send(session, &producer, record, &mut sent).await
     } else {
-        copy_in(session, args, &producer, (template, &schemas), &mut sent).await
+        produce_input(session, args, &producer, (template, &schemas), &mut sent).await
     };
     // Records accepted before an error are still written.
     producer.flush().await;
-    sent.look().await;
+    sent.await_deliveries().await;
     if let Err(failure) = taken {
         if args.txn.is_some() {
             drop(producer.abort_transaction().await);
@@ -158,7 +158,7 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Answer, Failur
 }
 
 struct Sent {
-    answer: Answer,
+    outcome: Outcome,
     deliveries: Vec<Delivery>,
     written: u64,
     failed: Option<ClientError>,
@@ -166,7 +166,7 @@ struct Sent {
 
 impl Sent {
     /// Waits for the pending deliveries.
-    async fn look(&mut self) {
+    async fn await_deliveries(&mut self) {
         let is_one = self.written == 0 && self.deliveries.len() == 1;
         for delivery in self.deliveries.drain(..) {
             match delivery.await {
@@ -176,7 +176,7 @@ impl Sent {
                         let place =
                             format!("partition {} at offset {}", delivered.partition, delivered.offset);
                         let item = json!({ "partition": delivered.partition, "offset": delivered.offset });
-                        self.answer.done(&place, item);
+                        self.outcome.done(&place, item);
                     }
                 }
                 Err(error) => _ = self.failed.get_or_insert(error),
@@ -196,12 +196,12 @@ async fn send(
     }
     sent.deliveries.push(producer.send(record).await?);
     if sent.deliveries.len() >= DELIVERIES_MAX {
-        sent.look().await;
+        sent.await_deliveries().await;
     }
     sent.failed.clone().map_or(Ok(()), |error| Err(error.into()))
 }
 
-async fn copy_in(
+async fn produce_input(
     session: &Session,
     args: &ProduceArgs,
     producer: &Producer,
@@ -209,7 +209,7 @@ async fn copy_in(
     sent: &mut Sent,
 ) -> Result<(), Failure> {
     if args.file.is_none() && io::stdin().is_terminal() && !args.common.quiet {
-        say("Each line is a record; Ctrl-D ends.");
+        print_stderr("Each line is a record; Ctrl-D ends.");
     }
     let input = Input {
         is_json: args.json,
@@ -218,7 +218,7 @@ async fn copy_in(
         template,
     };
     let lines = Lines::open(args.file.as_deref(), input)?;
-    let (sender, mut records) = mpsc::channel(AHEAD);
+    let (sender, mut records) = mpsc::channel(READ_AHEAD);
     // Reading from a terminal or pipe blocks, so it gets its own thread.
     std::thread::spawn(move || lines.read(&sender));
     let mut progress = Progress::new(args.common.quiet);
@@ -242,10 +242,10 @@ async fn finish(
     args: &ProduceArgs,
     producer: &Producer,
     mut sent: Sent,
-) -> Result<Answer, Failure> {
+) -> Result<Outcome, Failure> {
     if session.common.dry_run {
-        sent.answer.done("nothing was written", json!({ "topic": args.topic, "records": 0 }));
-        return Ok(sent.answer);
+        sent.outcome.done("nothing was written", json!({ "topic": args.topic, "records": 0 }));
+        return Ok(sent.outcome);
     }
     if args.txn.is_some() {
         match &sent.failed {
@@ -254,11 +254,11 @@ async fn finish(
         }
     }
     if let Some(error) = sent.failed {
-        return Ok(sent.answer.failed(error));
+        return Ok(sent.outcome.failed(error));
     }
     if sent.written != 1 && !args.common.quiet {
         let line = format!("{} records written to {}", count(sent.written), args.topic);
-        sent.answer.done(&line, json!({ "topic": args.topic, "records": sent.written }));
+        sent.outcome.done(&line, json!({ "topic": args.topic, "records": sent.written }));
     }
-    Ok(sent.answer)
+    Ok(sent.outcome)
 }

@@ -10,11 +10,11 @@ use clap::{Args, Subcommand};
 use client::Properties;
 use serde_json::{Value, json};
 
-use super::ui::{Answer, Column, Failure, Output, col, say, table, write_out};
+use super::ui::{Column, Failure, Outcome, Output, col, print_stderr, table, write_out};
 use super::words::parse_assignment;
 
 const CURRENT: &str = "current";
-const ENDING: &str = "properties";
+const EXTENSION: &str = "properties";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ProfileVerb {
@@ -67,7 +67,7 @@ pub(crate) fn run(verb: ProfileVerb) -> ExitCode {
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => Answer::report(failure, command, output),
+        Err(failure) => Outcome::report(failure, command, output),
     }
 }
 
@@ -86,7 +86,7 @@ fn path_of(name: &str) -> Result<PathBuf, Failure> {
             "{name:?}: a profile name may contain only letters, digits, - and _"
         )));
     }
-    Ok(directory()?.join(format!("{name}.{ENDING}")))
+    Ok(directory()?.join(format!("{name}.{EXTENSION}")))
 }
 
 fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
@@ -121,7 +121,7 @@ fn list(output: Output) -> Result<(), Failure> {
     let mut names = Vec::new();
     if let Ok(entries) = fs::read_dir(directory()?) {
         let paths = entries.flatten().map(|entry| entry.path());
-        let paths = paths.filter(|path| path.extension().is_some_and(|ending| ending == ENDING));
+        let paths = paths.filter(|path| path.extension().is_some_and(|ending| ending == EXTENSION));
         names.extend(paths.filter_map(|path| Some(path.file_stem()?.to_string_lossy().into_owned())));
     }
     names.sort();
@@ -135,8 +135,8 @@ fn list(output: Output) -> Result<(), Failure> {
         }));
     }
     match output {
-        Output::Json => Answer::table(COLUMNS, items).print_json("profile list"),
-        Output::Yaml => Answer::table(COLUMNS, items).print_yaml("profile list"),
+        Output::Json => Outcome::table(COLUMNS, items).print_json("profile list"),
+        Output::Yaml => Outcome::table(COLUMNS, items).print_yaml("profile list"),
         _ => drop(write_out(table(COLUMNS, &items, true).as_bytes())),
     }
     Ok(())
@@ -157,7 +157,7 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
         text.push_str(&format!("{}={}\n", property(key, true), property(value, false)));
     }
     write_private(&path, &text).map_err(failed(&path))?;
-    say(&format!("saved profile {} in {}", args.name, path.display()));
+    print_stderr(&format!("saved profile {} in {}", args.name, path.display()));
     Ok(())
 }
 
@@ -208,7 +208,7 @@ fn delete(name: &str) -> Result<(), Failure> {
 }
 
 #[test]
-fn what_is_kept_is_read_back_as_it_was() {
+fn saved_profile_round_trips() {
     for text in ["plain", " a=b\\c: d\n", "#!"] {
         let line = format!("{}={}", property(text, true), property(text, false));
         assert_eq!(Properties::parse(&line).unwrap().get(text), Some(text), "{line}");

@@ -7,7 +7,7 @@ use client::admin::quotas::{self, Entity};
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Column, Failure, col};
+use super::ui::{Column, Failure, Outcome, col};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum QuotaVerb {
@@ -38,7 +38,7 @@ pub(crate) struct PlainArgs {
 /// The quota entity. `default` applies to all that have no quota of their own.
 #[derive(Args, Debug)]
 #[group(required = true, multiple = true)]
-pub(crate) struct Whose {
+pub(crate) struct EntityArgs {
     /// A user, or default
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
@@ -53,7 +53,7 @@ pub(crate) struct Whose {
 #[derive(Args, Debug)]
 pub(crate) struct SetArgs {
     #[command(flatten)]
-    whose: Whose,
+    whose: EntityArgs,
     #[arg(required = true, value_name = "KEY=NUMBER", value_parser = value)]
     values: Vec<(String, f64)>,
     #[command(flatten)]
@@ -63,7 +63,7 @@ pub(crate) struct SetArgs {
 #[derive(Args, Debug)]
 pub(crate) struct DeleteArgs {
     #[command(flatten)]
-    whose: Whose,
+    whose: EntityArgs,
     #[arg(required = true, value_name = "KEY")]
     keys: Vec<String>,
     #[command(flatten)]
@@ -75,7 +75,7 @@ fn value(text: &str) -> Result<(String, f64), String> {
     parts.ok_or_else(|| "expected KEY=NUMBER, such as producer_byte_rate=1048576".to_owned())
 }
 
-impl Whose {
+impl EntityArgs {
     fn entity(&self) -> Entity {
         let parts = [("user", &self.user), ("client-id", &self.client_id), ("ip", &self.ip)];
         let named = parts.into_iter().filter_map(|(kind, name)| Some((kind, name.clone()?)));
@@ -98,7 +98,7 @@ pub(crate) fn run(verb: QuotaVerb) -> ExitCode {
 
 const COLUMNS: &[Column] = &[col("OF", "of"), col("KEY", "key"), col("VALUE", "value")];
 
-async fn list(session: &Session) -> Result<Answer, Failure> {
+async fn list(session: &Session) -> Result<Outcome, Failure> {
     let mut items: Vec<Value> = Vec::new();
     for entry in quotas::describe(&session.cluster).await? {
         let parts = entry.entity.iter();
@@ -110,22 +110,24 @@ async fn list(session: &Session) -> Result<Answer, Failure> {
         );
     }
     items.sort_by_key(|item| (item["of"].to_string(), item["key"].to_string()));
-    Ok(Answer::table(COLUMNS, items))
+    Ok(Outcome::table(COLUMNS, items))
 }
 
 async fn alter(
     session: &Session,
-    whose: &Whose,
+    whose: &EntityArgs,
     values: Vec<(String, Option<f64>)>,
-) -> Result<Answer, Failure> {
-    let is_try = session.common.dry_run;
-    quotas::alter(&session.cluster, &whose.entity(), &values, is_try).await?;
-    let mut answer = Answer::default();
+) -> Result<Outcome, Failure> {
+    let is_dry_run = session.common.dry_run;
+    quotas::alter(&session.cluster, &whose.entity(), &values, is_dry_run).await?;
+    let mut outcome = Outcome::default();
     for (key, value) in values {
-        let verb = if is_try { "would be" } else { "is" };
-        let said = value.map_or_else(|| "not limited".to_owned(), |value| value.to_string());
-        answer
-            .done(&format!("{key} {verb} {said}"), json!({ "key": key, "value": value, "altered": !is_try }));
+        let verb = if is_dry_run { "would be" } else { "is" };
+        let description = value.map_or_else(|| "not limited".to_owned(), |value| value.to_string());
+        outcome.done(
+            &format!("{key} {verb} {description}"),
+            json!({ "key": key, "value": value, "altered": !is_dry_run }),
+        );
     }
-    Ok(answer)
+    Ok(outcome)
 }

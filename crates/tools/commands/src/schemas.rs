@@ -9,7 +9,7 @@ use client::{ClientError, Properties, Record, RegisteredSchema, SchemaId, Schema
 
 use crate::avro;
 use crate::common::Session;
-use crate::ui::{Failure, say};
+use crate::ui::{Failure, print_stderr};
 pub(crate) use written::NewSchemas;
 
 /// Number of unknown schema IDs after which lookups stop. Other data, such as the numbers written by Java's
@@ -24,20 +24,20 @@ pub(crate) struct Schemas {
     registry: Option<SchemaRegistry>,
     /// The reason there is no registry, kept until it has been reported.
     reason: Option<String>,
-    known: HashMap<SchemaId, Known>,
+    known: HashMap<SchemaId, ParsedSchema>,
     /// Number of IDs that the registry did not know, for each of [`PARTS`].
     unknown: [usize; PARTS.len()],
     is_quiet: bool,
 }
 
-enum Known {
+enum ParsedSchema {
     Avro(avro::Schema),
     Json,
     /// Not decoded.
     Other,
 }
 
-impl Known {
+impl ParsedSchema {
     fn new(schema: &RegisteredSchema) -> Result<Self, String> {
         match &*schema.kind {
             "AVRO" => avro::Schema::parse(&schema.text).map(Self::Avro),
@@ -80,8 +80,8 @@ impl Schemas {
                 let place = if part == 0 { &mut record.key } else { &mut record.value };
                 let Some(bytes) = place else { continue };
                 let text = match self.known.get(&id) {
-                    Some(Known::Avro(schema)) => schema.decode(&bytes[from..]).map(Bytes::from),
-                    Some(Known::Json) => Ok(bytes.slice(from..)),
+                    Some(ParsedSchema::Avro(schema)) => schema.decode(&bytes[from..]).map(Bytes::from),
+                    Some(ParsedSchema::Json) => Ok(bytes.slice(from..)),
                     _ => continue,
                 };
                 match text {
@@ -93,7 +93,7 @@ impl Schemas {
                     }
                     Err(reason) => {
                         let at = format!("{}-{}@{}", record.topic, record.partition, record.offset);
-                        self.tell(&format!("{at} does not match its schema {id}: {reason}"));
+                        self.warn(&format!("{at} does not match its schema {id}: {reason}"));
                     }
                 }
             }
@@ -106,7 +106,7 @@ impl Schemas {
         let Some(registry) = &self.registry else {
             // Schema IDs start at 1, so 0 is just the leading zeros of a small number.
             if let Some(reason) = self.reason.take_if(|_| id != SchemaId::Number(0)) {
-                self.tell(&format!("records carry schema id {id}: {reason}"));
+                self.warn(&format!("records carry schema id {id}: {reason}"));
             }
             return;
         };
@@ -114,33 +114,33 @@ impl Schemas {
             return;
         }
         let found = match registry.schema(id).await {
-            Ok(schema) => Known::new(&schema),
+            Ok(schema) => ParsedSchema::new(&schema),
             Err(ClientError::Invalid(reason)) => {
                 self.unknown[part] += 1;
                 Err(reason)
             }
             Err(error) => {
                 self.registry = None;
-                self.tell(&format!("records whose schemas are not yet known are printed undecoded: {error}"));
+                self.warn(&format!("records whose schemas are not yet known are printed undecoded: {error}"));
                 return;
             }
         };
         let known = found.unwrap_or_else(|reason| {
-            self.tell(&format!("records with schema {id} are printed undecoded: {reason}"));
-            Known::Other
+            self.warn(&format!("records with schema {id} are printed undecoded: {reason}"));
+            ParsedSchema::Other
         });
         self.known.insert(id, known);
         if self.unknown[part] == UNKNOWN_MAX {
             let part = PARTS[part];
-            self.tell(&format!(
+            self.warn(&format!(
                 "{UNKNOWN_MAX} schema ids of {part} were unknown: no more are looked up for {part}"
             ));
         }
     }
 
-    fn tell(&self, what: &str) {
+    fn warn(&self, what: &str) {
         if !self.is_quiet {
-            say(&crate::ui::escape(what));
+            print_stderr(&crate::ui::escape(what));
         }
     }
 }
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn without_a_registry_that_is_of_use_bytes_stay_as_they_are() {
+    async fn bytes_are_unchanged_without_a_usable_registry() {
         // The listener is dropped at once, so the port is closed.
         let gone = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
         for url in ["", "mock://tests", &format!("http://{gone}")] {
@@ -204,23 +204,23 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn keys_that_are_numbers_do_not_keep_the_schemas_of_values_from_being_found() {
+    async fn numeric_keys_do_not_block_value_schema_lookups() {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let mut schemas = schemas(&format!("http://{}", server.local_addr().unwrap()));
-        let asked = Arc::new(AtomicUsize::new(0));
-        let count = Arc::clone(&asked);
+        let requested = Arc::new(AtomicUsize::new(0));
+        let count = Arc::clone(&requested);
         std::thread::spawn(move || {
             while let Ok((mut client, _)) = server.accept() {
                 let mut request = [0; 1024];
                 let read = client.read(&mut request).unwrap_or(0);
                 let knows = request[..read].starts_with(b"GET /schemas/ids/7 ");
-                let answer = if knows {
+                let outcome = if knows {
                     "200 OK\r\n\r\n{\"schema\": \"\\\"int\\\"\"}"
                 } else {
                     "404 Not Found\r\n\r\n{}"
                 };
                 count.fetch_add(1, Ordering::Relaxed);
-                drop(write!(client, "HTTP/1.1 {answer}"));
+                drop(write!(client, "HTTP/1.1 {outcome}"));
             }
         });
         let keys = (100..150).map(|number: i64| (number << 24).to_be_bytes());
@@ -228,6 +228,6 @@ mod tests {
         records.push(record(b"", &written(7, &[2])));
         assert_eq!(schemas.decode(&mut records).await, 51);
         assert_eq!(records[50].value.as_deref(), Some(&b"1"[..]));
-        assert_eq!(asked.load(Ordering::Relaxed), UNKNOWN_MAX + 1);
+        assert_eq!(requested.load(Ordering::Relaxed), UNKNOWN_MAX + 1);
     }
 }

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::common::{Common, Session};
 use super::topic;
-use super::ui::{Answer, Column, Failure, col, escape, table};
-use super::words::{Place, parse_partitions, starts_of};
+use super::ui::{Column, Failure, Outcome, col, escape, table};
+use super::words::{Position, parse_partitions, starts_of};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ShareVerb {
@@ -45,8 +45,8 @@ pub(crate) struct SeekArgs {
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topic: (String, Option<Vec<i32>>),
     /// The new position: start, end, -100, an offset, or a time
-    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true)]
-    to: Place,
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true)]
+    to: Position,
     #[command(flatten)]
     common: Common,
 }
@@ -67,17 +67,17 @@ pub(crate) fn run(verb: ShareVerb) -> ExitCode {
 const GROUPS: &[Column] = &[col("GROUP", "group"), col("STATE", "state")];
 
 /// Lists the groups of one type.
-pub(crate) async fn list(session: &Session, kind: &str) -> Result<Answer, Failure> {
+pub(crate) async fn list(session: &Session, kind: &str) -> Result<Outcome, Failure> {
     let groups = groups::list(&session.cluster, &[kind]).await?;
     let items = groups.iter().map(|group| json!({ "group": &*group.group_id, "state": &*group.group_state }));
-    Ok(Answer::table(GROUPS, items.collect()))
+    Ok(Outcome::table(GROUPS, items.collect()))
 }
 
 const MEMBERS: &[Column] =
     &[col("CLIENT", "client"), col("HOST", "host"), col("MEMBER", "member"), col("TOPICS", "topics")];
 const OFFSETS: &[Column] = &[col("PARTITION", "partition"), col("START", "start"), col("LAG", "lag")];
 
-async fn describe(session: &Session, name: &str) -> Result<Answer, Failure> {
+async fn describe(session: &Session, name: &str) -> Result<Outcome, Failure> {
     let group = shares::describe(&session.cluster, name).await?;
     let offsets = shares::offsets(&session.cluster, name).await?;
     let members = group.members.iter().map(|member| {
@@ -108,42 +108,44 @@ async fn describe(session: &Session, name: &str) -> Result<Answer, Failure> {
     }
     let item =
         json!({ "group": name, "state": &*group.group_state, "members": members, "partitions": partitions });
-    Ok(Answer::table(GROUPS, vec![item]).text(text))
+    Ok(Outcome::table(GROUPS, vec![item]).text(text))
 }
 
-async fn seek(session: &Session, args: &SeekArgs) -> Result<Answer, Failure> {
+async fn seek(session: &Session, args: &SeekArgs) -> Result<Outcome, Failure> {
     let partitions = topic::partitions(session, &args.topic.0, args.topic.1.as_deref()).await?;
     let offsets = starts_of(&session.cluster, &partitions, args.to, false).await?;
     let moves: Vec<(String, i32, i64)> =
         partitions.into_iter().zip(offsets).map(|((topic, index), offset)| (topic, index, offset)).collect();
-    let may = session
-        .may_destroy(&format!("Reset the offsets of share group {} in {}?", args.group, args.topic.0))?;
-    let mut answer = Answer::default();
-    if may {
+    let is_confirmed = session.confirm_destructive(&format!(
+        "Reset the offsets of share group {} in {}?",
+        args.group, args.topic.0
+    ))?;
+    let mut outcome = Outcome::default();
+    if is_confirmed {
         for (_, moved) in shares::alter_offsets(&session.cluster, &args.group, &moves).await? {
             if let Err(error) = moved {
-                answer.fail(error);
+                outcome.fail(error);
             }
         }
     }
     for (topic, index, offset) in moves {
-        let verb = if may { "is" } else { "would be" };
-        let item = json!({ "partition": format!("{topic}-{index}"), "start": offset, "moved": may });
-        answer.done(&format!("{topic}-{index} {verb} at {offset}"), item);
+        let verb = if is_confirmed { "is" } else { "would be" };
+        let item = json!({ "partition": format!("{topic}-{index}"), "start": offset, "moved": is_confirmed });
+        outcome.done(&format!("{topic}-{index} {verb} at {offset}"), item);
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
-async fn delete(session: &Session, group: &str) -> Result<Answer, Failure> {
+async fn delete(session: &Session, group: &str) -> Result<Outcome, Failure> {
     shares::describe(&session.cluster, group).await?;
-    let may = session.may_destroy(&format!("Delete share group {group}?"))?;
-    if may {
+    let is_confirmed = session.confirm_destructive(&format!("Delete share group {group}?"))?;
+    if is_confirmed {
         for (_, deleted) in groups::delete(&session.cluster, &[group]).await {
             deleted?;
         }
     }
-    let mut answer = Answer::default();
-    let verb = if may { "deleted" } else { "would delete" };
-    answer.done(&format!("{verb} {group}"), json!({ "group": group, "deleted": may }));
-    Ok(answer)
+    let mut outcome = Outcome::default();
+    let verb = if is_confirmed { "deleted" } else { "would delete" };
+    outcome.done(&format!("{verb} {group}"), json!({ "group": group, "deleted": is_confirmed }));
+    Ok(outcome)
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::common::Session;
 use super::share::{self, GroupArgs, PlainArgs};
-use super::ui::{Answer, Column, Failure, col, escape, table};
+use super::ui::{Column, Failure, Outcome, col, escape, table};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum StreamsVerb {
@@ -39,7 +39,7 @@ const MEMBERS: &[Column] = &[
     col("MEMBER", "member"),
 ];
 
-async fn describe(session: &Session, name: &str) -> Result<Answer, Failure> {
+async fn describe(session: &Session, name: &str) -> Result<Outcome, Failure> {
     let group = streams::describe(&session.cluster, name).await?;
     // Format task IDs as Kafka Streams does.
     let tasks = |tasks: &[TaskIds]| {
@@ -61,5 +61,5 @@ async fn describe(session: &Session, name: &str) -> Result<Answer, Failure> {
     let members: Vec<Value> = members.collect();
     let text = format!("{}  {}\n{}", escape(name), group.group_state, table(MEMBERS, &members, false));
     let item = json!({ "group": name, "state": &*group.group_state, "members": members });
-    Ok(Answer::table(GROUPS, vec![item]).text(text))
+    Ok(Outcome::table(GROUPS, vec![item]).text(text))
 }

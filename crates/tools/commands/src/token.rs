@@ -17,7 +17,7 @@ use security::Principal;
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Column, Failure, col, wide};
+use super::ui::{Column, Failure, Outcome, col, wide};
 use super::words::{iso, parse_span};
 
 #[derive(Subcommand, Debug)]
@@ -120,13 +120,13 @@ fn item(token: &DescribedDelegationToken) -> Value {
     })
 }
 
-async fn list(session: &Session, args: &ListArgs) -> Result<Answer, Failure> {
+async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
     let mut found = delegation_tokens::describe(&session.cluster, args.owner.as_ref()).await?;
     found.sort_by_key(|token| token.expiry_timestamp);
-    Ok(Answer::table(COLUMNS, found.iter().map(item).collect()))
+    Ok(Outcome::table(COLUMNS, found.iter().map(item).collect()))
 }
 
-async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure> {
+async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure> {
     let wanted = NewToken {
         owner: args.owner.clone(),
         renewers: args.renewer.clone(),
@@ -134,21 +134,21 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     };
     let properties = session.common.properties()?;
     if args.to.is_some() {
-        check_login(&properties)?;
+        check_sasl(&properties)?;
     }
     if session.common.dry_run {
-        let mut answer = Answer::default();
-        answer.done("would create a token", json!({ "created": false }));
-        return Ok(answer);
+        let mut outcome = Outcome::default();
+        outcome.done("would create a token", json!({ "created": false }));
+        return Ok(outcome);
     }
     // Open the file first, to avoid creating a token that cannot be saved.
     let file = args.to.as_deref().map(new_file).transpose()?;
     let made = delegation_tokens::create(&session.cluster, &wanted).await;
     let Some((mut file, path)) = file.zip(args.to.as_deref()) else {
-        return Ok(Answer::table(CREATED, vec![item(&made?)]));
+        return Ok(Outcome::table(CREATED, vec![item(&made?)]));
     };
     let written = made.map_err(Failure::from).and_then(|made| {
-        let text = login_file(&properties, &made);
+        let text = client_properties(&properties, &made);
         file.write_all(text.as_bytes()).map_err(|error| failed(path, &error))?;
         Ok(made)
     });
@@ -157,7 +157,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
         drop(std::fs::remove_file(path));
     }
     let made = written?;
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     let ends = iso(made.expiry_timestamp);
     let line = format!("{} authenticates with token {} until {ends}", path.display(), made.token_id);
     let mut item = item(&made);
@@ -165,13 +165,13 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     if let Some(fields) = item.as_object_mut() {
         fields.remove("hmac");
     }
-    answer.done(&line, item);
-    Ok(answer)
+    outcome.done(&line, item);
+    Ok(outcome)
 }
 
 /// Checks that the connection uses SASL. Clients with a certificate can create tokens too, but a token can
 /// only authenticate over SASL.
-fn check_login(properties: &Properties) -> Result<(), Failure> {
+fn check_sasl(properties: &Properties) -> Result<(), Failure> {
     let protocol = properties.get("security.protocol").unwrap_or("PLAINTEXT").trim();
     if protocol.to_ascii_uppercase().starts_with("SASL_") {
         return Ok(());
@@ -182,30 +182,30 @@ fn check_login(properties: &Properties) -> Result<(), Failure> {
     )))
 }
 
-async fn renew(session: &Session, args: &ChangeArgs) -> Result<Answer, Failure> {
+async fn renew(session: &Session, args: &ChangeArgs) -> Result<Outcome, Failure> {
     let hmac = hmac_of(session, &args.token).await?;
     if session.common.dry_run {
-        return Ok(told("would be renewed", &args.token, None));
+        return Ok(token_outcome("would be renewed", &args.token, None));
     }
     let ends = delegation_tokens::renew(&session.cluster, hmac.into(), args.period.map(milliseconds)).await?;
-    Ok(told("lasts", &args.token, Some(ends)))
+    Ok(token_outcome("lasts", &args.token, Some(ends)))
 }
 
-async fn expire(session: &Session, args: &ChangeArgs) -> Result<Answer, Failure> {
+async fn expire(session: &Session, args: &ChangeArgs) -> Result<Outcome, Failure> {
     let hmac = hmac_of(session, &args.token).await?;
-    if !session.may_destroy(&format!("Expire token {}?", args.token))? {
-        return Ok(told("would expire", &args.token, None));
+    if !session.confirm_destructive(&format!("Expire token {}?", args.token))? {
+        return Ok(token_outcome("would expire", &args.token, None));
     }
     let ends =
         delegation_tokens::expire(&session.cluster, hmac.into(), args.period.map(milliseconds)).await?;
-    Ok(told("lasts", &args.token, Some(ends)))
+    Ok(token_outcome("lasts", &args.token, Some(ends)))
 }
 
-fn told(verb: &str, token: &str, ends: Option<i64>) -> Answer {
-    let mut answer = Answer::default();
+fn token_outcome(verb: &str, token: &str, ends: Option<i64>) -> Outcome {
+    let mut outcome = Outcome::default();
     let until = ends.map(|ends| format!(" until {}", iso(ends))).unwrap_or_default();
-    answer.done(&format!("{token} {verb}{until}"), json!({ "token": token, "expires": ends.map(iso) }));
-    answer
+    outcome.done(&format!("{token} {verb}{until}"), json!({ "token": token, "expires": ends.map(iso) }));
+    outcome
 }
 
 /// Returns the HMAC of a token that is given by its ID or, failing that, by its HMAC.
@@ -239,13 +239,13 @@ fn failed(path: &Path, error: &std::io::Error) -> Failure {
 
 /// Returns client properties for the token: this cluster's connection settings without the requester's
 /// credentials.
-fn login_file(properties: &Properties, token: &DescribedDelegationToken) -> String {
-    const OF_CLUSTER: [&str; 3] =
+fn client_properties(properties: &Properties, token: &DescribedDelegationToken) -> String {
+    const CONNECTION_KEYS: [&str; 3] =
         ["bootstrap.servers", "security.protocol", "ssl.endpoint.identification.algorithm"];
     let mechanism = properties.first(&["sasl.mechanism"]).filter(|name| name.starts_with("SCRAM-"));
     let mut text = String::new();
-    let of_cluster = properties.iter().filter(|(key, _)| OF_CLUSTER.contains(key));
-    for (key, value) in of_cluster.chain(authority(properties)) {
+    let of_cluster = properties.iter().filter(|(key, _)| CONNECTION_KEYS.contains(key));
+    for (key, value) in of_cluster.chain(truststore_settings(properties)) {
         text.push_str(&format!("{key}={}\n", escaped(value)));
     }
     text.push_str(&format!("sasl.mechanism={}\n", mechanism.unwrap_or("SCRAM-SHA-512")));
@@ -259,7 +259,7 @@ fn login_file(properties: &Properties, token: &DescribedDelegationToken) -> Stri
 
 /// Returns the truststore settings under the Java client's names. Java needs the PEM type to be stated
 /// explicitly.
-fn authority(properties: &Properties) -> Vec<(&str, &str)> {
+fn truststore_settings(properties: &Properties) -> Vec<(&str, &str)> {
     const PEM: (&str, &str) = ("ssl.truststore.type", "PEM");
     const LOCATION: &str = "ssl.truststore.location";
     let text = properties.first(&["ssl.truststore.certificates", "ssl.ca.pem"]);
@@ -290,7 +290,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_leads_to_the_same_cluster_as_nobody_but_the_token() {
+    fn token_file_has_connection_settings_but_no_other_credentials() {
         let text = "bootstrap.servers=a:1\nsecurity.protocol=SASL_SSL\nssl.ca.location=c:\\\\ca.pem\nssl.key.password=x\n\
                     sasl.mechanism=PLAIN\nsasl.username=alice\nsasl.password=hidden";
         let token = DescribedDelegationToken {
@@ -298,7 +298,7 @@ mod tests {
             hmac: b"abc".to_vec().into(),
             ..DescribedDelegationToken::default()
         };
-        let written = login_file(&Properties::parse(text).unwrap(), &token);
+        let written = client_properties(&Properties::parse(text).unwrap(), &token);
         let read = Properties::parse(&written).unwrap();
         for (key, value) in [
             ("bootstrap.servers", "a:1"),
@@ -313,8 +313,8 @@ mod tests {
     }
 
     #[test]
-    fn a_token_needs_a_listener_with_logins() {
-        let checked = |text: &str| check_login(&Properties::parse(text).unwrap());
+    fn token_file_requires_a_sasl_listener() {
+        let checked = |text: &str| check_sasl(&Properties::parse(text).unwrap());
         assert!(checked("security.protocol=sasl_ssl").is_ok());
         for text in ["", "security.protocol=SSL"] {
             assert!(checked(text).is_err(), "{text}");

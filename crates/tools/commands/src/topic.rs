@@ -16,8 +16,8 @@ use client::{Topic, Topics};
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Failure};
-use super::words::{Place, starts_of};
+use super::ui::{Failure, Outcome};
+use super::words::{Position, starts_of};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum TopicVerb {
@@ -86,20 +86,20 @@ pub(crate) fn run(verb: TopicVerb) -> ExitCode {
     }
 }
 
-async fn add_partitions(session: &Session, args: &AddPartitionsArgs) -> Result<Answer, Failure> {
+async fn add_partitions(session: &Session, args: &AddPartitionsArgs) -> Result<Outcome, Failure> {
     let wanted = [(args.topic.clone(), args.to, Vec::new())];
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     for (topic, added) in topics::add_partitions(&session.cluster, &wanted, session.common.dry_run).await? {
         let verb = if session.common.dry_run { "would have" } else { "has" };
         match added {
-            Ok(()) => answer.done(
+            Ok(()) => outcome.done(
                 &format!("topic {topic} {verb} {} partitions", args.to),
                 json!({ "topic": topic, "partitions": args.to }),
             ),
-            Err(error) => answer.fail(error),
+            Err(error) => outcome.fail(error),
         }
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
 /// Returns current metadata for the named topics, and a failure for each topic that has an error.
@@ -120,25 +120,25 @@ pub(crate) async fn find(session: &Session, names: &[String]) -> Result<(Vec<Top
 pub(crate) async fn partitions(
     session: &Session,
     topic: &str,
-    asked: Option<&[i32]>,
+    requested: Option<&[i32]>,
 ) -> Result<Vec<(String, i32)>, Failure> {
     let known = session.cluster.topic(topic).await?;
     let count = i32::try_from(known.partitions.len()).unwrap_or(i32::MAX);
-    if let Some(missing) = asked.into_iter().flatten().find(|index| **index >= count) {
+    if let Some(missing) = requested.into_iter().flatten().find(|index| **index >= count) {
         return Err(Failure::usage(format!("topic {topic} has no partition {missing}: it has {count}")));
     }
     let all: Vec<i32> = known.partitions.iter().map(|partition| partition.index).collect();
-    Ok(asked.unwrap_or(&all).iter().map(|index| (topic.to_owned(), *index)).collect())
+    Ok(requested.unwrap_or(&all).iter().map(|index| (topic.to_owned(), *index)).collect())
 }
 
 /// Like [`starts_of`], for commands that delete or skip records: an offset beyond the end of a partition is refused, not taken for the end.
 pub(crate) async fn targets_of(
     session: &Session,
     partitions: &[(String, i32)],
-    place: Place,
+    position: Position,
 ) -> Result<Vec<i64>, Failure> {
-    let targets = starts_of(&session.cluster, partitions, place, false).await?;
-    let Place::Offset(offset) = place else { return Ok(targets) };
+    let targets = starts_of(&session.cluster, partitions, position, false).await?;
+    let Position::Offset(offset) = position else { return Ok(targets) };
     match partitions.iter().zip(&targets).find(|(_, end)| **end < offset) {
         None => Ok(targets),
         Some(((topic, index), end)) => {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::common::{Common, Session};
 use super::topic;
-use super::ui::{Answer, Column, Failure, col, wide};
+use super::ui::{Column, Failure, Outcome, col, wide};
 use super::words::{iso, parse_partitions, plural, span};
 
 #[derive(Subcommand, Debug)]
@@ -71,7 +71,7 @@ const COLUMNS: &[Column] = &[
     col("COORDINATOR", "coordinator"),
 ];
 
-async fn list(session: &Session) -> Result<Answer, Failure> {
+async fn list(session: &Session) -> Result<Outcome, Failure> {
     let found = transactions::list(&session.cluster).await?;
     let items = found.iter().map(|(broker, state)| {
         json!({
@@ -81,7 +81,7 @@ async fn list(session: &Session) -> Result<Answer, Failure> {
             "coordinator": broker.0,
         })
     });
-    Ok(Answer::table(COLUMNS, items.collect()))
+    Ok(Outcome::table(COLUMNS, items.collect()))
 }
 
 const DETAILS: &[Column] = &[
@@ -94,7 +94,7 @@ const DETAILS: &[Column] = &[
     wide("EPOCH", "epoch"),
 ];
 
-async fn describe(session: &Session, ids: &[String]) -> Result<Answer, Failure> {
+async fn describe(session: &Session, ids: &[String]) -> Result<Outcome, Failure> {
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
     let (mut items, mut failures) = (Vec::new(), Vec::new());
     for (id, found) in transactions::describe(&session.cluster, &ids).await {
@@ -119,7 +119,7 @@ async fn describe(session: &Session, ids: &[String]) -> Result<Answer, Failure> 
             "partitions": partitions.collect::<Vec<_>>(),
         }));
     }
-    Ok(failures.into_iter().fold(Answer::table(DETAILS, items), Answer::failed))
+    Ok(failures.into_iter().fold(Outcome::table(DETAILS, items), Outcome::failed))
 }
 
 const PRODUCERS: &[Column] = &[
@@ -165,24 +165,24 @@ fn item(
     })
 }
 
-async fn producers(session: &Session, args: &PartitionsArgs) -> Result<Answer, Failure> {
+async fn producers(session: &Session, args: &PartitionsArgs) -> Result<Outcome, Failure> {
     let (found, failures) = find(session, args).await?;
-    let answer = Answer::table(PRODUCERS, found.iter().map(item).collect());
-    Ok(failures.into_iter().fold(answer, Answer::failed))
+    let outcome = Outcome::table(PRODUCERS, found.iter().map(item).collect());
+    Ok(failures.into_iter().fold(outcome, Outcome::failed))
 }
 
-async fn abort(session: &Session, args: &PartitionsArgs) -> Result<Answer, Failure> {
+async fn abort(session: &Session, args: &PartitionsArgs) -> Result<Outcome, Failure> {
     let (mut open, failures) = find(session, args).await?;
     open.retain(|(.., producer)| producer.current_txn_start_offset >= 0);
-    let question =
+    let prompt =
         format!("Abort {} and discard the uncommitted records?", plural(open.len(), "open transaction"));
-    let mut answer = Answer::table(PRODUCERS, open.iter().map(item).collect());
-    if !open.is_empty() && session.may_destroy(&question)? {
+    let mut outcome = Outcome::table(PRODUCERS, open.iter().map(item).collect());
+    if !open.is_empty() && session.confirm_destructive(&prompt)? {
         for (topic, index, producer) in &open {
             if let Err(error) = transactions::abort(&session.cluster, (topic, *index), producer).await {
-                answer.fail(error);
+                outcome.fail(error);
             }
         }
     }
-    Ok(failures.into_iter().fold(answer, Answer::failed))
+    Ok(failures.into_iter().fold(outcome, Outcome::failed))
 }

@@ -1,7 +1,7 @@
 //! Command output: tables for people, and a uniform envelope for programs.
 
-mod answer;
 mod failure;
+mod outcome;
 mod output;
 mod progress;
 mod prompt;
@@ -9,14 +9,14 @@ mod table;
 mod terminal;
 mod yaml;
 
-pub use answer::Answer;
 pub use failure::Failure;
+pub use outcome::Outcome;
 pub(crate) use output::Output;
 pub(crate) use progress::Progress;
 pub(crate) use prompt::confirm;
 pub use table::{Column, col};
 pub(crate) use table::{table, wide};
-pub(crate) use terminal::{clear_screen, escape, say, write_out};
+pub(crate) use terminal::{clear_screen, escape, print_stderr, write_out};
 
 /// Exit code for a failed command.
 pub(crate) const EXIT_FAILED: u8 = 1;

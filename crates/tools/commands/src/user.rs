@@ -9,7 +9,7 @@ use security::scram::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::ui::{Answer, Column, Failure, col, say};
+use super::ui::{Column, Failure, Outcome, col, print_stderr};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum UserVerb {
@@ -72,7 +72,7 @@ fn name_of(id: i8) -> &'static str {
     }
 }
 
-async fn list(session: &Session) -> Result<Answer, Failure> {
+async fn list(session: &Session) -> Result<Outcome, Failure> {
     let users = users::describe(&session.cluster).await?;
     let item =
         |user: &protocol::messages::describe_user_scram_credentials::DescribeUserScramCredentialsResult| {
@@ -80,12 +80,12 @@ async fn list(session: &Session) -> Result<Answer, Failure> {
                 user.credential_infos.iter().map(|info| name_of(info.mechanism)).collect();
             json!({ "user": &*user.user, "mechanisms": mechanisms })
         };
-    Ok(Answer::table(COLUMNS, users.iter().map(item).collect()))
+    Ok(Outcome::table(COLUMNS, users.iter().map(item).collect()))
 }
 
-async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure> {
+async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure> {
     if io::stdin().is_terminal() {
-        say(&format!("Password for {} (visible as you type):", crate::ui::escape(&args.user)));
+        print_stderr(&format!("Password for {} (visible as you type):", crate::ui::escape(&args.user)));
     }
     let mut password = String::new();
     let read = io::stdin().lock().read_line(&mut password);
@@ -96,7 +96,7 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
             "the password is empty: it is read from the first line of stdin".to_owned(),
         ));
     }
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     if !session.common.dry_run {
         let credential = ScramCredential::new(&args.user, args.mechanism, password, args.iterations);
         for (_, altered) in users::alter(&session.cluster, &[credential], &[]).await? {
@@ -105,11 +105,11 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Answer, Failure>
     }
     let verb = if session.common.dry_run { "would get" } else { "has" };
     let line = format!("{} {verb} a password for {}", args.user, args.mechanism.name());
-    answer.done(&line, json!({ "user": args.user, "created": !session.common.dry_run }));
-    Ok(answer)
+    outcome.done(&line, json!({ "user": args.user, "created": !session.common.dry_run }));
+    Ok(outcome)
 }
 
-async fn delete(session: &Session, args: &DeleteArgs) -> Result<Answer, Failure> {
+async fn delete(session: &Session, args: &DeleteArgs) -> Result<Outcome, Failure> {
     let known = users::describe(&session.cluster).await?;
     let Some(user) = known.iter().find(|user| user.user == *args.user) else {
         return Err(Failure::new("RESOURCE_NOT_FOUND", format!("user {} does not exist", args.user)));
@@ -117,14 +117,14 @@ async fn delete(session: &Session, args: &DeleteArgs) -> Result<Answer, Failure>
     let mechanisms =
         user.credential_infos.iter().filter_map(|info| ScramMechanism::from_name(name_of(info.mechanism)));
     let deleted: Vec<(String, ScramMechanism)> = mechanisms.map(|m| (args.user.clone(), m)).collect();
-    let may = session.may_destroy(&format!("Delete user {}?", args.user))?;
-    if may {
+    let is_confirmed = session.confirm_destructive(&format!("Delete user {}?", args.user))?;
+    if is_confirmed {
         for (_, altered) in users::alter(&session.cluster, &[], &deleted).await? {
             altered?;
         }
     }
-    let mut answer = Answer::default();
-    let verb = if may { "deleted" } else { "would delete" };
-    answer.done(&format!("{verb} {}", args.user), json!({ "user": args.user, "deleted": may }));
-    Ok(answer)
+    let mut outcome = Outcome::default();
+    let verb = if is_confirmed { "deleted" } else { "would delete" };
+    outcome.done(&format!("{verb} {}", args.user), json!({ "user": args.user, "deleted": is_confirmed }));
+    Ok(outcome)
 }

@@ -90,12 +90,12 @@ pub(crate) fn refused(code: i16, said: Option<&str>, what: &str) -> Result<(), F
 }
 
 fn failed(code: ErrorCode, said: Option<&str>, what: &str) -> Failure {
-    let said = said.filter(|said| !said.is_empty()).map_or_else(|| meaning(code), ToOwned::to_owned);
+    let said = said.filter(|said| !said.is_empty()).map_or_else(|| describe_error(code), ToOwned::to_owned);
     Failure::new(status(code), format!("{what}: {said}"))
 }
 
 /// Explains an error code to the user, falling back to the code's name.
-pub(crate) fn meaning(code: ErrorCode) -> String {
+pub(crate) fn describe_error(code: ErrorCode) -> String {
     let said = match code {
         ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId => "there is no such topic",
         ErrorCode::InvalidTopicException => "invalid topic name",

@@ -26,7 +26,7 @@ impl Arrival {
 
     /// Returns the HTTPS URL to redirect to if the request is unprotected. Such a request fails unless it is
     /// a GET.
-    pub(crate) fn elsewhere(
+    pub(crate) fn https_redirect(
         self,
         method: &Method,
         uri: &Uri,
@@ -43,8 +43,8 @@ impl Arrival {
         }
         // The body has already been sent in plaintext. Fail instead of redirecting, so that the client stops
         // doing this.
-        let said = format!("this console requires TLS: send the request to https://{host}{path}");
-        Err(Failure::new(StatusCode::FORBIDDEN, said))
+        let message = format!("this console requires TLS: send the request to https://{host}{path}");
+        Err(Failure::new(StatusCode::FORBIDDEN, message))
     }
 }
 
@@ -55,15 +55,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_comes_from_afar_without_tls_is_sent_to_it() {
+    fn remote_plaintext_requests_are_redirected_to_https() {
         let headers = HeaderMap::from_iter([(header::HOST, "kafka-1:9645".parse().unwrap())]);
         let uri: Uri = "/topics?a=b".parse().unwrap();
-        let elsewhere = |arrival: Arrival, method| arrival.elsewhere(&method, &uri, &headers);
+        let https_redirect = |arrival: Arrival, method| arrival.https_redirect(&method, &uri, &headers);
         let https = "https://kafka-1:9645/topics?a=b";
-        assert_eq!(elsewhere(Arrival::Unprotected, Method::GET).unwrap().as_deref(), Some(https));
-        assert!(elsewhere(Arrival::Unprotected, Method::POST).unwrap_err().to_string().ends_with(https));
-        let forwarded = |name: &'static str, said: &str| {
-            HeaderMap::from_iter([(HeaderName::from_static(name), said.parse().unwrap())])
+        assert_eq!(https_redirect(Arrival::Unprotected, Method::GET).unwrap().as_deref(), Some(https));
+        assert!(https_redirect(Arrival::Unprotected, Method::POST).unwrap_err().to_string().ends_with(https));
+        let forwarded = |name: &'static str, message: &str| {
+            HeaderMap::from_iter([(HeaderName::from_static(name), message.parse().unwrap())])
         };
         for arrival in [Arrival::Plain, Arrival::Unprotected] {
             for scheme in ["https", "HTTPS, http"] {
@@ -73,10 +73,10 @@ mod tests {
             assert_eq!(arrival.behind_proxy(&forwarded("x-forwarded-proto", "http")), arrival);
         }
         let headers = forwarded("x-forwarded-host", "console.example");
-        let moved = Arrival::Unprotected.elsewhere(&Method::GET, &uri, &headers).unwrap();
+        let moved = Arrival::Unprotected.https_redirect(&Method::GET, &uri, &headers).unwrap();
         assert_eq!(moved.as_deref(), Some("https://console.example/topics?a=b"));
         for arrival in [Arrival::Encrypted, Arrival::Plain] {
-            assert_eq!(elsewhere(arrival, Method::POST).unwrap(), None);
+            assert_eq!(https_redirect(arrival, Method::POST).unwrap(), None);
         }
     }
 }

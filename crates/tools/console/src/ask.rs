@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use crate::user::User;
 
 /// How long a page waits for one broker.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(3);
+pub(crate) const BROKER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of gaps that are listed individually.
 const GAPS_MAX: usize = 20;
 
@@ -59,31 +59,31 @@ fn name(broker: BrokerId) -> String {
 }
 
 /// Sends each request to its broker and returns the responses that arrive in time. Skips brokers that are
-/// already missing, so a broker that is down costs a page [`PATIENCE`] only once.
+/// already missing, so a broker that is down costs a page [`BROKER_TIMEOUT`] only once.
 pub(crate) async fn each<Q: Request>(
     user: &User,
     requests: Vec<(BrokerId, Q)>,
     missing: &mut Missing,
 ) -> Vec<(BrokerId, Q::Response)> {
     let awaited = requests.iter().filter(|(broker, _)| !missing.has(&name(*broker)));
-    let asked: Vec<_> = awaited
+    let requested: Vec<_> = awaited
         .map(|(broker, request)| async move {
-            let answered = timeout(PATIENCE, user.cluster.send_to(*broker, request)).await;
+            let answered = timeout(BROKER_TIMEOUT, user.cluster.send_to(*broker, request)).await;
             (*broker, answered)
         })
         .collect();
-    let (count, mut answers) = (asked.len(), Vec::with_capacity(requests.len()));
-    for (broker, answered) in join_all(asked).await {
+    let (count, mut answers) = (requested.len(), Vec::with_capacity(requests.len()));
+    for (broker, answered) in join_all(requested).await {
         let name = name(broker);
         match answered {
             Ok(Ok(response)) => answers.push((broker, response)),
             Ok(Err(error)) => missing.add(name, error),
-            Err(_) => missing.add(name, format!("no response within {} s", PATIENCE.as_secs())),
+            Err(_) => missing.add(name, format!("no response within {} s", BROKER_TIMEOUT.as_secs())),
         }
     }
     if answers.len() < count {
         // Refresh metadata, so that the next request finds a broker that restarted at another address.
-        drop(timeout(PATIENCE, user.cluster.metadata(Topics::None)).await);
+        drop(timeout(BROKER_TIMEOUT, user.cluster.metadata(Topics::None)).await);
     }
     answers
 }
@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gaps_are_told_once_and_counted_when_they_are_many() {
+    fn missing_data_is_deduplicated_and_capped() {
         let mut missing = Missing::default();
         for _ in 0..2 {
             missing.add("broker 2", "gone");

@@ -15,7 +15,7 @@ impl Command {
     }
 
     /// Starts an `ottla` command, for tasks that Kafka's tools handle less well.
-    pub(crate) fn of_ottla(verb: &str, bootstrap: &str, needs_login: bool) -> Self {
+    pub(crate) fn ottla(verb: &str, bootstrap: &str, needs_login: bool) -> Self {
         let login = if needs_login { " --config client.properties" } else { "" };
         Self(format!("ottla {verb} --brokers {}{login}", shell_quote(bootstrap)))
     }
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pasted_name_is_one_word_and_runs_nothing() {
+    fn names_are_shell_quoted() {
         let command = Command::new("kafka-topics.sh", "localhost:9092", true)
             .with("--describe")
             .option("--topic", "a b");

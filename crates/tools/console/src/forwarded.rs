@@ -22,5 +22,5 @@ pub(crate) fn host(headers: &HeaderMap) -> Option<&str> {
 /// Returns a header's first value. A chain of proxies builds a list that starts with the browser's.
 fn first<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let listed = headers.get(name)?.to_str().ok()?;
-    listed.split(',').next().map(str::trim).filter(|said| !said.is_empty())
+    listed.split(',').next().map(str::trim).filter(|message| !message.is_empty())
 }

@@ -49,12 +49,12 @@ impl Guard {
         let text = |name: &HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
         let host = text(&header::HOST).unwrap_or_default();
         if !self.knows(host_name(host)) {
-            let said = format!(
+            let message = format!(
                 "host {host:?} is not allowed: open the console as localhost, by IP address, or by a name in \
                  advertised.listeners. A reverse proxy must send localhost as Host, and the original name in \
                  X-Forwarded-Host"
             );
-            return Err(Failure::new(StatusCode::MISDIRECTED_REQUEST, said));
+            return Err(Failure::new(StatusCode::MISDIRECTED_REQUEST, message));
         }
         let site = text(&FETCH_SITE);
         let is_foreign = site.is_some_and(|site| site != "same-origin" && site != "none");
@@ -70,8 +70,8 @@ impl Guard {
             return Err(foreign());
         }
         if !headers.contains_key(&WRITE_HEADER) {
-            let said = format!("a request that changes something needs the header {WRITE_HEADER}: 1");
-            return Err(Failure::new(StatusCode::FORBIDDEN, said));
+            let message = format!("a request that changes something needs the header {WRITE_HEADER}: 1");
+            return Err(Failure::new(StatusCode::FORBIDDEN, message));
         }
         Ok(())
     }
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn only_names_of_this_machine_are_answered() {
+    fn only_known_host_names_are_accepted() {
         for host in
             ["localhost:9645", "127.0.0.1", "[::1]:9645", "10.0.0.7:1", "kafka-1.example.", "a.localhost:1"]
         {
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn what_writes_comes_from_the_console_itself() {
+    fn writes_must_be_same_origin() {
         let (host, own) = (("host", "localhost:9645"), ("x-ottla-console", "1"));
         let forbidden = Err(StatusCode::FORBIDDEN);
         for (headers, expected) in [
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn links_lead_here_and_other_pages_read_nothing() {
+    fn cross_site_navigation_is_allowed_but_reads_are_not() {
         let host = ("host", "localhost:9645");
         let foreign = ("sec-fetch-site", "cross-site");
         assert_eq!(checked(&Method::GET, &[host, foreign, ("sec-fetch-mode", "navigate")]), Ok(()));

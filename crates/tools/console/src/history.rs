@@ -1,5 +1,5 @@
 //! One user's in-memory history of group lag: one point per minute over the last day. Pure;
-//! [`crate::watching`] fills it.
+//! [`crate::lag_sampler`] fills it.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -12,10 +12,10 @@ const MINUTES_KEPT: i64 = 24 * 60;
 /// Maximum number of groups with a history. At full length, these take 4 MB.
 const GROUPS_MAX: usize = 256;
 /// Number of points per curve on list pages.
-const FEW: usize = 48;
+const SMALL_CURVE_POINTS: usize = 48;
 
 /// Topic, partition and offset of a record.
-pub(crate) type Spot = (String, i32, i64);
+pub(crate) type RecordLocation = (String, i32, i64);
 
 /// A group's current lag.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +37,7 @@ struct Kept {
     used: i64,
     curves: BTreeMap<String, Curve>,
     /// Cached timestamps of the records that groups will read next.
-    dates: HashMap<Spot, i64>,
+    dates: HashMap<RecordLocation, i64>,
 }
 
 /// Points in time order. A flat stretch is stored as just its two ends.
@@ -81,7 +81,7 @@ impl Curve {
     }
 
     /// Downsamples to at most `max` points, keeping the highest of each chunk so that no peak is lost.
-    fn thinned(&self, max: usize) -> Vec<Point> {
+    fn downsampled(&self, max: usize) -> Vec<Point> {
         let each = self.0.len().div_ceil(max.max(1)).max(1);
         let points: Vec<Point> = self.0.iter().copied().collect();
         points.chunks(each).filter_map(|few| few.iter().copied().max_by_key(|point| point.records)).collect()
@@ -91,7 +91,7 @@ impl Curve {
 impl History {
     /// Records that the history is in use. Returns `true` if no sampling task is running, in which case the
     /// caller must start one.
-    pub(crate) fn begins_use(&self, now: i64) -> bool {
+    pub(crate) fn mark_used(&self, now: i64) -> bool {
         let mut kept = self.0.lock();
         kept.used = now;
         !std::mem::replace(&mut kept.is_looking, true)
@@ -99,7 +99,7 @@ impl History {
 
     /// Clears the history if it has been unused for a day. Returns `true` in that case, and the sampling task
     /// must stop.
-    pub(crate) fn ends_use(&self, now: i64) -> bool {
+    pub(crate) fn clear_if_unused(&self, now: i64) -> bool {
         let mut kept = self.0.lock();
         let is_over = now - kept.used > MINUTES_KEPT * MINUTE_MS;
         if is_over {
@@ -133,22 +133,22 @@ impl History {
 
     /// Returns a downsampled curve for list pages.
     pub(crate) fn small_curve(&self, group: &str) -> Value {
-        self.points(group, FEW)
+        self.points(group, SMALL_CURVE_POINTS)
     }
 
     fn points(&self, group: &str, max: usize) -> Value {
         let kept = self.0.lock();
-        let points = kept.curves.get(group).map(|curve| curve.thinned(max)).unwrap_or_default();
+        let points = kept.curves.get(group).map(|curve| curve.downsampled(max)).unwrap_or_default();
         points.into_iter().map(Point::to_json).collect()
     }
 
     /// Returns the record's cached timestamp, if any.
-    pub(crate) fn date(&self, spot: &Spot) -> Option<i64> {
-        self.0.lock().dates.get(spot).copied()
+    pub(crate) fn date(&self, record_location: &RecordLocation) -> Option<i64> {
+        self.0.lock().dates.get(record_location).copied()
     }
 
     /// Replaces the timestamp cache, so that it holds only the records of the latest check.
-    pub(crate) fn remember(&self, dates: HashMap<Spot, i64>) {
+    pub(crate) fn remember(&self, dates: HashMap<RecordLocation, i64>) {
         self.0.lock().dates = dates;
     }
 }
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_group_has_two_points_and_a_day_later_the_first_are_gone() {
+    fn flat_history_has_two_points_and_expires_after_a_day() {
         let history = History::default();
         for minute in 0..100 {
             note(&history, minute, 0);
@@ -189,16 +189,16 @@ mod tests {
         }
         let curve = history.small_curve("g");
         let points = curve.as_array().unwrap();
-        assert!(points.len() <= FEW && points.iter().any(|point| point[1] == 900), "{curve}");
+        assert!(points.len() <= SMALL_CURVE_POINTS && points.iter().any(|point| point[1] == 900), "{curve}");
     }
 
     #[test]
-    fn one_task_fills_the_curves_until_nobody_has_looked_for_a_day() {
+    fn one_sampler_runs_until_history_is_unused_for_a_day() {
         let history = History::default();
-        assert!(history.begins_use(0) && !history.begins_use(1));
+        assert!(history.mark_used(0) && !history.mark_used(1));
         note(&history, 1, 5);
-        assert!(!history.ends_use(MINUTES_KEPT * MINUTE_MS));
-        assert!(history.ends_use(MINUTES_KEPT * MINUTE_MS + 2));
-        assert_eq!((history.since(), history.begins_use(0)), (None, true));
+        assert!(!history.clear_if_unused(MINUTES_KEPT * MINUTE_MS));
+        assert!(history.clear_if_unused(MINUTES_KEPT * MINUTE_MS + 2));
+        assert_eq!((history.since(), history.mark_used(0)), (None, true));
     }
 }

@@ -10,9 +10,9 @@ use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchResponseGroup,
 };
 
-use crate::answer::meaning;
+use crate::answer::describe_error;
 use crate::ask::{Missing, all, each};
-use crate::offsets::{LATEST, Place, find};
+use crate::offsets::{LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -90,7 +90,7 @@ pub(crate) async fn groups(user: &User, brokers: &[BrokerId], missing: &mut Miss
     for (coordinator, response) in all(user, brokers, &ListGroupsRequest::default(), missing).await {
         let code = ErrorCode::from_code(response.error_code);
         if code.is_error() {
-            missing.add(format!("groups of broker {}", coordinator.0), meaning(code));
+            missing.add(format!("groups of broker {}", coordinator.0), describe_error(code));
         }
         for group in response.groups {
             let id = group.group_id.to_string();
@@ -110,7 +110,7 @@ pub(crate) async fn positions(
     missing: &mut Missing,
 ) -> Vec<Group> {
     let readers: Vec<Listed> = listed.into_iter().filter(|group| group.kind != SHARE).collect();
-    let mut asked: BTreeMap<BrokerId, Vec<OffsetFetchRequestGroup>> = BTreeMap::new();
+    let mut requested: BTreeMap<BrokerId, Vec<OffsetFetchRequestGroup>> = BTreeMap::new();
     for group in &readers {
         // `None` requests all topics.
         let wanted = OffsetFetchRequestGroup {
@@ -118,23 +118,30 @@ pub(crate) async fn positions(
             topics: None,
             ..OffsetFetchRequestGroup::default()
         };
-        asked.entry(group.coordinator).or_default().push(wanted);
+        requested.entry(group.coordinator).or_default().push(wanted);
     }
     let request = |groups| OffsetFetchRequest { groups, ..OffsetFetchRequest::default() };
-    let requests = asked.into_iter().map(|(broker, groups)| (broker, request(groups))).collect();
+    let requests = requested.into_iter().map(|(broker, groups)| (broker, request(groups))).collect();
     let mut committed = HashMap::new();
     for (_, response) in each(user, requests, missing).await {
         for group in response.groups {
             let code = ErrorCode::from_code(group.error_code);
             if code.is_error() {
-                missing.add(format!("group {}", group.group_id), meaning(code));
+                missing.add(format!("group {}", group.group_id), describe_error(code));
             }
             committed.insert(group.group_id.to_string(), group_positions(group, topology));
         }
     }
-    let places = committed.values().flatten().map(|position| (position.topic.clone(), position.partition));
-    let ends =
-        find(user, topology, places.collect::<std::collections::BTreeSet<Place>>(), LATEST, missing).await;
+    let partition_keys =
+        committed.values().flatten().map(|position| (position.topic.clone(), position.partition));
+    let ends = find(
+        user,
+        topology,
+        partition_keys.collect::<std::collections::BTreeSet<PartitionKey>>(),
+        LATEST,
+        missing,
+    )
+    .await;
     let mut groups: Vec<Group> = readers
         .into_iter()
         .map(|Listed { id, kind, state, coordinator }| {
@@ -177,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_is_as_late_as_its_latest_partition() {
+    fn group_time_lag_is_the_maximum_of_its_partitions() {
         let position =
             |committed, end, unread_since| Position { committed, end, unread_since, ..Position::default() };
         let group = |positions| Group { positions, ..Group::default() };

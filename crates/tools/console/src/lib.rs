@@ -19,6 +19,7 @@ mod forwarded;
 mod guard;
 mod history;
 mod lag;
+mod lag_sampler;
 mod offsets;
 mod options;
 mod pages;
@@ -30,7 +31,6 @@ mod sessions;
 mod text;
 mod topology;
 mod user;
-mod watching;
 
 pub use arrival::Arrival;
 pub use options::Options;

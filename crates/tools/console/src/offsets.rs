@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, HashMap};
 use client::admin::offsets;
 use model::{BrokerId, ErrorCode};
 
-use crate::answer::meaning;
+use crate::answer::describe_error;
 use crate::ask::{Missing, each};
 use crate::topology::Topology;
 use crate::user::User;
 
 /// A partition: topic and index.
-pub(crate) type Place = (String, i32);
+pub(crate) type PartitionKey = (String, i32);
 
 /// The special timestamp for the end offset.
 pub(crate) const LATEST: i64 = -1;
@@ -22,12 +22,12 @@ pub(crate) const EARLIEST: i64 = -2;
 pub(crate) async fn find(
     user: &User,
     topology: &Topology,
-    places: impl IntoIterator<Item = Place>,
+    partition_keys: impl IntoIterator<Item = PartitionKey>,
     time: i64,
     missing: &mut Missing,
-) -> HashMap<Place, i64> {
-    let mut wanted: BTreeMap<BrokerId, Vec<Place>> = BTreeMap::new();
-    for (topic, partition) in places {
+) -> HashMap<PartitionKey, i64> {
+    let mut wanted: BTreeMap<BrokerId, Vec<PartitionKey>> = BTreeMap::new();
+    for (topic, partition) in partition_keys {
         match topology.leader(&topic, partition) {
             Some(leader) => {
                 wanted.entry(leader).or_default().push((topic, partition));
@@ -38,16 +38,18 @@ pub(crate) async fn find(
             None => {}
         }
     }
-    let request =
-        |places: &[Place]| offsets::request(places.iter().map(|(topic, index)| (&**topic, *index, time)));
-    let requests = wanted.iter().map(|(leader, places)| (*leader, request(places))).collect();
+    let request = |partition_keys: &[PartitionKey]| {
+        offsets::request(partition_keys.iter().map(|(topic, index)| (&**topic, *index, time)))
+    };
+    let requests = wanted.iter().map(|(leader, partition_keys)| (*leader, request(partition_keys))).collect();
     let mut found = HashMap::new();
     for (_, response) in each(user, requests, missing).await {
         for topic in response.topics {
             for partition in topic.partitions {
                 let code = ErrorCode::from_code(partition.error_code);
                 if code.is_error() {
-                    missing.add(format!("{}-{}", topic.name, partition.partition_index), meaning(code));
+                    missing
+                        .add(format!("{}-{}", topic.name, partition.partition_index), describe_error(code));
                 } else {
                     found.insert((topic.name.to_string(), partition.partition_index), partition.offset);
                 }

@@ -27,7 +27,7 @@ pub struct Options {
 
 impl Options {
     #[must_use]
-    pub fn has_logins(&self) -> bool {
+    pub fn requires_authentication(&self) -> bool {
         !self.mechanisms.is_empty()
     }
 }

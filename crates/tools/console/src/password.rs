@@ -22,12 +22,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_that_is_said_of_a_password_has_it() {
+    fn password_never_appears_in_output() {
         let password: Password = serde_json::from_str("\"hunter2\"").unwrap();
         assert_eq!((&*password.0.0, format!("{password:?}").contains("hunter2")), ("hunter2", false));
         for wrong in ["424242", "[\"hunter2\"]", "{\"a\": \"hunter2\"}"] {
-            let said = serde_json::from_str::<Password>(wrong).unwrap_err().to_string();
-            assert!(said.starts_with("the password is not a string"), "{said}");
+            let message = serde_json::from_str::<Password>(wrong).unwrap_err().to_string();
+            assert!(message.starts_with("the password is not a string"), "{message}");
         }
     }
 }

@@ -21,7 +21,7 @@ const CONSUMER: i32 = -1;
 
 /// A partition and the offset to read from.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Wanted {
+pub(crate) struct FetchPosition {
     pub(crate) topic: String,
     pub(crate) partition: i32,
     pub(crate) offset: i64,
@@ -29,7 +29,7 @@ pub(crate) struct Wanted {
 
 /// A record with its offset and timestamp.
 #[derive(Debug)]
-pub(crate) struct Seen<'a> {
+pub(crate) struct VisitedRecord<'a> {
     pub(crate) offset: i64,
     pub(crate) timestamp: i64,
     pub(crate) record: Record<'a>,
@@ -40,14 +40,14 @@ pub(crate) async fn fetch(
     cluster: &Cluster,
     leader: BrokerId,
     topic_id: Uuid,
-    wanted: &Wanted,
+    wanted: &FetchPosition,
     bytes_max: i32,
 ) -> Result<PartitionData, ClientError> {
     let answers = fetch_many(cluster, leader, topic_id, std::slice::from_ref(wanted), (0, bytes_max)).await?;
     let data = answers.into_iter().next().unwrap_or_default();
     let code = ErrorCode::from_code(data.error_code);
     if code.is_error() {
-        let Wanted { topic, partition, offset } = wanted;
+        let FetchPosition { topic, partition, offset } = wanted;
         return Err(ClientError::Refused {
             code,
             message: None,
@@ -63,7 +63,7 @@ pub(crate) async fn fetch_many(
     cluster: &Cluster,
     leader: BrokerId,
     topic_id: Uuid,
-    wanted: &[Wanted],
+    wanted: &[FetchPosition],
     (max_wait_ms, bytes_max): (i32, i32),
 ) -> Result<Vec<PartitionData>, ClientError> {
     let Some(first) = wanted.first() else { return Ok(Vec::new()) };
@@ -100,7 +100,7 @@ pub(crate) async fn fetch_many(
 
 /// Calls `see` for each record at or after `from`, skipping aborted records and transaction markers. Returns
 /// the next offset to fetch, which is `from` if there was nothing readable.
-pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&Seen<'_>)) -> i64 {
+pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&VisitedRecord<'_>)) -> i64 {
     let Records::Bytes(bytes) = &data.records else { return from };
     let mut aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());
     let (mut next, mut block) = (from, Vec::new());
@@ -123,7 +123,7 @@ pub(crate) fn visit(data: &PartitionData, from: i64, mut see: impl FnMut(&Seen<'
                 false => header.base_timestamp.saturating_add(record.timestamp_delta),
             };
             if offset >= from {
-                see(&Seen { offset, timestamp, record });
+                see(&VisitedRecord { offset, timestamp, record });
             }
         }
         next = next.max(header.next_offset().0);
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn aborted_records_and_markers_are_passed_over() {
+    fn aborted_records_and_markers_are_skipped() {
         let log = [
             batch(0, -1, &["a", "b"]),
             batch(2, 7, &["aborted"]),
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_ends_the_walk_where_it_stands() {
+    fn unreadable_batch_stops_the_scan() {
         let mut bytes = batch(0, -1, &["a"]);
         let whole = bytes.len();
         bytes.extend(batch(1, -1, &["b"]));

@@ -62,11 +62,11 @@ impl Console {
     async fn answer(&self, request: Request) -> Response {
         let (parts, body) = request.into_parts();
         let (method, headers) = (&parts.method, &parts.headers);
-        let elsewhere = self
+        let https_redirect = self
             .guard
             .check(method, headers)
-            .and_then(|()| arrival(&parts).elsewhere(method, &parts.uri, headers));
-        let answered = match elsewhere {
+            .and_then(|()| arrival(&parts).https_redirect(method, &parts.uri, headers));
+        let answered = match https_redirect {
             Ok(None) => Box::pin(self.route(&parts, body)).await,
             Ok(Some(address)) => Ok(redirect(&address)),
             Err(failure) => Err(failure),
@@ -81,13 +81,13 @@ impl Console {
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
         match &*path {
             ["assets", file @ ..] => {
-                asset(&file.join("/"), self.options.version, &parts.headers).ok_or_else(nothing)
+                asset(&file.join("/"), self.options.version, &parts.headers).ok_or_else(not_found)
             }
             [API, path @ ..] => self.api(path, parts, body).await,
             path if wants_json(&parts.headers) || parts.method != Method::GET => {
                 self.api(path, parts, body).await
             }
-            _ => asset(SHELL, self.options.version, &parts.headers).ok_or_else(nothing),
+            _ => asset(SHELL, self.options.version, &parts.headers).ok_or_else(not_found),
         }
     }
 
@@ -143,7 +143,7 @@ impl Console {
             ["users"] => users::page(user).await,
             ["log-dirs"] => log_dirs::page(user).await,
             ["quorum"] => quorum::page(user).await,
-            _ => Err(nothing()),
+            _ => Err(not_found()),
         }
     }
 
@@ -174,7 +174,7 @@ async fn change(user: &User, path: &[&str], body: Body) -> Result<Page, Failure>
         ["users", name, "delete", "preview"] => users::preview_deletion(user, name).await,
         ["quotas"] => quotas::alter(user, &read(body).await?).await,
         ["quotas", "preview"] => quotas::preview(user, &read(body).await?),
-        _ => Err(nothing()),
+        _ => Err(not_found()),
     }
 }
 
@@ -220,7 +220,7 @@ fn number<T: std::str::FromStr>(text: &str) -> Result<T, Failure> {
     text.parse().map_err(|_| Failure::bad(format!("{text:?} is not a number in the valid range")))
 }
 
-fn nothing() -> Failure {
+fn not_found() -> Failure {
     Failure::new(StatusCode::NOT_FOUND, "not found")
 }
 

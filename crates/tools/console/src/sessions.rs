@@ -52,7 +52,7 @@ impl Sessions {
 
     /// Returns the user who sent the request.
     pub(crate) fn user(&self, headers: &HeaderMap) -> Result<Arc<User>, Failure> {
-        if !self.options.has_logins() {
+        if !self.options.requires_authentication() {
             let user = || Arc::new(User::new(&self.options, None, self.options.security.clone()));
             return Ok(Arc::clone(self.anybody.get_or_init(user)));
         }

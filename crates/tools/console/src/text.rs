@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_are_text_or_hexadecimal_and_say_when_they_are_cut() {
+    fn bytes_are_shown_as_text_or_hex_and_mark_truncation() {
         assert_eq!(shown(None, 4), Value::Null);
         assert_eq!(shown(Some(b"<b>\0"), 4), json!({ "text": "<b>\0" }));
         assert_eq!(shown(Some(&[0xff, 0x0a]), 4), json!({ "hex": "ff0a" }));

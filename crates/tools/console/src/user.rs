@@ -12,7 +12,7 @@ use crate::options::Options;
 
 /// The client ID that brokers see.
 const CLIENT_ID: &str = "ottla-console";
-/// Timeout for slow requests. Pages stop waiting for a broker much sooner ([`crate::ask::PATIENCE`]).
+/// Timeout for slow requests. Pages stop waiting for a broker much sooner ([`crate::ask::BROKER_TIMEOUT`]).
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Debug)]
@@ -43,7 +43,7 @@ impl User {
 
     /// Returns a client with its own connections. A broker answers a connection's requests in order, so a
     /// long poll on a shared one would delay the pages.
-    pub(crate) fn apart(&self) -> Cluster {
+    pub(crate) fn dedicated_client(&self) -> Cluster {
         cluster(&self.options, &self.security)
     }
 
@@ -53,8 +53,8 @@ impl User {
     }
 
     /// Starts an `ottla` command line against this cluster.
-    pub(crate) fn own_command(&self, verb: &str) -> Command {
-        Command::of_ottla(verb, &self.options.advertised, self.name.is_some())
+    pub(crate) fn ottla_command(&self, verb: &str) -> Command {
+        Command::ottla(verb, &self.options.advertised, self.name.is_some())
     }
 
     /// Returns the time in milliseconds since the epoch.

@@ -8,7 +8,7 @@ use controller::{MetadataExport, Voter};
 
 const CONTROLLER_PORT: u16 = 9093;
 /// Settings whose Kafka defaults assume three brokers.
-const OF_ONE_BROKER: [&str; 5] = [
+const SINGLE_BROKER_SETTINGS: [&str; 5] = [
     keys::OFFSETS_TOPIC_REPLICATION_FACTOR.name(),
     keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR.name(),
     keys::TRANSACTION_STATE_LOG_MIN_ISR.name(),
@@ -52,7 +52,7 @@ pub(super) fn missing_for_kafka(config: &Config, metadata: Option<&MetadataExpor
             missing.push(format!("controller.quorum.voters={}", voters.join(",")));
         }
         if metadata.broker_count() == 1 {
-            let unset = OF_ONE_BROKER.iter().filter(|key| !is_set(key));
+            let unset = SINGLE_BROKER_SETTINGS.iter().filter(|key| !is_set(key));
             missing.extend(unset.map(|key| format!("{key}=1")));
         }
     }

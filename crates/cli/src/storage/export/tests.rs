@@ -2,7 +2,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 
 use super::*;
-use crate::storage::{format, wish};
+use crate::storage::{format, format_options};
 
 /// Creates a formatted, stopped node with a log of two segments.
 fn stopped(dir: &Path, more: &[(&str, &str)]) -> Config {
@@ -15,7 +15,11 @@ fn stopped(dir: &Path, more: &[(&str, &str)]) -> Config {
     let pairs = [&pairs[..], &[("listener.security.protocol.map", "A:PLAINTEXT,CONTROLLER:PLAINTEXT")], more]
         .concat();
     let config = Config::from_pairs(&pairs).unwrap();
-    format::format(&config, &wish::Wish { standalone: true, ..wish::Wish::default() }).unwrap();
+    format::format(
+        &config,
+        &format_options::FormatOptions { standalone: true, ..format_options::FormatOptions::default() },
+    )
+    .unwrap();
     let log = data.join("t-0");
     fs::create_dir(&log).unwrap();
     for name in ["00000000000000000000.log", "00000000000000000007.log", "00000000000000000007.index"] {
@@ -30,7 +34,7 @@ fn stop(dir: &Path) {
 }
 
 #[test]
-fn a_node_that_runs_or_was_killed_is_not_exported() {
+fn running_or_killed_node_is_not_exported() {
     let dir = tempfile::tempdir().unwrap();
     let config = stopped(dir.path(), &[]);
     let killed = export(&config, &ExportOptions::default()).unwrap_err();
@@ -44,7 +48,7 @@ fn a_node_that_runs_or_was_killed_is_not_exported() {
 }
 
 #[test]
-fn a_copy_shares_the_segments_that_nobody_writes_to_and_leaves_the_original_alone() {
+fn copy_shares_closed_segments_and_keeps_the_original() {
     let dir = tempfile::tempdir().unwrap();
     let config = stopped(dir.path(), &[]);
     stop(dir.path());
@@ -67,7 +71,7 @@ fn a_copy_shares_the_segments_that_nobody_writes_to_and_leaves_the_original_alon
 }
 
 #[test]
-fn in_place_the_directory_becomes_kafkas_and_ours_stays_beside_it() {
+fn in_place_export_keeps_ottla_metadata_alongside() {
     let dir = tempfile::tempdir().unwrap();
     let config = stopped(dir.path(), &[]);
     stop(dir.path());

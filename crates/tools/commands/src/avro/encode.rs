@@ -85,7 +85,7 @@ impl Encoder<'_> {
             }
             Type::Enum { symbols, .. } => {
                 let index = symbols.iter().position(|symbol| value == symbol);
-                let index = index.ok_or_else(|| not_among(value, symbols.iter().map(|symbol| &**symbol)))?;
+                let index = index.ok_or_else(|| not_one_of(value, symbols.iter().map(|symbol| &**symbol)))?;
                 write_long(index as i64, out);
             }
             Type::Array(items) => {
@@ -162,7 +162,7 @@ impl Encoder<'_> {
             self.out.truncate(start);
         }
         let names = branches.iter().map(|branch| schema.name_of(*branch));
-        Err(within_record.unwrap_or_else(|| not_among(value, names)))
+        Err(within_record.unwrap_or_else(|| not_one_of(value, names)))
     }
 }
 
@@ -210,7 +210,7 @@ fn list<'a>(names: impl Iterator<Item = &'a str>) -> String {
     short.0
 }
 
-fn not_among<'a>(value: &Value, names: impl Iterator<Item = &'a str>) -> String {
+fn not_one_of<'a>(value: &Value, names: impl Iterator<Item = &'a str>) -> String {
     format!("{} is not one of {}", short(value), list(names))
 }
 

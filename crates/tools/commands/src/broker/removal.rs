@@ -10,33 +10,33 @@ use serde_json::json;
 
 use crate::common::Session;
 use crate::partition;
-use crate::ui::{Answer, Failure, say};
+use crate::ui::{Failure, Outcome, print_stderr};
 use crate::words::plural;
 
 const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 /// Number of partitions that a refusal names.
 const EXAMPLES_MAX: usize = 3;
 
-pub(super) async fn drain(session: &Session, id: i32, waits: bool) -> Result<Answer, Failure> {
+pub(super) async fn drain(session: &Session, id: i32, waits: bool) -> Result<Outcome, Failure> {
     let plan = async || {
         let (all, brokers) = partition::placed(session).await?;
         Ok::<_, Failure>(partition::plan::drain(&all, &brokers, id))
     };
     let (mut moved, mut stuck) = plan().await?;
-    let may = if moved.is_empty() {
+    let is_confirmed = if moved.is_empty() {
         !session.common.dry_run
     } else {
-        session.may_destroy(&format!("Move {}?", plural(moved.len(), "partition")))?
+        session.confirm_destructive(&format!("Move {}?", plural(moved.len(), "partition")))?
     };
-    if may {
+    if is_confirmed {
         cordon(session, id).await?;
         // Topics may have been created before the cordon took effect.
         (moved, stuck) = plan().await?;
     }
-    let answer = partition::reassign(session, &moved, may, waits).await?;
-    Ok(stuck.iter().fold(answer, |answer, placed| {
+    let outcome = partition::reassign(session, &moved, is_confirmed, waits).await?;
+    Ok(stuck.iter().fold(outcome, |outcome, placed| {
         let message = format!("{}-{}: every other broker already has a replica", placed.topic, placed.index);
-        answer.failed(
+        outcome.failed(
             Failure::new("NO_BROKER", message)
                 .with_hint("add a broker, or reduce the topic's replication factor"),
         )
@@ -52,23 +52,25 @@ async fn cordon(session: &Session, id: i32) -> Result<(), Failure> {
     }
     match alter_cordon(session, id, Change::Set, Some("*")).await {
         Ok(()) if session.common.quiet => {}
-        Ok(()) => say(&format!(
+        Ok(()) => print_stderr(&format!(
             "broker {id} receives no new replicas; to undo this, run `ottla broker undrain {id}`"
         )),
         Err(error) => {
-            say(&format!("warning: failed to cordon broker {id}, so it may receive new replicas: {error}"));
+            print_stderr(&format!(
+                "warning: failed to cordon broker {id}, so it may receive new replicas: {error}"
+            ));
         }
     }
     Ok(())
 }
 
-pub(super) async fn undrain(session: &Session, id: i32) -> Result<Answer, Failure> {
+pub(super) async fn undrain(session: &Session, id: i32) -> Result<Outcome, Failure> {
     alter_cordon(session, id, Change::Delete, None).await?;
     let is_done = !session.common.dry_run;
     let verb = if is_done { "accepts" } else { "would accept" };
-    let mut answer = Answer::default();
-    answer.done(&format!("broker {id} {verb} new replicas"), json!({ "broker": id, "undrained": is_done }));
-    Ok(answer)
+    let mut outcome = Outcome::default();
+    outcome.done(&format!("broker {id} {verb} new replicas"), json!({ "broker": id, "undrained": is_done }));
+    Ok(outcome)
 }
 
 async fn alter_cordon(
@@ -80,22 +82,25 @@ async fn alter_cordon(
     let resource = Resource::new(ResourceKind::Broker, &id.to_string());
     let changes = [(resource, vec![(CORDONED_LOG_DIRS.to_owned(), change, value.map(str::to_owned))])];
     let answers = configs::alter(&session.cluster, &changes, session.common.dry_run).await;
-    answers.into_iter().try_for_each(|(_, answer)| answer)
+    answers.into_iter().try_for_each(|(_, outcome)| outcome)
 }
 
-pub(super) async fn forget(session: &Session, id: i32, is_forced: bool) -> Result<Answer, Failure> {
+pub(super) async fn forget(session: &Session, id: i32, is_forced: bool) -> Result<Outcome, Failure> {
     if !is_forced {
         check_has_no_replicas(session, BrokerId(id)).await?;
     }
-    let question = format!("Unregister broker {id}?");
-    let may = session.may_destroy(&question)?;
-    if may {
+    let prompt = format!("Unregister broker {id}?");
+    let is_confirmed = session.confirm_destructive(&prompt)?;
+    if is_confirmed {
         quorum::unregister(&session.cluster, BrokerId(id)).await?;
     }
-    let mut answer = Answer::default();
-    let verb = if may { "is" } else { "would be" };
-    answer.done(&format!("broker {id} {verb} unregistered"), json!({ "broker": id, "forgotten": may }));
-    Ok(answer)
+    let mut outcome = Outcome::default();
+    let verb = if is_confirmed { "is" } else { "would be" };
+    outcome.done(
+        &format!("broker {id} {verb} unregistered"),
+        json!({ "broker": id, "forgotten": is_confirmed }),
+    );
+    Ok(outcome)
 }
 
 async fn check_has_no_replicas(session: &Session, id: BrokerId) -> Result<(), Failure> {

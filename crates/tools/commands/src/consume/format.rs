@@ -21,13 +21,13 @@ enum Part {
     Timestamp,
     Time,
     Headers,
-    Bytes { is_key: bool, coding: Coding },
+    Bytes { is_key: bool, encoding: Encoding },
     Length { is_key: bool },
     Json,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Coding {
+enum Encoding {
     /// Printable text on a terminal; raw bytes in a file or pipe.
     Plain,
     Hex,
@@ -69,8 +69,8 @@ impl Format {
                     Some('h') => Part::Headers,
                     Some('K') => Part::Length { is_key: true },
                     Some('S') => Part::Length { is_key: false },
-                    Some('k') => Part::Bytes { is_key: true, coding: coding(&mut rest)? },
-                    Some('v' | 's') => Part::Bytes { is_key: false, coding: coding(&mut rest)? },
+                    Some('k') => Part::Bytes { is_key: true, encoding: encoding(&mut rest)? },
+                    Some('v' | 's') => Part::Bytes { is_key: false, encoding: encoding(&mut rest)? },
                     Some('j') => Part::Json,
                     other => {
                         let sign = other.map(String::from).unwrap_or_default();
@@ -107,40 +107,42 @@ impl Format {
                     let length = bytes_of(record, *is_key).map_or(-1, |bytes| bytes.len() as i64);
                     out.extend_from_slice(length.to_string().as_bytes());
                 }
-                Part::Bytes { is_key, coding } => write_bytes(bytes_of(record, *is_key), *coding, out),
+                Part::Bytes { is_key, encoding } => write_bytes(bytes_of(record, *is_key), *encoding, out),
                 Part::Json => out.extend_from_slice(json_of(record).to_string().as_bytes()),
             }
         }
     }
 }
 
-fn coding(rest: &mut std::str::Chars<'_>) -> Result<Coding, String> {
-    let Some(braced) = rest.as_str().strip_prefix('{') else { return Ok(Coding::Plain) };
+fn encoding(rest: &mut std::str::Chars<'_>) -> Result<Encoding, String> {
+    let Some(braced) = rest.as_str().strip_prefix('{') else { return Ok(Encoding::Plain) };
     let (name, behind) = braced.split_once('}').ok_or("unclosed {")?;
-    let coding = match name {
-        "hex" => Coding::Hex,
-        "base64" => Coding::Base64,
+    let encoding = match name {
+        "hex" => Encoding::Hex,
+        "base64" => Encoding::Base64,
         other => return Err(format!("{{{other}}}: expected {{hex}} or {{base64}}")),
     };
     *rest = behind.chars();
-    Ok(coding)
+    Ok(encoding)
 }
 
 fn bytes_of(record: &Record, is_key: bool) -> Option<&Bytes> {
     if is_key { record.key.as_ref() } else { record.value.as_ref() }
 }
 
-fn write_bytes(bytes: Option<&Bytes>, coding: Coding, out: &mut Vec<u8>) {
+fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, out: &mut Vec<u8>) {
     let bytes = bytes.map(|bytes| &**bytes).unwrap_or_default();
-    match coding {
-        Coding::Plain if is_terminal() => {
+    match encoding {
+        Encoding::Plain if is_terminal() => {
             let text = String::from_utf8_lossy(bytes);
             let lines = text.split('\n').map(escape);
             out.extend_from_slice(lines.collect::<Vec<_>>().join("\n").as_bytes());
         }
-        Coding::Plain => out.extend_from_slice(bytes),
-        Coding::Hex => bytes.iter().for_each(|byte| out.extend_from_slice(format!("{byte:02x}").as_bytes())),
-        Coding::Base64 => out.extend_from_slice(STANDARD.encode(bytes).as_bytes()),
+        Encoding::Plain => out.extend_from_slice(bytes),
+        Encoding::Hex => {
+            bytes.iter().for_each(|byte| out.extend_from_slice(format!("{byte:02x}").as_bytes()))
+        }
+        Encoding::Base64 => out.extend_from_slice(STANDARD.encode(bytes).as_bytes()),
     }
 }
 
@@ -149,9 +151,9 @@ fn write_headers(record: &Record, out: &mut Vec<u8>) {
         if at > 0 {
             out.push(b',');
         }
-        write_bytes(Some(name), Coding::Plain, out);
+        write_bytes(Some(name), Encoding::Plain, out);
         out.push(b'=');
-        write_bytes(value.as_ref(), Coding::Plain, out);
+        write_bytes(value.as_ref(), Encoding::Plain, out);
     }
 }
 
@@ -182,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn percent_signs_stand_for_parts_of_a_record() {
+    fn format_specifiers_expand_to_record_fields() {
         let written = |format: &str| {
             let mut out = Vec::new();
             Format::parse(format).unwrap().write(&record(), &mut out);

@@ -11,7 +11,7 @@ use super::ConsumeArgs;
 use crate::common::Session;
 use crate::topic;
 use crate::ui::Failure;
-use crate::words::{Place, end_of, starts_of};
+use crate::words::{Position, end_of, starts_of};
 
 pub(super) enum Source {
     Partitions { reader: Box<Reader>, follows: bool },
@@ -29,13 +29,13 @@ impl Source {
                 ));
             }
             let start = match args.from {
-                None | Some(Place::Start | Place::Committed) => OffsetSpec::Earliest,
-                Some(Place::End) => OffsetSpec::Latest,
-                Some(Place::Time(ms)) => OffsetSpec::At(ms),
-                Some(Place::Last(_) | Place::Offset(_)) => {
-                    let said = "with --group, --from must be start, end or a time, and applies only where no offset is committed; \
+                None | Some(Position::Start | Position::Committed) => OffsetSpec::Earliest,
+                Some(Position::End) => OffsetSpec::Latest,
+                Some(Position::Time(ms)) => OffsetSpec::At(ms),
+                Some(Position::Last(_) | Position::Offset(_)) => {
+                    let message = "with --group, --from must be start, end or a time, and applies only where no offset is committed; \
                          use ottla group seek to reset offsets";
-                    return Err(Failure::usage(said.to_owned()));
+                    return Err(Failure::usage(message.to_owned()));
                 }
             };
             let topics = args.topics.iter().map(|(topic, _)| topic.clone()).collect();
@@ -52,19 +52,19 @@ impl Source {
                 committed_only: args.committed,
             });
         }
-        if args.from == Some(Place::Committed) {
+        if args.from == Some(Position::Committed) {
             return Err(Failure::usage("--from committed needs --group".to_owned()));
         }
         let mut partitions = Vec::new();
-        for (name, asked) in &args.topics {
-            partitions.extend(topic::partitions(session, name, asked.as_deref()).await?);
+        for (name, requested) in &args.topics {
+            partitions.extend(topic::partitions(session, name, requested.as_deref()).await?);
         }
-        let last = args.tail.map(|count| Place::Last(i64::try_from(count).unwrap_or(i64::MAX)));
-        let default = if args.follow { Place::End } else { Place::Start };
+        let last = args.tail.map(|count| Position::Last(i64::try_from(count).unwrap_or(i64::MAX)));
+        let default = if args.follow { Position::End } else { Position::Start };
         let from = last.or(args.from).unwrap_or(default);
         let starts = starts_of(&cluster, &partitions, from, args.committed).await?;
         let ends = match args.to {
-            Some(place) => starts_of(&cluster, &partitions, place, args.committed).await?,
+            Some(position) => starts_of(&cluster, &partitions, position, args.committed).await?,
             None => end_of(&cluster, &partitions, args.committed).await?,
         };
         let follows = args.follow && args.tail.is_none();

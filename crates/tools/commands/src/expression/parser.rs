@@ -29,13 +29,13 @@ struct Parser {
 impl Parser {
     /// Consumes the next token if it is one of `words`.
     fn takes(&mut self, words: &[&str]) -> bool {
-        let is_it = match self.tokens.get(self.at) {
-            Some(Token::Sign(sign)) => words.contains(sign),
+        let is_match = match self.tokens.get(self.at) {
+            Some(Token::Symbol(sign)) => words.contains(sign),
             Some(Token::Name(name)) => words.contains(&name.as_str()),
             Some(Token::Text(_) | Token::Number(_)) | None => false,
         };
-        self.at += usize::from(is_it);
-        is_it
+        self.at += usize::from(is_match);
+        is_match
     }
 
     fn next(&mut self) -> Option<Token> {
@@ -106,7 +106,7 @@ impl Parser {
 
     fn operand(&mut self) -> Result<Node, String> {
         match self.next() {
-            Some(Token::Sign("(")) => {
+            Some(Token::Symbol("(")) => {
                 let node = self.within(Self::or)?;
                 if self.takes(&[")"]) { Ok(node) } else { Err("unclosed (".to_owned()) }
             }
@@ -180,6 +180,6 @@ fn name(token: &Token) -> String {
         Token::Name(text) => text.clone(),
         Token::Text(text) => format!("{text:?}"),
         Token::Number(number) => number.to_string(),
-        Token::Sign(sign) => (*sign).to_owned(),
+        Token::Symbol(sign) => (*sign).to_owned(),
     }
 }

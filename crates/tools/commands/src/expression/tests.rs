@@ -21,7 +21,7 @@ fn record() -> Record {
 }
 
 #[test]
-fn what_is_true_of_a_record() {
+fn expressions_evaluate_against_a_record() {
     let record = record();
     for text in [
         "value.amount > 100",
@@ -48,8 +48,8 @@ fn what_is_true_of_a_record() {
 }
 
 #[test]
-fn what_is_no_expression_says_why() {
-    for (text, said) in [
+fn syntax_errors_explain_the_cause() {
+    for (text, expected_error) in [
         ("", "unexpected end"),
         ("value.amount >", "unexpected end"),
         ("value = 1", "use == to compare"),
@@ -64,7 +64,7 @@ fn what_is_no_expression_says_why() {
         ("value.1.2.3 == 1", "is not a number"),
     ] {
         let error = Expression::parse(text).unwrap_err();
-        assert!(error.contains(said), "{text}: {error}");
+        assert!(error.contains(expected_error), "{text}: {error}");
     }
     assert!(Expression::parse(&"(".repeat(100_000)).unwrap_err().contains("levels deep"));
     assert!(Expression::parse(&"!".repeat(100_000)).unwrap_err().contains("levels deep"));

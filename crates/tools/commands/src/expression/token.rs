@@ -6,25 +6,25 @@ pub(super) enum Token {
     Text(String),
     Number(serde_json::Number),
     /// Operators, brackets and dots.
-    Sign(&'static str),
+    Symbol(&'static str),
 }
 
 /// Longer operators come first, so that they match before their prefixes.
-const SIGNS: [&str; 14] = ["==", "!=", "<=", ">=", "&&", "||", "<", ">", "!", "(", ")", "[", "]", "."];
+const SYMBOLS: [&str; 14] = ["==", "!=", "<=", ">=", "&&", "||", "<", ">", "!", "(", ")", "[", "]", "."];
 
 pub(super) fn tokens(text: &str) -> Result<Vec<Token>, String> {
     let mut tokens = Vec::new();
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
-        let length = if let Some(sign) = SIGNS.iter().find(|sign| rest.starts_with(**sign)) {
-            tokens.push(Token::Sign(sign));
+        let length = if let Some(sign) = SYMBOLS.iter().find(|sign| rest.starts_with(**sign)) {
+            tokens.push(Token::Symbol(sign));
             sign.len()
         } else if first == '"' || first == '\'' {
             let (text, length) = quoted(rest, first)?;
             tokens.push(Token::Text(text));
             length
         } else if first.is_ascii_digit() || first == '-' {
-            let after_index = tokens.last() == Some(&Token::Sign("["));
+            let after_index = tokens.last() == Some(&Token::Symbol("["));
             let belongs =
                 |c: char| c.is_ascii_digit() || (!after_index && matches!(c, '.' | 'e' | 'E' | '-' | '+'));
             let end = rest.find(|c| !belongs(c)).unwrap_or(rest.len());

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::common::{Common, Session};
 use crate::topic;
-use crate::ui::{Answer, Failure};
+use crate::ui::{Failure, Outcome};
 use crate::words::{parse_partitions, plural};
 
 #[derive(Args, Debug)]
@@ -36,53 +36,53 @@ pub(crate) struct RemoveMemberArgs {
     pub(crate) common: Common,
 }
 
-pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Outcome, Failure> {
     let names: Vec<&str> = args.groups.iter().map(String::as_str).collect();
-    let question = format!("Delete {} with all offsets: {}?", plural(names.len(), "group"), names.join(", "));
-    let mut answer = Answer::default();
-    if !session.may_destroy(&question)? {
+    let prompt = format!("Delete {} with all offsets: {}?", plural(names.len(), "group"), names.join(", "));
+    let mut outcome = Outcome::default();
+    if !session.confirm_destructive(&prompt)? {
         for (name, found) in groups::describe(&session.cluster, &names).await {
             match found {
                 Ok(_) => {
-                    answer.done(&format!("would delete {name}"), json!({ "group": name, "deleted": false }));
+                    outcome.done(&format!("would delete {name}"), json!({ "group": name, "deleted": false }));
                 }
-                Err(error) => answer.fail(error),
+                Err(error) => outcome.fail(error),
             }
         }
-        return Ok(answer);
+        return Ok(outcome);
     }
     for (name, deleted) in groups::delete(&session.cluster, &names).await {
         match deleted {
-            Ok(()) => answer.done(&format!("deleted {name}"), json!({ "group": name, "deleted": true })),
-            Err(error) => answer.fail(error),
+            Ok(()) => outcome.done(&format!("deleted {name}"), json!({ "group": name, "deleted": true })),
+            Err(error) => outcome.fail(error),
         }
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
-pub(super) async fn offsets(session: &Session, args: &DeleteOffsetsArgs) -> Result<Answer, Failure> {
-    let (name, asked) = &args.topic;
-    let partitions = topic::partitions(session, name, asked.as_deref()).await?;
-    let question = format!("Delete the committed offsets of group {} for {name}?", args.group);
-    let mut answer = Answer::default();
-    if !session.may_destroy(&question)? {
+pub(super) async fn offsets(session: &Session, args: &DeleteOffsetsArgs) -> Result<Outcome, Failure> {
+    let (name, requested) = &args.topic;
+    let partitions = topic::partitions(session, name, requested.as_deref()).await?;
+    let prompt = format!("Delete the committed offsets of group {} for {name}?", args.group);
+    let mut outcome = Outcome::default();
+    if !session.confirm_destructive(&prompt)? {
         let line = format!("would delete offsets of {}", plural(partitions.len(), "partition"));
-        answer.done(&line, json!({ "topic": name, "deleted": false }));
-        return Ok(answer);
+        outcome.done(&line, json!({ "topic": name, "deleted": false }));
+        return Ok(outcome);
     }
     for (partition, deleted) in groups::delete_offsets(&session.cluster, &args.group, &partitions).await? {
         match deleted {
             Ok(()) => {
                 let item = json!({ "partition": partition, "deleted": true });
-                answer.done(&format!("deleted the offset of {partition}"), item);
+                outcome.done(&format!("deleted the offset of {partition}"), item);
             }
-            Err(error) => answer.fail(error),
+            Err(error) => outcome.fail(error),
         }
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
-pub(super) async fn members(session: &Session, args: &RemoveMemberArgs) -> Result<Answer, Failure> {
+pub(super) async fn members(session: &Session, args: &RemoveMemberArgs) -> Result<Outcome, Failure> {
     let described = groups::describe(&session.cluster, &[&args.group]).await;
     let group = described.into_iter().next().map(|(_, group)| group).transpose()?;
     let known = group.map(|group| group.members).unwrap_or_default();
@@ -100,24 +100,26 @@ pub(super) async fn members(session: &Session, args: &RemoveMemberArgs) -> Resul
         return Err(Failure::new("UNKNOWN_MEMBER_ID", format!("group {} has no such member", args.group))
             .with_hint("ottla group describe lists its members"));
     }
-    let mut answer = Answer::default();
-    if !session.may_destroy(&format!(
+    let mut outcome = Outcome::default();
+    if !session.confirm_destructive(&format!(
         "Remove {} from group {}?",
         plural(members.len(), "member"),
         args.group
     ))? {
         for (member, _) in members {
-            answer.done(&format!("would remove {member}"), json!({ "member": member, "removed": false }));
+            outcome.done(&format!("would remove {member}"), json!({ "member": member, "removed": false }));
         }
-        return Ok(answer);
+        return Ok(outcome);
     }
     let removed =
         groups::remove_members(&session.cluster, &args.group, &members, "ottla group remove-member").await?;
     for (member, removed) in removed {
         match removed {
-            Ok(()) => answer.done(&format!("removed {member}"), json!({ "member": member, "removed": true })),
-            Err(error) => answer.fail(error),
+            Ok(()) => {
+                outcome.done(&format!("removed {member}"), json!({ "member": member, "removed": true }))
+            }
+            Err(error) => outcome.fail(error),
         }
     }
-    Ok(answer)
+    Ok(outcome)
 }

@@ -5,7 +5,7 @@ use client::admin::groups::{self, GroupDescription, GroupKind, GroupMember};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Column, Failure, Output, col, escape, table, wide};
+use crate::ui::{Column, Failure, Outcome, Output, col, escape, table, wide};
 
 #[derive(Args, Debug)]
 pub(crate) struct DescribeArgs {
@@ -25,7 +25,7 @@ const MEMBERS: &[Column] = &[
     wide("TOPICS", "topics"),
 ];
 
-pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Outcome, Failure> {
     let names: Vec<&str> = args.groups.iter().map(String::as_str).collect();
     let (mut items, mut text, mut failed) = (Vec::new(), String::new(), Vec::new());
     for (_, found) in groups::describe(&session.cluster, &names).await {
@@ -50,8 +50,8 @@ pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Answer
             Err(error) => failed.push(error),
         }
     }
-    let answer = Answer::table(GROUPS, items).text(text);
-    Ok(failed.into_iter().fold(answer, Answer::failed))
+    let outcome = Outcome::table(GROUPS, items).text(text);
+    Ok(failed.into_iter().fold(outcome, Outcome::failed))
 }
 
 fn item(group: &GroupDescription, members: &[Value]) -> Value {

@@ -12,7 +12,7 @@ use client::lag::{GroupLag, PartitionLag, measure};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Column, Failure, col};
+use crate::ui::{Column, Failure, Outcome, col};
 use crate::words::{parse_span, span};
 
 #[derive(Args, Debug)]
@@ -60,7 +60,7 @@ const PARTITIONS: &[Column] = &[
     col("BEHIND", "behind"),
 ];
 
-pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Failure> {
     let cluster = &session.cluster;
     let names = if args.groups.is_empty() {
         let listed = groups::list(cluster, &[]).await?;
@@ -113,8 +113,8 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Answer, Fai
         (false, Some(_)) => SAMPLED,
         (false, None) => COLUMNS,
     };
-    let answer = Answer::table(columns, items).bad_if(is_late);
-    Ok(failures.into_iter().fold(answer, Answer::failed))
+    let outcome = Outcome::table(columns, items).unhealthy_if(is_late);
+    Ok(failures.into_iter().fold(outcome, Outcome::failed))
 }
 
 fn partition_item(group: &str, partition: &PartitionLag) -> Value {
@@ -163,7 +163,7 @@ fn catch_up(lag: i64, reads: f64, writes: f64) -> Option<u64> {
 }
 
 #[test]
-fn who_reads_no_faster_than_others_write_never_catches_up() {
+fn group_no_faster_than_producers_never_catches_up() {
     assert_eq!(catch_up(0, 0.0, 5.0), Some(0));
     assert_eq!(catch_up(100, 15.0, 5.0), Some(10));
     assert_eq!(catch_up(100, 5.0, 5.0), None);

@@ -5,7 +5,7 @@ use client::admin::groups;
 use serde_json::json;
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Column, Failure, col, wide};
+use crate::ui::{Column, Failure, Outcome, col, wide};
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
@@ -19,7 +19,7 @@ pub(crate) struct ListArgs {
 const COLUMNS: &[Column] =
     &[col("GROUP", "group"), col("STATE", "state"), col("TYPE", "type"), wide("PROTOCOL", "protocol")];
 
-pub(super) async fn run(session: &Session, args: &ListArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
     let types: Vec<&str> = args.types.iter().map(String::as_str).collect();
     let groups = groups::list(&session.cluster, &types).await?;
     let item = |group: &protocol::messages::list_groups::ListedGroup| {
@@ -30,5 +30,5 @@ pub(super) async fn run(session: &Session, args: &ListArgs) -> Result<Answer, Fa
             "protocol": &*group.protocol_type,
         })
     };
-    Ok(Answer::table(COLUMNS, groups.iter().map(item).collect()))
+    Ok(Outcome::table(COLUMNS, groups.iter().map(item).collect()))
 }

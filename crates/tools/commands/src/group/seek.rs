@@ -6,16 +6,16 @@ use serde_json::json;
 
 use crate::common::{Common, Session};
 use crate::topic;
-use crate::ui::{Answer, Failure};
-use crate::words::{Place, parse_partitions, plural, starts_of};
+use crate::ui::{Failure, Outcome};
+use crate::words::{Position, parse_partitions, plural, starts_of};
 
 #[derive(Args, Debug)]
 pub(crate) struct SeekArgs {
     group: String,
     /// The new position: start, end, -100, an offset, or a time
-    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true,
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true,
           required_unless_present_any = ["to_group", "by"])]
-    to: Option<Place>,
+    to: Option<Position>,
     /// Copy the committed offsets of this group
     #[arg(long, value_name = "GROUP", conflicts_with_all = ["to", "by"])]
     to_group: Option<String>,
@@ -29,7 +29,7 @@ pub(crate) struct SeekArgs {
     pub(crate) common: Common,
 }
 
-pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Outcome, Failure> {
     let cluster = &session.cluster;
     let committed = groups::offsets(cluster, &args.group).await?;
     let other = match &args.to_group {
@@ -37,8 +37,8 @@ pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Answer, Fa
         None => Vec::new(),
     };
     let mut partitions: Vec<(String, i32)> = Vec::new();
-    for (name, asked) in &args.topics {
-        partitions.extend(topic::partitions(session, name, asked.as_deref()).await?);
+    for (name, requested) in &args.topics {
+        partitions.extend(topic::partitions(session, name, requested.as_deref()).await?);
     }
     if args.topics.is_empty() {
         let all = if args.to_group.is_some() { &other } else { &committed };
@@ -56,13 +56,13 @@ pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Answer, Fa
         return Err(Failure::new("NO_OFFSETS", message));
     }
     let offsets = match args.to {
-        Some(Place::Committed) => {
+        Some(Position::Committed) => {
             return Err(Failure::usage("the offsets are already at that position".to_owned()));
         }
-        Some(place) => topic::targets_of(session, &partitions, place).await?,
+        Some(position) => topic::targets_of(session, &partitions, position).await?,
         None => {
-            let firsts = starts_of(cluster, &partitions, Place::Start, false).await?;
-            let ends = starts_of(cluster, &partitions, Place::End, false).await?;
+            let firsts = starts_of(cluster, &partitions, Position::Start, false).await?;
+            let ends = starts_of(cluster, &partitions, Position::End, false).await?;
             let wanted = partitions.iter().zip(firsts.iter().zip(&ends)).map(|(key, (first, end))| {
                 let from = if args.by.is_some() { find(&committed, key) } else { find(&other, key) };
                 from.unwrap_or(*first).saturating_add(args.by.unwrap_or(0)).clamp(*first, (*end).max(*first))
@@ -75,24 +75,24 @@ pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Answer, Fa
         .zip(offsets)
         .map(|((topic, index), offset)| (topic.clone(), *index, offset))
         .collect();
-    let question =
+    let prompt =
         format!("Reset the offsets of group {} in {}?", args.group, plural(moves.len(), "partition"));
-    let may = session.may_destroy(&question)?;
-    let mut answer = Answer::default();
-    let refused = if may { groups::commit(cluster, &args.group, &moves).await? } else { Vec::new() };
+    let is_confirmed = session.confirm_destructive(&prompt)?;
+    let mut outcome = Outcome::default();
+    let refused = if is_confirmed { groups::commit(cluster, &args.group, &moves).await? } else { Vec::new() };
     for (topic, index, offset) in &moves {
         let name = format!("{topic}-{index}");
         let before = find(&committed, &(topic.clone(), *index));
         if let Some((_, Err(error))) =
             refused.iter().find(|(known, result)| *known == name && result.is_err())
         {
-            answer.fail(error.clone());
+            outcome.fail(error.clone());
             continue;
         }
         let from = before.map_or_else(String::new, |before| format!(" from {before}"));
-        let verb = if may { "moved" } else { "would move" };
-        let item = json!({ "topic": topic, "partition": index, "from": before, "to": offset, "moved": may });
-        answer.done(&format!("{verb} {name}{from} to {offset}"), item);
+        let verb = if is_confirmed { "moved" } else { "would move" };
+        let item = json!({ "topic": topic, "partition": index, "from": before, "to": offset, "moved": is_confirmed });
+        outcome.done(&format!("{verb} {name}{from} to {offset}"), item);
     }
-    Ok(answer)
+    Ok(outcome)
 }

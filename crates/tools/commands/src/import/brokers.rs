@@ -9,23 +9,23 @@ use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use serde_json::json;
 
 use super::Import;
-use crate::ui::{Answer, Failure, escape};
+use crate::ui::{Failure, Outcome, escape};
 
 /// `config_source` of a dynamic per-broker setting, followed by that of a cluster-wide one.
-const OF_ONE: i8 = 2;
-const OF_ALL: i8 = 3;
+const SOURCE_PER_BROKER: i8 = 2;
+const SOURCE_CLUSTER_WIDE: i8 = 3;
 
 /// Applies the settings that are missing or different in the target.
-pub(super) async fn copy(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
+pub(super) async fn copy(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let all = Resource::new(ResourceKind::Broker, "");
-    let there = set_at_run_time(import, &all, OF_ALL).await?;
-    let (mut wanted, mut left_out): (Vec<_>, Vec<_>) = there.into_iter().partition(is_for_any_cluster);
+    let there = dynamic_settings(import, &all, SOURCE_CLUSTER_WIDE).await?;
+    let (mut wanted, mut left_out): (Vec<_>, Vec<_>) = there.into_iter().partition(is_portable);
     let known = configs::describe(&import.to, std::slice::from_ref(&all), false).await;
     for (_, known) in known {
-        let known = of(&known?, OF_ALL);
+        let known = of(&known?, SOURCE_CLUSTER_WIDE);
         wanted.retain(|setting| !known.contains(setting));
     }
-    left_out.extend(leave_out(import, &all, &mut wanted).await);
+    left_out.extend(remove_rejected(import, &all, &mut wanted).await);
     if !wanted.is_empty() {
         let changes = [(all, wanted)];
         for (_, altered) in configs::alter(&import.to, &changes, import.is_dry_run()).await {
@@ -35,30 +35,30 @@ pub(super) async fn copy(import: &Import<'_>, answer: &mut Answer) -> Result<(),
         let values = said(&changes[0].1);
         let line = format!("all brokers {verb} {}", values.join(", "));
         let item = json!({ "kind": "broker_settings", "values": values, "copied": !import.is_dry_run() });
-        answer.done(&escape(&line), item);
+        outcome.done(&escape(&line), item);
     }
     if !left_out.is_empty() {
         let values = said(&left_out);
         let line = format!("cluster-wide broker settings that are not copied: {}", values.join(", "));
-        answer.done(&escape(&line), json!({ "kind": "broker_settings", "values": values, "copied": false }));
+        outcome.done(&escape(&line), json!({ "kind": "broker_settings", "values": values, "copied": false }));
     }
-    name_those_of_single_brokers(import, answer).await
+    report_per_broker_settings(import, outcome).await
 }
 
 /// Reports per-broker settings. They are not copied because they may reflect one machine's capacity or
 /// current task.
-async fn name_those_of_single_brokers(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
+async fn report_per_broker_settings(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let mut found = Vec::new();
     for broker in import.from.metadata(Topics::None).await?.brokers {
         let resource = Resource::new(ResourceKind::Broker, &broker.id.to_string());
-        let set = set_at_run_time(import, &resource, OF_ONE).await?;
+        let set = dynamic_settings(import, &resource, SOURCE_PER_BROKER).await?;
         if !set.is_empty() {
             found.push(format!("broker {} has {}", broker.id, said(&set).join(", ")));
         }
     }
     if !found.is_empty() {
         let line = format!("per-broker settings are not copied: {}", found.join("; "));
-        answer.done(
+        outcome.done(
             &escape(&line),
             json!({ "kind": "single_broker_settings", "values": found, "copied": false }),
         );
@@ -66,7 +66,7 @@ async fn name_those_of_single_brokers(import: &Import<'_>, answer: &mut Answer) 
     Ok(())
 }
 
-async fn set_at_run_time(
+async fn dynamic_settings(
     import: &Import<'_>,
     resource: &Resource,
     source: i8,
@@ -89,7 +89,7 @@ fn of(configs: &[DescribeConfigsResourceResult], source: i8) -> Vec<KeyChange> {
 
 /// Returns whether Ottla knows a setting and it is independent of its cluster's machines, listeners, files
 /// and secrets.
-fn is_for_any_cluster((name, _, value): &KeyChange) -> bool {
+fn is_portable((name, _, value): &KeyChange) -> bool {
     // Config providers read local files.
     let is_of_files = *name == keys::CONFIG_PROVIDERS;
     value.is_some()
@@ -98,7 +98,7 @@ fn is_for_any_cluster((name, _, value): &KeyChange) -> bool {
 }
 
 /// Removes the settings that the target rejects from `wanted` and returns them.
-async fn leave_out(import: &Import<'_>, all: &Resource, wanted: &mut Vec<KeyChange>) -> Vec<KeyChange> {
+async fn remove_rejected(import: &Import<'_>, all: &Resource, wanted: &mut Vec<KeyChange>) -> Vec<KeyChange> {
     if !is_refused(import, all, wanted).await {
         return Vec::new();
     }
@@ -121,8 +121,8 @@ async fn leave_out(import: &Import<'_>, all: &Resource, wanted: &mut Vec<KeyChan
 async fn is_refused(import: &Import<'_>, all: &Resource, settings: &[KeyChange]) -> bool {
     let changes = [(all.clone(), settings.to_vec())];
     let tried = configs::alter(&import.to, &changes, true).await;
-    tried.iter().any(|(_, answer)| {
-        answer.as_ref().is_err_and(|error| {
+    tried.iter().any(|(_, outcome)| {
+        outcome.as_ref().is_err_and(|error| {
             matches!(error.code(), Some(ErrorCode::InvalidRequest | ErrorCode::InvalidConfig))
         })
     })
@@ -137,8 +137,8 @@ fn said(settings: &[KeyChange]) -> Vec<String> {
 }
 
 #[test]
-fn listeners_directories_and_secrets_stay_where_they_are() {
-    let is_copied = |name: &str| is_for_any_cluster(&(name.to_owned(), Change::Set, Some("1".to_owned())));
+fn listeners_directories_and_secrets_are_not_copied() {
+    let is_copied = |name: &str| is_portable(&(name.to_owned(), Change::Set, Some("1".to_owned())));
     for name in ["log.retention.ms", "message.max.bytes", "max.connections.per.ip.overrides"] {
         assert!(is_copied(name), "{name}");
     }

@@ -7,9 +7,9 @@ use model::ErrorCode;
 use serde_json::json;
 
 use super::Import;
-use super::places::Ends;
+use super::copy_positions::Ends;
 use super::shares;
-use crate::ui::{Answer, Failure};
+use crate::ui::{Failure, Outcome};
 use crate::words::plural;
 
 /// The result of the latest copy of each group.
@@ -51,7 +51,7 @@ impl Groups {
         Ok(())
     }
 
-    pub(super) fn tell(self, is_dry_run: bool, answer: &mut Answer) {
+    pub(super) fn report_copied(self, is_dry_run: bool, outcome: &mut Outcome) {
         for (name, Group { partitions, has_members }) in self.copied {
             let verb = if is_dry_run { "would have" } else { "has" };
             let still = if has_members { "; its members still consume from the old cluster" } else { "" };
@@ -64,9 +64,9 @@ impl Groups {
                 "has_members_there": has_members,
                 "copied": !is_dry_run,
             });
-            answer.done(&line, item);
+            outcome.done(&line, item);
         }
-        self.failed.into_values().for_each(|failure| answer.fail(failure));
+        self.failed.into_values().for_each(|failure| outcome.fail(failure));
     }
 }
 
@@ -83,11 +83,12 @@ async fn copy_offsets(import: &Import<'_>, name: &str, ends: &Ends) -> Result<us
         return Ok(0);
     }
     let here = groups::offsets(&import.to, name).await?;
-    let new: Vec<GroupOffset> = offsets.iter().filter(|wanted| is_news(&here, wanted)).cloned().collect();
+    let new: Vec<GroupOffset> =
+        offsets.iter().filter(|wanted| should_commit(&here, wanted)).cloned().collect();
     if !new.is_empty() && !import.is_dry_run() {
         let answers = groups::commit_all(&import.to, name, &Committer::outsider(), &new).await?;
-        for (_, answer) in answers {
-            answer.map_err(|error| match error.code() {
+        for (_, outcome) in answers {
+            outcome.map_err(|error| match error.code() {
                 Some(
                     ErrorCode::UnknownMemberId | ErrorCode::IllegalGeneration | ErrorCode::StaleMemberEpoch,
                 ) => {
@@ -105,7 +106,7 @@ async fn copy_offsets(import: &Import<'_>, name: &str, ends: &Ends) -> Result<us
 
 /// Returns whether `wanted` should be committed. Consumers may have moved to the target before producers, so
 /// a group that is further ahead there is not rewound.
-fn is_news(here: &[GroupOffset], wanted: &GroupOffset) -> bool {
+fn should_commit(here: &[GroupOffset], wanted: &GroupOffset) -> bool {
     let known = here.iter().find(|known| known.topic == wanted.topic && known.partition == wanted.partition);
     known.is_none_or(|known| {
         known.offset < wanted.offset || known.offset == wanted.offset && known.metadata != wanted.metadata
@@ -113,7 +114,7 @@ fn is_news(here: &[GroupOffset], wanted: &GroupOffset) -> bool {
 }
 
 #[test]
-fn a_group_never_goes_back() {
+fn group_offsets_never_move_backwards() {
     let at = |offset| GroupOffset {
         topic: "t".to_owned(),
         partition: 0,
@@ -121,7 +122,7 @@ fn a_group_never_goes_back() {
         leader_epoch: -1,
         metadata: String::new(),
     };
-    assert!(is_news(&[], &at(0)) && is_news(&[at(4)], &at(5)));
-    assert!(!is_news(&[at(5)], &at(5)) && !is_news(&[at(6)], &at(5)));
-    assert!(is_news(&[at(5)], &GroupOffset { metadata: "m".to_owned(), ..at(5) }));
+    assert!(should_commit(&[], &at(0)) && should_commit(&[at(4)], &at(5)));
+    assert!(!should_commit(&[at(5)], &at(5)) && !should_commit(&[at(6)], &at(5)));
+    assert!(should_commit(&[at(5)], &GroupOffset { metadata: "m".to_owned(), ..at(5) }));
 }

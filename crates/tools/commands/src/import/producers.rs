@@ -13,7 +13,7 @@ use model::{
 
 /// Added to each copied producer ID; no cluster has allocated this many. Importing a copy adds it again,
 /// which keeps the producers of both earlier clusters apart.
-const APART: i64 = 1 << 56;
+const PRODUCER_ID_OFFSET: i64 = 1 << 56;
 
 /// Batches as they are written to the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,7 +35,8 @@ pub(super) fn rename(batches: &Bytes) -> Result<Renamed, String> {
         if header.has_producer_id() {
             check_crc(batch)
                 .map_err(|error| format!("the batch at offset {}: {error}", header.base_offset))?;
-            let id = header.producer_id.0.checked_add(APART).ok_or("a producer id is too large")?;
+            let id =
+                header.producer_id.0.checked_add(PRODUCER_ID_OFFSET).ok_or("a producer id is too large")?;
             let bytes: &mut Vec<u8> = renamed.get_or_insert_with(|| batches.to_vec());
             let bytes = &mut bytes[position..position + batch.len()];
             let mut header = BatchHeader { producer_id: ProducerId(id), ..header };
@@ -95,18 +96,24 @@ mod tests {
     }
 
     #[test]
-    fn copied_producers_are_none_of_this_clusters_own() {
+    fn copied_producer_ids_do_not_collide_with_local_ones() {
         let batches = Bytes::from([batch(0, Some(5)), batch(1, None), batch(2, Some(0))].concat());
         let once = rename(&batches).unwrap();
-        assert_eq!((ids(&once.batches), once.records), (vec![APART + 5, -1, APART], 3));
-        assert_eq!(ids(&rename(&once.batches).unwrap().batches), [2 * APART + 5, -1, 2 * APART]);
+        assert_eq!(
+            (ids(&once.batches), once.records),
+            (vec![PRODUCER_ID_OFFSET + 5, -1, PRODUCER_ID_OFFSET], 3)
+        );
+        assert_eq!(
+            ids(&rename(&once.batches).unwrap().batches),
+            [2 * PRODUCER_ID_OFFSET + 5, -1, 2 * PRODUCER_ID_OFFSET]
+        );
         let mut damaged = batches.to_vec();
         damaged[BATCH_HEADER_LEN] ^= 1;
         assert!(rename(&damaged.into()).unwrap_err().contains("offset 0"), "no new checksum hides it");
     }
 
     #[test]
-    fn offsets_without_records_have_a_batch_of_their_own() {
+    fn offset_gaps_get_a_placeholder_batch() {
         let batch = placeholder(7, 12).unwrap();
         let (header, bytes) = Batches::new(&batch).next().unwrap().unwrap();
         check_crc(bytes).unwrap();

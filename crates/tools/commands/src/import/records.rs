@@ -19,12 +19,12 @@ use client::{ClientError, Cluster, RawBatches, Reader, ReaderOptions};
 use model::ErrorCode;
 use tokio::time::Instant;
 
-use super::places::{Key, Place};
+use super::copy_positions::{CopyPosition, Key};
 use super::producers::{placeholder, rename};
 use crate::ui::Failure;
 
 /// How long a broker in either cluster may be unavailable.
-const PATIENCE: Duration = Duration::from_secs(120);
+const UNAVAILABLE_TIMEOUT: Duration = Duration::from_secs(120);
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Copies partitions, each from its resume offset.
@@ -32,7 +32,7 @@ pub(super) struct Copier {
     from: Arc<Cluster>,
     to: Arc<Cluster>,
     reader: Reader,
-    pub(super) places: BTreeMap<Key, Copied>,
+    pub(super) copy_positions: BTreeMap<Key, Copied>,
     /// Topics that were rejected or have failed.
     pub(super) failed: BTreeSet<Arc<str>>,
     /// Failures of those topics that have not been reported yet.
@@ -48,12 +48,12 @@ pub(super) struct Copier {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Copied {
-    pub(super) place: Place,
+    pub(super) position: CopyPosition,
     pub(super) records: u64,
     /// The offset to stop at, or `None` to continue indefinitely.
     until: Option<i64>,
     /// Number of consecutive empty fetches although the source log extends further.
-    vain: u32,
+    empty_fetches: u32,
     /// When appends started failing or having an unknown outcome.
     unsure: Option<Instant>,
     /// The offset after everything sent so far, whether or not it was written.
@@ -71,7 +71,7 @@ struct Sent {
 
 impl Copied {
     pub(super) fn missing(&self) -> u64 {
-        (self.place.end - self.place.next).max(0).unsigned_abs()
+        (self.position.end - self.position.next).max(0).unsigned_abs()
     }
 }
 
@@ -80,7 +80,7 @@ impl Copier {
     pub(super) fn new(
         from: &Arc<Cluster>,
         to: &Arc<Cluster>,
-        places: Vec<(Key, Place)>,
+        copy_positions: Vec<(Key, CopyPosition)>,
         follow: bool,
     ) -> Self {
         let options = ReaderOptions { partition_bytes_max: 4 << 20, ..ReaderOptions::default() };
@@ -88,7 +88,7 @@ impl Copier {
             from: Arc::clone(from),
             to: Arc::clone(to),
             reader: Reader::new(Arc::clone(from), options),
-            places: BTreeMap::new(),
+            copy_positions: BTreeMap::new(),
             failed: BTreeSet::new(),
             failures: Vec::new(),
             untrimmed: BTreeMap::new(),
@@ -96,23 +96,24 @@ impl Copier {
             failing: None,
             follow,
         };
-        for (key, place) in places {
-            copier.add(&key, place);
+        for (key, position) in copy_positions {
+            copier.add(&key, position);
         }
         copier
     }
 
-    pub(super) fn add(&mut self, key: &Key, place: Place) {
-        let until = Some(place.end).filter(|_| !self.follow);
-        let copied = Copied { place, records: 0, until, vain: 0, unsure: None, sent: place.next };
-        self.places.insert(key.clone(), copied);
-        self.read_on(key);
+    pub(super) fn add(&mut self, key: &Key, position: CopyPosition) {
+        let until = Some(position.end).filter(|_| !self.follow);
+        let copied =
+            Copied { position, records: 0, until, empty_fetches: 0, unsure: None, sent: position.next };
+        self.copy_positions.insert(key.clone(), copied);
+        self.seek_to_target_end(key);
     }
 
     /// Moves the reader to the target's log end offset.
-    fn read_on(&mut self, key: &Key) {
-        if let Some(known) = self.places.get(key).filter(|_| !self.failed.contains(&key.0)) {
-            self.reader.add(&key.0, key.1, known.place.next.max(known.place.start), known.until);
+    fn seek_to_target_end(&mut self, key: &Key) {
+        if let Some(known) = self.copy_positions.get(key).filter(|_| !self.failed.contains(&key.0)) {
+            self.reader.add(&key.0, key.1, known.position.next.max(known.position.start), known.until);
         }
     }
 
@@ -121,20 +122,20 @@ impl Copier {
     pub(super) async fn fill(&mut self) {
         loop {
             let is_behind = |(key, known): &(&Key, &Copied)| {
-                known.place.next < known.place.start && !self.failed.contains(&key.0)
+                known.position.next < known.position.start && !self.failed.contains(&key.0)
             };
-            let behind = self.places.iter().filter(is_behind);
-            let copies = behind.filter_map(|((topic, partition), Copied { place, .. })| {
-                let batches = placeholder(place.next, place.start)?;
+            let behind = self.copy_positions.iter().filter(is_behind);
+            let copies = behind.filter_map(|((topic, partition), Copied { position, .. })| {
+                let batches = placeholder(position.next, position.start)?;
                 let (topic, partition) = (topic.to_string(), *partition);
-                Some(Copies { topic, partition, log_start_offset: place.start, batches })
+                Some(Copies { topic, partition, log_start_offset: position.start, batches })
             });
             let copies: Vec<Copies> = copies.collect();
             let answers = copies::append(&self.to, &copies).await;
             let mut must_wait = false;
-            for (copies, answer) in copies.into_iter().zip(answers) {
+            for (copies, outcome) in copies.into_iter().zip(answers) {
                 let sent = Sent { records: 0, bytes: 0, end: copies.log_start_offset };
-                must_wait |= self.settle(&(copies.topic.into(), copies.partition), &sent, answer);
+                must_wait |= self.settle(&(copies.topic.into(), copies.partition), &sent, outcome);
             }
             if !must_wait {
                 return;
@@ -151,23 +152,23 @@ impl Copier {
 
     /// Returns the number of source records not yet copied, including those of failed topics.
     pub(super) fn lag(&self) -> u64 {
-        self.places.values().map(Copied::missing).sum()
+        self.copy_positions.values().map(Copied::missing).sum()
     }
 
     /// Returns whether all topics that have not failed are fully copied.
-    pub(super) fn is_level(&self) -> bool {
-        let mut copied = self.places.iter().filter(|((topic, _), _)| !self.failed.contains(topic));
+    pub(super) fn is_caught_up(&self) -> bool {
+        let mut copied = self.copy_positions.iter().filter(|((topic, _), _)| !self.failed.contains(topic));
         copied.all(|(_, known)| known.missing() == 0)
     }
 
     pub(super) fn records(&self) -> u64 {
-        self.places.values().map(|known| known.records).sum()
+        self.copy_positions.values().map(|known| known.records).sum()
     }
 
     /// Fetches once. Pass the result to [`Self::write`]. Cancel safe.
     ///
     /// # Errors
-    /// Fails if the source has not responded for `PATIENCE`.
+    /// Fails if the source has not responded for `UNAVAILABLE_TIMEOUT`.
     pub(super) async fn read(&mut self) -> Result<Vec<RawBatches>, Failure> {
         if self.reader.is_done() {
             // There is no topic to read yet.
@@ -184,7 +185,7 @@ impl Copier {
         if !error.is_of_network() && self.drop_missing().await {
             return Ok(Vec::new());
         }
-        if self.failing.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
+        if self.failing.get_or_insert_with(Instant::now).elapsed() > UNAVAILABLE_TIMEOUT {
             return Err(error.into());
         }
         tokio::time::sleep(PAUSE).await;
@@ -210,7 +211,7 @@ impl Copier {
     }
 
     pub(super) fn fail(&mut self, topic: &Arc<str>, failure: Failure) {
-        for (name, index) in self.places.keys().filter(|(name, _)| name == topic) {
+        for (name, index) in self.copy_positions.keys().filter(|(name, _)| name == topic) {
             self.reader.remove(name, *index);
         }
         if self.failed.insert(Arc::clone(topic)) {
@@ -224,12 +225,12 @@ impl Copier {
         let (mut sent, mut copies) = (Vec::new(), Vec::new());
         for item in read {
             let key: Key = (Arc::clone(&item.topic), item.partition);
-            let Some(known) = self.places.get_mut(&key) else { continue };
+            let Some(known) = self.copy_positions.get_mut(&key) else { continue };
             let mut end = item.offsets.end;
             let batches = match &item.read {
                 Ok(batches) => {
-                    known.place.end = item.high_watermark.max(end);
-                    known.place.start = known.place.start.max(item.log_start_offset);
+                    known.position.end = item.high_watermark.max(end);
+                    known.position.start = known.position.start.max(item.log_start_offset);
                     match placeholder(end, item.high_watermark).filter(|_| gaps.contains(&key)) {
                         Some(empty) => {
                             end = item.high_watermark;
@@ -250,7 +251,7 @@ impl Copier {
                     copies.push(Copies {
                         topic: item.topic.to_string(),
                         partition: item.partition,
-                        log_start_offset: known.place.start,
+                        log_start_offset: known.position.start,
                         batches,
                     });
                 }
@@ -262,8 +263,8 @@ impl Copier {
         }
         let answers = copies::append(&self.to, &copies).await;
         let mut must_wait = false;
-        for ((key, sent), answer) in sent.iter().zip(answers) {
-            must_wait |= self.settle(key, sent, answer);
+        for ((key, sent), outcome) in sent.iter().zip(answers) {
+            must_wait |= self.settle(key, sent, outcome);
         }
         if must_wait {
             tokio::time::sleep(PAUSE).await;
@@ -271,44 +272,47 @@ impl Copier {
     }
 
     /// Records the outcome of one partition's append. Returns true if it should be retried after a pause.
-    fn settle(&mut self, key: &Key, sent: &Sent, answer: Result<Appended, ClientError>) -> bool {
-        let Some(known) = self.places.get_mut(key) else { return false };
+    fn settle(&mut self, key: &Key, sent: &Sent, outcome: Result<Appended, ClientError>) -> bool {
+        let Some(known) = self.copy_positions.get_mut(key) else { return false };
         known.sent = known.sent.max(sent.end);
-        let failure = match answer {
+        let failure = match outcome {
             Ok(Appended::Until(end)) => {
-                let is_behind_gap = std::mem::take(&mut known.vain) > 0;
-                (known.place.next, known.unsure) = (end, None);
+                let is_behind_gap = std::mem::take(&mut known.empty_fetches) > 0;
+                (known.position.next, known.unsure) = (end, None);
                 known.records += sent.records;
                 self.bytes += sent.bytes;
                 if is_behind_gap {
-                    self.read_on(key);
+                    self.seek_to_target_end(key);
                 }
                 return false;
             }
             // An earlier attempt was written, but its response was lost or the leader changed. Without such
             // an earlier error, the records are from another writer.
             Ok(Appended::Taken(end))
-                if known.unsure.is_some() && (known.place.next..=known.sent).contains(&end) =>
+                if known.unsure.is_some() && (known.position.next..=known.sent).contains(&end) =>
             {
-                (known.place.next, known.unsure) = (end, None);
+                (known.position.next, known.unsure) = (end, None);
                 known.records += sent.records;
-                self.read_on(key);
+                self.seek_to_target_end(key);
                 return false;
             }
             Ok(Appended::Taken(end)) => {
                 let (topic, index) = key;
                 let message = format!(
                     "{topic}-{index} ends at {end} in the target, where {} was expected",
-                    known.place.next
+                    known.position.next
                 );
                 Failure::new("OTHER_WRITERS", message).with_hint(
                     "other producers are writing to the copy: stop them until the import has ended",
                 )
             }
-            Err(error) if may_pass(&error) && known.unsure.is_none_or(|since| since.elapsed() < PATIENCE) => {
+            Err(error)
+                if is_retriable(&error)
+                    && known.unsure.is_none_or(|since| since.elapsed() < UNAVAILABLE_TIMEOUT) =>
+            {
                 known.unsure.get_or_insert_with(Instant::now);
                 self.to.forget_topic(&key.0);
-                self.read_on(key);
+                self.seek_to_target_end(key);
                 return true;
             }
             Err(error) => error.into(),
@@ -318,7 +322,7 @@ impl Copier {
     }
 }
 
-fn may_pass(error: &ClientError) -> bool {
+fn is_retriable(error: &ClientError) -> bool {
     error.is_of_network()
         || matches!(
             error.code(),

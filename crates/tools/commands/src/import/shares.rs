@@ -7,7 +7,7 @@ use client::{ClientError, Cluster};
 use model::ErrorCode;
 
 use super::Import;
-use super::places::{Ends, Key};
+use super::copy_positions::{Ends, Key};
 use crate::ui::Failure;
 
 /// Moves the group to its start offsets in the source, capped at the records copied so far, and returns the
@@ -30,11 +30,12 @@ pub(super) async fn copy(import: &Import<'_>, name: &str, ends: &Ends) -> Result
         here => here?,
     };
     // Never rewind: consumers may have moved to the target before producers.
-    let news = wanted.iter().filter(|(key, start)| here.get(key).is_none_or(|known| known < start));
-    let news: Vec<_> = news.map(|((topic, index), start)| (topic.to_string(), *index, *start)).collect();
-    if !news.is_empty() {
+    let advanced = wanted.iter().filter(|(key, start)| here.get(key).is_none_or(|known| known < start));
+    let advanced: Vec<_> =
+        advanced.map(|((topic, index), start)| (topic.to_string(), *index, *start)).collect();
+    if !advanced.is_empty() {
         let moved =
-            shares::alter_offsets(&import.to, name, &news).await.map_err(|error| match error.code() {
+            shares::alter_offsets(&import.to, name, &advanced).await.map_err(|error| match error.code() {
                 Some(ErrorCode::NonEmptyGroup) => {
                     let message = format!(
                         "share group {name} has members in the target cluster, and keeps its own offsets"
@@ -44,7 +45,7 @@ pub(super) async fn copy(import: &Import<'_>, name: &str, ends: &Ends) -> Result
                 }
                 _ => error.into(),
             })?;
-        moved.into_iter().try_for_each(|(_, answer)| answer)?;
+        moved.into_iter().try_for_each(|(_, outcome)| outcome)?;
     }
     Ok(wanted.len())
 }

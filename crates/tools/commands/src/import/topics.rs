@@ -14,14 +14,14 @@ use super::topic_settings::{Settings, TopicSettings, assignments, fit_to_replica
 use crate::ui::Failure;
 
 /// Settings that refer to brokers of the source cluster.
-const OF_BROKERS: [&str; 2] =
+const BROKER_SPECIFIC_SETTINGS: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 /// An internal topic that, unlike the others, Kafka does not flag as internal.
 const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 
 /// A target topic that matches the source except for its records.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Ready {
+pub(super) struct PreparedTopic {
     pub(super) name: String,
     pub(super) partitions: i32,
     /// Whether the topic was created, or would be in a dry run.
@@ -46,8 +46,8 @@ pub(super) async fn choose(import: &Import<'_>) -> Result<Vec<Topic>, Failure> {
     let there = import.from.metadata(Topics::All).await?;
     let here = import.to.metadata(Topics::None).await?;
     if there.cluster_id.is_some() && there.cluster_id == here.cluster_id {
-        let said = "source and target are the same cluster: --from names the old cluster, --brokers the Ottla cluster";
-        return Err(Failure::usage(said.to_owned()));
+        let text = "source and target are the same cluster: --from names the old cluster, --brokers the Ottla cluster";
+        return Err(Failure::usage(text.to_owned()));
     }
     let patterns = &import.args.topics;
     let is_wanted = |topic: &Topic| {
@@ -67,7 +67,7 @@ pub(super) async fn choose(import: &Import<'_>) -> Result<Vec<Topic>, Failure> {
 pub(super) async fn prepare(
     import: &Import<'_>,
     chosen: &[Topic],
-) -> Result<Vec<(String, Result<Ready, Failure>)>, Failure> {
+) -> Result<Vec<(String, Result<PreparedTopic, Failure>)>, Failure> {
     let here = import.to.metadata(Topics::All).await?;
     let mut settings_there = describe(&import.from, chosen.iter()).await;
     let mut settings_here =
@@ -93,8 +93,13 @@ pub(super) async fn prepare(
                 Some(here) => compare_settings(import, (topic, &there), (known, here))?,
                 None => Settings::new(),
             };
-            let ready = enlarge(import, topic, known).await?;
-            Ok(Ready { is_retention_unknown: settings.is_none(), overridden, unrecorded_source, ..ready })
+            let ready = add_missing_partitions(import, topic, known).await?;
+            Ok(PreparedTopic {
+                is_retention_unknown: settings.is_none(),
+                overridden,
+                unrecorded_source,
+                ..ready
+            })
         };
         let ready = ready.await;
         answers.push((name, ready));
@@ -103,7 +108,11 @@ pub(super) async fn prepare(
 }
 
 /// Records the source id on topics that existed without one. Call it after their records were compared.
-pub(super) async fn record_sources(import: &Import<'_>, topics: &[Ready], failed: &BTreeSet<Arc<str>>) {
+pub(super) async fn record_sources(
+    import: &Import<'_>,
+    topics: &[PreparedTopic],
+    failed: &BTreeSet<Arc<str>>,
+) {
     let accepted = topics.iter().filter(|topic| !failed.contains(&*topic.name));
     identity::record(import, accepted.filter_map(|topic| Some((&*topic.name, topic.unrecorded_source?))))
         .await;
@@ -123,7 +132,7 @@ async fn describe(
 pub(super) async fn known(
     import: &Import<'_>,
     chosen: &[Topic],
-) -> Result<Vec<Result<Ready, Failure>>, ClientError> {
+) -> Result<Vec<Result<PreparedTopic, Failure>>, ClientError> {
     let here = import.to.metadata(Topics::All).await?;
     let known: Vec<_> = chosen.iter().filter_map(|topic| Some((topic, here.topic(&topic.name)?))).collect();
     let sources = Sources::read(&import.to, known.iter().map(|(_, here)| *here)).await?;
@@ -132,7 +141,7 @@ pub(super) async fn known(
         import.from.pin_topic(&there.name, there.id);
         import.to.pin_topic(&here.name, here.id);
         let partitions = i32::try_from(there.partitions.len().min(here.partitions.len())).unwrap_or(i32::MAX);
-        Ok(Ready { name: there.name.to_string(), partitions, ..Ready::default() })
+        Ok(PreparedTopic { name: there.name.to_string(), partitions, ..PreparedTopic::default() })
     });
     Ok(known.collect())
 }
@@ -141,7 +150,11 @@ fn replica_count(topic: &Topic) -> usize {
     topic.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(1)
 }
 
-async fn enlarge(import: &Import<'_>, there: &Topic, here: &Topic) -> Result<Ready, Failure> {
+async fn add_missing_partitions(
+    import: &Import<'_>,
+    there: &Topic,
+    here: &Topic,
+) -> Result<PreparedTopic, Failure> {
     let name = there.name.to_string();
     ClientError::check(here.error.code(), None, || format!("topic {name}"))?;
     let (wanted, known) = (there.partitions.len(), here.partitions.len());
@@ -159,7 +172,7 @@ async fn enlarge(import: &Import<'_>, there: &Topic, here: &Topic) -> Result<Rea
             import.to.await_partitions(&name, wanted).await?;
         }
     }
-    Ok(Ready { name, partitions, ..Ready::default() })
+    Ok(PreparedTopic { name, partitions, ..PreparedTopic::default() })
 }
 
 pub(super) const OTHER_TOPIC: &str =
@@ -170,11 +183,14 @@ async fn make(
     there: &Topic,
     brokers: usize,
     settings: &TopicSettings,
-) -> Result<Ready, Failure> {
+) -> Result<PreparedTopic, Failure> {
     let replicas = i16::try_from(replica_count(there).clamp(1, brokers.max(1))).ok();
     let partitions = i32::try_from(there.partitions.len()).unwrap_or(i32::MAX);
-    let (of_brokers, configs) =
-        settings.own.clone().into_iter().partition(|(key, _)| OF_BROKERS.contains(&key.as_str()));
+    let (of_brokers, configs) = settings
+        .own
+        .clone()
+        .into_iter()
+        .partition(|(key, _)| BROKER_SPECIFIC_SETTINGS.contains(&key.as_str()));
     let mut topic = NewTopic {
         name: there.name.to_string(),
         partitions: Some(partitions),
@@ -187,7 +203,7 @@ async fn make(
         topic.configs.push((SOURCE_ID.to_owned(), there.id.to_string()));
     }
     if is_refused(&import.to, &topic).await? {
-        left_out.extend(leave_out(&import.to, &mut topic).await?);
+        left_out.extend(remove_rejected(&import.to, &mut topic).await?);
         // Earlier releases of Ottla do not know the key.
         left_out.retain(|(key, _)| key != SOURCE_ID);
     }
@@ -207,7 +223,14 @@ async fn make(
         import.to.pin_topic(&topic.name, created.id);
     }
     let left_out = left_out.into_iter().map(|(key, value)| format!("{key}={value}")).collect();
-    Ok(Ready { name: topic.name, partitions, is_new: true, left_out, pinned, ..Ready::default() })
+    Ok(PreparedTopic {
+        name: topic.name,
+        partitions,
+        is_new: true,
+        left_out,
+        pinned,
+        ..PreparedTopic::default()
+    })
 }
 
 /// Returns all settings that `topic` would have if it were created in `cluster`; none if the user may not read them.
@@ -252,13 +275,16 @@ fn compare_settings(
 /// Returns whether the target rejects one of the topic's settings as unknown or invalid.
 async fn is_refused(cluster: &Cluster, topic: &NewTopic) -> Result<bool, ClientError> {
     let tried = topics::create(cluster, std::slice::from_ref(topic), true).await?;
-    Ok(tried.iter().any(|(_, answer)| {
-        answer.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::InvalidConfig))
+    Ok(tried.iter().any(|(_, outcome)| {
+        outcome.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::InvalidConfig))
     }))
 }
 
 /// Removes the rejected settings from the topic and returns them.
-async fn leave_out(cluster: &Cluster, topic: &mut NewTopic) -> Result<Vec<(String, String)>, ClientError> {
+async fn remove_rejected(
+    cluster: &Cluster,
+    topic: &mut NewTopic,
+) -> Result<Vec<(String, String)>, ClientError> {
     let (mut kept, mut left_out) = (Vec::new(), Vec::new());
     for setting in std::mem::take(&mut topic.configs) {
         kept.push(setting);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// A partition and its replicas, the preferred leader first.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Placed {
+pub(crate) struct Assignment {
     pub(crate) topic: String,
     pub(crate) index: i32,
     pub(crate) replicas: Vec<i32>,
@@ -16,7 +16,7 @@ pub(crate) struct Placed {
 /// The live brokers, with their racks.
 pub(crate) type Brokers = BTreeMap<i32, Option<String>>;
 
-impl Placed {
+impl Assignment {
     /// Returns how many of the replicas other than `from` are in the rack of `broker`.
     fn neighbours(&self, brokers: &Brokers, from: i32, broker: i32) -> usize {
         let rack = |id: &i32| brokers.get(id)?.as_deref();
@@ -27,7 +27,11 @@ impl Placed {
 
 /// Returns the new assignments that move all replicas off `broker`, and the partitions that no other broker
 /// can take.
-pub(crate) fn drain(all: &[Placed], brokers: &Brokers, broker: i32) -> (Vec<Placed>, Vec<Placed>) {
+pub(crate) fn drain(
+    all: &[Assignment],
+    brokers: &Brokers,
+    broker: i32,
+) -> (Vec<Assignment>, Vec<Assignment>) {
     let mut counts = count(all, brokers, |placed| &placed.replicas);
     counts.remove(&broker);
     let (mut moved, mut stuck) = (Vec::new(), Vec::new());
@@ -42,19 +46,19 @@ pub(crate) fn drain(all: &[Placed], brokers: &Brokers, broker: i32) -> (Vec<Plac
         };
         *counts.entry(target).or_default() += 1;
         let replicas = placed.replicas.iter().map(|id| if *id == broker { target } else { *id }).collect();
-        moved.push(Placed { replicas, ..placed.clone() });
+        moved.push(Assignment { replicas, ..placed.clone() });
     }
     (moved, stuck)
 }
 
 /// Returns the new assignments that bring the brokers' replica and leader counts within one of each other,
 /// where possible.
-pub(crate) fn balance(all: &[Placed], brokers: &Brokers) -> Vec<Placed> {
+pub(crate) fn balance(all: &[Assignment], brokers: &Brokers) -> Vec<Assignment> {
     let mut placed = all.to_vec();
     // Each iteration narrows the gap between two brokers. The bound covers cases that cannot be balanced.
     for _ in 0..placed.len() * brokers.len() {
         let counts = count(&placed, brokers, |placed| &placed.replicas);
-        let fits = |placed: &Placed, from, to| {
+        let fits = |placed: &Assignment, from, to| {
             placed.replicas.contains(&from)
                 && !placed.replicas.contains(&to)
                 && placed.neighbours(brokers, from, to) <= placed.neighbours(brokers, from, from)
@@ -64,7 +68,7 @@ pub(crate) fn balance(all: &[Placed], brokers: &Brokers) -> Vec<Placed> {
     }
     for _ in 0..placed.len() * brokers.len() {
         let counts = count(&placed, brokers, |placed| placed.replicas.get(..1).unwrap_or_default());
-        let fits = |placed: &Placed, from, to| {
+        let fits = |placed: &Assignment, from, to| {
             placed.replicas.first() == Some(&from) && placed.replicas.contains(&to)
         };
         let Some((at, _, to)) = next_move(&placed, &counts, fits) else { break };
@@ -76,7 +80,7 @@ pub(crate) fn balance(all: &[Placed], brokers: &Brokers) -> Vec<Placed> {
     placed.into_iter().zip(all).filter(|(after, before)| after != *before).map(|(after, _)| after).collect()
 }
 
-fn count(all: &[Placed], brokers: &Brokers, of: fn(&Placed) -> &[i32]) -> BTreeMap<i32, usize> {
+fn count(all: &[Assignment], brokers: &Brokers, of: fn(&Assignment) -> &[i32]) -> BTreeMap<i32, usize> {
     let mut counts: BTreeMap<i32, usize> = brokers.keys().map(|id| (*id, 0)).collect();
     for id in all.iter().flat_map(of) {
         if let Some(count) = counts.get_mut(id) {
@@ -88,9 +92,9 @@ fn count(all: &[Placed], brokers: &Brokers, of: fn(&Placed) -> &[i32]) -> BTreeM
 
 /// Finds a move from the most loaded broker to the least loaded one for which a partition fits.
 fn next_move(
-    all: &[Placed],
+    all: &[Assignment],
     counts: &BTreeMap<i32, usize>,
-    fits: impl Fn(&Placed, i32, i32) -> bool,
+    fits: impl Fn(&Assignment, i32, i32) -> bool,
 ) -> Option<(usize, i32, i32)> {
     let mut by_count: Vec<(i32, usize)> = counts.iter().map(|(id, count)| (*id, *count)).collect();
     by_count.sort_by_key(|(_, count)| *count);
@@ -109,8 +113,8 @@ fn next_move(
 mod tests {
     use super::*;
 
-    fn placed(replicas: &[&[i32]]) -> Vec<Placed> {
-        let one = |(index, replicas): (i32, &&[i32])| Placed {
+    fn placed(replicas: &[&[i32]]) -> Vec<Assignment> {
+        let one = |(index, replicas): (i32, &&[i32])| Assignment {
             topic: "t".to_owned(),
             index,
             replicas: replicas.to_vec(),
@@ -122,23 +126,23 @@ mod tests {
         ids.iter().map(|id| (*id, None)).collect()
     }
 
-    fn after(all: &[Placed], moved: &[Placed]) -> Vec<Placed> {
-        let find = |old: &Placed| moved.iter().find(|new| new.index == old.index).unwrap_or(old).clone();
+    fn after(all: &[Assignment], moved: &[Assignment]) -> Vec<Assignment> {
+        let find = |old: &Assignment| moved.iter().find(|new| new.index == old.index).unwrap_or(old).clone();
         all.iter().map(find).collect()
     }
 
-    fn spread(all: &[Placed], brokers: &[i32], of: fn(&Placed) -> &[i32]) -> Vec<usize> {
+    fn spread(all: &[Assignment], brokers: &[i32], of: fn(&Assignment) -> &[i32]) -> Vec<usize> {
         count(all, &rackless(brokers), of).into_values().collect()
     }
 
     #[test]
-    fn a_new_broker_gets_its_share_and_no_more_is_moved() {
+    fn balance_fills_a_new_broker_with_minimal_moves() {
         let all = placed(&[&[1, 2], &[1, 2], &[1, 2], &[1, 2], &[1, 2], &[1, 2]]);
         let moved = balance(&all, &rackless(&[1, 2, 3]));
         let after = after(&all, &moved);
         assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas), [4, 4, 4]);
         assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas[..1]), [2, 2, 2]);
-        let kept = |(new, old): &(&Placed, &Placed)| {
+        let kept = |(new, old): &(&Assignment, &Assignment)| {
             new.replicas.iter().filter(|id| old.replicas.contains(id)).count()
         };
         let kept: usize = after.iter().zip(&all).map(|pair| kept(&pair)).sum();
@@ -147,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_is_emptied_onto_those_with_the_fewest() {
+    fn drain_prefers_the_least_loaded_brokers() {
         let all = placed(&[&[3, 1], &[2, 3], &[1, 2], &[3, 2, 1]]);
         let (moved, stuck) = drain(&all, &rackless(&[1, 2, 3, 4]), 3);
         assert_eq!(stuck, []);
@@ -176,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_had_ends_too() {
+    fn planning_terminates_when_balance_is_impossible() {
         let all = placed(&[&[1, 2, 3], &[1, 2, 3], &[1, 2, 3]]);
         let after = after(&all, &balance(&all, &rackless(&[1, 2, 3])));
         assert_eq!(spread(&after, &[1, 2, 3], |placed| &placed.replicas[..1]), [1, 1, 1]);

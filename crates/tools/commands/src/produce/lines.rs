@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_has_all_of_a_record() {
+    fn json_object_sets_all_record_fields() {
         let input = input(true, None);
         let line =
             br#"{"key":null,"value":{"base64":"/wA="},"headers":[["a","1"],["b",null]],"timestamp":5}"#;

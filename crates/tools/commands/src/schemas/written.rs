@@ -4,13 +4,13 @@
 use client::{NewRecord, SchemaId, SchemaRegistry};
 use serde_json::Value;
 
-use super::Known;
+use super::ParsedSchema;
 use crate::common::Session;
 use crate::ui::Failure;
 
 /// The schemas for produced keys and values.
 #[derive(Default)]
-pub(crate) struct NewSchemas([Option<(SchemaId, Known)>; 2]);
+pub(crate) struct NewSchemas([Option<(SchemaId, ParsedSchema)>; 2]);
 
 impl NewSchemas {
     /// Looks up the key and value schemas. Each is an ID, or `latest` for the latest version of the topic's
@@ -63,21 +63,21 @@ async fn find(
     registry: &SchemaRegistry,
     wanted: Option<&str>,
     subject: &str,
-) -> Result<Option<(SchemaId, Known)>, Failure> {
+) -> Result<Option<(SchemaId, ParsedSchema)>, Failure> {
     let Some(wanted) = wanted else { return Ok(None) };
     let schema = match wanted.parse() {
         Ok(id) => registry.schema(id).await?,
         Err(_) if wanted == "latest" => registry.latest(subject).await?,
         Err(_) => return Err(Failure::usage(format!("schema {wanted:?}: expected an id, a GUID or latest"))),
     };
-    let known = Known::new(&schema);
+    let known = ParsedSchema::new(&schema);
     Ok(Some((schema.id, known.map_err(|reason| Failure::usage(format!("schema {}: {reason}", schema.id)))?)))
 }
 
-fn encode(schema: &Known, text: &[u8]) -> Result<Vec<u8>, String> {
+fn encode(schema: &ParsedSchema, text: &[u8]) -> Result<Vec<u8>, String> {
     let parsed: Result<Value, _> = serde_json::from_slice(text);
     match schema {
-        Known::Avro(schema) => {
+        ParsedSchema::Avro(schema) => {
             // A string needs no JSON quotes if the schema expects a string.
             let plain =
                 || std::str::from_utf8(text).map(Value::from).map_err(|_| "not valid UTF-8".to_owned());
@@ -89,7 +89,7 @@ fn encode(schema: &Known, text: &[u8]) -> Result<Vec<u8>, String> {
                 Err(error) => schema.encode(&plain()?).map_err(|_| format!("not valid JSON: {error}")),
             }
         }
-        Known::Json | Known::Other => {
+        ParsedSchema::Json | ParsedSchema::Other => {
             parsed.map(|_| text.to_vec()).map_err(|error| format!("not valid JSON: {error}"))
         }
     }

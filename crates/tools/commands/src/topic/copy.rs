@@ -12,11 +12,11 @@ use serde_json::json;
 
 use crate::common::{Common, Session};
 use crate::expression::Expression;
-use crate::ui::{Answer, Failure, Progress};
-use crate::words::{Place, count, end_of, starts_of};
+use crate::ui::{Failure, Outcome, Progress};
+use crate::words::{Position, count, end_of, starts_of};
 
 /// `config_source` of a setting made on the topic itself.
-const OF_TOPIC: i8 = 1;
+const SOURCE_TOPIC: i8 = 1;
 
 #[derive(Args, Debug)]
 pub(crate) struct CopyArgs {
@@ -25,11 +25,11 @@ pub(crate) struct CopyArgs {
     /// The target topic; created like the source topic if it does not exist
     to_topic: String,
     /// Where to start: start, -100, an offset, or a time such as '1h ago'
-    #[arg(long, value_name = "POSITION", default_value = "start", value_parser = Place::parse, allow_hyphen_values = true)]
-    from: Place,
+    #[arg(long, value_name = "POSITION", default_value = "start", value_parser = Position::parse, allow_hyphen_values = true)]
+    from: Position,
     /// Where to stop; records written during the copy are not copied
-    #[arg(long, value_name = "POSITION", default_value = "end", value_parser = Place::parse, allow_hyphen_values = true)]
-    to: Place,
+    #[arg(long, value_name = "POSITION", default_value = "end", value_parser = Position::parse, allow_hyphen_values = true)]
+    to: Position,
     /// Only records that match this expression: see ottla consume --help
     #[arg(long, value_name = "EXPRESSION", value_parser = Expression::parse)]
     filter: Option<Expression>,
@@ -43,7 +43,7 @@ pub(crate) struct CopyArgs {
     pub(crate) common: Common,
 }
 
-pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, Failure> {
     let is_elsewhere = args.to_brokers.is_some() || args.to_config.is_some();
     if !is_elsewhere && args.from_topic == args.to_topic {
         return Err(Failure::usage(format!("{} cannot be copied onto itself", args.to_topic)));
@@ -62,15 +62,15 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Answer, Fa
     let partitions = super::partitions(session, &args.from_topic, None).await?;
     let starts = starts_of(&session.cluster, &partitions, args.from, true).await?;
     let ends = match args.to {
-        Place::End => end_of(&session.cluster, &partitions, true).await?,
-        place => starts_of(&session.cluster, &partitions, place, true).await?,
+        Position::End => end_of(&session.cluster, &partitions, true).await?,
+        position => starts_of(&session.cluster, &partitions, position, true).await?,
     };
     let total: i64 = starts.iter().zip(&ends).map(|(start, end)| (end - start).max(0)).sum();
     if session.common.dry_run {
-        let mut answer = Answer::default();
+        let mut outcome = Outcome::default();
         let line = format!("would read {} records of {}", count(total.unsigned_abs()), args.from_topic);
-        answer.done(&line, json!({ "from": args.from_topic, "to": args.to_topic, "records": total }));
-        return Ok(answer);
+        outcome.done(&line, json!({ "from": args.from_topic, "to": args.to_topic, "records": total }));
+        return Ok(outcome);
     }
     // Records keep their partition if the counts match, because their producer may have used another
     // partitioner.
@@ -85,10 +85,10 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Answer, Fa
     let options = ProducerOptions { compression: Compression::Lz4, ..ProducerOptions::default() };
     let copied =
         copy(session, args, reader, &Producer::new(target, options), (total, keeps_partitions)).await?;
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     let line = format!("copied {} records from {} to {}", count(copied), args.from_topic, args.to_topic);
-    answer.done(&line, json!({ "from": args.from_topic, "to": args.to_topic, "records": copied }));
-    Ok(answer)
+    outcome.done(&line, json!({ "from": args.from_topic, "to": args.to_topic, "records": copied }));
+    Ok(outcome)
 }
 
 /// Creates the target topic if it is missing, and returns its partition count.
@@ -106,7 +106,7 @@ async fn make(
     let resource = [Resource::new(ResourceKind::Topic, &args.from_topic)];
     let described = configs::describe(&session.cluster, &resource, false).await;
     let described = described.into_iter().next().and_then(|(_, configs)| configs.ok()).unwrap_or_default();
-    let set = described.into_iter().filter(|config| config.config_source == OF_TOPIC);
+    let set = described.into_iter().filter(|config| config.config_source == SOURCE_TOPIC);
     let topic = NewTopic {
         name: args.to_topic.clone(),
         partitions: i32::try_from(partitions).ok(),

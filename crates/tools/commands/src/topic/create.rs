@@ -6,7 +6,7 @@ use model::ErrorCode;
 use serde_json::json;
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Failure};
+use crate::ui::{Failure, Outcome};
 use crate::words::{parse_assignment, plural};
 
 #[derive(Args, Debug)]
@@ -29,7 +29,7 @@ pub(crate) struct CreateArgs {
     pub(crate) common: Common,
 }
 
-pub(super) async fn run(session: &Session, args: &CreateArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure> {
     let new = |name: &String| NewTopic {
         name: name.clone(),
         partitions: args.partitions,
@@ -39,7 +39,7 @@ pub(super) async fn run(session: &Session, args: &CreateArgs) -> Result<Answer, 
     };
     let new: Vec<NewTopic> = args.topics.iter().map(new).collect();
     let verb = if session.common.dry_run { "would create" } else { "created" };
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     for (name, created) in topics::create(&session.cluster, &new, session.common.dry_run).await? {
         match created {
             Ok(topic) => {
@@ -55,13 +55,13 @@ pub(super) async fn run(session: &Session, args: &CreateArgs) -> Result<Answer, 
                     "replicas": topic.replication_factor,
                     "created": !session.common.dry_run,
                 });
-                answer.done(&line, item);
+                outcome.done(&line, item);
             }
             Err(error) if args.if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => {
-                answer.done(&format!("{name} exists"), json!({ "topic": name, "created": false }));
+                outcome.done(&format!("{name} exists"), json!({ "topic": name, "created": false }));
             }
-            Err(error) => answer.fail(error),
+            Err(error) => outcome.fail(error),
         }
     }
-    Ok(answer)
+    Ok(outcome)
 }

@@ -6,7 +6,7 @@ use model::ErrorCode;
 use serde_json::json;
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Failure};
+use crate::ui::{Failure, Outcome};
 use crate::words::plural;
 
 #[derive(Args, Debug)]
@@ -20,30 +20,30 @@ pub(crate) struct DeleteArgs {
     pub(crate) common: Common,
 }
 
-pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Outcome, Failure> {
     let (found, missing) = super::find(session, &args.topics).await?;
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     let is_missing = |failure: &Failure| failure.code == ErrorCode::UnknownTopicOrPartition.name();
     missing
         .into_iter()
         .filter(|f| !(args.if_exists && is_missing(f)))
-        .for_each(|failure| answer.fail(failure));
+        .for_each(|failure| outcome.fail(failure));
     if found.is_empty() {
-        return Ok(answer);
+        return Ok(outcome);
     }
     let names: Vec<&str> = found.iter().map(|topic| &*topic.name).collect();
-    let question = format!("Delete {} with all records: {}?", plural(names.len(), "topic"), names.join(", "));
-    if !session.may_destroy(&question)? {
+    let prompt = format!("Delete {} with all records: {}?", plural(names.len(), "topic"), names.join(", "));
+    if !session.confirm_destructive(&prompt)? {
         for name in names {
-            answer.done(&format!("would delete {name}"), json!({ "topic": name, "deleted": false }));
+            outcome.done(&format!("would delete {name}"), json!({ "topic": name, "deleted": false }));
         }
-        return Ok(answer);
+        return Ok(outcome);
     }
     for (name, deleted) in topics::delete(&session.cluster, &names).await? {
         match deleted {
-            Ok(()) => answer.done(&format!("deleted {name}"), json!({ "topic": name, "deleted": true })),
-            Err(error) => answer.fail(error),
+            Ok(()) => outcome.done(&format!("deleted {name}"), json!({ "topic": name, "deleted": true })),
+            Err(error) => outcome.fail(error),
         }
     }
-    Ok(answer)
+    Ok(outcome)
 }

@@ -7,10 +7,10 @@ use client::admin::offsets::{self, OffsetSpec, Wanted};
 use serde_json::{Map, Value, json};
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Column, Failure, Output, col, escape, table, wide};
+use crate::ui::{Column, Failure, Outcome, Output, col, escape, table, wide};
 
 /// `config_source` of a setting made on the topic itself.
-const OF_TOPIC: i8 = 1;
+const SOURCE_TOPIC: i8 = 1;
 
 #[derive(Args, Debug)]
 pub(crate) struct DescribeArgs {
@@ -32,7 +32,7 @@ const COLUMNS: &[Column] = &[
     wide("OFFLINE", "offline"),
 ];
 
-pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Outcome, Failure> {
     let (found, missing) = super::find(session, &args.topics).await?;
     let (mut items, mut text) = (Vec::new(), String::new());
     for topic in &found {
@@ -41,7 +41,7 @@ pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Answer
         let described = configs::describe(&session.cluster, &resource, false).await;
         let described =
             described.into_iter().next().and_then(|(_, configs)| configs.ok()).unwrap_or_default();
-        let set = described.into_iter().filter(|config| config.config_source == OF_TOPIC);
+        let set = described.into_iter().filter(|config| config.config_source == SOURCE_TOPIC);
         let set: Map<String, Value> =
             set.map(|config| (config.name.to_string(), json!(config.value.as_deref()))).collect();
         text.push_str(&format!("{}  ({})\n", escape(&topic.name), topic.id));
@@ -57,8 +57,8 @@ pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Answer
             "partitions": partitions,
         }));
     }
-    let answer = Answer::table(TOPICS, items).text(text);
-    Ok(missing.into_iter().fold(answer, Answer::failed))
+    let outcome = Outcome::table(TOPICS, items).text(text);
+    Ok(missing.into_iter().fold(outcome, Outcome::failed))
 }
 
 async fn partitions(session: &Session, topic: &Topic) -> Result<Vec<Value>, Failure> {

@@ -6,7 +6,7 @@ use regex::Regex;
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Column, Failure, col, wide};
+use crate::ui::{Column, Failure, Outcome, col, wide};
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
@@ -29,13 +29,13 @@ const COLUMNS: &[Column] = &[
     wide("ID", "id"),
 ];
 
-pub(super) async fn run(session: &Session, args: &ListArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
     let topics = session.cluster.metadata(Topics::All).await?.topics;
     let is_wanted = |topic: &&Topic| {
         (args.internal || !topic.is_internal)
             && args.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&topic.name))
     };
-    Ok(Answer::table(COLUMNS, topics.iter().filter(is_wanted).map(item).collect()))
+    Ok(Outcome::table(COLUMNS, topics.iter().filter(is_wanted).map(item).collect()))
 }
 
 fn item(topic: &Topic) -> Value {

@@ -5,8 +5,8 @@ use client::admin::topics;
 use serde_json::json;
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Failure};
-use crate::words::{Place, count, parse_partitions, starts_of};
+use crate::ui::{Failure, Outcome};
+use crate::words::{Position, count, parse_partitions, starts_of};
 
 #[derive(Args, Debug)]
 pub(crate) struct TrimArgs {
@@ -14,38 +14,38 @@ pub(crate) struct TrimArgs {
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topic: (String, Option<Vec<i32>>),
     /// Delete the records before this position: an offset, a time, or end for all
-    #[arg(long, value_name = "POSITION", value_parser = Place::parse, allow_hyphen_values = true)]
-    before: Place,
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true)]
+    before: Position,
     #[command(flatten)]
     pub(crate) common: Common,
 }
 
-pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Answer, Failure> {
-    let (topic, asked) = &args.topic;
-    let partitions = super::partitions(session, topic, asked.as_deref()).await?;
-    let starts = starts_of(&session.cluster, &partitions, Place::Start, false).await?;
+pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Outcome, Failure> {
+    let (topic, requested) = &args.topic;
+    let partitions = super::partitions(session, topic, requested.as_deref()).await?;
+    let starts = starts_of(&session.cluster, &partitions, Position::Start, false).await?;
     let before = super::targets_of(session, &partitions, args.before).await?;
     let records: i64 = starts.iter().zip(&before).map(|(start, before)| (before - start).max(0)).sum();
     let records = count(records.unsigned_abs());
     let wanted: Vec<(String, i32, i64)> =
         partitions.into_iter().zip(before).map(|((topic, index), before)| (topic, index, before)).collect();
-    let mut answer = Answer::default();
-    if !session.may_destroy(&format!("Delete up to {records} records of {topic}?"))? {
+    let mut outcome = Outcome::default();
+    if !session.confirm_destructive(&format!("Delete up to {records} records of {topic}?"))? {
         for (topic, index, before) in wanted {
             let item = json!({ "topic": topic, "partition": index, "start": before, "deleted": false });
-            answer.done(&format!("{topic}-{index} would start at {before}"), item);
+            outcome.done(&format!("{topic}-{index} would start at {before}"), item);
         }
-        return Ok(answer);
+        return Ok(outcome);
     }
     let trimmed = topics::delete_records(&session.cluster, &wanted).await;
     for ((topic, index, _), start) in wanted.iter().zip(trimmed) {
         match start {
             Ok(start) => {
                 let item = json!({ "topic": topic, "partition": index, "start": start, "deleted": true });
-                answer.done(&format!("{topic}-{index} starts at {start}"), item);
+                outcome.done(&format!("{topic}-{index} starts at {start}"), item);
             }
-            Err(error) => answer.fail(error),
+            Err(error) => outcome.fail(error),
         }
     }
-    Ok(answer)
+    Ok(outcome)
 }

@@ -9,12 +9,12 @@ use protocol::deleted_topics::DeletedTopic;
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
-use crate::ui::{Answer, Column, Failure, col};
+use crate::ui::{Column, Failure, Outcome, col};
 use crate::words::span;
 
 /// Number of polls for leaders. A broker checks for the files within a second or two.
-const LOOKS: u32 = 60;
-const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
+const LEADER_POLLS_MAX: u32 = 60;
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 #[derive(Args, Debug)]
 pub(crate) struct UndeleteArgs {
@@ -31,21 +31,21 @@ pub(crate) struct UndeleteArgs {
 const COLUMNS: &[Column] =
     &[col("TOPIC", "topic"), col("PARTITIONS", "partitions"), col("LEFT", "left"), col("ID", "id")];
 
-pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Answer, Failure> {
+pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Outcome, Failure> {
     let deleted = deleted_topics::list(&session.cluster).await?.ok_or_else(|| {
         let message = "this cluster cannot restore deleted topics: only Ottla brokers can".to_owned();
         Failure::new("UNSUPPORTED", message)
     })?;
     let Some(wanted) = &args.topic else {
-        return Ok(Answer::table(COLUMNS, deleted.iter().map(item).collect()));
+        return Ok(Outcome::table(COLUMNS, deleted.iter().map(item).collect()));
     };
     let topic = choose(&deleted, wanted)?;
     let (name, dry_run) = (&*topic.name, session.common.dry_run);
     deleted_topics::bring_back(&session.cluster, topic, dry_run).await?;
-    let mut answer = Answer::default();
+    let mut outcome = Outcome::default();
     if dry_run {
-        answer.done(&format!("would restore {name}"), item(topic));
-        return Ok(answer);
+        outcome.done(&format!("would restore {name}"), item(topic));
+        return Ok(outcome);
     }
     let leaderless = await_leaders(session, name).await?;
     if leaderless.len() == usize::try_from(topic.partitions).unwrap_or(0) && !leaderless.is_empty() {
@@ -56,14 +56,14 @@ pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Answer
             "if a broker that had them is down, start it and try again; --list shows how much time is left",
         ));
     }
-    answer.done(&format!("restored topic {name}"), item(topic));
+    outcome.done(&format!("restored topic {name}"), item(topic));
     if !leaderless.is_empty() {
         let message = format!(
             "restored topic {name}, but no running broker has the files of partitions {leaderless:?}"
         );
-        answer.fail(Failure::new("FILES_GONE", message));
+        outcome.fail(Failure::new("FILES_GONE", message));
     }
-    Ok(answer)
+    Ok(outcome)
 }
 
 fn item(topic: &DeletedTopic) -> Value {
@@ -102,15 +102,15 @@ fn choose<'a>(deleted: &'a [DeletedTopic], wanted: &str) -> Result<&'a DeletedTo
 /// Waits a limited time for leaders and returns the partitions that still have none.
 async fn await_leaders(session: &Session, name: &str) -> Result<Vec<i32>, Failure> {
     let mut leaderless = Vec::new();
-    for _ in 0..LOOKS {
+    for _ in 0..LEADER_POLLS_MAX {
         let metadata = session.cluster.metadata(Topics::Named(&[name])).await?;
         let partitions = metadata.topics.first().map(|topic| &topic.partitions[..]).unwrap_or_default();
-        let is_unled = |partition: &&Partition| partition.leader.is_none();
-        leaderless = partitions.iter().filter(is_unled).map(|partition| partition.index).collect();
+        let is_leaderless = |partition: &&Partition| partition.leader.is_none();
+        leaderless = partitions.iter().filter(is_leaderless).map(|partition| partition.index).collect();
         if leaderless.is_empty() && !partitions.is_empty() {
             break;
         }
-        tokio::time::sleep(BETWEEN_LOOKS).await;
+        tokio::time::sleep(LEADER_POLL_INTERVAL).await;
     }
     Ok(leaderless)
 }

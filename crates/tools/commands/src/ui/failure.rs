@@ -4,7 +4,7 @@ use client::ClientError;
 use model::ErrorCode;
 use serde_json::{Value, json};
 
-use super::{EXIT_FAILED, EXIT_USAGE, escape, say};
+use super::{EXIT_FAILED, EXIT_USAGE, escape, print_stderr};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
@@ -38,10 +38,10 @@ impl Failure {
         json!({ "code": self.code, "message": self.message, "hint": self.hint })
     }
 
-    pub(crate) fn say(&self) {
-        say(&format!("error: {}", escape(&self.message)));
+    pub(crate) fn print_stderr(&self) {
+        print_stderr(&format!("error: {}", escape(&self.message)));
         if let Some(hint) = self.hint {
-            say(&format!("  {hint}"));
+            print_stderr(&format!("  {hint}"));
         }
     }
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::say;
+use super::print_stderr;
 use crate::words::{count, size};
 
-const ON_TERMINAL: Duration = Duration::from_millis(200);
-const ELSEWHERE: Duration = Duration::from_secs(10);
+const TERMINAL_INTERVAL: Duration = Duration::from_millis(200);
+const NON_TERMINAL_INTERVAL: Duration = Duration::from_secs(10);
 const BAR_WIDTH: usize = 24;
 
 pub(crate) struct Progress {
@@ -29,7 +29,7 @@ impl Progress {
 
     /// Returns whether it is time for the next update, and restarts the interval if so.
     fn is_due(&mut self) -> bool {
-        let pause = if self.is_terminal { ON_TERMINAL } else { ELSEWHERE };
+        let pause = if self.is_terminal { TERMINAL_INTERVAL } else { NON_TERMINAL_INTERVAL };
         let is_due = !self.is_quiet && self.shown.elapsed() >= pause;
         if is_due {
             self.shown = Instant::now();
@@ -79,7 +79,7 @@ impl Progress {
             drop(write!(io::stderr(), "\r{line}\u{1b}[K"));
             self.has_line = true;
         } else {
-            say(line);
+            print_stderr(line);
         }
     }
 }

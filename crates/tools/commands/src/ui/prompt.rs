@@ -12,9 +12,9 @@ pub(crate) fn confirm(question: &str) -> Result<(), Failure> {
         )));
     }
     drop(write!(io::stderr(), "{} [y/N] ", escape(question)));
-    let mut said = String::new();
-    let read = io::stdin().read_line(&mut said);
-    if read.is_ok() && matches!(said.trim().to_ascii_lowercase().as_str(), "y" | "yes") {
+    let mut reply = String::new();
+    let read = io::stdin().read_line(&mut reply);
+    if read.is_ok() && matches!(reply.trim().to_ascii_lowercase().as_str(), "y" | "yes") {
         return Ok(());
     }
     Err(Failure::new("GIVEN_UP", "nothing was done".to_owned()))

@@ -6,7 +6,7 @@ use super::Output;
 
 /// Escapes control characters and bidirectional text controls.
 pub(crate) fn escape(text: &str) -> String {
-    let is_harmless = |c: char| !c.is_control() && !is_direction(c);
+    let is_harmless = |c: char| !c.is_control() && !is_bidi_control(c);
     if text.chars().all(is_harmless) {
         return text.to_owned();
     }
@@ -23,7 +23,7 @@ pub(crate) fn escape(text: &str) -> String {
     escaped
 }
 
-fn is_direction(c: char) -> bool {
+fn is_bidi_control(c: char) -> bool {
     matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{200e}' | '\u{200f}')
 }
 
@@ -48,12 +48,12 @@ pub(crate) fn clear_screen(output: Output) {
 }
 
 /// Prints a line to stderr.
-pub(crate) fn say(line: &str) {
+pub(crate) fn print_stderr(line: &str) {
     drop(writeln!(io::stderr(), "{line}"));
 }
 
 #[test]
-fn what_others_wrote_moves_no_cursor() {
+fn control_characters_are_escaped() {
     assert_eq!(escape("plain ü ✓"), "plain ü ✓");
     assert_eq!(escape("a\u{1b}[2J\n\u{202e}b"), "a\\u{1b}[2J\\n\\u{202e}b");
 }

@@ -8,14 +8,14 @@ use model::BrokerId;
 use tokio::time::timeout;
 
 use super::Group;
-use crate::ask::PATIENCE;
-use crate::history::Spot;
-use crate::reading::{Wanted, fetch, visit};
+use crate::ask::BROKER_TIMEOUT;
+use crate::history::RecordLocation;
+use crate::reading::{FetchPosition, fetch, visit};
 use crate::topology::Topology;
 use crate::user::User;
 
 /// Maximum number of records fetched per call.
-const LOOKS_MAX: usize = 200;
+const FETCHED_RECORDS_MAX: usize = 200;
 /// Fetch size. A broker returns at least one batch, however large.
 const BYTES_MAX: i32 = 64 << 10;
 
@@ -26,22 +26,22 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
         .iter()
         .flat_map(|group| &group.positions)
         .filter(|position| position.lag().is_some_and(|lag| lag > 0));
-    let all: BTreeSet<Wanted> = behind
-        .map(|position| Wanted {
+    let all: BTreeSet<FetchPosition> = behind
+        .map(|position| FetchPosition {
             topic: position.topic.clone(),
             partition: position.partition,
             offset: position.committed,
         })
         .collect();
-    let known = |wanted: &Wanted| Some((wanted.clone(), user.history.date(&spot(wanted))?));
-    let mut dates: HashMap<Wanted, i64> = all.iter().filter_map(known).collect();
-    let mut asked: BTreeMap<BrokerId, Vec<Wanted>> = BTreeMap::new();
-    for wanted in all.iter().filter(|wanted| !dates.contains_key(wanted)).take(LOOKS_MAX) {
+    let known = |wanted: &FetchPosition| Some((wanted.clone(), user.history.date(&record_location(wanted))?));
+    let mut dates: HashMap<FetchPosition, i64> = all.iter().filter_map(known).collect();
+    let mut requested: BTreeMap<BrokerId, Vec<FetchPosition>> = BTreeMap::new();
+    for wanted in all.iter().filter(|wanted| !dates.contains_key(wanted)).take(FETCHED_RECORDS_MAX) {
         if let Some(leader) = topology.leader(&wanted.topic, wanted.partition) {
-            asked.entry(leader).or_default().push(wanted.clone());
+            requested.entry(leader).or_default().push(wanted.clone());
         }
     }
-    let looks = asked.into_iter().map(|(leader, wanted)| async move {
+    let looks = requested.into_iter().map(|(leader, wanted)| async move {
         let mut seen = Vec::new();
         // Fetch one partition at a time, because a broker returns an oversized batch only for the first
         // partition of a response.
@@ -61,20 +61,20 @@ pub(super) async fn date(user: &User, topology: &Topology, groups: &mut [Group])
         }
         seen
     });
-    for seen in join_all(looks.map(|look| timeout(PATIENCE, look))).await.into_iter().flatten() {
+    for seen in join_all(looks.map(|look| timeout(BROKER_TIMEOUT, look))).await.into_iter().flatten() {
         dates.extend(seen);
     }
     for position in groups.iter_mut().flat_map(|group| &mut group.positions) {
-        let wanted = Wanted {
+        let wanted = FetchPosition {
             topic: position.topic.clone(),
             partition: position.partition,
             offset: position.committed,
         };
         position.unread_since = dates.get(&wanted).copied();
     }
-    user.history.remember(dates.iter().map(|(wanted, date)| (spot(wanted), *date)).collect());
+    user.history.remember(dates.iter().map(|(wanted, date)| (record_location(wanted), *date)).collect());
 }
 
-fn spot(wanted: &Wanted) -> Spot {
+fn record_location(wanted: &FetchPosition) -> RecordLocation {
     (wanted.topic.clone(), wanted.partition, wanted.offset)
 }

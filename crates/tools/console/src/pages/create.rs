@@ -13,19 +13,19 @@ const TIMEOUT_MS: i32 = 10_000;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Wish {
+pub(crate) struct CreateTopicForm {
     name: String,
     partitions: Option<i32>,
 }
 
-pub(crate) async fn create(user: &User, wish: &Wish) -> Result<Page, Failure> {
-    let topic = NewTopic { name: wish.name.clone(), partitions: wish.partitions, ..NewTopic::default() };
+pub(crate) async fn create(user: &User, form: &CreateTopicForm) -> Result<Page, Failure> {
+    let topic = NewTopic { name: form.name.clone(), partitions: form.partitions, ..NewTopic::default() };
     let response = user.controllers.send_any(&create_request(&[topic], TIMEOUT_MS)).await?;
     let created = response.topics.into_iter().next().unwrap_or_default();
-    refused(created.error_code, created.error_message.as_deref(), &wish.name)?;
-    let body = json!({ "name": wish.name, "partitions": created.num_partitions, "replicas": created.replication_factor });
-    let command = user.command("kafka-topics.sh").with("--create").option("--topic", &wish.name);
-    let command = match wish.partitions {
+    refused(created.error_code, created.error_message.as_deref(), &form.name)?;
+    let body = json!({ "name": form.name, "partitions": created.num_partitions, "replicas": created.replication_factor });
+    let command = user.command("kafka-topics.sh").with("--create").option("--topic", &form.name);
+    let command = match form.partitions {
         Some(partitions) => command.with(&format!("--partitions {partitions}")),
         None => command,
     };

@@ -15,9 +15,9 @@ use serde_json::{Value, json};
 use crate::answer::{Failure, Page, refused};
 use crate::ask::{Missing, each};
 use crate::lag::{Group, Position, groups, positions};
+use crate::lag_sampler::watch;
 use crate::topology::Topology;
 use crate::user::User;
-use crate::watching::watch;
 
 pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let mut missing = Missing::default();
@@ -61,7 +61,7 @@ pub(crate) async fn find(user: &User, id: &str, missing: &mut Missing) -> Result
     listed.retain(|group| group.id == id);
     let found = positions(user, &topology, listed, missing).await.pop();
     let group = found.ok_or_else(|| {
-        let (status, said) = match missing.is_empty() {
+        let (status, message) = match missing.is_empty() {
             true => (404, "there is no such group with committed offsets".to_owned()),
             false => (
                 503,
@@ -69,7 +69,7 @@ pub(crate) async fn find(user: &User, id: &str, missing: &mut Missing) -> Result
             ),
         };
         let status = axum::http::StatusCode::from_u16(status).unwrap_or_default();
-        Failure::new(status, format!("group {id:?}: {said}"))
+        Failure::new(status, format!("group {id:?}: {message}"))
     })?;
     Ok((group, topology))
 }
@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_assignment_of_a_classic_consumer_is_read_and_that_of_others_left_alone() {
+    fn only_consumer_protocol_assignments_are_decoded() {
         let topic =
             TopicPartition { topic: "orders".into(), partitions: vec![0, 2], ..TopicPartition::default() };
         let value = ConsumerProtocolAssignment {

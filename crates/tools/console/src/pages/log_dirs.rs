@@ -6,7 +6,7 @@ use model::{BrokerId, ErrorCode};
 use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use serde_json::{Value, json};
 
-use crate::answer::{Failure, Page, meaning};
+use crate::answer::{Failure, Page, describe_error};
 use crate::ask::{Missing, all};
 use crate::topology::Topology;
 use crate::user::User;
@@ -57,7 +57,7 @@ pub(crate) async fn log_dirs(user: &User, brokers: &[BrokerId], missing: &mut Mi
     for (broker, response) in all(user, brokers, &request, missing).await {
         let code = ErrorCode::from_code(response.error_code);
         if code.is_error() {
-            missing.add("log directories", meaning(code));
+            missing.add("log directories", describe_error(code));
         }
         dirs.extend(of_broker(broker, response));
     }
@@ -91,7 +91,7 @@ fn of_broker(broker: BrokerId, response: DescribeLogDirsResponse) -> Vec<LogDir>
         LogDir {
             broker,
             path: dir.log_dir.to_string(),
-            error: code.is_error().then(|| meaning(code)),
+            error: code.is_error().then(|| describe_error(code)),
             total: (dir.total_bytes >= 0).then_some(dir.total_bytes),
             usable: (dir.usable_bytes >= 0).then_some(dir.usable_bytes),
             logs,

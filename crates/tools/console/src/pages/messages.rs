@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
 use crate::ask::Missing;
-use crate::offsets::{EARLIEST, LATEST, Place, find};
+use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::query::Query;
-use crate::reading::{Direction, Filter, Range, Search, Source, Wanted, fetch, full, visit};
+use crate::reading::{Direction, FetchPosition, Filter, Range, Search, Source, fetch, full, visit};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -43,24 +43,35 @@ pub(crate) async fn page(user: &User, topic: &str, query: &Query) -> Result<Page
     let partitions =
         topology.topics.get(topic).map(|topic| topic.partitions.keys().copied()).into_iter().flatten();
     let is_asked = |index: &i32| {
-        partition.is_none_or(|asked| asked == *index) && at.as_ref().is_none_or(|at| at.contains_key(index))
+        partition.is_none_or(|requested| requested == *index)
+            && at.as_ref().is_none_or(|at| at.contains_key(index))
     };
-    let places: Vec<Place> = partitions.filter(is_asked).map(|index| (topic.to_owned(), index)).collect();
-    let limit = limit.min(LIMIT.max(ROWS_MAX / places.len().max(1)));
-    if let Some(partition) = partition.filter(|_| places.is_empty() && at.is_none()) {
+    let partition_keys: Vec<PartitionKey> =
+        partitions.filter(is_asked).map(|index| (topic.to_owned(), index)).collect();
+    let limit = limit.min(LIMIT.max(ROWS_MAX / partition_keys.len().max(1)));
+    if let Some(partition) = partition.filter(|_| partition_keys.is_empty() && at.is_none()) {
         return Err(Failure::new(StatusCode::NOT_FOUND, format!("{topic} has no partition {partition}")));
     }
-    let starts = find(user, &topology, places.clone(), EARLIEST, &mut missing).await;
-    let ends = find(user, &topology, places.clone(), LATEST, &mut missing).await;
+    let starts = find(user, &topology, partition_keys.clone(), EARLIEST, &mut missing).await;
+    let ends = find(user, &topology, partition_keys.clone(), LATEST, &mut missing).await;
     let timed = match from {
-        From::Time(time) => find(user, &topology, places.clone(), time, &mut missing).await,
+        From::Time(time) => find(user, &topology, partition_keys.clone(), time, &mut missing).await,
         _ => std::collections::HashMap::new(),
     };
-    let ranges = places.iter().filter_map(|place| {
-        let log =
-            Log { start: *starts.get(place)?, end: *ends.get(place)?, timed: timed.get(place).copied() };
-        let leader = topology.leader(topic, place.1)?;
-        Some(range(place.1, leader, from, &log, at.as_ref().and_then(|at| at.get(&place.1).copied())))
+    let ranges = partition_keys.iter().filter_map(|partition_key| {
+        let log = Log {
+            start: *starts.get(partition_key)?,
+            end: *ends.get(partition_key)?,
+            timed: timed.get(partition_key).copied(),
+        };
+        let leader = topology.leader(topic, partition_key.1)?;
+        Some(range(
+            partition_key.1,
+            leader,
+            from,
+            &log,
+            at.as_ref().and_then(|at| at.get(&partition_key.1).copied()),
+        ))
     });
     let direction = if from == From::Newest { Direction::Backward } else { Direction::Forward };
     let source = Source { cluster: &user.cluster, topic, topic_id: topology.id(topic) };
@@ -68,14 +79,15 @@ pub(crate) async fn page(user: &User, topic: &str, query: &Query) -> Result<Page
     for (partition, error) in found.failed {
         missing.add(format!("{topic}-{partition}"), error);
     }
-    let records: i64 = ends.iter().map(|(place, end)| end - starts.get(place).unwrap_or(end)).sum();
+    let records: i64 =
+        ends.iter().map(|(partition_key, end)| end - starts.get(partition_key).unwrap_or(end)).sum();
     let body = json!({
         "topic": topic,
         "partitions": topology.topics.get(topic).map(|topic| topic.partitions.len()),
         "offsets": records,
         "newest_first": direction == Direction::Backward,
         "looked_at": found.looked_at,
-        "is_tired": found.is_tired,
+        "is_tired": found.is_over_budget,
         "more": written(&found.rest),
         "messages": found.rows,
     });
@@ -91,7 +103,7 @@ pub(crate) async fn message(user: &User, topic: &str, partition: i32, offset: i6
     };
     let topology = Topology::of(user, topic).await?;
     let leader = topology.leader(topic, partition).ok_or_else(absent)?;
-    let wanted = Wanted { topic: topic.to_owned(), partition, offset };
+    let wanted = FetchPosition { topic: topic.to_owned(), partition, offset };
     let data = fetch(&user.cluster, leader, topology.id(topic), &wanted, RECORD_BYTES).await?;
     let mut found = None;
     visit(&data, offset, |seen| {
@@ -183,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_search_stays_within_the_log_and_goes_on_where_it_was() {
+    fn search_stays_within_the_log_and_resumes() {
         assert_eq!(ranged(From::Newest, None), (10, 50));
         assert_eq!(ranged(From::Newest, Some(30)), (10, 30));
         assert_eq!(ranged(From::Oldest, None), (10, 50));

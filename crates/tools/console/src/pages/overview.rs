@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 
 use super::log_dirs::{LogDir, log_dirs, sizes};
 use crate::answer::{Failure, Page};
-use crate::ask::{Missing, PATIENCE};
+use crate::ask::{BROKER_TIMEOUT, Missing};
 use crate::user::User;
 
 const LARGEST: usize = 5;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
-    let snapshot = Snapshot::collect(&user.cluster, &user.controllers, PATIENCE).await?;
+    let snapshot = Snapshot::collect(&user.cluster, &user.controllers, BROKER_TIMEOUT).await?;
     let (metadata, findings) = (&snapshot.metadata, health::evaluate(&snapshot));
     let mut missing = Missing::default();
     for (what, reason) in &snapshot.skipped {
@@ -37,7 +37,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         "partitions": metadata.topics.iter().map(|topic| topic.partitions.len()).sum::<usize>(),
         "largest": largest(&names, &dirs),
     });
-    Ok(Page::new(body, user.own_command("doctor"), missing))
+    Ok(Page::new(body, user.ottla_command("doctor"), missing))
 }
 
 fn summary(findings: &[Finding], is_complete: bool) -> &'static str {

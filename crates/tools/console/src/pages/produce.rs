@@ -37,14 +37,14 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
     let topology = Topology::of(user, topic).await?;
     let count = topology.topics.get(topic).map_or(0, |topic| topic.partitions.len());
     let partition = draft.partition.unwrap_or_else(|| partition(draft.key.as_deref(), count, rand::random()));
-    let place = format!("{topic}-{partition}");
+    let partition_key = format!("{topic}-{partition}");
     if topology.leader(topic, partition).is_none() {
-        let said = if usize::try_from(partition).is_ok_and(|index| index < count) {
+        let message = if usize::try_from(partition).is_ok_and(|index| index < count) {
             "the partition has no leader"
         } else {
             "there is no such partition"
         };
-        return Err(Failure::new(StatusCode::CONFLICT, format!("{place}: {said}")));
+        return Err(Failure::new(StatusCode::CONFLICT, format!("{partition_key}: {message}")));
     }
     let bytes = |text: &Option<String>| text.clone().map(Bytes::from);
     let record = NewRecord {
@@ -65,10 +65,11 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
     let producer = Producer::with_ack_timeout(Arc::clone(&user.cluster), options, ACK_TIMEOUT);
     let written = match producer.send(record).await?.await {
         Err(error) if error.code() == Some(ErrorCode::NotEnoughReplicas) => {
-            let said = format!("{place}: not written, too few replicas are in sync for min.insync.replicas");
-            return Err(Failure::new(StatusCode::CONFLICT, said));
+            let message =
+                format!("{partition_key}: not written, too few replicas are in sync for min.insync.replicas");
+            return Err(Failure::new(StatusCode::CONFLICT, message));
         }
-        written => written.map_err(|error| Failure::about(&place, error))?,
+        written => written.map_err(|error| Failure::about(&partition_key, error))?,
     };
     let body = json!({ "topic": topic, "partition": partition, "offset": written.offset });
     Ok(Page::new(body, command(user, topic, draft), Missing::default()))
@@ -99,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_without_a_key_goes_anywhere_and_never_nowhere() {
+    fn keyless_record_gets_a_valid_partition() {
         assert_eq!(partition(None, 3, 14), 1);
         assert_eq!(partition(None, 0, u32::MAX), 0);
         assert_eq!(partition(Some("a"), 9, 1), partition(Some("a"), 9, 2));

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::answer::{Failure, Page};
-use crate::ask::{Missing, PATIENCE};
+use crate::ask::{BROKER_TIMEOUT, Missing};
 use crate::user::User;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
@@ -20,7 +20,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
 
 pub(crate) async fn quorum(user: &User) -> Result<(ResponsePartitionData, Vec<Node>), Failure> {
     let silent = |_| Failure::new(StatusCode::GATEWAY_TIMEOUT, "no controller is active, or none responds");
-    Ok(timeout(PATIENCE, describe(&user.controllers)).await.map_err(silent)??)
+    Ok(timeout(BROKER_TIMEOUT, describe(&user.controllers)).await.map_err(silent)??)
 }
 
 /// Returns a replica's lag in milliseconds, which is 0 for the leader. A replica that the current leader has

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quota_is_taken_as_it_is_shown_and_a_wrong_one_named_by_its_field() {
+    fn quotas_round_trip_and_errors_name_the_field() {
         let checked = |body: Value| {
             let quota: Quota = serde_json::from_value(body).map_err(|error| error.to_string())?;
             quota.checked().map_err(|failure| failure.to_string())
@@ -129,7 +129,7 @@ mod tests {
             checked(json!({ "for": whose, "limits": limits })),
             Ok(vec![("producer_byte_rate".into(), Some(1024.0)), ("request_percentage".into(), None)])
         );
-        for (body, said) in [
+        for (body, message) in [
             (json!({ "for": whose, "limits": {} }), "at least one limit"),
             (json!({ "for": [], "limits": limits }), "specify an entity"),
             (
@@ -139,7 +139,7 @@ mod tests {
             (json!({ "for": [{ "type": "group", "name": "g" }], "limits": limits }), "type: \"group\""),
         ] {
             let error = checked(body).unwrap_err();
-            assert!(error.contains(said), "{error}");
+            assert!(error.contains(message), "{error}");
         }
     }
 }

@@ -12,17 +12,17 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::groups::find as find_group;
-use crate::answer::{Failure, Page, meaning};
+use crate::answer::{Failure, Page, describe_error};
 use crate::ask::{Missing, each};
 use crate::lag::Group;
-use crate::offsets::{EARLIEST, LATEST, Place, find};
+use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;
 
 /// The parameters of a reset.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Wish {
+pub(crate) struct ResetForm {
     /// If absent, all topics for which the group has offsets.
     topic: Option<String>,
     partition: Option<i32>,
@@ -56,21 +56,23 @@ pub(crate) struct Step {
 }
 
 /// Computes the changes without applying them.
-pub(crate) async fn preview(user: &User, id: &str, wish: &Wish) -> Result<Page, Failure> {
+pub(crate) async fn preview(user: &User, id: &str, form: &ResetForm) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let (group, topology) = find_group(user, id, &mut missing).await?;
-    let places = places(&group, &topology, wish)?;
-    let starts = find(user, &topology, places.clone(), EARLIEST, &mut missing).await;
-    let ends = find(user, &topology, places.clone(), LATEST, &mut missing).await;
-    let timed = match wish.to {
-        To::Time(time) => find(user, &topology, places.clone(), time, &mut missing).await,
+    let partition_keys = partition_keys(&group, &topology, form)?;
+    let starts = find(user, &topology, partition_keys.clone(), EARLIEST, &mut missing).await;
+    let ends = find(user, &topology, partition_keys.clone(), LATEST, &mut missing).await;
+    let timed = match form.to {
+        To::Time(time) => find(user, &topology, partition_keys.clone(), time, &mut missing).await,
         _ => HashMap::new(),
     };
-    let steps: Vec<Step> =
-        places.iter().filter_map(|place| step(&group, place, wish.to, [&starts, &ends, &timed])).collect();
+    let steps: Vec<Step> = partition_keys
+        .iter()
+        .filter_map(|partition_key| step(&group, partition_key, form.to, [&starts, &ends, &timed]))
+        .collect();
     let obstacle = obstacle(&group);
     let body = json!({ "group": id, "steps": steps, "obstacle": obstacle });
-    Ok(Page::new(body, command(user, id, wish), missing))
+    Ok(Page::new(body, command(user, id, form), missing))
 }
 
 /// Applies the previewed changes.
@@ -82,11 +84,11 @@ pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Pag
     }
     if let Some(moved) = steps.iter().find(|step| committed(&group, &step.topic, step.partition) != step.from)
     {
-        let said = format!(
+        let message = format!(
             "the group's offset in {}-{} has changed since the preview: preview the reset again",
             moved.topic, moved.partition
         );
-        return Err(Failure::new(StatusCode::CONFLICT, said));
+        return Err(Failure::new(StatusCode::CONFLICT, message));
     }
     let topics = steps.iter().map(|step| OffsetCommitRequestTopic {
         name: (&*step.topic).into(),
@@ -109,15 +111,15 @@ pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Pag
     missing = Missing::default();
     let answered = each(user, vec![(group.coordinator, request)], &mut missing).await.pop();
     let Some((_, response)) = answered else {
-        let said = "the group's coordinator did not respond: check whether the offsets have changed";
-        return Err(Failure::new(StatusCode::GATEWAY_TIMEOUT, said));
+        let message = "the group's coordinator did not respond: check whether the offsets have changed";
+        return Err(Failure::new(StatusCode::GATEWAY_TIMEOUT, message));
     };
     for topic in &response.topics {
         let name = topology.name(&topic.name, topic.topic_id).unwrap_or_default();
         for partition in &topic.partitions {
             let code = ErrorCode::from_code(partition.error_code);
             if code.is_error() {
-                missing.add(format!("{name}-{}", partition.partition_index), meaning(code));
+                missing.add(format!("{name}-{}", partition.partition_index), describe_error(code));
             }
         }
     }
@@ -140,8 +142,12 @@ fn committed(group: &Group, topic: &str, partition: i32) -> Option<i64> {
     positions.find(|known| known.topic == topic && known.partition == partition).map(|known| known.committed)
 }
 
-fn places(group: &Group, topology: &Topology, wish: &Wish) -> Result<BTreeSet<Place>, Failure> {
-    let Some(topic) = &wish.topic else {
+fn partition_keys(
+    group: &Group,
+    topology: &Topology,
+    form: &ResetForm,
+) -> Result<BTreeSet<PartitionKey>, Failure> {
+    let Some(topic) = &form.topic else {
         let read = group.positions.iter().filter(|position| topology.topics.contains_key(&position.topic));
         return Ok(read.map(|position| (position.topic.clone(), position.partition)).collect());
     };
@@ -149,48 +155,51 @@ fn places(group: &Group, topology: &Topology, wish: &Wish) -> Result<BTreeSet<Pl
         .topics
         .get(topic)
         .ok_or_else(|| Failure::new(StatusCode::NOT_FOUND, format!("there is no topic {topic:?}")))?;
-    let asked =
-        known.partitions.keys().filter(|partition| wish.partition.is_none_or(|asked| asked == **partition));
-    let places: BTreeSet<Place> = asked.map(|partition| (topic.clone(), *partition)).collect();
-    if places.is_empty() {
+    let requested = known
+        .partitions
+        .keys()
+        .filter(|partition| form.partition.is_none_or(|requested| requested == **partition));
+    let partition_keys: BTreeSet<PartitionKey> =
+        requested.map(|partition| (topic.clone(), *partition)).collect();
+    if partition_keys.is_empty() {
         return Err(Failure::bad(format!(
             "{topic} has only partitions 0 to {}",
             known.partitions.len().saturating_sub(1)
         )));
     }
-    Ok(places)
+    Ok(partition_keys)
 }
 
 /// Computes one partition's change, clamped to the log's range. Returns `None` if the partition's offsets are
 /// unavailable.
 fn step(
     group: &Group,
-    place: &Place,
+    partition_key: &PartitionKey,
     to: To,
-    [starts, ends, timed]: [&HashMap<Place, i64>; 3],
+    [starts, ends, timed]: [&HashMap<PartitionKey, i64>; 3],
 ) -> Option<Step> {
-    let (start, end) = (*starts.get(place)?, *ends.get(place)?);
-    let from = committed(group, &place.0, place.1);
+    let (start, end) = (*starts.get(partition_key)?, *ends.get(partition_key)?);
+    let from = committed(group, &partition_key.0, partition_key.1);
     let wanted = match to {
         To::Earliest => start,
         To::Latest => end,
         To::Offset(offset) => offset,
         To::Shift(by) => from.unwrap_or(start).saturating_add(by),
         // Use the end offset if no record is that recent.
-        To::Time(_) => timed.get(place).copied().filter(|offset| *offset >= 0).unwrap_or(end),
+        To::Time(_) => timed.get(partition_key).copied().filter(|offset| *offset >= 0).unwrap_or(end),
     };
     let to = wanted.clamp(start, end.max(start));
-    Some(Step { topic: place.0.clone(), partition: place.1, from, to, lag: end - to })
+    Some(Step { topic: partition_key.0.clone(), partition: partition_key.1, from, to, lag: end - to })
 }
 
-fn command(user: &User, id: &str, wish: &Wish) -> String {
+fn command(user: &User, id: &str, form: &ResetForm) -> String {
     let command = user.command("kafka-consumer-groups.sh").with("--reset-offsets").option("--group", id);
-    let command = match (&wish.topic, wish.partition) {
+    let command = match (&form.topic, form.partition) {
         (None, _) => command.with("--all-topics"),
         (Some(topic), None) => command.option("--topic", topic),
         (Some(topic), Some(partition)) => command.option("--topic", &format!("{topic}:{partition}")),
     };
-    let command = match wish.to {
+    let command = match form.to {
         To::Earliest => command.with("--to-earliest"),
         To::Latest => command.with("--to-latest"),
         To::Offset(offset) => command.with(&format!("--to-offset {offset}")),
@@ -208,11 +217,11 @@ mod tests {
     fn stepped(to: To) -> (Option<i64>, i64, i64) {
         let position = Position { topic: "t".into(), partition: 0, committed: 40, ..Position::default() };
         let group = Group { positions: vec![position], ..Group::default() };
-        let place: Place = ("t".into(), 0);
-        let at = |offset| HashMap::from([(place.clone(), offset)]);
+        let partition_key: PartitionKey = ("t".into(), 0);
+        let at = |offset| HashMap::from([(partition_key.clone(), offset)]);
         let step = step(
             &group,
-            &place,
+            &partition_key,
             to,
             [&at(10), &at(50), &at(if matches!(to, To::Time(9)) { -1 } else { 33 })],
         )
@@ -237,21 +246,21 @@ mod tests {
     }
 
     #[test]
-    fn wishes_are_read_from_json() {
-        for wish in [
+    fn reset_requests_are_read_from_json() {
+        for form in [
             json!({ "to": "earliest" }),
             json!({ "topic": "t", "partition": 1, "to": "offset", "value": 12 }),
             json!({ "topic": null, "to": "shift", "value": -12 }),
         ] {
-            assert!(serde_json::from_value::<Wish>(wish.clone()).is_ok(), "{wish}");
+            assert!(serde_json::from_value::<ResetForm>(form.clone()).is_ok(), "{form}");
         }
-        for wish in [json!({}), json!({ "to": "offset" }), json!({ "to": "moon" })] {
-            assert!(serde_json::from_value::<Wish>(wish.clone()).is_err(), "{wish}");
+        for form in [json!({}), json!({ "to": "offset" }), json!({ "to": "moon" })] {
+            assert!(serde_json::from_value::<ResetForm>(form.clone()).is_err(), "{form}");
         }
     }
 
     #[test]
-    fn a_group_in_use_is_left_alone() {
+    fn active_group_is_not_reset() {
         let group = |state: &str| Group { state: state.to_owned(), ..Group::default() };
         assert_eq!(obstacle(&group("Empty")), None);
         assert!(obstacle(&group("Stable")).is_some());

@@ -10,7 +10,7 @@ use protocol::messages::describe_share_group_offsets::{
 use protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
 use serde_json::{Value, json};
 
-use crate::answer::{Failure, Page, meaning};
+use crate::answer::{Failure, Page, describe_error};
 use crate::ask::{Missing, each};
 use crate::lag::{Listed, SHARE, groups};
 use crate::topology::Topology;
@@ -48,7 +48,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     for group in offsets.into_iter().flat_map(|(_, response)| response.groups) {
         let code = ErrorCode::from_code(group.error_code);
         if code.is_error() {
-            missing.add(format!("offsets of {}", group.group_id), meaning(code));
+            missing.add(format!("offsets of {}", group.group_id), describe_error(code));
         }
         positions.insert(group.group_id.to_string(), group);
     }

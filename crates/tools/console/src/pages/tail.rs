@@ -20,11 +20,11 @@ use serde_json::{Value, json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::answer::{Failure, meaning};
-use crate::ask::{Missing, PATIENCE};
+use crate::answer::{Failure, describe_error};
+use crate::ask::{BROKER_TIMEOUT, Missing};
 use crate::offsets::{LATEST, find};
 use crate::query::Query;
-use crate::reading::{Filter, Wanted, fetch_many, row, visit};
+use crate::reading::{FetchPosition, Filter, fetch_many, row, visit};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -36,9 +36,9 @@ const FETCH_BYTES: i32 = 256 << 10;
 /// Maximum records per event, which is more than a person can read. Further ones are only counted.
 const SHOWN_AT_ONCE: usize = 50;
 /// Keep-alive interval, so that each side notices when the other is gone.
-const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// Interval between refreshes of partitions and leaders.
-const LOOK_AGAIN: Duration = Duration::from_secs(30);
+const METADATA_REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
 
 /// Stops nginx from buffering events.
@@ -85,7 +85,7 @@ impl Tails {
         let slot = Arc::clone(&self.0).try_acquire_owned().map_err(|_| full())?;
         let mut tail = Tail {
             user: Arc::downgrade(user),
-            cluster: user.apart(),
+            cluster: user.dedicated_client(),
             topic: topic.to_owned(),
             partition: query.number("partition")?,
             filter: Filter::of(query)?,
@@ -95,7 +95,7 @@ impl Tails {
             said: Instant::now(),
             _slot: slot,
         };
-        let missing = tail.look(user).await?;
+        let missing = tail.refresh_partitions(user).await?;
         let first = event(&json!({ "messages": [], "passed": 0, "missing": missing.to_json() }));
         let events = stream::unfold((Some(first), tail), |(first, mut tail)| async move {
             let event = match first {
@@ -115,7 +115,7 @@ impl Tails {
 impl Tail {
     /// Refreshes the topic's partitions. Existing ones are followed from their end, and newly created ones
     /// from their start.
-    async fn look(&mut self, user: &User) -> Result<Missing, Failure> {
+    async fn refresh_partitions(&mut self, user: &User) -> Result<Missing, Failure> {
         let mut missing = Missing::default();
         let found = Topology::of(user, &self.topic).await?;
         let before = std::mem::replace(&mut self.topology, found);
@@ -129,11 +129,11 @@ impl Tail {
         let new: Vec<i32> = asked.filter(|index| !self.next.contains_key(index)).collect();
         // An existing partition without a position was unavailable or truncated earlier, so follow it from
         // its end.
-        let is_born = |index: &i32| known.is_some_and(|topic| !topic.partitions.contains_key(index));
-        let (born, others): (Vec<i32>, Vec<i32>) = new.into_iter().partition(is_born);
+        let is_new_partition = |index: &i32| known.is_some_and(|topic| !topic.partitions.contains_key(index));
+        let (born, others): (Vec<i32>, Vec<i32>) = new.into_iter().partition(is_new_partition);
         self.next.extend(born.into_iter().map(|index| (index, 0)));
-        let places = others.into_iter().map(|index| (self.topic.clone(), index));
-        let ends = find(user, &self.topology, places, LATEST, &mut missing).await;
+        let partition_keys = others.into_iter().map(|index| (self.topic.clone(), index));
+        let ends = find(user, &self.topology, partition_keys, LATEST, &mut missing).await;
         self.next.extend(ends.into_iter().map(|((_, index), end)| (index, end)));
         Ok(missing)
     }
@@ -143,8 +143,8 @@ impl Tail {
         loop {
             let user = self.user.upgrade()?;
             let mut missing = Missing::default();
-            if self.looked.elapsed() > LOOK_AGAIN {
-                match self.look(&user).await {
+            if self.looked.elapsed() > METADATA_REFRESH_INTERVAL {
+                match self.refresh_partitions(&user).await {
                     Ok(more) => missing = more,
                     Err(error) => missing.add(self.topic.clone(), error),
                 }
@@ -155,7 +155,7 @@ impl Tail {
             if !missing.is_empty() || self.next.is_empty() {
                 // Leaders may have moved.
                 sleep(PAUSE_AFTER_FAILURE).await;
-                self.looked = self.looked.checked_sub(LOOK_AGAIN).unwrap_or(self.looked);
+                self.looked = self.looked.checked_sub(METADATA_REFRESH_INTERVAL).unwrap_or(self.looked);
             }
             if !messages.is_empty() || passed > 0 || !missing.is_empty() {
                 self.said = Instant::now();
@@ -163,7 +163,7 @@ impl Tail {
                     &json!({ "messages": messages, "passed": passed, "missing": missing.to_json() }),
                 ));
             }
-            if self.said.elapsed() > SIGN_OF_LIFE {
+            if self.said.elapsed() > KEEP_ALIVE_INTERVAL {
                 self.said = Instant::now();
                 return Some(": still here\n\n".to_owned());
             }
@@ -172,11 +172,12 @@ impl Tail {
 
     /// Fetches new records. Returns those to show and the number of further matches that were skipped.
     async fn read(&mut self, missing: &mut Missing) -> (Vec<Value>, u64) {
-        let mut asked: BTreeMap<BrokerId, Vec<Wanted>> = BTreeMap::new();
+        let mut asked: BTreeMap<BrokerId, Vec<FetchPosition>> = BTreeMap::new();
         for (partition, offset) in &self.next {
             match self.topology.leader(&self.topic, *partition) {
                 Some(leader) => {
-                    let wanted = Wanted { topic: self.topic.clone(), partition: *partition, offset: *offset };
+                    let wanted =
+                        FetchPosition { topic: self.topic.clone(), partition: *partition, offset: *offset };
                     asked.entry(leader).or_default().push(wanted);
                 }
                 None => missing.add(format!("{}-{partition}", self.topic), "the partition has no leader"),
@@ -185,7 +186,7 @@ impl Tail {
         let (cluster, topic_id) = (&self.cluster, self.topology.id(&self.topic));
         let reads = asked.into_iter().map(|(leader, wanted)| async move {
             let read = fetch_many(cluster, leader, topic_id, &wanted, (WAIT_MS, FETCH_BYTES));
-            (leader, timeout(PATIENCE, read).await)
+            (leader, timeout(BROKER_TIMEOUT, read).await)
         });
         let (mut messages, mut passed) = (Vec::new(), 0);
         for (leader, answer) in join_all(reads).await {
@@ -211,7 +212,7 @@ impl Tail {
                         missing.add(format!("{}-{index}", self.topic), "its log was truncated");
                         continue;
                     }
-                    code => missing.add(format!("{}-{index}", self.topic), meaning(code)),
+                    code => missing.add(format!("{}-{index}", self.topic), describe_error(code)),
                 }
                 *next = visit(&data, *next, |seen| {
                     let fits = self.filter.accepts(seen);

@@ -39,13 +39,13 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let topology = Topology::of(user, name).await?;
     let topic = topology.topics.get(name).cloned().unwrap_or_default();
-    let places = || topic.partitions.keys().map(|partition| (name.to_owned(), *partition));
+    let partition_keys = || topic.partitions.keys().map(|partition| (name.to_owned(), *partition));
     let dirs = log_dirs(user, &topology.brokers, &mut missing).await;
-    let starts = find(user, &topology, places(), EARLIEST, &mut missing).await;
-    let ends = find(user, &topology, places(), LATEST, &mut missing).await;
+    let starts = find(user, &topology, partition_keys(), EARLIEST, &mut missing).await;
+    let ends = find(user, &topology, partition_keys(), LATEST, &mut missing).await;
     let sizes = sizes(&dirs);
     let row = |(index, partition): (&i32, &Partition)| {
-        let place = (name.to_owned(), *index);
+        let partition_key = (name.to_owned(), *index);
         let leader = partition.leader;
         let bytes = leader.and_then(|leader| sizes.get(&(name, *index))?.get(&leader).copied());
         json!({
@@ -53,8 +53,8 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
             "leader": leader.map(|leader| leader.0),
             "replicas": partition.replicas,
             "isr": partition.isr,
-            "start": starts.get(&place),
-            "end": ends.get(&place),
+            "start": starts.get(&partition_key),
+            "end": ends.get(&partition_key),
             "bytes": bytes,
         })
     };

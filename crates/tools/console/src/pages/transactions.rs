@@ -8,7 +8,7 @@ use protocol::messages::describe_transactions::{DescribeTransactionsRequest, Tra
 use protocol::messages::list_transactions::ListTransactionsRequest;
 use serde_json::{Value, json};
 
-use crate::answer::{Failure, Page, meaning};
+use crate::answer::{Failure, Page, describe_error};
 use crate::ask::{Missing, all, each};
 use crate::topology::Topology;
 use crate::user::User;
@@ -22,11 +22,11 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         state_filters: IN_FLIGHT.map(Into::into).to_vec(),
         ..ListTransactionsRequest::default()
     };
-    let mut asked = Vec::new();
+    let mut requested = Vec::new();
     for (coordinator, response) in all(user, &topology.brokers, &request, &mut missing).await {
         let code = ErrorCode::from_code(response.error_code);
         if code.is_error() {
-            missing.add(format!("transactions of broker {}", coordinator.0), meaning(code));
+            missing.add(format!("transactions of broker {}", coordinator.0), describe_error(code));
         }
         let ids: Vec<_> =
             response.transaction_states.into_iter().map(|state| state.transactional_id).collect();
@@ -35,11 +35,11 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
                 transactional_ids: ids,
                 ..DescribeTransactionsRequest::default()
             };
-            asked.push((coordinator, request));
+            requested.push((coordinator, request));
         }
     }
     let mut found = BTreeMap::new();
-    for (coordinator, response) in each(user, asked, &mut missing).await {
+    for (coordinator, response) in each(user, requested, &mut missing).await {
         // Skip transactions that have completed since they were listed.
         let open = response
             .transaction_states

@@ -2,7 +2,7 @@
 
 use regex::bytes::{Regex, RegexBuilder};
 
-use super::Seen;
+use super::VisitedRecord;
 use crate::answer::Failure;
 use crate::query::Query;
 
@@ -37,7 +37,7 @@ impl Filter {
         })
     }
 
-    pub(crate) fn accepts(&self, seen: &Seen<'_>) -> bool {
+    pub(crate) fn accepts(&self, seen: &VisitedRecord<'_>) -> bool {
         let has = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
             pattern.as_ref().is_none_or(|pattern| bytes.is_some_and(|bytes| pattern.is_match(bytes)))
         };
@@ -87,11 +87,11 @@ mod tests {
             headers,
         };
         let filter = Filter::of(&Query::parse(query).unwrap()).unwrap();
-        filter.accepts(&Seen { offset: 0, timestamp: 1000, record })
+        filter.accepts(&VisitedRecord { offset: 0, timestamp: 1000, record })
     }
 
     #[test]
-    fn all_that_is_asked_for_must_be_there() {
+    fn all_filter_conditions_must_match() {
         for query in [
             "",
             "key=K-",

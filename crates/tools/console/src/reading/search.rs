@@ -11,7 +11,7 @@ use model::{BrokerId, Uuid};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::{Filter, Wanted, fetch, row, visit};
+use super::{FetchPosition, Filter, fetch, row, visit};
 
 /// Maximum bytes that one search may read.
 const BYTES_MAX: i64 = 64 << 20;
@@ -68,7 +68,7 @@ pub(crate) struct Found {
     pub(crate) rest: BTreeMap<i32, i64>,
     pub(crate) looked_at: u64,
     /// Whether the search ran out of its byte or time budget.
-    pub(crate) is_tired: bool,
+    pub(crate) is_over_budget: bool,
     pub(crate) failed: Vec<(i32, ClientError)>,
 }
 
@@ -116,13 +116,13 @@ impl<'a> Search<'a> {
                 Err(error) => found.failed.push((partition, error)),
             }
         }
-        found.is_tired = self.is_tired();
+        found.is_over_budget = self.is_over_budget();
         found.looked_at = self.looked_at.load(Ordering::Relaxed);
         merge(parts, self.direction, self.limit, &mut found);
         found
     }
 
-    fn is_tired(&self) -> bool {
+    fn is_over_budget(&self) -> bool {
         self.bytes_left.load(Ordering::Relaxed) <= 0 || Instant::now() >= self.until
     }
 
@@ -138,8 +138,9 @@ impl<'a> Search<'a> {
         let Source { cluster, topic, topic_id } = self.source;
         let mut part = Part { range, rows: VecDeque::new(), at: range.low };
         let mut has_dropped = false;
-        while part.at < range.high && !keep.is_done(part.rows.len()) && !self.is_tired() {
-            let wanted = Wanted { topic: topic.to_owned(), partition: range.partition, offset: part.at };
+        while part.at < range.high && !keep.is_done(part.rows.len()) && !self.is_over_budget() {
+            let wanted =
+                FetchPosition { topic: topic.to_owned(), partition: range.partition, offset: part.at };
             let data = fetch(cluster, range.leader, topic_id, &wanted, FETCH_BYTES).await?;
             if let protocol::Records::Bytes(bytes) = &data.records {
                 self.bytes_left.fetch_sub(i64::try_from(bytes.len()).unwrap_or(i64::MAX), Ordering::Relaxed);
@@ -268,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_of_all_partitions_come_first_and_each_goes_on_where_it_was_left() {
+    fn backward_search_merges_newest_first_and_resumes_per_partition() {
         let parts =
             vec![part(0, &[(9, 50), (8, 40)], 8), part(1, &[(99, 45), (98, 10)], 98), part(2, &[], 0)];
         let mut found = Found::default();

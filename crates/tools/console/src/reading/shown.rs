@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::Seen;
+use super::VisitedRecord;
 use crate::text::shown;
 
 /// Limits on the keys, values and headers shown in a list.
@@ -13,16 +13,16 @@ const HEADERS_MAX: usize = 32;
 const WHOLE_BYTES_MAX: usize = 4 << 20;
 
 /// Formats a record for a list.
-pub(crate) fn row(partition: i32, seen: &Seen<'_>) -> Value {
+pub(crate) fn row(partition: i32, seen: &VisitedRecord<'_>) -> Value {
     of(partition, seen, (KEY_BYTES_MAX, VALUE_BYTES_MAX))
 }
 
 /// Formats a record for its own page.
-pub(crate) fn full(partition: i32, seen: &Seen<'_>) -> Value {
+pub(crate) fn full(partition: i32, seen: &VisitedRecord<'_>) -> Value {
     of(partition, seen, (WHOLE_BYTES_MAX, WHOLE_BYTES_MAX))
 }
 
-fn of(partition: i32, seen: &Seen<'_>, (key_bytes_max, value_bytes_max): (usize, usize)) -> Value {
+fn of(partition: i32, seen: &VisitedRecord<'_>, (key_bytes_max, value_bytes_max): (usize, usize)) -> Value {
     let record = &seen.record;
     let headers = record.headers.take(HEADERS_MAX).map(|(name, value)| {
         json!({ "name": shown(Some(name), key_bytes_max), "value": shown(value, key_bytes_max) })

@@ -7,8 +7,8 @@ use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics;
 use client::{ClientError, RawBatches};
 
+use super::super::copy_positions::{EMPTY_FETCHES_MAX, Key, are_gaps};
 use super::super::identity::recreated;
-use super::super::places::{Key, VAIN_MAX, are_gaps};
 use super::Copier;
 
 impl Copier {
@@ -19,10 +19,10 @@ impl Copier {
         let mut silent = Vec::new();
         for item in read {
             let key: Key = (Arc::clone(&item.topic), item.partition);
-            let Some(known) = self.places.get_mut(&key) else { continue };
-            let is_vain = is_all && item.offsets.end < item.high_watermark;
-            known.vain = if is_vain { known.vain + 1 } else { 0 };
-            if known.vain >= VAIN_MAX {
+            let Some(known) = self.copy_positions.get_mut(&key) else { continue };
+            let is_empty_fetch = is_all && item.offsets.end < item.high_watermark;
+            known.empty_fetches = if is_empty_fetch { known.empty_fetches + 1 } else { 0 };
+            if known.empty_fetches >= EMPTY_FETCHES_MAX {
                 silent.push((key, item.offsets.end));
             }
         }
@@ -31,8 +31,8 @@ impl Copier {
         for ((key, _), is_gap) in silent.into_iter().zip(are_gaps) {
             if is_gap {
                 gaps.insert(key);
-            } else if let Some(known) = self.places.get_mut(&key) {
-                known.vain = 0;
+            } else if let Some(known) = self.copy_positions.get_mut(&key) {
+                known.empty_fetches = 0;
             }
         }
         gaps
@@ -40,7 +40,8 @@ impl Copier {
 
     /// Stops copying the topics that were deleted and recreated in either cluster.
     pub(in super::super) async fn drop_recreated(&mut self) -> Result<(), ClientError> {
-        let topics = self.places.keys().map(|(topic, _)| topic).filter(|topic| !self.failed.contains(*topic));
+        let topics =
+            self.copy_positions.keys().map(|(topic, _)| topic).filter(|topic| !self.failed.contains(*topic));
         let topics: BTreeSet<Arc<str>> = topics.cloned().collect();
         let mut found = recreated(&self.from, &topics).await?;
         found.extend(recreated(&self.to, &topics).await?);
@@ -51,15 +52,17 @@ impl Copier {
     /// Deletes here what was deleted there meanwhile. Where that fails, nothing is missing here: it is tried again next time.
     pub(in super::super) async fn trim(&mut self) {
         let earliest = |key: &Key| Wanted::new(&key.0, key.1, OffsetSpec::Earliest);
-        let wanted: Vec<Wanted> = self.places.keys().map(earliest).collect();
+        let wanted: Vec<Wanted> = self.copy_positions.keys().map(earliest).collect();
         let Ok(starts) = offsets::list(&self.to, &wanted, false).await else { return };
-        let starts =
-            self.places.iter().zip(starts).filter(|((key, _), _)| !self.failed.contains(&key.0)).filter_map(
-                |((key, known), (_, start))| {
-                    let start_there = known.place.start.min(known.place.next);
-                    (start.ok()?.offset < start_there).then(|| (key.0.to_string(), key.1, start_there))
-                },
-            );
+        let starts = self
+            .copy_positions
+            .iter()
+            .zip(starts)
+            .filter(|((key, _), _)| !self.failed.contains(&key.0))
+            .filter_map(|((key, known), (_, start))| {
+                let start_there = known.position.start.min(known.position.next);
+                (start.ok()?.offset < start_there).then(|| (key.0.to_string(), key.1, start_there))
+            });
         let starts: Vec<(String, i32, i64)> = starts.collect();
         let deleted = topics::delete_records(&self.to, &starts).await;
         let untrimmed = starts.into_iter().zip(deleted);
@@ -72,30 +75,30 @@ impl Copier {
     /// open in the source.
     pub(in super::super) async fn open_transactions(&self) -> Vec<(&Key, i64)> {
         let latest = |key: &Key| Wanted::new(&key.0, key.1, OffsetSpec::Latest);
-        let wanted: Vec<Wanted> = self.places.keys().map(latest).collect();
+        let wanted: Vec<Wanted> = self.copy_positions.keys().map(latest).collect();
         let listed = offsets::list(&self.to, &wanted, true).await.unwrap_or_default();
-        let stable = self.places.iter().zip(listed);
+        let stable = self.copy_positions.iter().zip(listed);
         let open = stable.filter_map(|((key, known), (_, stable))| {
             let stable = stable.ok()?.offset;
-            (stable < known.place.next && !self.failed.contains(&key.0)).then_some((key, stable))
+            (stable < known.position.next && !self.failed.contains(&key.0)).then_some((key, stable))
         });
         open.collect()
     }
 
-    /// Like [`Copier::is_level`], but first refreshes the source's end offsets.
+    /// Like [`Copier::is_caught_up`], but first refreshes the source's end offsets.
     pub(in super::super) async fn has_caught_up(&mut self) -> bool {
-        if !self.is_level() {
+        if !self.is_caught_up() {
             return false;
         }
         let keys: Vec<Key> =
-            self.places.keys().filter(|key| !self.failed.contains(&key.0)).cloned().collect();
+            self.copy_positions.keys().filter(|key| !self.failed.contains(&key.0)).cloned().collect();
         let wanted: Vec<Wanted> =
             keys.iter().map(|key| Wanted::new(&key.0, key.1, OffsetSpec::Latest)).collect();
         let Ok(ends) = offsets::list(&self.from, &wanted, false).await else { return false };
         for (key, (_, end)) in keys.iter().zip(ends) {
-            let (Some(known), Ok(end)) = (self.places.get_mut(key), end) else { return false };
-            known.place.end = end.offset;
+            let (Some(known), Ok(end)) = (self.copy_positions.get_mut(key), end) else { return false };
+            known.position.end = end.offset;
         }
-        self.is_level()
+        self.is_caught_up()
     }
 }

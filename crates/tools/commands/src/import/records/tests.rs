@@ -4,14 +4,14 @@ use client::admin::copies::Appended;
 use client::{ClientError, ClientOptions, Cluster};
 use model::ErrorCode;
 
-use super::super::places::{Key, Place};
+use super::super::copy_positions::{CopyPosition, Key};
 use super::{Copier, Sent};
 
 /// Returns a copier for topics that end at offset 5 in the target and 9 in the source. It sends no requests.
 fn copier(topics: &[&str]) -> Copier {
     let cluster = Arc::new(Cluster::new(ClientOptions::new("127.0.0.1", 1)));
-    let places = topics.iter().map(|topic| (key(topic), Place { start: 0, end: 9, next: 5 }));
-    Copier::new(&cluster, &cluster, places.collect(), true)
+    let copy_positions = topics.iter().map(|topic| (key(topic), CopyPosition { start: 0, end: 9, next: 5 }));
+    Copier::new(&cluster, &cluster, copy_positions.collect(), true)
 }
 
 fn key(topic: &str) -> Key {
@@ -28,16 +28,16 @@ fn has_moved() -> ClientError {
 }
 
 #[test]
-fn batches_that_a_leader_took_before_it_lost_its_place_are_not_those_of_others() {
+fn batches_appended_before_a_leader_change_are_not_foreign() {
     let mut copier = copier(&["t"]);
     assert!(copier.settle(&key("t"), &sent(8), Err(has_moved())), "it is tried again");
     // The new leader had received some of the records.
     assert!(!copier.settle(&key("t"), &sent(8), Ok(Appended::Taken(7))));
-    assert_eq!((copier.places[&key("t")].place.next, copier.failed.len()), (7, 0));
+    assert_eq!((copier.copy_positions[&key("t")].position.next, copier.failed.len()), (7, 0));
 }
 
 #[test]
-fn records_of_others_end_the_copy_of_a_topic() {
+fn foreign_records_fail_the_topic() {
     let mut copier = copier(&["t", "late"]);
     copier.settle(&key("t"), &sent(8), Ok(Appended::Taken(6)));
     copier.settle(&key("late"), &sent(8), Err(has_moved()));
@@ -48,9 +48,9 @@ fn records_of_others_end_the_copy_of_a_topic() {
 }
 
 #[test]
-fn what_a_failed_topic_lacks_stays_in_the_lag() {
+fn failed_topic_still_counts_towards_lag() {
     let mut copier = copier(&["good", "bad"]);
     copier.settle(&key("bad"), &sent(8), Ok(Appended::Taken(6)));
     copier.settle(&key("good"), &sent(9), Ok(Appended::Until(9)));
-    assert_eq!((copier.lag(), copier.is_level()), (4, true));
+    assert_eq!((copier.lag(), copier.is_caught_up()), (4, true));
 }

@@ -51,8 +51,8 @@ pub(crate) fn preview_deletion(user: &User, rules: &[Rule]) -> Result<Page, Fail
 
 fn preview(user: &User, verb: Verb, rules: &[Rule]) -> Result<Page, Failure> {
     let rules = checked(rules)?;
-    let said: Vec<String> = rules.iter().map(CheckedRule::text).collect();
-    Ok(Page::new(json!({ "rules": said }), command(user, verb, &rules), Missing::default()))
+    let description: Vec<String> = rules.iter().map(CheckedRule::text).collect();
+    Ok(Page::new(json!({ "rules": description }), command(user, verb, &rules), Missing::default()))
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -88,8 +88,9 @@ impl<'a> CheckedRule<'a> {
             ))
         })?;
         if rule.principal.parse::<Principal>().is_err() {
-            let said = format!("principal: {:?}: expected TYPE:NAME, such as User:alice", rule.principal);
-            return Err(Failure::bad(said));
+            let description =
+                format!("principal: {:?}: expected TYPE:NAME, such as User:alice", rule.principal);
+            return Err(Failure::bad(description));
         }
         if rule.name.is_empty() && kind != ResourceType::Cluster {
             return Err(Failure::bad(format!(
@@ -204,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_is_told_in_a_sentence_and_a_wrong_one_by_its_field() {
+    fn rules_are_summarized_and_errors_name_the_field() {
         let good =
             json!({ "principal": "User:a", "may": true, "operation": "read", "kind": "topic", "name": "t" });
         let with = |field: &str, value: serde_json::Value| {
@@ -219,7 +220,7 @@ mod tests {
         );
         assert_eq!(with("kind", "cluster".into()).as_deref(), Ok("User:a may read: the cluster"));
         assert_eq!(with("operation", "All".into()).as_deref(), Ok("User:a may do everything: topic t"));
-        for (field, value, said) in [
+        for (field, value, description) in [
             ("principal", json!("alice"), "User:alice"),
             ("operation", json!("fly"), "operation: \"fly\""),
             ("kind", json!("moon"), "kind: \"moon\""),
@@ -227,7 +228,7 @@ mod tests {
             ("color", json!("red"), "unknown field"),
         ] {
             let error = with(field, value).unwrap_err();
-            assert!(error.contains(said), "{error}");
+            assert!(error.contains(description), "{error}");
         }
     }
 }

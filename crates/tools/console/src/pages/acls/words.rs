@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_have_kafkas_meaning_and_lead_back_to_it() {
+    fn display_names_round_trip_to_kafka_codes() {
         assert_eq!([0, 1, -1, 99].map(of_resource), ["unknown"; 4]);
         for kind in ResourceType::ALL {
             assert_eq!(resource(of_resource(kind.code())), Some(*kind));

@@ -15,15 +15,15 @@ const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Wish {
+pub(crate) struct PasswordForm {
     name: String,
     password: Password,
     /// Defaults to the stronger mechanism, SCRAM-SHA-512.
     mechanism: Option<String>,
 }
 
-pub(crate) async fn set_password(user: &User, wish: Wish) -> Result<Page, Failure> {
-    let Wish { name, password, mechanism } = wish;
+pub(crate) async fn set_password(user: &User, form: PasswordForm) -> Result<Page, Failure> {
+    let PasswordForm { name, password, mechanism } = form;
     let mechanism = chosen(mechanism.as_deref())?;
     if name.is_empty() || password.0.0.is_empty() {
         return Err(Failure::bad("the user name and the password must not be empty"));
@@ -38,7 +38,7 @@ pub(crate) async fn set_password(user: &User, wish: Wish) -> Result<Page, Failur
         altered?;
     }
     let body = json!({ "name": name, "mechanism": mechanism.name() });
-    Ok(Page::new(body, own_command(user, &name, mechanism), Missing::default()))
+    Ok(Page::new(body, ottla_command(user, &name, mechanism), Missing::default()))
 }
 
 fn chosen(mechanism: Option<&str>) -> Result<ScramMechanism, Failure> {
@@ -49,8 +49,8 @@ fn chosen(mechanism: Option<&str>) -> Result<ScramMechanism, Failure> {
 }
 
 /// Returns the `ottla` command, which reads the password itself so that it stays out of the shell history.
-fn own_command(user: &User, name: &str, mechanism: ScramMechanism) -> String {
-    user.own_command("user create").option("--mechanism", mechanism.name()).argument(name).into()
+fn ottla_command(user: &User, name: &str, mechanism: ScramMechanism) -> String {
+    user.ottla_command("user create").option("--mechanism", mechanism.name()).argument(name).into()
 }
 
 pub(crate) async fn delete(user: &User, name: &str) -> Result<Page, Failure> {
@@ -75,7 +75,7 @@ pub(crate) fn preview_password(user: &User, named: &Named) -> Result<Page, Failu
     let mechanism = chosen(named.mechanism.as_deref())?;
     Ok(Page::new(
         json!({ "name": named.name }),
-        own_command(user, &named.name, mechanism),
+        ottla_command(user, &named.name, mechanism),
         Missing::default(),
     ))
 }

@@ -6,7 +6,7 @@ use client::{ClientError, Cluster, now_ms};
 use super::parse_time;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum Position {
     Start,
     End,
     /// A group's committed offset.
@@ -17,7 +17,7 @@ pub(crate) enum Place {
     Time(i64),
 }
 
-impl Place {
+impl Position {
     /// Parses `start`, `end`, `committed`, `-100`, an offset, or a time.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let is_number = |digits: &str| !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -46,24 +46,24 @@ impl Place {
     }
 }
 
-/// Resolves `place` to an offset in each partition, clamped to the log's range.
+/// Resolves `position` to an offset in each partition, clamped to the log's range.
 pub(crate) async fn starts_of(
     cluster: &Cluster,
     partitions: &[(String, i32)],
-    place: Place,
+    position: Position,
     committed_only: bool,
 ) -> Result<Vec<i64>, ClientError> {
     let of =
         |spec| partitions.iter().map(|(topic, index)| Wanted::new(topic, *index, spec)).collect::<Vec<_>>();
-    let found = offsets::starts(cluster, &of(place.spec()), committed_only).await?;
+    let found = offsets::starts(cluster, &of(position.spec()), committed_only).await?;
     let found: Vec<i64> = found.into_iter().map(|(_, offset)| offset).collect();
-    match place {
-        Place::Start | Place::End | Place::Time(_) | Place::Committed => Ok(found),
-        Place::Last(count) => {
+    match position {
+        Position::Start | Position::End | Position::Time(_) | Position::Committed => Ok(found),
+        Position::Last(count) => {
             let first = offsets::starts(cluster, &of(OffsetSpec::Earliest), committed_only).await?;
             Ok(found.iter().zip(first).map(|(end, (_, first))| (end - count).max(first)).collect())
         }
-        Place::Offset(offset) => {
+        Position::Offset(offset) => {
             let ends = offsets::starts(cluster, &of(OffsetSpec::Latest), committed_only).await?;
             Ok(found
                 .iter()
@@ -80,21 +80,21 @@ pub(crate) async fn end_of(
     partitions: &[(String, i32)],
     committed_only: bool,
 ) -> Result<Vec<i64>, ClientError> {
-    starts_of(cluster, partitions, Place::End, committed_only).await
+    starts_of(cluster, partitions, Position::End, committed_only).await
 }
 
 #[test]
-fn places_are_words_offsets_and_times() {
-    for (text, place) in [
-        ("start", Place::Start),
-        ("latest", Place::End),
-        ("-100", Place::Last(100)),
-        ("1234", Place::Offset(1234)),
-        ("@1234", Place::Time(1234)),
-        ("1970-01-02", Place::Time(86_400_000)),
+fn positions_are_keywords_offsets_or_times() {
+    for (text, position) in [
+        ("start", Position::Start),
+        ("latest", Position::End),
+        ("-100", Position::Last(100)),
+        ("1234", Position::Offset(1234)),
+        ("@1234", Position::Time(1234)),
+        ("1970-01-02", Position::Time(86_400_000)),
     ] {
-        assert_eq!(Place::parse(text), Ok(place), "{text}");
+        assert_eq!(Position::parse(text), Ok(position), "{text}");
     }
-    assert!(matches!(Place::parse("5m ago"), Ok(Place::Time(_))));
-    assert!(Place::parse("soon").unwrap_err().contains("expected start"));
+    assert!(matches!(Position::parse("5m ago"), Ok(Position::Time(_))));
+    assert!(Position::parse("soon").unwrap_err().contains("expected start"));
 }

@@ -13,11 +13,11 @@ use security::scram::ScramMechanism;
 use serde_json::json;
 
 use super::Import;
-use crate::ui::{Answer, Failure};
+use crate::ui::{Failure, Outcome};
 use crate::words::plural;
 
 /// Creates the ACLs that are missing in the target. Never deletes any.
-pub(super) async fn copy_acls(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
+pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let there = match all_acls(&import.from).await {
         // A cluster without an authorizer has no ACLs.
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => return Ok(()),
@@ -36,12 +36,12 @@ pub(super) async fn copy_acls(import: &Import<'_>, answer: &mut Answer) -> Resul
     if !import.is_dry_run() && !missing.is_empty() {
         for failed in acls::create(&import.to, missing).await?.into_iter().filter_map(Result::err) {
             made -= 1;
-            answer.fail(failed);
+            outcome.fail(failed);
         }
     }
     let verb = if import.is_dry_run() { "would be copied" } else { "copied" };
     let line = format!("{} {verb}, {known} already existed", plural(made, "ACL"));
-    answer
+    outcome
         .done(&line, json!({ "kind": "acls", "made": made, "known": known, "copied": !import.is_dry_run() }));
     Ok(())
 }
@@ -78,7 +78,7 @@ async fn all_acls(cluster: &Cluster) -> Result<Vec<AclCreation>, ClientError> {
 }
 
 /// Sets the quotas that differ between source and target.
-pub(super) async fn copy_quotas(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
+pub(super) async fn copy_quotas(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let here = quotas::describe(&import.to).await?;
     for entry in quotas::describe(&import.from).await? {
         let of = entity(&entry);
@@ -92,16 +92,16 @@ pub(super) async fn copy_quotas(import: &Import<'_>, answer: &mut Answer) -> Res
             continue;
         }
         if let Err(error) = quotas::alter(&import.to, &of, &values, import.is_dry_run()).await {
-            answer.fail(error);
+            outcome.fail(error);
             continue;
         }
         let names = of.iter().map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or("default")));
         let names = names.collect::<Vec<_>>().join(", ");
-        let said = values.iter().map(|(key, value)| format!("{key}={}", value.unwrap_or_default()));
-        let said = said.collect::<Vec<_>>().join(", ");
+        let text = values.iter().map(|(key, value)| format!("{key}={}", value.unwrap_or_default()));
+        let text = text.collect::<Vec<_>>().join(", ");
         let verb = if import.is_dry_run() { "would get" } else { "has" };
-        let item = json!({ "kind": "quota", "name": names, "values": said, "copied": !import.is_dry_run() });
-        answer.done(&format!("{names} {verb} {said}"), item);
+        let item = json!({ "kind": "quota", "name": names, "values": text, "copied": !import.is_dry_run() });
+        outcome.done(&format!("{names} {verb} {text}"), item);
     }
     Ok(())
 }
@@ -117,14 +117,14 @@ fn entity(entry: &EntryData) -> Entity {
 
 /// Reports the users that lack credentials in the target. No cluster exposes passwords, so they cannot be
 /// copied.
-pub(super) async fn name_users(import: &Import<'_>, answer: &mut Answer) -> Result<(), Failure> {
+pub(super) async fn report_missing_users(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let here = users::describe(&import.to).await?;
     for there in users::describe(&import.from).await? {
         let known = here.iter().find(|known| known.user == there.user);
         for credential in &there.credential_infos {
-            let is_it = |known: &i8| *known == credential.mechanism;
+            let is_match = |known: &i8| *known == credential.mechanism;
             if known.is_some_and(|known| {
-                known.credential_infos.iter().map(|it| it.mechanism).any(|it| is_it(&it))
+                known.credential_infos.iter().map(|it| it.mechanism).any(|it| is_match(&it))
             }) {
                 continue;
             }
@@ -139,7 +139,7 @@ pub(super) async fn name_users(import: &Import<'_>, answer: &mut Answer) -> Resu
             );
             let item =
                 json!({ "kind": "user", "name": &*there.user, "mechanism": mechanism, "copied": false });
-            answer.done(&line, item);
+            outcome.done(&line, item);
         }
     }
     Ok(())

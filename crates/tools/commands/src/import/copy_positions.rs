@@ -13,16 +13,16 @@ use model::control::EndTxnMarker;
 use model::{Batches, ErrorCode, TransactionMarker};
 
 use super::producers::rename;
-use super::topics::{OTHER_TOPIC, Ready};
+use super::topics::{OTHER_TOPIC, PreparedTopic};
 use super::{Import, Kind};
 use crate::ui::Failure;
 
 /// Number of offsets compared when the last batches differ because compaction rewrote one of them.
 const COMPARED_OFFSETS: i64 = 1_000;
 /// Empty fetches allowed before we check whether the range is a compaction gap.
-pub(super) const VAIN_MAX: u32 = 3;
+pub(super) const EMPTY_FETCHES_MAX: u32 = 3;
 /// Empty fetches allowed when the records exist but are slow to arrive.
-const VAIN_SLOW_MAX: u32 = 120;
+const SLOW_EMPTY_FETCHES_MAX: u32 = 120;
 
 pub(super) type Key = (Arc<str>, i32);
 
@@ -32,7 +32,7 @@ pub(super) type Ends = BTreeMap<Key, i64>;
 
 /// The copy progress of one partition.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
+pub(super) struct CopyPosition {
     /// Log start offset in the source.
     pub(super) start: i64,
     /// Last known end offset in the source.
@@ -42,7 +42,7 @@ pub(super) struct Place {
 }
 
 /// Returns all partitions of these topics.
-pub(super) fn partitions(topics: &[Ready]) -> impl Iterator<Item = Key> {
+pub(super) fn partitions(topics: &[PreparedTopic]) -> impl Iterator<Item = Key> {
     topics.iter().flat_map(|topic| {
         let name: Arc<str> = topic.name.as_str().into();
         (0..topic.partitions).map(move |index| (Arc::clone(&name), index))
@@ -50,7 +50,7 @@ pub(super) fn partitions(topics: &[Ready]) -> impl Iterator<Item = Key> {
 }
 
 /// The resume position of each partition, or the reason it has none.
-pub(super) type Found = Vec<(Key, Result<Place, Failure>)>;
+pub(super) type Found = Vec<(Key, Result<CopyPosition, Failure>)>;
 
 /// # Errors
 /// Fails if the target does not accept imported batches.
@@ -69,13 +69,13 @@ pub(super) async fn find(import: &Import<'_>, keys: Vec<Key>) -> Result<Found, F
     };
     let mut found = Vec::with_capacity(keys.len());
     for ((key, there), here) in keys.into_iter().zip(there).zip(here) {
-        let place = there.and_then(|(start, end)| {
+        let position = there.and_then(|(start, end)| {
             let next = here?;
             // A real run would start the empty log at the source's start offset.
             let next = if import.is_dry_run() && next == 0 { start } else { next };
-            Ok(Place { start, end, next })
+            Ok(CopyPosition { start, end, next })
         });
-        found.push((key, place.map_err(Failure::from)));
+        found.push((key, position.map_err(Failure::from)));
     }
     check(import, &mut found).await?;
     Ok(found)
@@ -134,42 +134,42 @@ async fn begin(
 
 /// Rejects partitions whose records in the target did not come from the source.
 async fn check(import: &Import<'_>, found: &mut Found) -> Result<(), Failure> {
-    let mut begun: BTreeMap<Key, Place> = BTreeMap::new();
+    let mut begun: BTreeMap<Key, CopyPosition> = BTreeMap::new();
     let keys: Vec<Key> = found.iter().map(|(key, _)| key.clone()).collect();
     let starts = list(&import.to, &keys, OffsetSpec::Earliest).await?;
-    for ((key, place), start) in found.iter_mut().zip(starts) {
-        let (Ok(known), Ok(start)) = (&place, start) else { continue };
+    for ((key, position), start) in found.iter_mut().zip(starts) {
+        let (Ok(known), Ok(start)) = (&position, start) else { continue };
         if known.next > known.end {
             let (topic, index) = key;
             let message = format!(
                 "{topic}-{index} ends at {} in the target and at {} in the source",
                 known.next, known.end
             );
-            *place = Err(Failure::new("OTHER_TOPIC", message).with_hint(OTHER_TOPIC));
+            *position = Err(Failure::new("OTHER_TOPIC", message).with_hint(OTHER_TOPIC));
         } else if start < known.next {
             begun.insert(key.clone(), *known);
         }
     }
-    let last = |places: &BTreeMap<Key, Place>| {
-        places.iter().map(|(key, place)| (key.clone(), place.next - 1)).collect::<Vec<_>>()
+    let last = |copy_positions: &BTreeMap<Key, CopyPosition>| {
+        copy_positions.iter().map(|(key, position)| (key.clone(), position.next - 1)).collect::<Vec<_>>()
     };
     let here = batches_at(&import.to, last(&begun)).await?;
-    begun.retain(|_, place| place.start < place.next);
+    begun.retain(|_, position| position.start < position.next);
     let there = batches_at(&import.from, last(&begun)).await?;
-    for (key, place) in found.iter_mut() {
+    for (key, position) in found.iter_mut() {
         let Some(last) = here.get(key) else { continue };
         let is_same = there.get(key).and_then(|batches| rename(batches).ok());
         if is_same.is_some_and(|there| is_copy(last, &there.batches)) {
             continue;
         }
-        let Ok(known) = *place else { continue };
+        let Ok(known) = *position else { continue };
         let last_offset = known.next - 1;
-        let compared = match there.get(key).map(|there| is_other_end(last, there, last_offset)) {
-            Some(true) => Err(other_end(key, last_offset)),
+        let compared = match there.get(key).map(|there| is_marker_mismatch(last, there, last_offset)) {
+            Some(true) => Err(marker_mismatch(key, last_offset)),
             _ => compare_records(import, key, known).await,
         };
         if let Err(failure) = compared {
-            *place = Err(failure);
+            *position = Err(failure);
         }
     }
     Ok(())
@@ -189,7 +189,7 @@ fn is_copy(here: &Bytes, there: &Bytes) -> bool {
 
 /// Returns whether the logs disagree about a transaction marker at `offset`: only one has a marker, or the
 /// markers differ.
-fn is_other_end(here: &Bytes, there: &Bytes, offset: i64) -> bool {
+fn is_marker_mismatch(here: &Bytes, there: &Bytes, offset: i64) -> bool {
     match (end_at(here, offset), end_at(there, offset)) {
         (Some(here), Some(there)) => here != there,
         _ => false,
@@ -206,7 +206,7 @@ fn end_at(batches: &Bytes, offset: i64) -> Option<Option<TransactionMarker>> {
     Some(end.map(|end| end.marker))
 }
 
-fn other_end((topic, index): &Key, offset: i64) -> Failure {
+fn marker_mismatch((topic, index): &Key, offset: i64) -> Failure {
     let message = format!(
         "{topic}-{index} has a transaction marker at offset {offset} in the target that does not match the \
              source"
@@ -230,10 +230,10 @@ async fn batches_at(
     }
     let mut found = BTreeMap::new();
     while !reader.is_done() {
-        let answer = reader.next_batches().await?;
+        let outcome = reader.next_batches().await?;
         // An empty result proves nothing if other partitions used up the response's size limit.
-        let has_room = answer.iter().all(|item| matches!(&item.read, Ok(batches) if batches.is_empty()));
-        for item in answer {
+        let has_room = outcome.iter().all(|item| matches!(&item.read, Ok(batches) if batches.is_empty()));
+        for item in outcome {
             let key = (item.topic, item.partition);
             match item.read {
                 Ok(batches) if batches.is_empty() && !has_room => continue,
@@ -248,10 +248,14 @@ async fn batches_at(
 
 /// Compares individual records when compaction has rewritten the last batch in either cluster. Records
 /// present in both must be equal, and there must be at least one.
-async fn compare_records(import: &Import<'_>, (topic, index): &Key, place: Place) -> Result<(), Failure> {
-    let near_end = (place.next - COMPARED_OFFSETS).max(place.start);
-    for from in [near_end, place.start] {
-        let range = from..place.next.min(from + COMPARED_OFFSETS);
+async fn compare_records(
+    import: &Import<'_>,
+    (topic, index): &Key,
+    position: CopyPosition,
+) -> Result<(), Failure> {
+    let near_end = (position.next - COMPARED_OFFSETS).max(position.start);
+    for from in [near_end, position.start] {
+        let range = from..position.next.min(from + COMPARED_OFFSETS);
         let here = records(&import.to, topic, *index, &range).await?;
         let there = records(&import.from, topic, *index, &range).await?;
         let common = here.iter().filter_map(|(offset, record)| Some((offset, record, there.get(offset)?)));
@@ -287,23 +291,24 @@ async fn records(
     let mut reader = Reader::new(Arc::clone(cluster), ReaderOptions::default());
     reader.add(topic, index, range.start, Some(range.end));
     // A compacted log may end with offsets that have no records, where fetches stay empty.
-    let (mut vain, mut vain_max) = (0, VAIN_MAX);
-    while !reader.is_done() && vain < vain_max {
+    let (mut empty_fetches, mut vain_max) = (0, EMPTY_FETCHES_MAX);
+    while !reader.is_done() && empty_fetches < vain_max {
         let before: Vec<i64> = reader.positions().map(|(.., next)| next).collect();
         let records = reader.next().await?;
-        vain = if reader.positions().map(|(.., next)| next).eq(before) { vain + 1 } else { 0 };
+        empty_fetches =
+            if reader.positions().map(|(.., next)| next).eq(before) { empty_fetches + 1 } else { 0 };
         found.extend(records.into_iter().map(|record| (record.offset, record)));
-        if vain == VAIN_MAX {
+        if empty_fetches == EMPTY_FETCHES_MAX {
             let at = reader.positions().map(|(topic, index, next)| ((topic.into(), index), next));
             let is_slow = are_gaps(cluster, &at.collect::<Vec<_>>()).await.contains(&false);
-            vain_max = if is_slow { VAIN_SLOW_MAX } else { VAIN_MAX };
+            vain_max = if is_slow { SLOW_EMPTY_FETCHES_MAX } else { EMPTY_FETCHES_MAX };
         }
     }
     Ok(found)
 }
 
 #[test]
-fn what_lies_in_remote_storage_alone_is_no_gap() {
+fn remote_only_offsets_are_not_a_gap() {
     let refused = |code| Err(ClientError::Refused { code, message: None, what: String::new() });
     assert!(!is_gap(99, &Ok(100)) && is_gap(100, &Ok(100)));
     assert!(is_gap(99, &refused(ErrorCode::UnsupportedVersion)));

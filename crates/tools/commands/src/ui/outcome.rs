@@ -5,11 +5,11 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use super::table::{Column, csv, names, table};
-use super::{EXIT_FAILED, Failure, Output, escape, say, write_out, yaml};
+use super::{EXIT_FAILED, Failure, Output, escape, print_stderr, write_out, yaml};
 
 /// A command's result items and how to display them. Any failure makes the exit code 1.
 #[derive(Debug, Default)]
-pub struct Answer {
+pub struct Outcome {
     items: Vec<Value>,
     failures: Vec<Failure>,
     /// Number of failures already printed.
@@ -22,7 +22,7 @@ pub struct Answer {
     is_written: bool,
 }
 
-impl Answer {
+impl Outcome {
     /// Returns the result of a command that streams its output.
     pub(crate) fn written() -> Self {
         Self { is_written: true, ..Self::default() }
@@ -52,8 +52,8 @@ impl Answer {
 
     /// Prints the failures so far, while the command is still running. [`Self::print`] prints only later
     /// ones.
-    pub(crate) fn say_failures(&mut self) {
-        self.failures.iter().skip(self.said).for_each(Failure::say);
+    pub(crate) fn print_failures(&mut self) {
+        self.failures.iter().skip(self.said).for_each(Failure::print_stderr);
         self.said = self.failures.len();
     }
 
@@ -63,18 +63,18 @@ impl Answer {
     }
 
     /// Sets exit code 1 without an error, for a result that itself indicates a problem.
-    pub(crate) fn bad_if(self, is_bad: bool) -> Self {
+    pub(crate) fn unhealthy_if(self, is_bad: bool) -> Self {
         Self { is_bad, ..self }
     }
 
     /// Prints the failure of a whole command and returns the exit code.
     pub(crate) fn report(failure: Failure, command: &str, output: Output) -> ExitCode {
         let code = failure.exit_code();
-        failure.say();
-        let answer = Self::default().failed(failure);
+        failure.print_stderr();
+        let outcome = Self::default().failed(failure);
         match output {
-            Output::Json => answer.print_json(command),
-            Output::Yaml => answer.print_yaml(command),
+            Output::Json => outcome.print_json(command),
+            Output::Yaml => outcome.print_yaml(command),
             Output::Table | Output::Wide | Output::Csv | Output::Name => {}
         }
         ExitCode::from(code)
@@ -99,7 +99,7 @@ impl Answer {
     }
 
     pub(crate) fn print(mut self, command: &str, output: Output, is_quiet: bool) -> ExitCode {
-        self.say_failures();
+        self.print_failures();
         let rows = &self.items;
         let text = match output {
             _ if self.is_written && self.failures.is_empty() => String::new(),
@@ -115,7 +115,7 @@ impl Answer {
             },
         };
         if let Err(error) = write_out(text.as_bytes()) {
-            say(&format!("error: failed to write to stdout: {error}"));
+            print_stderr(&format!("error: failed to write to stdout: {error}"));
             return ExitCode::from(EXIT_FAILED);
         }
         let usage = self.failures.iter().map(Failure::exit_code).max();

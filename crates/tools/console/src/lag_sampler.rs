@@ -19,8 +19,8 @@ const PAUSE: Duration = Duration::from_secs(60);
 /// Records the groups' current lag, and starts periodic sampling if it is not running.
 pub(crate) fn watch(user: &Arc<User>, groups: &[Group]) {
     note(user, groups);
-    if user.history.begins_use(user.now()) {
-        tokio::spawn(look_again(Arc::downgrade(user)));
+    if user.history.mark_used(user.now()) {
+        tokio::spawn(sample_periodically(Arc::downgrade(user)));
     }
 }
 
@@ -32,11 +32,11 @@ fn note(user: &User, groups: &[Group]) {
     user.history.note(now, lags);
 }
 
-async fn look_again(user: Weak<User>) {
+async fn sample_periodically(user: Weak<User>) {
     loop {
         sleep(PAUSE).await;
         let Some(user) = user.upgrade() else { return };
-        if user.history.ends_use(user.now()) {
+        if user.history.clear_if_unused(user.now()) {
             return;
         }
         // Brokers that do not respond leave a gap in the curves.

@@ -2,7 +2,7 @@
 
 /// Options for formatting a node's directories.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Wish {
+pub(crate) struct FormatOptions {
     /// If `None`, the ID of the already formatted directories is used, or a new one is generated.
     pub(crate) cluster_id: Option<String>,
     pub(crate) ignore_formatted: bool,
