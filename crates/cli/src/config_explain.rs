@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::process::ExitCode;
 
 use config::key::{Effect, Update};
-use config::{Config, ConfigKey, keys, nearest, what_would_do};
+use config::{Config, ConfigKey, expected_value, keys, nearest};
 use logging::output::{answer, complain};
 
 use super::{ConfigArgs, EXIT_USAGE, report};
@@ -45,7 +45,7 @@ fn section(scope: &str, key: &ConfigKey, config: Option<&Config>) -> String {
         let _ = writeln!(text, "  {title:<10}{value}");
     };
     line("type", &key.kind.name().to_lowercase());
-    line("takes", &what_would_do(key));
+    line("takes", &expected_value(key));
     line(
         "default",
         key.default.map_or("not set", |default| if default.is_empty() { "empty" } else { default }),

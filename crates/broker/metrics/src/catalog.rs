@@ -87,11 +87,11 @@ mod tests {
     use super::{Kind, all};
 
     #[test]
-    fn every_metric_has_its_own_name_its_place_and_a_meaning() {
+    fn every_metric_has_unique_name_index_and_help() {
         let names: BTreeSet<_> = all().map(|metric| metric.name).collect();
         assert_eq!(names.len(), all().count());
-        for (place, metric) in all().enumerate() {
-            assert_eq!(metric.index, place);
+        for (position, metric) in all().enumerate() {
+            assert_eq!(metric.index, position);
             assert!(metric.help.trim().ends_with('.'), "{}", metric.name);
             assert!(
                 metric.kind != Kind::Counter

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use config::{Config, OwnLogin, TlsConfig, keys};
+use config::{Config, OutboundCredentials, TlsConfig, keys};
 use network::counters::peers::PeerTraffic;
 use network::peer::{PeerLogin, PeerSecurity};
 use network::tls::ClientTls;
@@ -47,8 +47,9 @@ fn security(config: &Config, listener: &str, mechanism_key: &'static str) -> Pee
         ClientTls::new(settings).map(Arc::new).map_err(|error| error.to_string())
     });
     let login = protocol.has_sasl().then(|| {
-        let login = OwnLogin::new(config, listener, mechanism_key).map_err(|problem| problem.to_string())?;
-        let OwnLogin { mechanism, user, password } = login;
+        let login = OutboundCredentials::new(config, listener, mechanism_key)
+            .map_err(|problem| problem.to_string())?;
+        let OutboundCredentials { mechanism, user, password } = login;
         Ok::<_, String>(Arc::new(PeerLogin::Password { mechanism, user, password }))
     });
     match (tls.transpose(), login.transpose()) {

@@ -101,7 +101,7 @@ impl ConsoleListener {
 
 /// Returns the listener whose certificate the console presents, or `None` if it serves only plain HTTP.
 fn tls_listener(config: &Config) -> Option<String> {
-    let way_in = config.console_way_in()?;
+    let way_in = config.console_broker_listener()?;
     let has_both = way_in.protocol.has_tls() && way_in.protocol.has_sasl();
     let asks = |name: &str| TlsConfig::of_server(config, name).map(|tls| tls.client_auth);
     // Browsers have no client certificate.
@@ -114,7 +114,7 @@ fn find_tls(live: &LiveConfigs, listener: &str) -> Option<Arc<ServerTls>> {
 }
 
 fn options(config: &Config, doors: &[Door], port: u16) -> Options {
-    let way_in = config.console_way_in();
+    let way_in = config.console_broker_listener();
     let door = way_in
         .as_ref()
         .and_then(|listener| doors.iter().find(|door| *door.name == *listener.name))

@@ -153,7 +153,7 @@ pub fn describe_broker(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<D
 /// Describes an undeclared key. A per-listener key is described like its base key. Any other may belong to a
 /// plugin and is treated as a secret.
 fn undeclared_entry(name: &str, layers: &[(ConfigSource, Option<&str>)]) -> DescribedConfig {
-    let key = key_of_listener(name);
+    let key = listener_key(name);
     let is_sensitive = key.is_none_or(ConfigKey::is_sensitive);
     let synonym = |(source, value): &(ConfigSource, Option<&str>)| {
         let value = (*value)?.to_owned();
@@ -173,7 +173,7 @@ fn undeclared_entry(name: &str, layers: &[(ConfigSource, Option<&str>)]) -> Desc
 }
 
 /// Returns the base key of `listener.name.<listener>.[<mechanism>.]<key>`.
-fn key_of_listener(name: &str) -> Option<&'static ConfigKey> {
+fn listener_key(name: &str) -> Option<&'static ConfigKey> {
     let (_listener, rest) = name.strip_prefix("listener.name.")?.split_once('.')?;
     keys::broker_key(rest).or_else(|| keys::broker_key(rest.split_once('.')?.1))
 }
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_of_a_listener_shows_its_value_and_an_unknown_one_shows_none() {
+    fn listener_key_shows_value_and_unknown_key_does_not() {
         let config = Config::from_pairs(&[("listener.name.a.max.connections", "7")]).unwrap();
         let broker = image(&[("listener.name.a.ssl.keystore.location", "k"), ("plugin.key", "secret")]);
         let dynamic = DynamicBrokerConfigs { broker, cluster_default: image(&[("plugin.other", "secret")]) };
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topic_shows_its_own_value_before_the_broker_s() {
+    fn topic_override_precedes_broker_value() {
         let config = Config::from_pairs(&[("log.segment.bytes", "2000000")]).unwrap();
         let dynamic = DynamicBrokerConfigs {
             broker: image(&[]),
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_kafka_has_not_are_shown_where_they_are_set() {
+    fn ottla_keys_are_shown_only_when_set() {
         let shows = |pairs: &[(&str, &str)]| {
             let config = Config::from_pairs(pairs).unwrap();
             let rows = describe_broker(&config, &DynamicBrokerConfigs::default());

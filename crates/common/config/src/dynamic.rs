@@ -44,14 +44,14 @@ impl Config {
 #[must_use]
 pub fn broker_value(config: &Config, dynamic: &DynamicBrokerConfigs, key: &ConfigKey) -> Value {
     let is_possible = |value: &Value| match value {
-        Value::Number(number) => is_possible_time(key.name, *number),
+        Value::Number(number) => is_valid_time(key.name, *number),
         _ => true,
     };
     layers(dynamic, key).find(is_possible).unwrap_or_else(|| config.value(key.name))
 }
 
 /// Returns the configured value, even if it is a time that cannot take effect.
-pub(super) fn value_as_set(config: &Config, dynamic: &DynamicBrokerConfigs, key: &ConfigKey) -> Value {
+pub(super) fn raw_broker_value(config: &Config, dynamic: &DynamicBrokerConfigs, key: &ConfigKey) -> Value {
     layers(dynamic, key).next().unwrap_or_else(|| config.value(key.name))
 }
 
@@ -110,7 +110,7 @@ fn in_ms(name: &str, value: Value) -> Value {
 }
 
 /// Returns whether `time` is usable for this log setting. A retention of 0 would delete every record at once.
-pub(super) fn is_possible_time(name: &str, time: i64) -> bool {
+pub(super) fn is_valid_time(name: &str, time: i64) -> bool {
     if name == keys::LOG_RETENTION_MS
         || name == keys::LOG_RETENTION_MINUTES
         || name == keys::LOG_RETENTION_HOURS
@@ -131,7 +131,7 @@ mod tests {
 
     /// Earlier releases accepted this value and deleted every record.
     #[test]
-    fn a_retention_of_nothing_in_the_metadata_does_not_count() {
+    fn zero_retention_in_metadata_is_ignored() {
         let config = Config::from_pairs(&[("log.retention.ms", "5")]).unwrap();
         let zero = [("log.retention.ms", "0")].into_iter().collect();
         let dynamic = DynamicBrokerConfigs { broker: zero, ..Default::default() };

@@ -46,11 +46,11 @@ pub(super) fn read(variables: &[(String, String)]) -> Read {
     let Read { mut settings, mut warnings, mut advice } = Read::default();
     for (variable, value) in variables {
         let Some(name) = variable.strip_prefix(PREFIX).filter(|name| !name.is_empty()) else {
-            warnings.extend(in_small_letters(variable));
+            warnings.extend(lowercase_warning(variable));
             continue;
         };
         if NOT_SETTINGS.contains(&variable.as_str()) {
-            if is_about_the_jvm(variable) {
+            if is_jvm_variable(variable) {
                 advice.push(format!("{variable} is ignored: Ottla does not use a JVM"));
             }
             continue;
@@ -66,14 +66,14 @@ pub(super) fn read(variables: &[(String, String)]) -> Read {
 }
 
 /// Returns a warning if `variable` names a setting in lower case. Kafka's image ignores those too.
-fn in_small_letters(variable: &str) -> Option<String> {
+fn lowercase_warning(variable: &str) -> Option<String> {
     let name = variable.get(..PREFIX.len()).filter(|start| start.eq_ignore_ascii_case(PREFIX))?;
     let key = key_of(&variable[name.len()..]);
     let is_setting = keys::broker_key(&key).is_some();
     is_setting.then(|| format!("{variable} is ignored: write {} for {key}", variable.to_uppercase()))
 }
 
-fn is_about_the_jvm(variable: &str) -> bool {
+fn is_jvm_variable(variable: &str) -> bool {
     ["HEAP", "JMX", "GC_LOG", "JVM"].iter().any(|word| variable.contains(word)) || variable == "KAFKA_OPTS"
 }
 
@@ -95,7 +95,7 @@ fn add_derived_listeners(settings: &mut Vec<Setting>) {
     let Some(advertised) = settings.iter().find(|setting| setting.name == keys::ADVERTISED_LISTENERS) else {
         return;
     };
-    let listeners: Vec<String> = advertised.value.split(',').map(on_all_addresses).collect();
+    let listeners: Vec<String> = advertised.value.split(',').map(on_all_interfaces).collect();
     let derived = Setting {
         name: keys::LISTENERS.to_string(),
         value: listeners.join(","),
@@ -104,7 +104,7 @@ fn add_derived_listeners(settings: &mut Vec<Setting>) {
     settings.push(derived);
 }
 
-fn on_all_addresses(listener: &str) -> String {
+fn on_all_interfaces(listener: &str) -> String {
     match (listener.split_once("://"), listener.rsplit_once(':')) {
         (Some((name, _)), Some((_, port))) => format!("{}://0.0.0.0:{port}", name.trim()),
         _ => listener.to_owned(),
@@ -122,25 +122,25 @@ mod tests {
     }
 
     #[test]
-    fn underscores_stand_for_dots_dashes_and_themselves() {
+    fn underscores_map_to_dots_dashes_and_underscores() {
         assert_eq!(apache_rule("LOG_RETENTION_MS"), "log.retention.ms");
         assert_eq!(apache_rule("A__B___C"), "a_b-c");
     }
 
     #[test]
-    fn variables_of_the_image_are_no_settings() {
+    fn image_variables_are_not_settings() {
         assert_eq!(settings(&[("KAFKA_HEAP_OPTS", "-Xmx1g"), ("PATH", "x"), ("KAFKA_", "x")]), []);
     }
 
     #[test]
-    fn a_setting_in_small_letters_is_pointed_out() {
+    fn lowercase_variable_causes_warning() {
         let of = |name: &str| read(&[(name.to_owned(), "7".to_owned())]).warnings;
         assert_eq!(of("kafka_node_id"), ["kafka_node_id is ignored: write KAFKA_NODE_ID for node.id"]);
         assert!(of("kafka_home").is_empty() && of("Ü").is_empty() && of("KAFKA_NODE_ID").is_empty());
     }
 
     #[test]
-    fn listeners_follow_from_what_is_advertised() {
+    fn listeners_are_derived_from_advertised_listeners() {
         assert_eq!(
             settings(&[("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://h:9092,B://[::1]:9093")]),
             [

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::key::{ConfigKey, Kind, Valid};
 use super::origin::Setting;
-use super::text::what_is_odd;
+use super::text::suspicious_value;
 use super::value::InvalidValue;
 
 /// All problems of a configuration.
@@ -32,11 +32,11 @@ impl Problem {
     }
 
     /// Returns a problem if the value is valid for its key but clearly unintended.
-    pub(super) fn odd_value(key: &ConfigKey, setting: &Setting) -> Option<Self> {
+    pub(super) fn for_suspicious_value(key: &ConfigKey, setting: &Setting) -> Option<Self> {
         if key.is_sensitive() {
             return None;
         }
-        let (what, remedy) = what_is_odd(&setting.value)?;
+        let (what, remedy) = suspicious_value(&setting.value)?;
         Some(Self::with_remedy(
             format!("{}: {} = {}: {what}", setting.origin, key.name, setting.value),
             remedy,
@@ -47,13 +47,13 @@ impl Problem {
     pub(super) fn invalid(key: &ConfigKey, setting: &Setting, invalid: &InvalidValue) -> Self {
         let value = if key.is_sensitive() { "[hidden]" } else { &setting.value };
         let what = format!("{}: {} = {value}: {}", setting.origin, key.name, invalid.reason);
-        Self::with_remedy(what, format!("{} takes {}", key.name, what_would_do(key)))
+        Self::with_remedy(what, format!("{} takes {}", key.name, expected_value(key)))
     }
 }
 
 /// Describes the valid values of a key, such as `a 32-bit number of at least 1`.
 #[must_use]
-pub fn what_would_do(key: &ConfigKey) -> String {
+pub fn expected_value(key: &ConfigKey) -> String {
     let kind = match key.kind {
         Kind::Boolean => return "true or false".to_owned(),
         Kind::Short => "a 16-bit number",

@@ -7,7 +7,7 @@ use toml::de::{DeTable, DeValue};
 use super::error::Problem;
 use super::origin::{Origin, Setting};
 use super::properties;
-use super::text::{self, Otherwise};
+use super::text::{self, Fallback};
 
 /// Reads a file's settings in line order.
 pub(super) fn read(path: &Path) -> Result<Vec<Setting>, Vec<Problem>> {
@@ -17,14 +17,14 @@ pub(super) fn read(path: &Path) -> Result<Vec<Setting>, Vec<Problem>> {
             "pass a readable file to --config, or omit the option: a single node needs no file",
         )]
     })?;
-    let decode = |otherwise| {
-        text::decode(&bytes, otherwise).map_err(|what| {
+    let decode = |fallback| {
+        text::decode(&bytes, fallback).map_err(|what| {
             vec![Problem::with_remedy(format!("{} {what}", path.display()), "save it as UTF-8")]
         })
     };
-    let lines = decode(Otherwise::Latin1)?;
+    let lines = decode(Fallback::Latin1)?;
     if is_toml(path, &lines) {
-        read_toml(path, &decode(Otherwise::Marked)?)
+        read_toml(path, &decode(Fallback::Marked)?)
     } else {
         read_properties(path, &lines)
     }

@@ -82,18 +82,18 @@ const DIFFERENT: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn settings_are_taken_and_refused_as_by_kafka() {
+fn validation_matches_kafka() {
     let mut wrong = Vec::new();
     for line in RULES.lines() {
-        let (asked, kafka) = line.split_once("\t=>\t").unwrap();
-        let mut parts = asked.split('\t');
+        let (case, kafka) = line.split_once("\t=>\t").unwrap();
+        let mut parts = case.split('\t');
         let kind = parts.next().unwrap();
         let settings: Vec<(&str, &str)> = parts.map(|part| part.split_once('=').unwrap()).collect();
         let refusal = refusal(kind, &settings);
         let is_alike = refusal.is_none() == (kafka == "ok");
-        let is_listed = DIFFERENT.iter().any(|(_, listed)| listed.contains(&asked));
+        let is_listed = DIFFERENT.iter().any(|(_, listed)| listed.contains(&case));
         if is_alike == is_listed {
-            wrong.push(format!("{asked}\n    Kafka: {kafka}\n    here: {refusal:?}"));
+            wrong.push(format!("{case}\n    Kafka: {kafka}\n    here: {refusal:?}"));
         }
     }
     assert!(wrong.is_empty(), "{} of {}:\n{}", wrong.len(), RULES.lines().count(), wrong.join("\n"));

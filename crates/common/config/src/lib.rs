@@ -45,14 +45,14 @@ pub use describe::{
 };
 pub use duration::parse_duration_ms;
 pub use dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};
-pub use error::{ConfigErrors, Problem, what_would_do};
+pub use error::{ConfigErrors, Problem, expected_value};
 pub use key::ConfigKey;
 pub use listener_config::ListenerConfig;
 pub use listeners::{Listener, SecurityProtocol};
 pub use nearest::nearest;
 pub use origin::{Origin, Setting};
 pub use properties::read_properties;
-pub use sasl::{JwksPlace, OwnLogin, PlainUsers, SaslConfig, SaslMechanism, TokenConfig};
+pub use sasl::{JwksLocation, OutboundCredentials, PlainUsers, SaslConfig, SaslMechanism, TokenConfig};
 pub use secret::Secret;
 pub use text::{decode_text, read_text};
 pub use tls::{ClientAuth, Store, TlsConfig, TlsVersion};
@@ -184,7 +184,7 @@ impl Config {
                 config.add_unknown(setting, problems);
                 continue;
             };
-            if let Some(problem) = Problem::odd_value(key, &setting) {
+            if let Some(problem) = Problem::for_suspicious_value(key, &setting) {
                 problems.push(problem);
                 continue;
             }
@@ -199,7 +199,7 @@ impl Config {
     }
 
     fn add_unknown(&mut self, setting: Setting, problems: &mut Vec<Problem>) {
-        match nearest::judge_unknown(&setting) {
+        match nearest::classify_unknown(&setting) {
             nearest::Unknown::Accepted => {
                 self.extra.insert(setting.name, (setting.value, setting.origin));
             }
@@ -429,7 +429,7 @@ impl Config {
     /// users must authenticate if clients do. Among those, avoids the inter-broker listener, which often
     /// knows no other users.
     #[must_use]
-    pub fn console_way_in(&self) -> Option<Listener> {
+    pub fn console_broker_listener(&self) -> Option<Listener> {
         let own = self.inter_broker_listener_name();
         let mut listeners = self.broker_listeners();
         listeners.sort_by_key(|listener| {

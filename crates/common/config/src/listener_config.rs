@@ -16,10 +16,10 @@ pub struct ListenerConfig<'a> {
 
 /// A value, with the key name and origin from which it came.
 #[derive(Clone, Debug)]
-pub(super) struct Found {
+pub(super) struct ResolvedValue {
     pub(super) value: Value,
     /// `key (origin)`, for error messages. Never contains the value.
-    pub(super) whence: String,
+    pub(super) source_label: String,
 }
 
 impl<'a> ListenerConfig<'a> {
@@ -40,19 +40,26 @@ impl<'a> ListenerConfig<'a> {
 
     /// # Errors
     /// The value with the listener's prefix is invalid for the key.
-    pub(super) fn find(&self, key: &'static str) -> Result<Found, Problem> {
+    pub(super) fn find(&self, key: &'static str) -> Result<ResolvedValue, Problem> {
         if let Some(found) = self.with_prefix(&self.name_of(key), key)? {
             return Ok(found);
         }
-        Ok(Found { value: self.config.value(key), whence: format!("{key} ({})", self.config.origin(key)) })
+        Ok(ResolvedValue {
+            value: self.config.value(key),
+            source_label: format!("{key} ({})", self.config.origin(key)),
+        })
     }
 
     /// Looks up `key` for one SASL mechanism, falling back to [`Self::find`].
     ///
     /// # Errors
     /// See [`Self::find`].
-    pub(super) fn find_of(&self, mechanism: &str, key: &'static str) -> Result<Found, Problem> {
-        match self.only_of(mechanism, key)? {
+    pub(super) fn find_for_mechanism(
+        &self,
+        mechanism: &str,
+        key: &'static str,
+    ) -> Result<ResolvedValue, Problem> {
+        match self.find_only_for_mechanism(mechanism, key)? {
             Some(found) => Ok(found),
             None => self.find(key),
         }
@@ -62,25 +69,29 @@ impl<'a> ListenerConfig<'a> {
     ///
     /// # Errors
     /// See [`Self::find`].
-    pub(super) fn only_of(&self, mechanism: &str, key: &'static str) -> Result<Option<Found>, Problem> {
+    pub(super) fn find_only_for_mechanism(
+        &self,
+        mechanism: &str,
+        key: &'static str,
+    ) -> Result<Option<ResolvedValue>, Problem> {
         let name = self.name_of(&format!("{}.{key}", mechanism.to_lowercase()));
         self.with_prefix(&name, key)
     }
 
-    fn with_prefix(&self, name: &str, key: &'static str) -> Result<Option<Found>, Problem> {
+    fn with_prefix(&self, name: &str, key: &'static str) -> Result<Option<ResolvedValue>, Problem> {
         let (Some((text, origin)), Some(declared)) = (self.config.extra.get(name), keys::broker_key(key))
         else {
             return Ok(None);
         };
-        let whence = format!("{name} ({origin})");
+        let source_label = format!("{name} ({origin})");
         match Value::parse(declared, text) {
-            Ok(value) => Ok(Some(Found { value, whence })),
-            Err(invalid) => Err(Problem::general(format!("{whence}: {}", invalid.reason))),
+            Ok(value) => Ok(Some(ResolvedValue { value, source_label })),
+            Err(invalid) => Err(Problem::general(format!("{source_label}: {}", invalid.reason))),
         }
     }
 }
 
-impl Found {
+impl ResolvedValue {
     pub(super) fn text(&self) -> Option<&str> {
         match &self.value {
             Value::Text(text) => Some(text),

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_listener_says_why() {
+    fn invalid_listener_reports_reason() {
         for (text, reason) in [
             ("localhost:9092", "is not NAME://host:port"),
             ("PLAINTEXT://localhost", "is not NAME://host:port"),

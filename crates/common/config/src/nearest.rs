@@ -32,13 +32,13 @@ const UNDECLARED: &[&str] = &[SUPER_USERS, ALLOW_EVERYONE];
 
 /// Classifies an undeclared key. In Ottla's TOML or on the command line, it is a typo and fails startup. In a
 /// source written for Kafka it may belong to a plugin, so it only causes a warning.
-pub(super) fn judge_unknown(setting: &Setting) -> Unknown {
+pub(super) fn classify_unknown(setting: &Setting) -> Unknown {
     let name = setting.name.as_str();
-    if is_gone(name) {
+    if is_removed_key(name) {
         return Unknown::Warning(format!("{}: {name} is ignored: Kafka 4 has no such key", setting.origin));
     }
     let is_plugins = PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-    if is_plugins || UNDECLARED.contains(&name) || is_of_a_listener(name) {
+    if is_plugins || UNDECLARED.contains(&name) || is_listener_key(name) {
         return Unknown::Accepted;
     }
     if let Some(key) = keys::broker_keys().find(|key| key.name.eq_ignore_ascii_case(name)) {
@@ -58,12 +58,12 @@ pub(super) fn judge_unknown(setting: &Setting) -> Unknown {
     }
 }
 
-fn is_gone(name: &str) -> bool {
+fn is_removed_key(name: &str) -> bool {
     GONE.contains(&name) || name.starts_with("zookeeper.") || name.starts_with("password.encoder.")
 }
 
 /// Returns whether `name` has the form `listener.name.<listener>.[<mechanism>.]<key>`.
-fn is_of_a_listener(name: &str) -> bool {
+fn is_listener_key(name: &str) -> bool {
     let Some(rest) = name.strip_prefix("listener.name.") else { return false };
     let mut parts = rest.splitn(3, '.');
     let (_listener, second, third) = (parts.next(), parts.next(), parts.next());
@@ -116,10 +116,14 @@ mod tests {
     }
 
     #[test]
-    fn a_key_in_other_letters_stops_the_start() {
+    fn key_in_wrong_case_is_an_error() {
         let origin = Origin::Properties { path: "server.properties".into(), line: 1 };
         let judge = |name: &str| {
-            judge_unknown(&Setting { name: name.to_owned(), value: "7".to_owned(), origin: origin.clone() })
+            classify_unknown(&Setting {
+                name: name.to_owned(),
+                value: "7".to_owned(),
+                origin: origin.clone(),
+            })
         };
         assert!(
             matches!(judge("Node.Id"), Unknown::Error(problem) if problem.to_string().contains("write node.id"))
@@ -128,8 +132,8 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_a_listener_are_known_by_their_last_part() {
-        assert!(is_of_a_listener("listener.name.internal.max.connections"));
-        assert!(!is_of_a_listener("listener.name.internal.max.conections"));
+    fn listener_keys_are_recognized_by_suffix() {
+        assert!(is_listener_key("listener.name.internal.max.connections"));
+        assert!(!is_listener_key("listener.name.internal.max.conections"));
     }
 }

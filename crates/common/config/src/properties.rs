@@ -26,7 +26,7 @@ pub(super) fn parse(text: &str) -> Vec<Result<Entry, SyntaxError>> {
         if logical.is_empty() || logical.starts_with(['#', '!']) {
             continue;
         }
-        while goes_on(&logical) {
+        while continues(&logical) {
             logical.pop();
             let Some((_, next)) = lines.next() else { break };
             logical.push_str(next.trim_start_matches(BLANKS));
@@ -51,7 +51,7 @@ pub fn read_properties(text: &str) -> Result<Vec<(String, String)>, String> {
 
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 
-fn goes_on(line: &str) -> bool {
+fn continues(line: &str) -> bool {
     line.chars().rev().take_while(|c| *c == '\\').count() % 2 == 1
 }
 
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn comments_are_skipped_and_lines_go_on_after_a_backslash() {
+    fn comments_are_skipped_and_backslash_continues_line() {
         assert_eq!(
             pairs("# no\n ! neither\nlist=a,\\\n   b,\\\n   c\nslash=x\\\\\nlast=1"),
             [pair("list", "a,b,c", 3), pair("slash", "x\\", 6), pair("last", "1", 7)]
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn escapes_are_java_s() {
+    fn escapes_match_java() {
         assert_eq!(
             pairs("a=\\t\\u0041\\q\\\\\nb=\\uD83D\\uDE00"),
             [pair("a", "\tAq\\", 1), pair("b", "😀", 2)]

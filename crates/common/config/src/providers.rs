@@ -11,7 +11,7 @@ use regex::Regex;
 
 use super::error::Problem;
 use super::origin::{Origin, Setting};
-use super::text::{self, Otherwise};
+use super::text::{self, Fallback};
 use super::value::parse_list;
 use super::{keys, properties};
 
@@ -59,7 +59,7 @@ pub(super) fn resolve(
         }
         if end > 0 {
             resolved.push_str(&setting.value[end..]);
-            problems.extend(left_behind(setting, &resolved));
+            problems.extend(check_stranded_data(setting, &resolved));
             setting.value = resolved;
         }
     }
@@ -67,7 +67,7 @@ pub(super) fn resolve(
 
 /// Detects data in a directory literally named after a placeholder, as created by releases that did not
 /// resolve them. Starting in the resolved directory would show an empty cluster.
-fn left_behind(setting: &Setting, resolved: &str) -> Option<Problem> {
+fn check_stranded_data(setting: &Setting, resolved: &str) -> Option<Problem> {
     if ![keys::LOG_DIRS.name(), keys::LOG_DIR.name(), keys::METADATA_LOG_DIR.name()].contains(&&*setting.name)
     {
         return None;
@@ -208,7 +208,7 @@ impl Provider {
                     .ok_or_else(|| "names a variable that is not set".to_owned())
             }
             Kind::File => {
-                let text = text::decode(&self.read(Path::new(path))?, Otherwise::Latin1)?;
+                let text = text::decode(&self.read(Path::new(path))?, Fallback::Latin1)?;
                 let mut entries = properties::parse(&text).into_iter().flatten();
                 let found = entries.rfind(|entry| entry.name == key);
                 found
@@ -220,7 +220,7 @@ impl Provider {
                 if !is_name {
                     return Err("does not name a file of the directory".to_owned());
                 }
-                Ok(text::decode(&self.read(&Path::new(path).join(key))?, Otherwise::Marked)?)
+                Ok(text::decode(&self.read(&Path::new(path).join(key))?, Fallback::Marked)?)
             }
         }
     }
@@ -228,13 +228,13 @@ impl Provider {
     fn read(&self, path: &Path) -> Result<Vec<u8>, String> {
         let failed = |error: std::io::Error| format!("cannot be read: {}: {error}", path.display());
         // Canonicalize, so that neither `..` nor a symlink can escape the allowed paths.
-        let place = path.canonicalize().map_err(failed)?;
+        let canonical = path.canonicalize().map_err(failed)?;
         let is_allowed =
-            |allowed: &PathBuf| allowed.canonicalize().is_ok_and(|allowed| place.starts_with(allowed));
+            |allowed: &PathBuf| allowed.canonicalize().is_ok_and(|allowed| canonical.starts_with(allowed));
         if !self.allowed_paths.is_empty() && !self.allowed_paths.iter().any(is_allowed) {
             return Err(format!("is not below config.providers.{}.param.allowed.paths", self.name));
         }
-        std::fs::read(&place).map_err(failed)
+        std::fs::read(&canonical).map_err(failed)
     }
 }
 
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn placeholders_stand_for_variables_and_for_what_files_say() {
+    fn placeholders_resolve_from_variables_and_files() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("secrets.properties"), "\u{feff}a=1\nb=two words\n").unwrap();
         let path = dir.path().display();
@@ -273,19 +273,19 @@ mod tests {
         assert_eq!(of(&format!("${{file:{path}/secrets.properties:b}}")).unwrap(), "two words");
         assert_eq!(of(&format!("${{directory:{path}:secrets.properties}}")).unwrap(), "a=1\nb=two words\n");
         assert_eq!(of("${other:x} $1 {}").unwrap(), "${other:x} $1 {}");
-        for (value, said) in [
+        for (value, expected) in [
             ("${env:NOWHERE}", "a variable that is not set"),
             ("${file:/no/such/file:a}", "cannot be read"),
             (&format!("${{file:{path}/secrets.properties:c}}"), "a key that the file does not have"),
             (&format!("${{directory:{path}:../x}}"), "does not name a file of the directory"),
         ] {
             let refusal = of(value).unwrap_err();
-            assert!(refusal.contains(said), "{value}: {refusal}");
+            assert!(refusal.contains(expected), "{value}: {refusal}");
         }
     }
 
     #[test]
-    fn what_a_provider_may_read_can_be_bounded() {
+    fn provider_allowlists_are_enforced() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("f"), "a=1").unwrap();
         std::fs::create_dir(dir.path().join("in")).unwrap();
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn a_placeholder_without_its_provider_is_no_value() {
+    fn placeholder_without_provider_is_an_error() {
         assert!(resolved("x=${env:WHERE}").unwrap_err().contains("add config.providers = env"));
         let own = "config.providers=vault\nconfig.providers.vault.class=a.B\nx=";
         assert!(
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn data_under_the_placeholders_own_name_is_not_passed_over() {
+    fn data_in_unresolved_placeholder_directory_is_an_error() {
         let dir = tempfile::tempdir().unwrap();
         let old = dir.path().join("${env:WHERE}");
         std::fs::create_dir(&old).unwrap();

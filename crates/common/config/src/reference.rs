@@ -43,8 +43,9 @@ fn entry(key: &ConfigKey) -> String {
 /// Quotes a key that is a prefix of another key, which TOML would otherwise treat as both a value and a
 /// table.
 fn name(name: &str) -> String {
-    let goes_on = |other: &ConfigKey| other.name.strip_prefix(name).is_some_and(|rest| rest.starts_with('.'));
-    if keys::broker_keys().any(goes_on) { format!("\"{name}\"") } else { name.to_owned() }
+    let continues =
+        |other: &ConfigKey| other.name.strip_prefix(name).is_some_and(|rest| rest.starts_with('.'));
+    if keys::broker_keys().any(continues) { format!("\"{name}\"") } else { name.to_owned() }
 }
 
 fn value(key: &ConfigKey, default: &str) -> String {

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use super::error::Problem;
 use super::value::parse_list;
-use super::value_rules::{self, Broken};
+use super::value_rules::{self, Violation};
 use super::{
     BROKER, CONTROLLER, Config, CordonedLogDirs, DynamicBrokerConfigs, Listener, SaslConfig, TlsConfig,
     Value, Voter, keys, listeners, sasl,
@@ -20,23 +20,26 @@ pub(super) fn check(config: &Config) -> Vec<Problem> {
     node_id_matches_broker_id(config, &mut problems);
     roles_are_known(config, &mut problems);
     node_is_a_voter(config, &mut problems);
-    listeners_fit(config, &mut problems);
+    check_listeners(config, &mut problems);
     bootstrap_servers_are_addresses(config, &mut problems);
     metrics_listener_is_an_address(config, &mut problems);
-    console_is_not_open_to_strangers(config, &mut problems);
-    waits_fit_timeouts(config, &mut problems);
+    check_console_exposure(config, &mut problems);
+    check_fetch_wait(config, &mut problems);
     let nothing_dynamic = DynamicBrokerConfigs::default();
-    problems
-        .extend(value_rules::broken(config, &nothing_dynamic).iter().map(|broken| of_broken(config, broken)));
-    if let Err(said) = CordonedLogDirs::of(config, &nothing_dynamic).check(config) {
+    problems.extend(
+        value_rules::broken(config, &nothing_dynamic)
+            .iter()
+            .map(|broken| violation_to_problem(config, broken)),
+    );
+    if let Err(violation_text) = CordonedLogDirs::of(config, &nothing_dynamic).check(config) {
         problems.push(Problem::general(format!(
             "{}: {}",
             named(config, keys::CORDONED_LOG_DIRS),
-            plain(&said)
+            plain(&violation_text)
         )));
     }
-    nothing_is_promised_in_vain(config, &mut problems);
-    no_class_is_passed_over(config, &mut problems);
+    check_security_and_placement(config, &mut problems);
+    check_custom_classes(config, &mut problems);
     problems
 }
 
@@ -87,14 +90,14 @@ const GUARDS_WITHOUT_EFFECT: [&str; 4] = [
     keys::LOG_DIR_FAILURE_TIMEOUT_MS.name(),
 ];
 
-fn of_broken(config: &Config, broken: &Broken) -> Problem {
+fn violation_to_problem(config: &Config, broken: &Violation) -> Problem {
     let keys: Vec<String> = broken.keys.iter().map(|key| named(config, key)).collect();
-    Problem::with_remedy(format!("{}: {}", keys.join(", "), plain(&broken.said)), &*broken.remedy)
+    Problem::with_remedy(format!("{}: {}", keys.join(", "), plain(&broken.violation_text)), &*broken.remedy)
 }
 
 /// Strips the library prefix from one of Kafka's messages.
-fn plain(said: &str) -> &str {
-    said.strip_prefix("requirement failed: ").unwrap_or(said)
+fn plain(violation_text: &str) -> &str {
+    violation_text.strip_prefix("requirement failed: ").unwrap_or(violation_text)
 }
 
 /// Formats `key = value (origin)` for a problem message.
@@ -185,7 +188,7 @@ fn metrics_listener_is_an_address(config: &Config, problems: &mut Vec<Problem>) 
 }
 
 /// Without SASL, anyone who reaches the console has the permissions of an unauthenticated client.
-fn console_is_not_open_to_strangers(config: &Config, problems: &mut Vec<Problem>) {
+fn check_console_exposure(config: &Config, problems: &mut Vec<Problem>) {
     let key = keys::OTTLA_CONSOLE_LISTENER;
     let text = config.get_str(key);
     let Some((host, _)) = config.console_listener() else {
@@ -199,7 +202,7 @@ fn console_is_not_open_to_strangers(config: &Config, problems: &mut Vec<Problem>
     };
     let is_loopback =
         host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
-    let has_logins = config.console_way_in().is_some_and(|listener| listener.protocol.has_sasl());
+    let has_logins = config.console_broker_listener().is_some_and(|listener| listener.protocol.has_sasl());
     if config.has_role(BROKER) && !is_loopback && !has_logins {
         problems.push(Problem::with_remedy(
             format!("{} would let anyone who can connect read and change the cluster, because authentication is not enabled", named(config, key)),
@@ -209,7 +212,7 @@ fn console_is_not_open_to_strangers(config: &Config, problems: &mut Vec<Problem>
     }
 }
 
-fn listeners_fit(config: &Config, problems: &mut Vec<Problem>) {
+fn check_listeners(config: &Config, problems: &mut Vec<Problem>) {
     let all = match listeners::listeners(config) {
         Ok(all) => all,
         Err(reason) => {
@@ -247,8 +250,8 @@ fn listeners_fit(config: &Config, problems: &mut Vec<Problem>) {
         ));
     }
     match advertised {
-        Some(advertised) => advertised_fit(config, &all, &advertised, problems),
-        None => clients_can_be_told(config, &of_the_broker, problems),
+        Some(advertised) => check_advertised_listeners(config, &all, &advertised, problems),
+        None => check_advertisable_address(config, &of_the_broker, problems),
     }
     inter_broker_listener_exists(config, &of_the_broker, problems);
     early_listeners_exist(config, &all, problems);
@@ -259,7 +262,9 @@ fn listeners_are_distinct(config: &Config, all: &[Listener], problems: &mut Vec<
         let earlier = &all[..index];
         let same_name = earlier.iter().any(|other| other.name == listener.name);
         let same_port = listener.port != 0
-            && earlier.iter().any(|other| other.port == listener.port && may_be_one_address(other, listener));
+            && earlier
+                .iter()
+                .any(|other| other.port == listener.port && addresses_may_overlap(other, listener));
         if same_name || same_port {
             let what = if same_name { "name" } else { "port" };
             problems.push(Problem::with_remedy(
@@ -272,7 +277,7 @@ fn listeners_are_distinct(config: &Config, all: &[Listener], problems: &mut Vec<
 
 /// Returns whether two listeners' addresses may overlap. Kafka allows a shared port only for an IPv4 and an
 /// IPv6 address; here any two distinct addresses may share one.
-fn may_be_one_address(one: &Listener, other: &Listener) -> bool {
+fn addresses_may_overlap(one: &Listener, other: &Listener) -> bool {
     let address = |listener: &Listener| listener.host.parse::<IpAddr>().ok();
     match (address(one), address(other)) {
         (Some(a), Some(b)) => {
@@ -287,7 +292,12 @@ fn may_be_one_address(one: &Listener, other: &Listener) -> bool {
     }
 }
 
-fn advertised_fit(config: &Config, all: &[Listener], advertised: &[Listener], problems: &mut Vec<Problem>) {
+fn check_advertised_listeners(
+    config: &Config,
+    all: &[Listener],
+    advertised: &[Listener],
+    problems: &mut Vec<Problem>,
+) {
     let controllers = config.get_list(keys::CONTROLLER_LISTENER_NAMES);
     let key = keys::ADVERTISED_LISTENERS;
     if config.has_role(BROKER) && advertised.iter().all(|listener| controllers.contains(&listener.name)) {
@@ -322,7 +332,7 @@ fn advertised_fit(config: &Config, all: &[Listener], advertised: &[Listener], pr
 }
 
 /// Without `advertised.listeners`, the listen addresses are advertised, so they must not be wildcards.
-fn clients_can_be_told(config: &Config, brokers: &[&Listener], problems: &mut Vec<Problem>) {
+fn check_advertisable_address(config: &Config, brokers: &[&Listener], problems: &mut Vec<Problem>) {
     let everywhere = |listener: &&&Listener| listener.host == "0.0.0.0" || listener.host == "::";
     let Some(listener) = brokers.iter().find(everywhere).filter(|_| config.has_role(BROKER)) else { return };
     let (name, port) = (&listener.name, listener.port);
@@ -390,7 +400,7 @@ fn early_listeners_exist(config: &Config, all: &[Listener], problems: &mut Vec<P
     }
 }
 
-fn waits_fit_timeouts(config: &Config, problems: &mut Vec<Problem>) {
+fn check_fetch_wait(config: &Config, problems: &mut Vec<Problem>) {
     let wait = keys::REPLICA_FETCH_WAIT_MAX_MS;
     let (socket, lag) = (keys::REPLICA_SOCKET_TIMEOUT_MS, keys::REPLICA_LAG_TIME_MAX_MS);
     for (limit, limit_ms) in [(socket.name(), config.get_long(socket)), (lag.name(), config.get_long(lag))] {
@@ -405,7 +415,7 @@ fn waits_fit_timeouts(config: &Config, problems: &mut Vec<Problem>) {
 
 /// Settings that affect authentication, authorization or data placement must not be accepted without taking
 /// effect.
-fn nothing_is_promised_in_vain(config: &Config, problems: &mut Vec<Problem>) {
+fn check_security_and_placement(config: &Config, problems: &mut Vec<Problem>) {
     for listener in config.listeners() {
         if listener.protocol.has_tls() {
             problems.extend(TlsConfig::of_server(config, &listener.name).err());
@@ -425,7 +435,7 @@ fn nothing_is_promised_in_vain(config: &Config, problems: &mut Vec<Problem>) {
             format!("use {RACK_AWARE_SELECTOR}, or remove it so that consumers read from leaders"),
         ));
     }
-    remote_storage_has_a_place(config, problems);
+    check_remote_storage_location(config, problems);
     let servers = config.get_list(keys::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS);
     let finds_others = !servers.is_empty() && config.get_list(keys::CONTROLLER_QUORUM_VOTERS).is_empty();
     if finds_others && config.has_role(CONTROLLER) && config.controller_listeners().is_empty() {
@@ -451,22 +461,22 @@ fn nothing_is_promised_in_vain(config: &Config, problems: &mut Vec<Problem>) {
 }
 
 /// There are no remote storage plugins: a single key names the location.
-fn remote_storage_has_a_place(config: &Config, problems: &mut Vec<Problem>) {
-    let (system, place) = (keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE, keys::OTTLA_REMOTE_STORAGE);
+fn check_remote_storage_location(config: &Config, problems: &mut Vec<Problem>) {
+    let (system, location_key) = (keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE, keys::OTTLA_REMOTE_STORAGE);
     if !config.get_bool(system) {
         return;
     }
     let remedy = format!(
-        "set {place} = s3://BUCKET/PREFIX, or file:///DIRECTORY for a directory shared by all brokers"
+        "set {location_key} = s3://BUCKET/PREFIX, or file:///DIRECTORY for a directory shared by all brokers"
     );
-    match config.get_optional_str(place) {
+    match config.get_optional_str(location_key) {
         None => problems.push(Problem::with_remedy(
             format!("{}: no remote storage location is configured", named(config, system)),
             remedy,
         )),
         Some(url) if !url.starts_with("s3://") && !url.starts_with("file:///") => {
             problems.push(Problem::with_remedy(
-                format!("{} is not a valid remote storage location", named(config, place)),
+                format!("{} is not a valid remote storage location", named(config, location_key)),
                 remedy,
             ));
         }
@@ -488,7 +498,7 @@ const ASSIGNORS: [&str; 8] = [
 
 /// Rejects custom policy, principal builder and assignor classes, because operators who configure one rely on
 /// it.
-fn no_class_is_passed_over(config: &Config, problems: &mut Vec<Problem>) {
+fn check_custom_classes(config: &Config, problems: &mut Vec<Problem>) {
     let is_default = |key: &str| {
         keys::broker_key(key).is_some_and(|declared| config.value(key) == Value::default_of(declared))
     };

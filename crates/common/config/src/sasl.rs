@@ -9,7 +9,7 @@ use security::token::TokenRules;
 use security::{LoginModule, Mechanism};
 
 use super::error::Problem;
-use super::listener_config::{Found, ListenerConfig};
+use super::listener_config::{ListenerConfig, ResolvedValue};
 use super::{Config, Secret, keys};
 
 /// Size limit of SASL frames unless `sasl.server.max.receive.size` is set. Kafka's default lets any
@@ -44,14 +44,14 @@ pub struct SaslMechanism {
 #[derive(Clone, Debug)]
 pub struct TokenConfig {
     /// Location of the signing keys.
-    pub jwks: JwksPlace,
+    pub jwks: JwksLocation,
     /// Refresh interval for keys that are fetched from a server.
     pub refresh: Duration,
     pub rules: TokenRules,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum JwksPlace {
+pub enum JwksLocation {
     File(PathBuf),
     /// `http://` or `https://`
     Url(String),
@@ -86,7 +86,8 @@ impl SaslConfig {
         let mut users = PlainUsers::default();
         let mut tokens = None;
         for name in enabled.list() {
-            let mechanism = Mechanism::from_name(name).ok_or_else(|| not_there(listener, &enabled, name))?;
+            let mechanism =
+                Mechanism::from_name(name).ok_or_else(|| unsupported_mechanism(listener, &enabled, name))?;
             no_callback_handler(own, mechanism)?;
             if let Some(module) = login_module(own, mechanism)? {
                 users.0.extend(module.users().map(|(user, password)| (user.to_owned(), password.to_owned())));
@@ -94,19 +95,22 @@ impl SaslConfig {
             if mechanism == Mechanism::OAuthBearer {
                 tokens = Some(TokenConfig::new(own)?);
             }
-            let session_ms = own.find_of(name, keys::CONNECTIONS_MAX_REAUTH_MS)?.number();
+            let session_ms = own.find_for_mechanism(name, keys::CONNECTIONS_MAX_REAUTH_MS)?.number();
             let session_max = u64::try_from(session_ms).ok().filter(|ms| *ms > 0).map(Duration::from_millis);
             mechanisms.push(SaslMechanism { mechanism, session_max });
         }
         if mechanisms.is_empty() {
             return Err(Problem::with_remedy(
-                format!("{}: listener {listener} requires SASL, but no mechanism is enabled", enabled.whence),
+                format!(
+                    "{}: listener {listener} requires SASL, but no mechanism is enabled",
+                    enabled.source_label
+                ),
                 "set it to SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN, or several of them",
             ));
         }
         let delay_ms = config.get_int(keys::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS);
         let bytes_max = own.find(keys::SASL_SERVER_MAX_RECEIVE_SIZE)?;
-        let is_set = bytes_max.whence.starts_with("listener.")
+        let is_set = bytes_max.source_label.starts_with("listener.")
             || config.static_value(keys::SASL_SERVER_MAX_RECEIVE_SIZE).is_some();
         let bytes_max = usize::try_from(bytes_max.number()).unwrap_or(0);
         Ok(Self {
@@ -121,7 +125,7 @@ impl SaslConfig {
 
 impl TokenConfig {
     fn new(own: ListenerConfig<'_>) -> Result<Self, Problem> {
-        let find = |key: &'static str| own.find_of(Mechanism::OAuthBearer.name(), key);
+        let find = |key: &'static str| own.find_for_mechanism(Mechanism::OAuthBearer.name(), key);
         let missing = |key: &str, allow: &str| {
             Problem::with_remedy(
                 format!("OAUTHBEARER needs {key}: otherwise tokens issued for other services are accepted"),
@@ -130,15 +134,15 @@ impl TokenConfig {
         };
         let url = find(keys::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL)?;
         let jwks = url.text().and_then(|url| match url.strip_prefix("file://") {
-            Some(path) => Some(JwksPlace::File(path.into())),
+            Some(path) => Some(JwksLocation::File(path.into())),
             None if url.starts_with("http://") || url.starts_with("https://") => {
-                Some(JwksPlace::Url(url.to_owned()))
+                Some(JwksLocation::Url(url.to_owned()))
             }
             None => None,
         });
         let jwks = jwks.ok_or_else(|| {
             Problem::with_remedy(
-                format!("{}: OAUTHBEARER needs a JWKS to verify token signatures", url.whence),
+                format!("{}: OAUTHBEARER needs a JWKS to verify token signatures", url.source_label),
                 "set sasl.oauthbearer.jwks.endpoint.url to the issuer's JWKS: https://…, or file:///path/of/jwks.json",
             )
         })?;
@@ -168,26 +172,26 @@ impl TokenConfig {
     }
 }
 
-fn not_there(listener: &str, enabled: &Found, name: &str) -> Problem {
+fn unsupported_mechanism(listener: &str, enabled: &ResolvedValue, name: &str) -> Problem {
     let what = match name {
         "GSSAPI" => "GSSAPI (Kerberos) is not supported",
         _ => "unknown SASL mechanism",
     };
     Problem::with_remedy(
-        format!("{} = {name}, for listener {listener}: {what}", enabled.whence),
+        format!("{} = {name}, for listener {listener}: {what}", enabled.source_label),
         "set sasl.enabled.mechanisms to SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, or several of them",
     )
 }
 
 /// Rejects a custom callback handler. Ignoring it could admit users that it would have refused.
 fn no_callback_handler(own: ListenerConfig<'_>, mechanism: Mechanism) -> Result<(), Problem> {
-    let handler = own.find_of(mechanism.name(), keys::SASL_SERVER_CALLBACK_HANDLER_CLASS)?;
+    let handler = own.find_for_mechanism(mechanism.name(), keys::SASL_SERVER_CALLBACK_HANDLER_CLASS)?;
     match handler.text() {
         None | Some("") => Ok(()),
         // Kafka's bundled handler is built in here.
         Some(TOKEN_HANDLER) if mechanism == Mechanism::OAuthBearer => Ok(()),
         Some(_) => Err(Problem::with_remedy(
-            format!("{}: custom Java classes cannot be loaded", handler.whence),
+            format!("{}: custom Java classes cannot be loaded", handler.source_label),
             "remove it: define PLAIN users in the JAAS configuration, and SCRAM users with `ottla user`",
         )),
     }
@@ -202,12 +206,12 @@ pub(super) fn login_module(
     mechanism: Mechanism,
 ) -> Result<Option<LoginModule>, Problem> {
     let key = format!("{}.{}", mechanism.name().to_lowercase(), keys::SASL_JAAS_CONFIG);
-    let Some(found) = own.only_of(mechanism.name(), keys::SASL_JAAS_CONFIG)? else {
+    let Some(found) = own.find_only_for_mechanism(mechanism.name(), keys::SASL_JAAS_CONFIG)? else {
         // SCRAM credentials are stored in the cluster metadata.
         return if mechanism == Mechanism::Plain { Err(no_users(own, &key)) } else { Ok(None) };
     };
     let module = LoginModule::parse(found.text().unwrap_or_default())
-        .map_err(|error| Problem::general(format!("{}: {error}", found.whence)))?;
+        .map_err(|error| Problem::general(format!("{}: {error}", found.source_label)))?;
     let (fits, wanted) = match mechanism {
         Mechanism::Plain => (module.is_plain(), "org.apache.kafka.common.security.plain.PlainLoginModule"),
         Mechanism::Scram(_) => (module.is_scram(), "org.apache.kafka.common.security.scram.ScramLoginModule"),
@@ -218,7 +222,7 @@ pub(super) fn login_module(
     if fits {
         return Ok(Some(module));
     }
-    let what = format!("{}: {} is not the login module of {mechanism}", found.whence, module.class());
+    let what = format!("{}: {} is not the login module of {mechanism}", found.source_label, module.class());
     Err(Problem::with_remedy(what, format!("use {wanted}")))
 }
 
@@ -239,13 +243,13 @@ fn no_users(own: ListenerConfig<'_>, key: &str) -> Problem {
 
 /// The mechanism and credentials with which this node authenticates to other nodes.
 #[derive(Clone, Debug)]
-pub struct OwnLogin {
+pub struct OutboundCredentials {
     pub mechanism: Mechanism,
     pub user: String,
     pub password: Secret,
 }
 
-impl OwnLogin {
+impl OutboundCredentials {
     /// Reads the credentials for the named listener of other nodes. `mechanism_key` is
     /// `sasl.mechanism.inter.broker.protocol` or its controller counterpart.
     ///
@@ -259,7 +263,7 @@ impl OwnLogin {
             Problem::with_remedy(
                 format!(
                     "{} = {name}: this node cannot authenticate to other nodes with this mechanism",
-                    chosen.whence
+                    chosen.source_label
                 ),
                 format!("set {mechanism_key} to SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN"),
             )
@@ -291,13 +295,13 @@ pub(super) fn between_controllers(config: &Config) -> Result<(), Problem> {
     let chosen = own.find(MECHANISM)?;
     let name = chosen.text().unwrap_or_default();
     let why = match Mechanism::from_name(name) {
-        Some(Mechanism::Plain) => return OwnLogin::new(config, listener, MECHANISM).map(drop),
+        Some(Mechanism::Plain) => return OutboundCredentials::new(config, listener, MECHANISM).map(drop),
         Some(Mechanism::Scram(_)) => "SCRAM credentials are not available until the quorum has formed",
         _ => "this mechanism is not supported",
     };
     let jaas = own.name_of(&format!("plain.{}", keys::SASL_JAAS_CONFIG));
     Err(Problem::with_remedy(
-        format!("{} = {name}, between controllers: {why}", chosen.whence),
+        format!("{} = {name}, between controllers: {why}", chosen.source_label),
         format!(
             "set {MECHANISM} = PLAIN and {jaas} = org.apache.kafka.common.security.plain.PlainLoginModule \
              required username=\"NAME\" password=\"PASSWORD\" user_NAME=\"PASSWORD\"; or use mTLS: {listener}:SSL \
@@ -322,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_has_its_own_ways_to_log_in() {
+    fn sasl_mechanisms_are_per_listener() {
         let of_listener = "listener.name.clients.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512";
         let sessions =
             ["connections.max.reauth.ms=7", "listener.name.clients.plain.connections.max.reauth.ms=5"];
@@ -338,20 +342,20 @@ mod tests {
     #[test]
     fn cve_2026_110985_and_110952_tokens_need_keys_an_audience_and_an_issuer() {
         let mut pairs = vec!["sasl.enabled.mechanisms=OAUTHBEARER"];
-        for (said, next) in [
+        for (expected, next) in [
             ("needs a JWKS", "sasl.oauthbearer.jwks.endpoint.url=file:///keys"),
             ("needs sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.audience=kafka"),
             ("needs sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.issuer=https://issuer"),
         ] {
             let error = sasl(&pairs).unwrap_err();
-            assert!(error.contains(said), "{error}");
+            assert!(error.contains(expected), "{error}");
             pairs.push(next);
         }
         assert!(sasl(&pairs).is_ok());
     }
 
     #[test]
-    fn controllers_log_in_with_what_the_configuration_has() {
+    fn controllers_authenticate_with_static_credentials() {
         let between = |more: &[(&str, &str)]| {
             let cluster = [
                 ("node.id", "1"),
@@ -374,8 +378,8 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_done_is_refused_with_what_would_do() {
-        for (pairs, said) in [
+    fn unsupported_settings_are_rejected_with_a_remedy() {
+        for (pairs, expected) in [
             (&[][..], "GSSAPI (Kerberos) is not supported"),
             (&["sasl.enabled.mechanisms=SCRAM-SHA-1"], "unknown SASL mechanism"),
             (&["sasl.enabled.mechanisms=PLAIN"], "PLAIN has no users"),
@@ -397,7 +401,7 @@ mod tests {
             ),
         ] {
             let error = sasl(pairs).unwrap_err();
-            assert!(error.contains(said) && !error.contains("secret"), "{error}");
+            assert!(error.contains(expected) && !error.contains("secret"), "{error}");
         }
     }
 }

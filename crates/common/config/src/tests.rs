@@ -52,10 +52,11 @@ fn a_single_node_needs_no_configuration() {
 }
 
 #[test]
-fn all_that_is_wrong_is_said_at_once() {
-    let said = problems(&[("log.segment.bytes", "5"), ("num.partitions", "many"), ("log.retentoin.ms", "1")]);
+fn all_errors_are_reported_together() {
+    let report =
+        problems(&[("log.segment.bytes", "5"), ("num.partitions", "many"), ("log.retentoin.ms", "1")]);
     assert_eq!(
-        said,
+        report,
         "error: --override: log.segment.bytes = 5: Value must be at least 1048576\n    \
          log.segment.bytes takes a 32-bit number of at least 1048576\n\
          error: --override: num.partitions = many: Not a number of type INT\n    \
@@ -96,7 +97,7 @@ fn combinations_that_cannot_work_are_refused() {
         (&[("log.dirs", "${env:DIR}")][..], "is resolved in a configuration file only"),
         (&[("log.dirs", "\"/data\"")][..], "remove the quotes"),
     ] {
-        let said = problems(pairs);
-        assert!(said.contains(reason), "{pairs:?}: {said}");
+        let report = problems(pairs);
+        assert!(report.contains(reason), "{pairs:?}: {report}");
     }
 }

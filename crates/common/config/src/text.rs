@@ -14,7 +14,7 @@ const UTF_8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
 
 /// The fallback for a line that is not valid UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Otherwise {
+pub(super) enum Fallback {
     Latin1,
     /// Replaces invalid bytes with U+FFFD, which is harmless in a comment and rejected in a value.
     Marked,
@@ -33,7 +33,7 @@ pub fn read_text(path: &Path) -> io::Result<String> {
 /// # Errors
 /// The bytes are not text (`InvalidData`).
 pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
-    let text = decode(bytes, Otherwise::Latin1);
+    let text = decode(bytes, Fallback::Latin1);
     text.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, format!("the file {reason}")))
 }
 
@@ -41,11 +41,11 @@ pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
 ///
 /// # Errors
 /// The bytes are not text.
-pub(super) fn decode(bytes: &[u8], otherwise: Otherwise) -> Result<String, &'static str> {
+pub(super) fn decode(bytes: &[u8], fallback: Fallback) -> Result<String, &'static str> {
     let text = match bytes {
         [0xff, 0xfe, rest @ ..] => utf_16(rest, u16::from_le_bytes)?,
         [0xfe, 0xff, rest @ ..] => utf_16(rest, u16::from_be_bytes)?,
-        _ => by_line(bytes.strip_prefix(UTF_8_MARK).unwrap_or(bytes), otherwise),
+        _ => by_line(bytes.strip_prefix(UTF_8_MARK).unwrap_or(bytes), fallback),
     };
     if text.contains('\0') {
         return Err("has NUL bytes: it is binary, or UTF-16 or UTF-32 without a byte order mark");
@@ -63,12 +63,12 @@ fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, &'static str
 }
 
 /// Decodes each line separately, so that a comment in another encoding does not affect the other lines.
-fn by_line(bytes: &[u8], otherwise: Otherwise) -> String {
+fn by_line(bytes: &[u8], fallback: Fallback) -> String {
     let mut text = String::with_capacity(bytes.len());
     for line in bytes.split_inclusive(|byte| matches!(byte, b'\n' | b'\r')) {
         match std::str::from_utf8(line) {
             Ok(line) => text.push_str(line),
-            Err(_) if otherwise == Otherwise::Latin1 => {
+            Err(_) if fallback == Fallback::Latin1 => {
                 text.extend(line.iter().map(|byte| char::from(*byte)));
             }
             Err(_) => text.push_str(&String::from_utf8_lossy(line)),
@@ -92,7 +92,7 @@ pub(super) fn trim_invisible(text: &str) -> &str {
 }
 
 /// Returns a problem and its remedy if `value` is clearly unintended.
-pub(super) fn what_is_odd(value: &str) -> Option<(&'static str, &'static str)> {
+pub(super) fn suspicious_value(value: &str) -> Option<(&'static str, &'static str)> {
     let value = value.trim();
     if value.contains(|c| matches!(c, '\u{80}'..='\u{9f}' | '\u{fffd}')) {
         return Some((
@@ -113,7 +113,7 @@ mod tests {
 
     /// Covers the ways in which editors save `node.id=7`, a comment, and a value with an umlaut.
     #[test]
-    fn the_same_text_comes_out_however_it_was_saved() {
+    fn all_encodings_decode_to_the_same_text() {
         let text = "node.id=7\n# ü\nbroker.rack=Süd\n";
         let utf_16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
         let latin_1: Vec<u8> = text.chars().map(|c| u8::try_from(c).unwrap()).collect();
@@ -127,26 +127,26 @@ mod tests {
             ("CR alone", text.replace('\n', "\r").into_bytes()),
             ("two encodings", b"node.id=7\n# \xfc\nbroker.rack=S\xc3\xbcd\n".to_vec()),
         ] {
-            let read = decode(&saved, Otherwise::Latin1).unwrap();
+            let read = decode(&saved, Fallback::Latin1).unwrap();
             assert_eq!(read.lines().last(), text.lines().last(), "{how}");
             assert_eq!(read, text, "{how}");
         }
     }
 
     #[test]
-    fn what_is_no_text_says_why() {
-        let refusal = |bytes: &[u8]| decode(bytes, Otherwise::Latin1).unwrap_err();
+    fn undecodable_file_reports_reason() {
+        let refusal = |bytes: &[u8]| decode(bytes, Fallback::Latin1).unwrap_err();
         assert!(refusal(b"n\0o\0d\0e\0").contains("UTF-16"));
         assert!(refusal(b"\xff\xfen\0o").contains("ends in the middle of a character"));
         assert!(refusal(b"\xff\xfe\0\0n\0\0\0").contains("UTF-32"));
-        assert_eq!(decode(b"a = \"\xfc\"", Otherwise::Marked).unwrap(), "a = \"\u{fffd}\"");
+        assert_eq!(decode(b"a = \"\xfc\"", Fallback::Marked).unwrap(), "a = \"\u{fffd}\"");
     }
 
     #[test]
-    fn a_value_that_nobody_meant_is_noticed() {
-        assert!(what_is_odd("/data/\u{93}x").is_some(), "Windows-1252");
-        assert!(what_is_odd("\"/data\"").is_some() && what_is_odd("'7'").is_some());
-        assert!(what_is_odd("/data/Süd").is_none() && what_is_odd("\"").is_none());
+    fn suspicious_values_are_detected() {
+        assert!(suspicious_value("/data/\u{93}x").is_some(), "Windows-1252");
+        assert!(suspicious_value("\"/data\"").is_some() && suspicious_value("'7'").is_some());
+        assert!(suspicious_value("/data/Süd").is_none() && suspicious_value("\"").is_none());
         assert_eq!(trim_invisible("\u{feff}node.id\u{a0}"), "node.id");
     }
 }

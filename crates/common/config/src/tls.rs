@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use security::PrincipalMapping;
 
 use super::error::Problem;
-use super::listener_config::{Found, ListenerConfig};
+use super::listener_config::{ListenerConfig, ResolvedValue};
 use super::{Config, Secret, keys};
 
 /// The TLS settings of one listener.
@@ -92,10 +92,11 @@ impl TlsConfig {
         no_engine_class(own)?;
         let rules = own.find(keys::SSL_PRINCIPAL_MAPPING_RULES)?;
         let principals = PrincipalMapping::parse(rules.text().unwrap_or_default())
-            .map_err(|error| Problem::general(format!("{}: {error}", rules.whence)))?;
+            .map_err(|error| Problem::general(format!("{}: {error}", rules.source_label)))?;
         let client_auth = own.find(keys::SSL_CLIENT_AUTH)?;
         // As in Kafka, the global ssl.client.auth does not apply to SASL listeners.
-        let counts = !config.protocol_of(listener).has_sasl() || client_auth.whence.starts_with("listener.");
+        let counts =
+            !config.protocol_of(listener).has_sasl() || client_auth.source_label.starts_with("listener.");
         let client_auth = match client_auth.text().filter(|_| counts) {
             Some("required") => ClientAuth::Required,
             Some("requested") => ClientAuth::Requested,
@@ -125,7 +126,7 @@ fn no_engine_class(own: ListenerConfig<'_>) -> Result<(), Problem> {
     match class.text() {
         None | Some("") => Ok(()),
         Some(_) => Err(Problem::with_remedy(
-            format!("{}: custom Java classes cannot be loaded", class.whence),
+            format!("{}: custom Java classes cannot be loaded", class.source_label),
             "remove it, and configure a keystore and a truststore",
         )),
     }
@@ -171,12 +172,12 @@ fn path(own: ListenerConfig<'_>, key: &'static str) -> Result<Option<PathBuf>, P
 }
 
 fn versions(own: ListenerConfig<'_>) -> Result<Vec<TlsVersion>, Problem> {
-    let found: Found = own.find(keys::SSL_ENABLED_PROTOCOLS)?;
+    let found: ResolvedValue = own.find(keys::SSL_ENABLED_PROTOCOLS)?;
     let version = |name: &String| match name.as_str() {
         "TLSv1.2" => Ok(TlsVersion::V12),
         "TLSv1.3" => Ok(TlsVersion::V13),
         _ => Err(Problem::with_remedy(
-            format!("{} = {name}: unsupported TLS version", found.whence),
+            format!("{} = {name}: unsupported TLS version", found.source_label),
             "use TLSv1.2, TLSv1.3 or both: older versions are insecure",
         )),
     };
@@ -193,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_s_own_stores_count_first() {
+    fn listener_keystores_take_precedence() {
         let tls = tls(&[
             ("ssl.keystore.location", "/all.pem"),
             ("listener.name.ssl.ssl.keystore.location", "/own.pem"),
@@ -208,9 +209,9 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_done_is_refused_with_what_would_do() {
+    fn unsupported_settings_are_rejected_with_a_remedy() {
         let keystore = ("ssl.keystore.location", "/all.pem");
-        for (pairs, said) in [
+        for (pairs, expected) in [
             (&[][..], "has no certificate"),
             (&[("ssl.keystore.key", "secret")], "must be set together"),
             (&[keystore, ("ssl.client.auth", "required")], "no trusted CA is configured"),
@@ -219,7 +220,7 @@ mod tests {
             (&[keystore, ("ssl.engine.factory.class", "a.B")], "custom Java classes"),
         ] {
             let error = tls(pairs).unwrap_err();
-            assert!(error.contains(said) && !error.contains("secret"), "{error}");
+            assert!(error.contains(expected) && !error.contains("secret"), "{error}");
         }
     }
 }

@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn without_settings_only_the_flush_differs_from_kafka() {
+    fn defaults_match_kafka_except_flush() {
         let expected = LogConfig { flush_messages: 1, ..LogConfig::default() };
         assert_eq!(resolve(&[], [&[], &[]], &[]), expected);
     }
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn how_long_producers_are_remembered_is_the_brokers_to_say() {
+    fn producer_id_expiration_comes_from_broker() {
         let of = |dynamic: [&[(&str, &str)]; 2]| {
             resolve(&[("producer.id.expiration.ms", "1000")], dynamic, &[]).producer_id_expiration_ms
         };
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tiered_topic_keeps_as_much_here_as_anywhere_unless_it_says_less() {
+    fn local_retention_defaults_to_total_retention() {
         let of = |overrides: &[(&str, &str)]| resolve(&[], [&[], &[]], overrides).tiered;
         assert_eq!(of(&[("local.retention.ms", "5")]), None);
         let on = ("remote.storage.enable", "true");

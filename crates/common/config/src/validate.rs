@@ -129,7 +129,7 @@ mod tests {
 
     /// The expected messages are those of Apache Kafka 4.3.1.
     #[test]
-    fn refusals_are_kafka_s_word_for_word() {
+    fn error_messages_match_kafka() {
         for (name, value, said) in [
             (
                 "retention.ms",
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_topic_does_not_override_is_judged_as_the_broker_has_it() {
+    fn topic_validation_falls_back_to_broker_values() {
         let judge = |statics: &[(&str, &str)], default: &[(&str, &str)], overrides: &[(&str, &str)]| {
             let config = Config::from_pairs(statics).unwrap();
             let cluster_default = default.iter().copied().collect();
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_refuses_what_it_cannot_change_while_it_runs() {
+    fn static_broker_keys_reject_dynamic_updates() {
         for (name, value, broker, said) in [
             ("num.partitions", "3", "1", "Cannot update these configs dynamically: [num.partitions]"),
             (

@@ -146,9 +146,9 @@ pub(super) fn parse_list(text: &str) -> Vec<String> {
 
 fn check(key: &ConfigKey, value: &Value) -> Result<(), InvalidValue> {
     let reason = match value {
-        Value::Number(number) => number_is_out_of(key.valid, *number),
-        Value::Double(number) => ratio_is_out_of(key.valid, *number),
-        Value::Text(text) => text_is_none_of(key, text),
+        Value::Number(number) => number_violation(key.valid, *number),
+        Value::Double(number) => ratio_violation(key.valid, *number),
+        Value::Text(text) => string_violation(key, text),
         Value::List(items) => return check_list(key, items),
         Value::Null | Value::Boolean(_) => None,
     };
@@ -158,7 +158,7 @@ fn check(key: &ConfigKey, value: &Value) -> Result<(), InvalidValue> {
     }
 }
 
-fn number_is_out_of(valid: Valid, number: i64) -> Option<String> {
+fn number_violation(valid: Valid, number: i64) -> Option<String> {
     match valid {
         Valid::AtLeast(min) | Valid::Between(min, _) if number < min => {
             Some(format!("Value must be at least {min}"))
@@ -171,7 +171,7 @@ fn number_is_out_of(valid: Valid, number: i64) -> Option<String> {
     }
 }
 
-fn ratio_is_out_of(valid: Valid, number: f64) -> Option<String> {
+fn ratio_violation(valid: Valid, number: f64) -> Option<String> {
     match valid {
         Valid::RatioBetween(min, _) if number < min => Some(format!("Value must be at least {min}")),
         Valid::RatioBetween(_, max) if number > max => Some(format!("Value must be no more than {max}")),
@@ -179,7 +179,7 @@ fn ratio_is_out_of(valid: Valid, number: f64) -> Option<String> {
     }
 }
 
-fn text_is_none_of(key: &ConfigKey, text: &str) -> Option<String> {
+fn string_violation(key: &ConfigKey, text: &str) -> Option<String> {
     match key.valid {
         Valid::OneOf(values) if !values.contains(&text) => {
             Some(format!("String must be one of: {}", values.join(", ")))

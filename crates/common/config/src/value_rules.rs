@@ -1,28 +1,28 @@
 //! Cross-key rules that match Kafka's `validateValues`. They apply both at startup and to dynamic changes, so
 //! a combination that fails startup cannot be set later either.
 
-use super::dynamic::{DynamicBrokerConfigs, broker_synonyms, is_possible_time, value_as_set};
+use super::dynamic::{DynamicBrokerConfigs, broker_synonyms, is_valid_time, raw_broker_value};
 use super::value::parse_list;
 use super::{Config, Value, keys};
 
 /// A violated rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Broken {
+pub(super) struct Violation {
     /// The keys involved, so that the message can name their values and origins.
     pub(super) keys: Vec<&'static str>,
     /// The message with which Kafka rejects such a change.
-    pub(super) said: String,
+    pub(super) violation_text: String,
     pub(super) remedy: String,
 }
 
 /// Returns all rules that are violated when the dynamic settings are applied over the static ones.
-pub(super) fn broken(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<Broken> {
+pub(super) fn broken(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<Violation> {
     let mut check = Check { config, dynamic, broken: Vec::new() };
-    check.times_are_possible();
-    check.every_cleaner_thread_has_its_buffer();
-    check.nobody_is_locked_out();
-    check.connections_live_long_enough();
-    check.groups_stay_within_their_bounds();
+    check.check_log_times();
+    check.check_cleaner_buffer();
+    check.check_connection_limits();
+    check.check_connection_settings();
+    check.check_group_bounds();
     check.broken
 }
 
@@ -33,12 +33,12 @@ const CLEANER_BUFFER_BYTES_MIN: i64 = 1024 * 1024;
 struct Check<'a> {
     config: &'a Config,
     dynamic: &'a DynamicBrokerConfigs,
-    broken: Vec<Broken>,
+    broken: Vec<Violation>,
 }
 
 impl Check<'_> {
     fn value(&self, name: &str) -> Value {
-        keys::broker_key(name).map_or(Value::Null, |key| value_as_set(self.config, self.dynamic, key))
+        keys::broker_key(name).map_or(Value::Null, |key| raw_broker_value(self.config, self.dynamic, key))
     }
 
     fn number(&self, name: &str) -> i64 {
@@ -48,12 +48,12 @@ impl Check<'_> {
         }
     }
 
-    fn refuse(&mut self, keys: &[&'static str], said: String, remedy: impl Into<String>) {
-        self.broken.push(Broken { keys: keys.to_vec(), said, remedy: remedy.into() });
+    fn refuse(&mut self, keys: &[&'static str], violation_text: String, remedy: impl Into<String>) {
+        self.broken.push(Violation { keys: keys.to_vec(), violation_text, remedy: remedy.into() });
     }
 
-    fn times_are_possible(&mut self) {
-        for (family, said, remedy) in [
+    fn check_log_times(&mut self) {
+        for (family, violation_text, remedy) in [
             (
                 keys::LOG_ROLL_MS.name(),
                 "log.roll.ms must be greater than or equal to 1",
@@ -76,14 +76,14 @@ impl Check<'_> {
                 _ => None,
             });
             if let Some((name, time)) = deciding
-                && !is_possible_time(name, time)
+                && !is_valid_time(name, time)
             {
-                self.refuse(&[name], format!("{REQUIREMENT}{said}"), remedy);
+                self.refuse(&[name], format!("{REQUIREMENT}{violation_text}"), remedy);
             }
         }
     }
 
-    fn every_cleaner_thread_has_its_buffer(&mut self) {
+    fn check_cleaner_buffer(&mut self) {
         let (size, threads) = (keys::LOG_CLEANER_DEDUPE_BUFFER_SIZE, keys::LOG_CLEANER_THREADS);
         let count = self.number(threads);
         if count < 1 {
@@ -101,7 +101,7 @@ impl Check<'_> {
         }
     }
 
-    fn nobody_is_locked_out(&mut self) {
+    fn check_connection_limits(&mut self) {
         let (limit, key) = (keys::MAX_CONNECTIONS_PER_IP, keys::MAX_CONNECTIONS_PER_IP_OVERRIDES);
         let text = self.value(key).to_string();
         let overrides: Vec<&str> = text.split(',').map(str::trim).filter(|item| !item.is_empty()).collect();
@@ -114,7 +114,7 @@ impl Check<'_> {
         }
         for item in overrides {
             let unreadable = |why: String| format!("Error parsing configuration property '{key}': {why}");
-            let said = match item.rsplit_once(':') {
+            let violation_text = match item.rsplit_once(':') {
                 // The message of the exception that Java throws here.
                 None => unreadable(format!("begin 0, end -1, length {}", item.len())),
                 Some((_, count)) if count.trim().parse::<i32>().is_err() => {
@@ -125,37 +125,41 @@ impl Check<'_> {
                 }
                 Some(_) => continue,
             };
-            self.refuse(&[key], said, "write host:count, separated by commas, for example 10.0.0.7:100");
+            self.refuse(
+                &[key],
+                violation_text,
+                "write host:count, separated by commas, for example 10.0.0.7:100",
+            );
         }
     }
 
-    fn connections_live_long_enough(&mut self) {
+    fn check_connection_settings(&mut self) {
         let (delay, idle) = (keys::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS, keys::CONNECTIONS_MAX_IDLE_MS);
         let (delay_ms, idle_ms) = (self.number(delay), self.number(idle));
         if idle_ms >= 0 && delay_ms >= idle_ms {
-            let said = format!(
+            let violation_text = format!(
                 "{REQUIREMENT}{delay}={delay_ms} should always be less than {idle}={idle_ms} to prevent failed \
                  authentication responses from timing out"
             );
-            self.refuse(&[idle, delay], said, format!("make {idle} larger; -1 is no limit"));
+            self.refuse(&[idle, delay], violation_text, format!("make {idle} larger; -1 is no limit"));
         }
         let (queued, request) = (keys::QUEUED_MAX_REQUEST_BYTES, keys::SOCKET_REQUEST_MAX_BYTES);
         if (1..self.number(request)).contains(&self.number(queued)) {
-            let said = format!("{REQUIREMENT}{queued} must be larger or equal to {request}");
-            self.refuse(&[queued, request], said, format!("make {queued} larger; -1 is no limit"));
+            let violation_text = format!("{REQUIREMENT}{queued} must be larger or equal to {request}");
+            self.refuse(&[queued, request], violation_text, format!("make {queued} larger; -1 is no limit"));
         }
         let budget = keys::OTTLA_MEMORY_BUDGET_BYTES;
         if (0..16 << 20).contains(&self.number(budget)) {
-            let said = format!("{budget} must be at least 16777216 (16 MiB)");
+            let violation_text = format!("{budget} must be at least 16777216 (16 MiB)");
             self.refuse(
                 &[budget],
-                said,
+                violation_text,
                 "give the value in bytes, or -1 for a quarter of the available memory",
             );
         }
     }
 
-    fn groups_stay_within_their_bounds(&mut self) {
+    fn check_group_bounds(&mut self) {
         for &(value, min, max) in BOUNDED {
             let (number, most) = (self.number(value), self.number(max));
             let (key, relation, other) = match min.map(|min| (min, self.number(min))) {
@@ -164,23 +168,23 @@ impl Check<'_> {
                 _ if number > most => (value, "less", max),
                 _ => continue,
             };
-            let said = format!("{key} must be {relation} than or equal to {other}");
-            self.refuse(&[key, other], said, format!("change {key} or {other}"));
+            let violation_text = format!("{key} must be {relation} than or equal to {other}");
+            self.refuse(&[key, other], violation_text, format!("change {key} or {other}"));
         }
         for (heartbeat, session) in HEARTBEATS {
             if self.number(heartbeat) >= self.number(session) {
-                let said = format!("{heartbeat} must be less than {session}");
+                let violation_text = format!("{heartbeat} must be less than {session}");
                 self.refuse(
                     &[heartbeat, session],
-                    said,
+                    violation_text,
                     format!("make {heartbeat} smaller: a third of {session}"),
                 );
             }
         }
         let protocols = keys::GROUP_COORDINATOR_REBALANCE_PROTOCOLS;
         if !parse_list(&self.value(protocols).to_string()).iter().any(|protocol| protocol == "classic") {
-            let said = "Disabling the 'classic' protocol is not supported.".to_owned();
-            self.refuse(&[protocols], said, "add classic");
+            let violation_text = "Disabling the 'classic' protocol is not supported.".to_owned();
+            self.refuse(&[protocols], violation_text, "add classic");
         }
     }
 }

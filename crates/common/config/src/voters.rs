@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn voters_are_ids_at_addresses() {
+    fn voters_parse_as_id_and_address() {
         let voter = |id, host: &str, port| Some(Voter { id: BrokerId(id), host: host.to_owned(), port });
         assert_eq!(Voter::parse("3@kafka-3:9093"), voter(3, "kafka-3", 9093));
         assert_eq!(Voter::parse(" 1@[::1]:9093"), voter(1, "::1", 9093));

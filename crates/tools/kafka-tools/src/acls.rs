@@ -26,8 +26,8 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
     check(&options)?;
     let done = run(&options, console);
     caught(done, |error| {
-        console.say(format!("Error while executing ACL command: {}", error.message()));
-        console.say(error.trace());
+        console.print_line(format!("Error while executing ACL command: {}", error.message()));
+        console.print_line(error.trace());
     })
 }
 
@@ -42,9 +42,9 @@ fn check(options: &Options) -> Outcome {
         return usage("Command must include exactly one action: --list, --add, --remove. ");
     }
     let entries = [opt::ALLOW_HOST, opt::ALLOW_PRINCIPAL, opt::DENY_HOST, opt::DENY_PRINCIPAL];
-    options.refuse_beside(&opt::LIST, &[&[opt::PRODUCER, opt::CONSUMER][..], &entries].concat())?;
+    options.check_conflicts(&opt::LIST, &[&[opt::PRODUCER, opt::CONSUMER][..], &entries].concat())?;
     for role in [opt::PRODUCER, opt::CONSUMER] {
-        options.refuse_beside(&role, &[opt::OPERATION, opt::DENY_PRINCIPAL, opt::DENY_HOST])?;
+        options.check_conflicts(&role, &[opt::OPERATION, opt::DENY_PRINCIPAL, opt::DENY_HOST])?;
     }
     let has = |option: Opt| options.has(&option);
     if has(opt::PRINCIPAL) && !has(opt::LIST) {
@@ -89,12 +89,12 @@ async fn add(wanted: &Acls, admin: &Admin, console: &mut Console) -> Outcome {
         let known = admin.acls(Some(pattern)).await.map_err(Throwable::in_execution)?;
         let known = known.get(pattern).cloned().unwrap_or_default();
         for entry in entries.intersection(&known) {
-            console.say(format!("Acl (pattern={pattern}, entry={entry}) already exists."));
+            console.print_line(format!("Acl (pattern={pattern}, entry={entry}) already exists."));
         }
         let new: Vec<_> = entries.difference(&known).cloned().collect();
         if !new.is_empty() {
             let lines = join(new.iter().map(|entry| format!("\t{entry}")), "\n");
-            console.say(format!("Adding ACLs for resource `{pattern}`: \n {lines}\n"));
+            console.print_line(format!("Adding ACLs for resource `{pattern}`: \n {lines}\n"));
             admin.create_acls(pattern, &new).await.map_err(Throwable::in_execution)?;
         }
     }
@@ -119,7 +119,7 @@ async fn remove(wanted: &Acls, is_forced: bool, admin: &Admin, console: &mut Con
 }
 
 fn confirms(question: &str, console: &mut Console) -> bool {
-    console.say(question);
+    console.print_line(question);
     console.flush();
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("y")
@@ -138,22 +138,22 @@ async fn list(options: &Options, admin: &Admin, console: &mut Console) -> Outcom
     }
     let principals = wanted::principals(options, &opt::PRINCIPAL)?;
     if principals.is_empty() {
-        acls.iter().for_each(|(pattern, entries)| say(pattern, entries, console));
+        acls.iter().for_each(|(pattern, entries)| print_line(pattern, entries, console));
     }
     for principal in &principals {
-        console.say(format!("ACLs for principal `{principal}`"));
+        console.print_line(format!("ACLs for principal `{principal}`"));
         for (pattern, entries) in &acls {
             let of_principal: BTreeSet<_> =
                 entries.iter().filter(|entry| entry.principal == *principal).cloned().collect();
             if !of_principal.is_empty() {
-                say(pattern, &of_principal, console);
+                print_line(pattern, &of_principal, console);
             }
         }
     }
     Ok(())
 }
 
-fn say(pattern: &Pattern, entries: &BTreeSet<crate::admin::AclEntry>, console: &mut Console) {
+fn print_line(pattern: &Pattern, entries: &BTreeSet<crate::admin::AclEntry>, console: &mut Console) {
     let lines = join(entries.iter().map(|entry| format!("\t{entry}")), "\n");
-    console.say(format!("Current ACLs for resource `{pattern}`:\n{lines}\n"));
+    console.print_line(format!("Current ACLs for resource `{pattern}`:\n{lines}\n"));
 }

@@ -18,7 +18,7 @@ pub(crate) use log_dirs::Replica;
 pub(crate) use offsets::{Committed, OffsetAt};
 pub(crate) use quotas::{Match, QuotaEntity};
 pub(crate) use reassignments::Reassignment;
-pub(crate) use scram::NewPassword;
+pub(crate) use scram::NewCredential;
 pub(crate) use topics::{PARTITIONS_IN_RESPONSE_MAX, PartitionInfo, TopicInfo, TopicListing};
 
 use std::collections::BTreeMap;
@@ -42,7 +42,7 @@ const TRY_PAUSE: Duration = Duration::from_millis(100);
 
 pub(crate) struct Admin {
     cluster: Cluster,
-    try_max: Duration,
+    retry_timeout: Duration,
 }
 
 /// One partition of a topic.
@@ -94,12 +94,12 @@ pub(super) fn by_topic<'a>(
 
 impl Admin {
     pub(crate) fn new(cluster: Cluster) -> Self {
-        Self { cluster: cluster.preferring_forwarding(), try_max: TRY_MAX }
+        Self { cluster: cluster.preferring_forwarding(), retry_timeout: TRY_MAX }
     }
 
     /// Sets the time limit for retrying transient errors.
-    pub(crate) fn trying_for(self, try_max: Duration) -> Self {
-        Self { try_max, ..self }
+    pub(crate) fn with_retry_timeout(self, retry_timeout: Duration) -> Self {
+        Self { retry_timeout, ..self }
     }
 
     /// Sends a request to any broker.
@@ -143,7 +143,7 @@ impl Admin {
         loop {
             let outcome = operation().await;
             let code = outcome.as_ref().err().and_then(ClientError::code).map_or(0, ErrorCode::code);
-            if !may_try_again(code, deadline).await {
+            if !back_off_if_retriable(code, deadline).await {
                 return outcome;
             }
         }
@@ -151,13 +151,13 @@ impl Admin {
 
     /// Returns the retry deadline for an operation that starts now.
     fn deadline(&self) -> Instant {
-        Instant::now() + self.try_max
+        Instant::now() + self.retry_timeout
     }
 }
 
 /// Backs off and returns `true` if `code` is a transient error and the deadline allows a retry.
-async fn may_try_again(code: i16, deadline: Instant) -> bool {
-    let is_passing = matches!(
+async fn back_off_if_retriable(code: i16, deadline: Instant) -> bool {
+    let is_retriable = matches!(
         ErrorCode::from_code(code),
         ErrorCode::LeaderNotAvailable
             | ErrorCode::NotLeaderOrFollower
@@ -170,7 +170,7 @@ async fn may_try_again(code: i16, deadline: Instant) -> bool {
             | ErrorCode::UnstableOffsetCommit
             | ErrorCode::NetworkException
     );
-    if !is_passing || Instant::now() + TRY_PAUSE >= deadline {
+    if !is_retriable || Instant::now() + TRY_PAUSE >= deadline {
         return false;
     }
     tokio::time::sleep(TRY_PAUSE).await;

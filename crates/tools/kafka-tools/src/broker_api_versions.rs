@@ -21,8 +21,8 @@ pub(crate) const TOOL: Tool = Tool { name: "kafka-broker-api-versions", options:
 fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let done = run(arguments, console);
     caught(done, |error| {
-        console.complain(error.message());
-        console.complain(error.trace());
+        console.eprint_line(error.message());
+        console.eprint_line(error.trace());
     })
 }
 
@@ -32,17 +32,17 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     options.require(&[opt::BOOTSTRAP_SERVER])?;
     let properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;
     let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "admin-1")?;
-    wait(say_versions(&admin, console))
+    wait(print_versions(&admin, console))
 }
 
-async fn say_versions(admin: &Admin, console: &mut Console) -> Outcome {
+async fn print_versions(admin: &Admin, console: &mut Console) -> Outcome {
     for Node { id, host, port, rack } in admin.nodes().await? {
         let rack = rack.as_deref().unwrap_or("null");
         let said = match admin.api_versions(id).await {
             Ok(versions) => table(&versions),
             Err(error) => format!("ERROR: {}", error.message()),
         };
-        console.say(format!("{host}:{port} (id: {id} rack: {rack} isFenced: false) -> {said}"));
+        console.print_line(format!("{host}:{port} (id: {id} rack: {rack} isFenced: false) -> {said}"));
     }
     Ok(())
 }

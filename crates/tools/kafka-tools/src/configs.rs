@@ -27,11 +27,11 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
             || error.is("InvalidConfigurationException")
             || error.is("UnsupportedVersionException");
         if is_terse {
-            console.complain(error.message());
+            console.eprint_line(error.message());
         } else {
             let arguments = arguments.join(" ");
-            console.complain(format!("Error while executing config command with args '{arguments}'"));
-            console.complain_text(error.trace());
+            console.eprint_line(format!("Error while executing config command with args '{arguments}'"));
+            console.eprint_text(error.trace());
         }
     })
 }
@@ -66,7 +66,7 @@ fn check(options: &Options, entities: &Entities) -> Outcome {
     if options.count(&[opt::ALTER, opt::DESCRIBE]) != 1 {
         return usage("Command must include exactly one action: --describe, --alter");
     }
-    options.refuse_beside(&opt::DESCRIBE, &[opt::ADD_CONFIG, opt::DELETE_CONFIG])?;
+    options.check_conflicts(&opt::DESCRIBE, &[opt::ADD_CONFIG, opt::DELETE_CONFIG])?;
     let types = &entities.types;
     let doubled = crate::text::duplicates(types);
     if !doubled.is_empty() {

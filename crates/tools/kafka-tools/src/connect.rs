@@ -60,16 +60,16 @@ pub(crate) fn admin(properties: Properties, bootstrap: &str, client_id: &str) ->
 /// Runs `work` to completion on the current thread, which is enough because a tool does nothing else
 /// meanwhile.
 pub(crate) fn wait<T>(work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
-    wait_in(&mut Builder::new_current_thread(), work)
+    block_on_runtime(&mut Builder::new_current_thread(), work)
 }
 
 /// Like [`wait`], but tasks that `work` spawns run on a second thread, so they continue while stdout is
 /// blocked.
-pub(crate) fn wait_beside<T>(work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
-    wait_in(Builder::new_multi_thread().worker_threads(1), work)
+pub(crate) fn block_on_multi_thread<T>(work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+    block_on_runtime(Builder::new_multi_thread().worker_threads(1), work)
 }
 
-fn wait_in<T>(runtime: &mut Builder, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+fn block_on_runtime<T>(runtime: &mut Builder, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
     let runtime = runtime.enable_all().build();
     let runtime = runtime.map_err(|error| Throwable::new("java.io.IOException", error.to_string()))?;
     // Boxed, so that all tools share one instance of `block_on`.

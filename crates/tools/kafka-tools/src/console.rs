@@ -20,7 +20,7 @@ impl Console {
     }
 
     /// Writes a line to stdout.
-    pub(crate) fn say(&mut self, line: impl AsRef<str>) {
+    pub(crate) fn print_line(&mut self, line: impl AsRef<str>) {
         self.write(line.as_ref().as_bytes());
         self.write(b"\n");
     }
@@ -38,12 +38,12 @@ impl Console {
     }
 
     /// Writes a line to stderr, after flushing stdout.
-    pub(crate) fn complain(&mut self, line: impl AsRef<str>) {
-        self.complain_text(format!("{}\n", line.as_ref()));
+    pub(crate) fn eprint_line(&mut self, line: impl AsRef<str>) {
+        self.eprint_text(format!("{}\n", line.as_ref()));
     }
 
     /// Writes text to stderr without a newline.
-    pub(crate) fn complain_text(&mut self, text: impl AsRef<str>) {
+    pub(crate) fn eprint_text(&mut self, text: impl AsRef<str>) {
         self.flush();
         let bytes = text.as_ref().as_bytes();
         let shown = if self.is_terminal[1] { shown(bytes) } else { bytes.to_vec() };
@@ -64,7 +64,7 @@ impl Console {
     fn log(&mut self, level: &str, text: &str) {
         let is_off = std::env::var_os("OTTLA_LOG").is_some_and(|asked| asked.eq_ignore_ascii_case("off"));
         if !is_off {
-            self.complain(format!("{level} {text}"));
+            self.eprint_line(format!("{level} {text}"));
         }
     }
 
@@ -78,7 +78,7 @@ impl Console {
     }
 
     /// Returns whether both stdin and stdout are terminals.
-    pub(crate) fn is_dialogue(&self) -> bool {
+    pub(crate) fn is_interactive(&self) -> bool {
         self.is_terminal[0] && io::stdin().is_terminal()
     }
 }
@@ -106,7 +106,7 @@ fn shown(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn control_characters_are_shown_but_for_lines_and_tabs() {
+fn control_characters_are_escaped_except_newlines_and_tabs() {
     assert_eq!(shown("a\tb\n\x1b[2J\u{e9}".as_bytes()), "a\tb\n\\x1b[2J\u{e9}".as_bytes());
     assert_eq!(shown("\u{9b}2J".as_bytes()), b"\xc2\\x9b2J");
 }

@@ -18,10 +18,10 @@ use crate::end::{Outcome, Stop, usage};
 use crate::options::{Opt, Options, listed};
 use crate::text::pairs;
 use crate::throwable::Throwable;
-use consume::Wish;
+use consume::ConsumeRequest;
 use formatter::Formatter;
 use options as opt;
-use source::Place;
+use source::StartPosition;
 
 pub(crate) const TOOL: Tool = Tool { name: "kafka-console-consumer", options: opt::ALL, main };
 
@@ -38,7 +38,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
     options.check_help("Prints records from topics to standard output.")?;
     check(&options)?;
     let settings = settings(&options, console)?;
-    let wish = Wish {
+    let request = ConsumeRequest {
         place: place(&options)?,
         max_messages: options.integer(&opt::MAX_MESSAGES)?.and_then(|max| usize::try_from(max).ok()),
         timeout: options
@@ -48,12 +48,12 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
         formatter: formatter(&options, console)?,
     };
     let protocol = settings.get("group.protocol").unwrap_or("classic");
-    if !matches!(wish.place, Place::Partition { .. }) && protocol.eq_ignore_ascii_case("classic") {
-        console.complain(UPGRADE_HINT);
+    if !matches!(request.place, StartPosition::Partition { .. }) && protocol.eq_ignore_ascii_case("classic") {
+        console.eprint_line(UPGRADE_HINT);
     }
-    let done = consume::consume(wish, settings, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, console);
+    let done = consume::consume(request, settings, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, console);
     if options.has(&opt::ENABLE_SYSTEST_EVENTS) {
-        console.say("shutdown_complete");
+        console.print_line("shutdown_complete");
     }
     done
 }
@@ -83,7 +83,7 @@ fn renamed(options: &Options, old: Opt, new: Opt, console: &mut Console) -> Outc
             usage(format!("Options --{} and --{} cannot be specified together.", old.name, new.name))
         }
         (true, false) => {
-            console.say(format!(
+            console.print_line(format!(
                 "Option --{} is deprecated and will be removed in a future version. Use --{} instead.",
                 old.name, new.name
             ));
@@ -122,7 +122,7 @@ fn settings(options: &Options, console: &mut Console) -> Outcome<Properties> {
     match settings.get("auto.offset.reset") {
         Some("earliest") => {}
         Some(other) if from_beginning => {
-            console.complain(format!(
+            console.eprint_line(format!(
                 "Can't simultaneously specify --from-beginning and 'auto.offset.reset={other}', please remove one option"
             ));
             return Err(Stop::Exit(1));
@@ -146,7 +146,7 @@ fn settings(options: &Options, console: &mut Console) -> Outcome<Properties> {
 }
 
 /// Returns the topics or the partition and offset to read.
-fn place(options: &Options) -> Outcome<Place> {
+fn place(options: &Options) -> Outcome<StartPosition> {
     let offset = match options.text_or_empty(&opt::OFFSET)? {
         _ if !options.has(&opt::OFFSET) && options.has(&opt::FROM_BEGINNING) => EARLIEST,
         text if text.eq_ignore_ascii_case("earliest") => EARLIEST,
@@ -162,9 +162,9 @@ fn place(options: &Options) -> Outcome<Place> {
         },
     };
     Ok(match (options.text(&opt::TOPIC)?, options.integer(&opt::PARTITION)?) {
-        (Some(topic), Some(index)) => Place::Partition { topic: topic.to_owned(), index, offset },
-        (Some(topic), None) => Place::Topic(topic.to_owned()),
-        (None, _) => Place::Topics(options.text_or_empty(&opt::INCLUDE)?.to_owned()),
+        (Some(topic), Some(index)) => StartPosition::Partition { topic: topic.to_owned(), index, offset },
+        (Some(topic), None) => StartPosition::Topic(topic.to_owned()),
+        (None, _) => StartPosition::Topics(options.text_or_empty(&opt::INCLUDE)?.to_owned()),
     })
 }
 

@@ -49,8 +49,8 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
     };
     let done = check(&options, console).and_then(|()| run(&options, console));
     caught(done, |error| match error.is_about_options() {
-        true => console.complain(error.message()),
-        false => console.complain_text(error.trace()),
+        true => console.eprint_line(error.message()),
+        false => console.eprint_text(error.trace()),
     })
 }
 
@@ -64,13 +64,13 @@ fn check(options: &Options, console: &mut Console) -> Outcome {
         }
     }
     for (old, new) in RENAMED.iter().filter(|(old, _)| options.has(old)) {
-        console.say(format!(
+        console.print_line(format!(
             "Warning: --{} is deprecated and will be removed in a future version. Use --{} instead.",
             old.name, new.name
         ));
     }
     if options.has(&opt::MAX_PARTITION_MEMORY_BYTES) {
-        console.say(
+        console.print_line(
             "Warning: --max-partition-memory-bytes is deprecated and will be removed in Apache Kafka 5.0. Use --batch-size \
              instead.",
         );
@@ -108,7 +108,7 @@ fn run(options: &Options, console: &mut Console) -> Outcome {
             settings.set(key, options.text_or_empty(option)?);
         }
     }
-    let producer = send::Wish {
+    let producer = send::SendOptions {
         bootstrap: options.text_or_empty(&opt::BOOTSTRAP_SERVER)?,
         topic: options.text_or_empty(&opt::TOPIC)?,
         is_sync: options.has(&opt::SYNC),

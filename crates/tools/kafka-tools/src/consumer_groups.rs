@@ -51,11 +51,11 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
         Err(Stop::Thrown(error)) if error.is_illegal_argument() => usage(error.message()),
         // Exit with 0 despite the error, as Java's tool does.
         Err(Stop::Thrown(error)) => {
-            say_error(
+            print_error(
                 console,
                 &format!("Executing consumer group command failed due to {}", error.message()),
             );
-            console.complain_text(error.trace());
+            console.eprint_text(error.trace());
             Ok(())
         }
         outcome => outcome,
@@ -99,11 +99,11 @@ fn check(options: &Options, console: &mut Console) -> Outcome {
     if options.has(&opt::RESET_OFFSETS) {
         for (place, scenario) in SCENARIOS.iter().enumerate() {
             let others = [&SCENARIOS[..place], &SCENARIOS[place + 1..]].concat();
-            options.refuse_beside(scenario, &others)?;
+            options.check_conflicts(scenario, &others)?;
         }
     }
-    options.refuse_beside(&opt::GROUP, &[opt::ALL_GROUPS, opt::LIST])?;
-    options.refuse_beside(&opt::TOPIC, &[opt::LIST, opt::DESCRIBE])
+    options.check_conflicts(&opt::GROUP, &[opt::ALL_GROUPS, opt::LIST])?;
+    options.check_conflicts(&opt::TOPIC, &[opt::LIST, opt::DESCRIBE])
 }
 
 fn check_dry_run(options: &Options, console: &mut Console) -> Outcome {
@@ -115,7 +115,7 @@ fn check_dry_run(options: &Options, console: &mut Console) -> Outcome {
             opt::DRY_RUN
         )),
         0 => {
-            console.complain(NO_EXECUTE_WARNING);
+            console.eprint_line(NO_EXECUTE_WARNING);
             Ok(())
         }
         _ => Ok(()),
@@ -124,7 +124,7 @@ fn check_dry_run(options: &Options, console: &mut Console) -> Outcome {
 
 fn run(options: &Options, console: &mut Console) -> Outcome {
     if let Some(pattern) = options.text(&opt::VALIDATE_REGEX)? {
-        console.say(match topic_pattern::compile(pattern).err() {
+        console.print_line(match topic_pattern::compile(pattern).err() {
             None => format!("The regular expression `{pattern}` is valid."),
             Some(fault) => format!("The regular expression `{pattern}` is invalid: {fault}."),
         });
@@ -132,8 +132,8 @@ fn run(options: &Options, console: &mut Console) -> Outcome {
     }
     let properties = properties(options.text(&opt::COMMAND_CONFIG)?).map_err(Throwable::in_runtime)?;
     let admin = admin(properties, options.text_or_empty(&opt::BOOTSTRAP_SERVER)?, "adminclient-1")?;
-    let patience = options.long(&opt::TIMEOUT)?.and_then(|ms| u64::try_from(ms).ok()).unwrap_or_default();
-    let admin = admin.trying_for(Duration::from_millis(patience));
+    let time_limit = options.long(&opt::TIMEOUT)?.and_then(|ms| u64::try_from(ms).ok()).unwrap_or_default();
+    let admin = admin.with_retry_timeout(Duration::from_millis(time_limit));
     wait(act(options, &admin, console))
 }
 
@@ -170,34 +170,34 @@ async fn describe(options: &Options, admin: &Admin, console: &mut Console) -> Re
     }
     let is_verbose = options.has(&opt::VERBOSE);
     if options.has(&opt::MEMBERS) {
-        groups.iter().try_for_each(|group| members::say(group, is_verbose, console))
+        groups.iter().try_for_each(|group| members::print_line(group, is_verbose, console))
     } else if options.has(&opt::STATE) {
-        groups.iter().try_for_each(|group| state::say(group, is_verbose, console))
+        groups.iter().try_for_each(|group| state::print_line(group, is_verbose, console))
     } else {
         let mut tables = Vec::new();
         for group in &groups {
             tables.push(offsets::rows(group, admin).await?);
         }
         let mut described = groups.iter().zip(&tables);
-        described.try_for_each(|(group, rows)| offsets::say(group, rows, is_verbose, console))
+        described.try_for_each(|(group, rows)| offsets::print_line(group, rows, is_verbose, console))
     }
 }
 
-fn say_error(console: &mut Console, text: &str) {
-    console.say(format!("\nError: {text}"));
+fn print_error(console: &mut Console, text: &str) {
+    console.print_line(format!("\nError: {text}"));
 }
 
 /// Prints a notice if the group is not stable. Returns whether there are details to print.
-fn say_state(group: &Group, console: &mut Console) -> Result<bool, Throwable> {
+fn print_state(group: &Group, console: &mut Console) -> Result<bool, Throwable> {
     let id = &group.id;
     match &*group.state {
         "Dead" => {
-            say_error(console, &format!("Consumer group '{id}' does not exist."));
+            print_error(console, &format!("Consumer group '{id}' does not exist."));
             return Ok(false);
         }
-        "Empty" => console.complain(format!("\nConsumer group '{id}' has no active members.")),
+        "Empty" => console.eprint_line(format!("\nConsumer group '{id}' has no active members.")),
         "PreparingRebalance" | "CompletingRebalance" | "Assigning" | "Reconciling" => {
-            console.complain(format!("\nWarning: Consumer group '{id}' is rebalancing."));
+            console.eprint_line(format!("\nWarning: Consumer group '{id}' is rebalancing."));
         }
         "Stable" => {}
         other => {

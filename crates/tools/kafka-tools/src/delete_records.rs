@@ -20,8 +20,8 @@ pub(crate) const TOOL: Tool = Tool { name: "kafka-delete-records", options: opt:
 fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let done = run(arguments, console);
     caught(done, |error| {
-        console.complain(error.message());
-        console.complain(error.trace());
+        console.eprint_line(error.message());
+        console.eprint_line(error.trace());
     })
 }
 
@@ -57,11 +57,11 @@ fn offsets(text: &str) -> Result<BTreeMap<Partition, i64>, Throwable> {
 }
 
 async fn delete(before: &BTreeMap<Partition, i64>, admin: &Admin, console: &mut Console) -> Outcome {
-    console.say("Executing records delete operation");
+    console.print_line("Executing records delete operation");
     let deleted = admin.delete_records(before).await?;
-    console.say("Records delete operation completed:");
+    console.print_line("Records delete operation completed:");
     for (partition, start) in &deleted {
-        console.say(match start {
+        console.print_line(match start {
             Ok(start) => format!("partition: {partition}\tlow_watermark: {start}"),
             Err(error) => format!("partition: {partition}\terror: {error}"),
         });

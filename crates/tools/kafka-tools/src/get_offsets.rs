@@ -29,9 +29,9 @@ const TIMES: [(&str, i64); 6] = [
 fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let done = run(arguments, console);
     caught(done, |error| {
-        console.complain(format!("Error occurred: {}", error.message()));
+        console.eprint_line(format!("Error occurred: {}", error.message()));
         if !error.is(TERSE) {
-            console.complain(error.trace());
+            console.eprint_line(error.trace());
         }
     })
 }
@@ -39,7 +39,7 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
 /// The exception class whose errors are printed without a trace.
 const TERSE: &str = "org.apache.kafka.tools.TerseException";
 
-fn terse(message: impl Into<String>) -> Throwable {
+fn terse_exception(message: impl Into<String>) -> Throwable {
     Throwable::new(TERSE, message)
 }
 
@@ -47,13 +47,13 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     if arguments.is_empty() {
         return usage(ABOUT);
     }
-    let options = Options::parse(opt::ALL, arguments).map_err(|error| terse(error.message()))?;
+    let options = Options::parse(opt::ALL, arguments).map_err(|error| terse_exception(error.message()))?;
     options.check_help(ABOUT)?;
     options.require(&[opt::BOOTSTRAP_SERVER])?;
     let bootstrap = options.text_or_empty(&opt::BOOTSTRAP_SERVER)?;
     check_bootstrap(bootstrap)?;
     if options.has(&opt::TOPIC_PARTITIONS) && options.count(&[opt::TOPIC, opt::PARTITIONS]) > 0 {
-        return Err(terse("--topic-partitions cannot be used with --topic or --partitions").into());
+        return Err(terse_exception("--topic-partitions cannot be used with --topic or --partitions").into());
     }
     let at = time(options.text_or_empty(&opt::TIME)?)?;
     let filter = match options.text(&opt::TOPIC_PARTITIONS)? {
@@ -63,21 +63,21 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     let properties = properties(options.text(&opt::COMMAND_CONFIG)?)?;
     let admin = admin(properties, bootstrap, "GetOffsetShell")?;
     let without_internal = options.has(&opt::EXCLUDE_INTERNAL_TOPICS);
-    wait(say_offsets((&filter, without_internal), at, &admin, console))
+    wait(print_offsets((&filter, without_internal), at, &admin, console))
 }
 
 fn time(text: &str) -> Result<OffsetAt, Throwable> {
     let named = TIMES.iter().find(|(name, _)| *name == text).map(|(_, time)| *time);
     let time = named.or_else(|| text.parse().ok());
     time.map(OffsetAt).ok_or_else(|| {
-        terse(format!(
+        terse_exception(format!(
             "Malformed time argument {text}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or \
              earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp"
         ))
     })
 }
 
-async fn say_offsets(
+async fn print_offsets(
     (filter, without_internal): (&Filter, bool),
     at: OffsetAt,
     admin: &Admin,
@@ -92,7 +92,9 @@ async fn say_offsets(
     }
     partitions.retain(|partition| filter.has(partition));
     if partitions.is_empty() {
-        return Err(Stop::Thrown(terse("Could not match any topic-partitions with the specified filters")));
+        return Err(Stop::Thrown(terse_exception(
+            "Could not match any topic-partitions with the specified filters",
+        )));
     }
     let offsets = admin.list_offsets(&partitions, at).await.map_err(Throwable::in_execution)?;
     let mut lines = Vec::new();
@@ -101,12 +103,12 @@ async fn say_offsets(
             Ok(-1) => {}
             Ok(offset) => lines
                 .push((partition.to_string(), format!("{}:{}:{offset}", partition.topic, partition.index))),
-            Err(error) => console.complain(format!(
+            Err(error) => console.eprint_line(format!(
                 "Skip getting offsets for topic-partition {partition} due to error: {error}"
             )),
         }
     }
     lines.sort_unstable();
-    lines.iter().for_each(|(_, line)| console.say(line));
+    lines.iter().for_each(|(_, line)| console.print_line(line));
     Ok(())
 }

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_are_made_again_but_what_others_put_there_stays() {
+    fn reinstall_replaces_links_but_keeps_other_files() {
         let dir = tempfile::tempdir().unwrap();
         let (old, new) = (Path::new("/old/ottla"), Path::new("/usr/bin/ottla"));
         for program in [old, new] {
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_directory_is_told_with_what_to_do() {
+    fn bad_directory_error_has_a_remedy() {
         let dir = tempfile::tempdir().unwrap();
         let said = |path: &Path| install(path, Path::new("/ottla"), true).unwrap_err().to_string();
         let missing = dir.path().join("missing");

@@ -90,7 +90,7 @@ pub(crate) fn parse_or_refuse(text: &str) -> Result<Value, Throwable> {
 }
 
 #[test]
-fn an_end_that_comes_too_early_is_told_as_by_jackson() {
+fn truncated_json_error_matches_jackson() {
     let message = |text| parse(text).unwrap_err().message().to_owned();
     assert!(message("{\"a\":").starts_with("Unexpected end-of-input within/between Object entries\n at ["));
     assert!(

@@ -20,8 +20,8 @@ const ABOUT: &str = "Triggers preferred or unclean leader elections.";
 fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let done = run(arguments, console);
     caught(done, |error| {
-        console.complain(error.message());
-        console.complain(error.trace());
+        console.eprint_line(error.message());
+        console.eprint_line(error.trace());
     })
 }
 
@@ -37,7 +37,7 @@ fn run(arguments: &[String], console: &mut Console) -> Outcome {
     let partitions = partitions(&options)?;
     let mut file = options.text(&opt::COMMAND_CONFIG)?;
     if options.has(&opt::ADMIN_CONFIG) {
-        console.say(
+        console.print_line(
             "Option --admin.config has been deprecated and will be removed in a future version. Use --command-config \
              instead.",
         );
@@ -54,7 +54,7 @@ fn check(options: &Options) -> Outcome {
     if !missing.is_empty() {
         return Err(failed(format!("Missing required option(s): {missing}")).into());
     }
-    options.refuse_beside(&opt::ADMIN_CONFIG, &[opt::COMMAND_CONFIG])?;
+    options.check_conflicts(&opt::ADMIN_CONFIG, &[opt::COMMAND_CONFIG])?;
     let scopes = [opt::TOPIC, opt::ALL_TOPIC_PARTITIONS, opt::PATH_TO_JSON_FILE];
     if options.count(&scopes) != 1 {
         let names = join(scopes.iter().map(|option| option.name), ", ");
@@ -115,7 +115,7 @@ async fn elect(
             let Some((_, message)) = known.iter().find(|(class, _)| error.is(class)) else {
                 return Err(error.in_execution().in_runtime().into());
             };
-            console.say(message);
+            console.print_line(message);
             return Err(failed(*message).because(error).into());
         }
     };
@@ -129,13 +129,17 @@ async fn elect(
     }
     if !elected.is_empty() {
         let partitions = join(elected, ", ");
-        console.say(format!("Successfully completed leader election ({kind}) for partitions {partitions}"));
+        console.print_line(format!(
+            "Successfully completed leader election ({kind}) for partitions {partitions}"
+        ));
     }
     if !valid.is_empty() {
-        console.say(format!("Valid replica already elected for partitions {}", join(valid, ", ")));
+        console.print_line(format!("Valid replica already elected for partitions {}", join(valid, ", ")));
     }
     for (partition, error) in &refused {
-        console.say(format!("Error completing leader election ({kind}) for partition: {partition}: {error}"));
+        console.print_line(format!(
+            "Error completing leader election ({kind}) for partition: {partition}: {error}"
+        ));
     }
     if refused.is_empty() {
         return Ok(());

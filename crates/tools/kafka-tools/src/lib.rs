@@ -87,16 +87,16 @@ impl Tool {
             Ok(()) => 0,
             Err(Stop::Exit(code)) => code,
             Err(Stop::Version) => {
-                console.say(KAFKA_VERSION);
+                console.print_line(KAFKA_VERSION);
                 0
             }
             Err(Stop::Usage(line)) => {
-                console.complain(line);
-                console.complain_text(page(self.options));
+                console.eprint_line(line);
+                console.eprint_text(page(self.options));
                 1
             }
             Err(Stop::Thrown(error)) => {
-                console.complain_text(format!("Exception in thread \"main\" {}", error.trace()));
+                console.eprint_text(format!("Exception in thread \"main\" {}", error.trace()));
                 1
             }
         };

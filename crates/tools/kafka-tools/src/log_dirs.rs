@@ -23,9 +23,9 @@ const TERSE: &str = "org.apache.kafka.tools.TerseException";
 fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let done = run(arguments, console);
     caught(done, |error| {
-        console.complain(error.message());
+        console.eprint_line(error.message());
         if !error.is(TERSE) {
-            console.complain(error.trace());
+            console.eprint_line(error.trace());
         }
     })
 }
@@ -47,10 +47,10 @@ fn list<'a>(options: &'a Options, option: &Opt) -> Result<Vec<&'a str>, Throwabl
 
 async fn describe(topics: &[&str], brokers: &[&str], admin: &Admin, console: &mut Console) -> Outcome {
     let known: Vec<i32> = admin.nodes().await?.iter().map(|node| node.id).collect();
-    let mut asked = brokers.iter().map(|id| integer(id)).collect::<Result<Vec<_>, _>>()?;
-    asked.sort_unstable();
-    asked.dedup();
-    let missing: Vec<&i32> = asked.iter().filter(|id| !known.contains(id)).collect();
+    let mut requested = brokers.iter().map(|id| integer(id)).collect::<Result<Vec<_>, _>>()?;
+    requested.sort_unstable();
+    requested.dedup();
+    let missing: Vec<&i32> = requested.iter().filter(|id| !known.contains(id)).collect();
     if !missing.is_empty() {
         let message = format!(
             "ERROR: The given brokers do not exist from --broker-list: {}. Current existent brokers: {}",
@@ -59,16 +59,16 @@ async fn describe(topics: &[&str], brokers: &[&str], admin: &Admin, console: &mu
         );
         return Err(Throwable::new(TERSE, message).into());
     }
-    let chosen = if asked.is_empty() { known } else { asked };
-    console.say("Querying brokers for log directories information");
+    let chosen = if requested.is_empty() { known } else { requested };
+    console.print_line("Querying brokers for log directories information");
     let mut shown = Vec::new();
     for id in &chosen {
         let dirs = admin.log_dirs(*id).await.map_err(Throwable::in_execution)?;
         let dirs = join(dirs.iter().map(|dir| directory(dir, topics)), ",");
         shown.push(format!("{{\"broker\":{id},\"logDirs\":[{dirs}]}}"));
     }
-    console.say(format!("Received log directory information from brokers {}", join(&chosen, ",")));
-    console.say(format!("{{\"brokers\":[{}],\"version\":1}}", shown.join(",")));
+    console.print_line(format!("Received log directory information from brokers {}", join(&chosen, ",")));
+    console.print_line(format!("{{\"brokers\":[{}],\"version\":1}}", shown.join(",")));
     Ok(())
 }
 

@@ -29,7 +29,7 @@ pub(crate) struct Opt {
     help: &'static str,
     argument: Argument,
     kind: Kind,
-    described_as: &'static str,
+    argument_name: &'static str,
     default: Option<&'static str>,
     /// Whether the argument is a comma-separated list.
     is_list: bool,
@@ -61,15 +61,19 @@ impl Opt {
             help,
             argument: Argument::None,
             kind: Kind::Text,
-            described_as: "",
+            argument_name: "",
             default: None,
             is_list: false,
             only_with: &[],
         }
     }
 
-    pub(crate) const fn taking(name: &'static str, described_as: &'static str, help: &'static str) -> Self {
-        Self { argument: Argument::Required, described_as, ..Self::flag(name, help) }
+    pub(crate) const fn with_argument(
+        name: &'static str,
+        argument_name: &'static str,
+        help: &'static str,
+    ) -> Self {
+        Self { argument: Argument::Required, argument_name, ..Self::flag(name, help) }
     }
 
     /// Makes the argument optional.

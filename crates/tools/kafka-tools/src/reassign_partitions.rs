@@ -30,7 +30,7 @@ const ACTIONS: [Opt; 5] = [opt::GENERATE, opt::EXECUTE, opt::VERIFY, opt::CANCEL
 /// The exception class whose errors are printed without a trace.
 const TERSE: &str = "org.apache.kafka.tools.TerseException";
 
-fn terse(message: impl Into<String>) -> Throwable {
+fn terse_exception(message: impl Into<String>) -> Throwable {
     Throwable::new(TERSE, message)
 }
 
@@ -44,10 +44,10 @@ fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let done = run(&options, console);
     caught(done, |error| {
         if error.is(TERSE) {
-            console.say(error.message());
+            console.print_line(error.message());
         } else {
-            console.say(format!("Error: {}", error.message()));
-            console.say(error.trace());
+            console.print_line(format!("Error: {}", error.message()));
+            console.print_line(error.trace());
         }
     })
 }
@@ -64,7 +64,7 @@ fn check(options: &Options) -> Outcome {
         1 => {}
         _ => return usage("Please don't specify both --bootstrap-server and --bootstrap-controller"),
     }
-    let (required, permitted) = company(action);
+    let (required, permitted) = action_options(action);
     options.require(required)?;
     let is_permitted = |option: &&Opt| {
         let with_controller =
@@ -81,7 +81,7 @@ fn check(options: &Options) -> Outcome {
 }
 
 /// Returns an action's required and optional options.
-fn company(action: &Opt) -> (&'static [Opt], &'static [Opt]) {
+fn action_options(action: &Opt) -> (&'static [Opt], &'static [Opt]) {
     match action.name {
         "generate" => (&[opt::TOPICS_TO_MOVE_JSON_FILE, opt::BROKER_LIST], &[opt::DISABLE_RACK_AWARE]),
         "execute" => (
@@ -125,17 +125,17 @@ async fn act(options: &Options, admin: &Admin, console: &mut Console) -> Outcome
     if options.has(&opt::VERIFY) {
         return Ok(verify::verify(&text, keeps_throttles, admin, console).await?);
     }
-    let patience = options.long(&opt::TIMEOUT)?.and_then(|ms| u64::try_from(ms).ok()).unwrap_or_default();
-    let patience = Duration::from_millis(patience);
+    let time_limit = options.long(&opt::TIMEOUT)?.and_then(|ms| u64::try_from(ms).ok()).unwrap_or_default();
+    let time_limit = Duration::from_millis(time_limit);
     if options.has(&opt::CANCEL) {
-        return Ok(cancel::cancel(&text, keeps_throttles, patience, (admin, console)).await?);
+        return Ok(cancel::cancel(&text, keeps_throttles, time_limit, (admin, console)).await?);
     }
-    let wish = execute::Wish {
+    let execute_options = execute::ExecuteOptions {
         is_additional: options.has(&opt::ADDITIONAL),
         allows_other_factor: !options.has(&opt::DISALLOW_REPLICATION_FACTOR_CHANGE),
         throttle: options.long(&opt::THROTTLE)?.filter(|rate| *rate >= 0),
         dir_throttle: options.long(&opt::REPLICA_ALTER_LOG_DIRS_THROTTLE)?.filter(|rate| *rate >= 0),
-        patience,
+        time_limit,
     };
-    Ok(execute::execute(&text, &wish, admin, console).await?)
+    Ok(execute::execute(&text, &execute_options, admin, console).await?)
 }

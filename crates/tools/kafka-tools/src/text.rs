@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pattern_is_of_the_whole_name() {
+    fn pattern_matches_the_whole_name() {
         let pattern = topic_pattern("'a.*, b'").unwrap();
         assert_eq!(
             ["a", "ab", "b", "bb", "cab"].map(|name| pattern.is_match(name)),

@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_point_in_time_has_a_zone_or_is_utc() {
+    fn datetime_without_zone_is_utc() {
         for (text, ms) in [
             ("1970-01-01T00:00:00.000", 0),
             ("2001-09-09T01:46:40.001", 1_000_000_000_001),

@@ -28,11 +28,13 @@ const REPORTS: [Opt; 4] = [
 fn main(arguments: &[String], console: &mut Console) -> Outcome {
     let prepared = prepare(arguments, console);
     let (options, admin) = caught(prepared, |error| {
-        console.complain(error.message());
-        console.complain(error.trace());
+        console.eprint_line(error.message());
+        console.eprint_line(error.trace());
     })?;
     let done = wait(act(&options, &admin, console));
-    caught(done, |error| console.say(format!("Error while executing topic command : {}", error.message())))
+    caught(done, |error| {
+        console.print_line(format!("Error while executing topic command : {}", error.message()))
+    })
 }
 
 fn prepare(arguments: &[String], console: &mut Console) -> Outcome<(Options, Admin)> {
@@ -55,7 +57,7 @@ fn check(options: &Options, console: &mut Console) -> Outcome {
         );
     }
     if options.has(&opt::DELETE_CONFIG) {
-        console.complain(
+        console.eprint_line(
             "delete-config option is no longer supported and deprecated since version 4.0. The config will be fully \
              removed in future releases.",
         );
@@ -66,7 +68,7 @@ fn check(options: &Options, console: &mut Console) -> Outcome {
     if options.has(&opt::DESCRIBE) && options.has(&opt::IF_EXISTS) {
         match options.count(&[opt::TOPIC, opt::TOPIC_ID]) {
             0 => return usage("--topic or --topic-id is required to describe a topic"),
-            2 => console.say(
+            2 => console.print_line(
                 "Only topic id will be used when both --topic and --topic-id are specified and topicId is not \
                  Uuid.ZERO_UUID",
             ),
@@ -88,25 +90,25 @@ fn check(options: &Options, console: &mut Console) -> Outcome {
         }
         options.require(&[opt::PARTITIONS])?;
     }
-    check_company(options)
+    check_combinations(options)
 }
 
 /// Checks that each option is valid for the chosen action.
-fn check_company(options: &Options) -> Outcome {
+fn check_combinations(options: &Options) -> Outcome {
     let only_for = |option: &Opt, actions: &[Opt]| {
         let others = ACTIONS.into_iter().filter(|action| actions.iter().all(|one| one.name != action.name));
-        options.refuse_beside(option, &others.collect::<Vec<_>>())
+        options.check_conflicts(option, &others.collect::<Vec<_>>())
     };
     only_for(&opt::CONFIG, &[opt::ALTER, opt::CREATE])?;
     only_for(&opt::PARTITIONS, &[opt::ALTER, opt::CREATE])?;
     only_for(&opt::REPLICATION_FACTOR, &[opt::CREATE])?;
     only_for(&opt::REPLICA_ASSIGNMENT, &[opt::ALTER, opt::CREATE])?;
     if options.has(&opt::CREATE) {
-        options.refuse_beside(&opt::REPLICA_ASSIGNMENT, &[opt::PARTITIONS, opt::REPLICATION_FACTOR])?;
+        options.check_conflicts(&opt::REPLICA_ASSIGNMENT, &[opt::PARTITIONS, opt::REPLICATION_FACTOR])?;
     }
     for report in &REPORTS {
         only_for(report, &[opt::DESCRIBE])?;
-        options.refuse_beside(report, &[opt::TOPICS_WITH_OVERRIDES])?;
+        options.check_conflicts(report, &[opt::TOPICS_WITH_OVERRIDES])?;
     }
     only_for(&opt::TOPICS_WITH_OVERRIDES, &[opt::DESCRIBE])?;
     only_for(&opt::IF_EXISTS, &[opt::ALTER, opt::DELETE, opt::DESCRIBE])?;
@@ -123,7 +125,7 @@ async fn act(options: &Options, admin: &Admin, console: &mut Console) -> Outcome
         change::delete(options, admin).await?;
     } else if options.has(&opt::LIST) {
         let names: Vec<String> = chosen(options, admin).await?.into_iter().map(|topic| topic.name).collect();
-        console.say(names.join("\n"));
+        console.print_line(names.join("\n"));
     } else {
         describe::describe(options, admin, console).await?;
     }
@@ -145,8 +147,8 @@ async fn chosen(options: &Options, admin: &Admin) -> Result<Vec<TopicListing>, T
 async fn existing(options: &Options, admin: &Admin) -> Result<Vec<String>, Throwable> {
     let names: Vec<String> = chosen(options, admin).await?.into_iter().map(|topic| topic.name).collect();
     match options.text(&opt::TOPIC)? {
-        Some(asked) if !asked.is_empty() && names.is_empty() && !options.has(&opt::IF_EXISTS) => {
-            Err(Throwable::illegal_argument(format!("Topic '{asked}' does not exist as expected")))
+        Some(requested) if !requested.is_empty() && names.is_empty() && !options.has(&opt::IF_EXISTS) => {
+            Err(Throwable::illegal_argument(format!("Topic '{requested}' does not exist as expected")))
         }
         _ => Ok(names),
     }

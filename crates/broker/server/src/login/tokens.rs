@@ -13,7 +13,7 @@ use aws_lc_rs::signature::{
 };
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use config::{JwksPlace, Secret, TokenConfig};
+use config::{JwksLocation, Secret, TokenConfig};
 use network::tls::ClientTls;
 use network::web::{WebAddress, basic, without_user};
 use parking_lot::Mutex;
@@ -88,12 +88,12 @@ impl Tokens {
     ) -> Result<Self, String> {
         let rules = config.rules.clone();
         match &config.jwks {
-            JwksPlace::File(path) => {
+            JwksLocation::File(path) => {
                 let changed = Mutex::new(modified(path));
                 let keys = ArcSwap::from_pointee(read(path)?);
                 Ok(Self { source: Source::File { path: path.clone(), changed }, rules, keys })
             }
-            JwksPlace::Url(url) => {
+            JwksLocation::Url(url) => {
                 let (url, user) = without_user(url);
                 let address = WebAddress::parse(&url).ok_or_else(|| format!("{url} is no address"))?;
                 let source = Source::Web {
@@ -228,7 +228,7 @@ mod tests {
     fn the_password_of_an_address_is_not_shown() {
         let rules =
             TokenRules { audiences: Vec::new(), issuer: None, user_claim: "sub".to_owned(), clock_skew_s: 0 };
-        let jwks = JwksPlace::Url("https://me:sesame@issuer/a b".to_owned());
+        let jwks = JwksLocation::Url("https://me:sesame@issuer/a b".to_owned());
         let config = TokenConfig { jwks, refresh: Duration::ZERO, rules };
         let error = Tokens::new(&config, || Err("there is no TLS".to_owned())).unwrap_err();
         assert_eq!(error, "https://issuer/a b is no address");

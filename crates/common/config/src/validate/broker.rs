@@ -114,7 +114,7 @@ pub fn validate_broker_configs(
     // A violation that already existed must not block this change.
     let broken_before = broken(config, before);
     if let Some(broken) = broken(config, &after).into_iter().find(|broken| !broken_before.contains(broken)) {
-        return Err(ApiError::new(ErrorCode::InvalidRequest, broken.said));
+        return Err(ApiError::new(ErrorCode::InvalidRequest, broken.violation_text));
     }
     CordonedLogDirs::of(config, &after)
         .check(config)
@@ -189,20 +189,20 @@ mod tests {
     }
 
     #[test]
-    fn what_was_wrong_before_does_not_stand_in_the_way() {
+    fn existing_violation_does_not_block_updates() {
         let old = ("log.retention.ms", "0");
         assert!(refusal(&[], &[old]).unwrap().contains("log.retention.ms must be unlimited (-1)"));
         assert_eq!(refusal(&[old], &[old, ("log.segment.bytes", "2000000")]), None);
     }
 
     #[test]
-    fn listeners_stay_as_they_are() {
+    fn listeners_cannot_change_dynamically() {
         assert!(refusal(&[], &[("listeners", "PLAINTEXT://:1")]).unwrap().contains("at its next start"));
         assert_eq!(refusal(&[], &[("listeners", "PLAINTEXT://localhost:9092")]), None);
     }
 
     #[test]
-    fn nobody_is_locked_out_by_mistake() {
+    fn connection_limits_cannot_lock_out_all_clients() {
         let zero = ("max.connections.per.ip", "0");
         assert!(refusal(&[], &[zero]).is_some());
         assert_eq!(refusal(&[], &[zero, ("max.connections.per.ip.overrides", "127.0.0.1:5")]), None);

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn the_broker_s_bounds_count() {
+    fn broker_bounds_apply_to_group_configs() {
         let config = Config::from_pairs(&[]).unwrap();
         assert_eq!(validate_group_configs(&config, &[("consumer.session.timeout.ms", "50000")]), Ok(()));
         assert_eq!(
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_outlasts_a_heartbeat() {
+    fn session_timeout_must_exceed_heartbeat_interval() {
         let statics: &[_] = &[("group.consumer.max.heartbeat.interval.ms", "60000")];
         assert_eq!(
             refusal(statics, &[("consumer.heartbeat.interval.ms", "45000")]),

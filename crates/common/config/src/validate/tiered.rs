@@ -25,9 +25,9 @@ pub(super) fn validate_tiered(config: &Config, topic: &TopicConfig<'_>) -> Resul
         (topic::RETENTION_BYTES, topic::LOCAL_RETENTION_BYTES, topic::REMOTE_COPY_LAG_BYTES),
         (topic::RETENTION_MS, topic::LOCAL_RETENTION_MS, topic::REMOTE_COPY_LAG_MS),
     ] {
-        local_fits_into_all(topic, local, all)?;
-        lag_fits_into_local(topic, lag, local, all)?;
-        nothing_local_is_lost_without_copies(topic, local, all)?;
+        check_local_retention(topic, local, all)?;
+        check_copy_lag(topic, lag, local, all)?;
+        check_retention_without_copying(topic, local, all)?;
     }
     Ok(())
 }
@@ -60,46 +60,43 @@ const AS_ALL: i64 = -2;
 /// A retention or lag key, in bytes or milliseconds.
 type Limit = &'static TopicKey<i64>;
 
-fn local_fits_into_all(topic: &TopicConfig<'_>, local: Limit, all: Limit) -> Result<(), ApiError> {
-    let (of_local, of_all) = (topic.long(local), topic.long(all));
-    if of_all < 0 || of_local == AS_ALL {
+fn check_local_retention(topic: &TopicConfig<'_>, local: Limit, all: Limit) -> Result<(), ApiError> {
+    let (local_value, total_value) = (topic.long(local), topic.long(all));
+    if total_value < 0 || local_value == AS_ALL {
         return Ok(());
     }
-    let reason = match of_local {
-        -1 => format!("Value must not be -1 as {all} value is set as {of_all}."),
-        _ if of_local > of_all => format!("Value must not be more than {all} property value: {of_all}"),
+    let reason = match local_value {
+        -1 => format!("Value must not be -1 as {all} value is set as {total_value}."),
+        _ if local_value > total_value => {
+            format!("Value must not be more than {all} property value: {total_value}")
+        }
         _ => return Ok(()),
     };
-    refused(format!("Invalid value {of_local} for configuration {local}: {reason}"))
+    refused(format!("Invalid value {local_value} for configuration {local}: {reason}"))
 }
 
-fn lag_fits_into_local(
-    topic: &TopicConfig<'_>,
-    lag: Limit,
-    local: Limit,
-    all: Limit,
-) -> Result<(), ApiError> {
-    let of_local = match topic.long(local) {
+fn check_copy_lag(topic: &TopicConfig<'_>, lag: Limit, local: Limit, all: Limit) -> Result<(), ApiError> {
+    let local_value = match topic.long(local) {
         AS_ALL => topic.long(all),
         local => local,
     };
-    let of_lag = topic.long(lag);
-    if of_lag <= 0 || of_local < 0 || of_lag <= of_local {
+    let lag_value = topic.long(lag);
+    if lag_value <= 0 || local_value < 0 || lag_value <= local_value {
         return Ok(());
     }
     refused(format!(
-        "Invalid value {of_lag} for configuration {lag}: Value must not exceed {local} (effective value: {of_local})"
+        "Invalid value {lag_value} for configuration {lag}: Value must not exceed {local} (effective value: {local_value})"
     ))
 }
 
-fn nothing_local_is_lost_without_copies(
+fn check_retention_without_copying(
     topic: &TopicConfig<'_>,
     local: Limit,
     all: Limit,
 ) -> Result<(), ApiError> {
     let is_read_only = topic.boolean(topic::REMOTE_LOG_COPY_DISABLE);
-    let (of_local, of_all) = (topic.long(local), topic.long(all));
-    if !is_read_only || of_local == AS_ALL || of_local == of_all {
+    let (local_value, total_value) = (topic.long(local), topic.long(all));
+    if !is_read_only || local_value == AS_ALL || local_value == total_value {
         return Ok(());
     }
     refused(format!(
@@ -126,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tiered_topic_is_not_compacted_and_keeps_no_more_here_than_anywhere() {
+    fn tiered_topic_rejects_compaction_and_excess_local_retention() {
         assert_eq!(refusal(&[]), None);
         assert_eq!(refusal(&[("cleanup.policy", "")]), None);
         for policy in ["compact", "compact,delete"] {
@@ -145,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn remote_storage_is_not_switched_off_without_a_word_on_what_is_in_it() {
+    fn disabling_remote_storage_requires_delete_on_disable() {
         let on = |name: &str| (name == "remote.storage.enable").then_some("true");
         let deleted = |name: &str| (name == "remote.log.delete.on.disable").then_some("true");
         let nothing = |_: &str| None;

@@ -5,25 +5,25 @@ use crate::options::Opt;
 const PATTERN_TYPES: &[&str] = &["UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED"];
 
 crate::options! {
-    BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "server to connect to",
+    BOOTSTRAP_SERVER = Opt::with_argument("bootstrap-server", "server to connect to",
         "Brokers to contact first, as host:port,...");
-    BOOTSTRAP_CONTROLLER = Opt::taking("bootstrap-controller", "controller to connect to",
+    BOOTSTRAP_CONTROLLER = Opt::with_argument("bootstrap-controller", "controller to connect to",
         "Controllers to contact instead of brokers, as host:port,...");
-    COMMAND_CONFIG = Opt::taking("command-config", "command-config",
+    COMMAND_CONFIG = Opt::with_argument("command-config", "command-config",
         "File of client settings, such as TLS and SASL.").optional();
-    TOPIC = Opt::taking("topic", "topic",
+    TOPIC = Opt::with_argument("topic", "topic",
         "Select this topic; '*' means every topic.");
     CLUSTER = Opt::flag("cluster",
         "Select the cluster resource.");
-    GROUP = Opt::taking("group", "group",
+    GROUP = Opt::with_argument("group", "group",
         "Select this group; '*' means every group.");
-    TRANSACTIONAL_ID = Opt::taking("transactional-id", "transactional-id",
+    TRANSACTIONAL_ID = Opt::with_argument("transactional-id", "transactional-id",
         "Select this transactional ID; '*' means every ID.");
     IDEMPOTENT = Opt::flag("idempotent",
         "With --producer, also cover IdempotentWrite on the cluster.");
-    DELEGATION_TOKEN = Opt::taking("delegation-token", "delegation-token",
+    DELEGATION_TOKEN = Opt::with_argument("delegation-token", "delegation-token",
         "Select this delegation token; '*' means every token.");
-    RESOURCE_PATTERN_TYPE = Opt::taking("resource-pattern-type", "",
+    RESOURCE_PATTERN_TYPE = Opt::with_argument("resource-pattern-type", "",
         "How resource names match: 'literal' or 'prefixed'. --list and --remove also accept 'any' (this \
          exact name, of either type) and 'match' (every ACL that applies to the name, so --remove also \
          deletes wildcard and prefix ACLs).")
@@ -34,19 +34,19 @@ crate::options! {
         "Delete ACLs.");
     LIST = Opt::flag("list",
         "Print the ACLs of the selected resources, or all ACLs.");
-    OPERATION = Opt::taking("operation", "",
+    OPERATION = Opt::with_argument("operation", "",
         "Operation that the ACL covers. Repeatable. One of:\n\tRead\n\tDescribeConfigs\n\tTwoPhaseCommit\
          \n\tCreate\n\tAlterConfigs\n\tDelete\n\tDescribe\n\tAll\n\tWrite\n\tDescribeTokens\n\tCreateTokens\
          \n\tAlter\n\tClusterAction\n\tIdempotentWrite\n").or("All");
-    ALLOW_PRINCIPAL = Opt::taking("allow-principal", "allow-principal",
+    ALLOW_PRINCIPAL = Opt::with_argument("allow-principal", "allow-principal",
         "Principal to allow, such as User:alice. User:'*' means everyone.");
-    DENY_PRINCIPAL = Opt::taking("deny-principal", "deny-principal",
+    DENY_PRINCIPAL = Opt::with_argument("deny-principal", "deny-principal",
         "Principal to deny, such as User:bob. A deny overrides any allow.");
-    PRINCIPAL = Opt::taking("principal", "principal",
+    PRINCIPAL = Opt::with_argument("principal", "principal",
         "With --list, print only this principal's ACLs. Repeatable.").optional();
-    ALLOW_HOST = Opt::taking("allow-host", "allow-host",
+    ALLOW_HOST = Opt::with_argument("allow-host", "allow-host",
         "Limit --allow-principal to this client address. Any address if omitted.");
-    DENY_HOST = Opt::taking("deny-host", "deny-host",
+    DENY_HOST = Opt::with_argument("deny-host", "deny-host",
         "Limit --deny-principal to this client address. Any address if omitted.");
     PRODUCER = Opt::flag("producer",
         "Shorthand for Write, Describe and Create on the topic.");
@@ -54,6 +54,6 @@ crate::options! {
         "Shorthand for Read and Describe on the topic, and Read on the group.");
     FORCE = Opt::flag("force",
         "Skip confirmation prompts.");
-    USER_PRINCIPAL = Opt::taking("user-principal", "user-principal",
+    USER_PRINCIPAL = Opt::with_argument("user-principal", "user-principal",
         "Select this user as the resource, for CreateTokens and DescribeTokens.");
 }

@@ -53,8 +53,8 @@ impl PatternKind {
     pub(crate) const LITERAL: Self = Self(3);
 
     pub(crate) fn from_name(name: &str) -> Option<Self> {
-        let place = PATTERN_KINDS.iter().position(|kind| kind.eq_ignore_ascii_case(name))?;
-        i8::try_from(place).ok().map(Self)
+        let index = PATTERN_KINDS.iter().position(|kind| kind.eq_ignore_ascii_case(name))?;
+        i8::try_from(index).ok().map(Self)
     }
 
     /// Returns whether an ACL can have this kind. The other kinds are only for filters.
@@ -65,8 +65,8 @@ impl PatternKind {
 
 impl fmt::Display for PatternKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let place = usize::try_from(self.0).unwrap_or(0);
-        f.write_str(PATTERN_KINDS.get(place).unwrap_or(&PATTERN_KINDS[0]))
+        let index = usize::try_from(self.0).unwrap_or(0);
+        f.write_str(PATTERN_KINDS.get(index).unwrap_or(&PATTERN_KINDS[0]))
     }
 }
 

@@ -12,7 +12,7 @@ use protocol::messages::describe_groups::{DescribedGroup as ClassicGroup, Descri
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::list_groups::ListGroupsRequest;
 
-use super::{Admin, Node, Partition, all_ok, may_try_again};
+use super::{Admin, Node, Partition, all_ok, back_off_if_retriable};
 use crate::throwable::{Throwable, check};
 
 #[derive(Clone, Debug)]
@@ -95,7 +95,7 @@ impl Admin {
         loop {
             let response = self.ask(&request).await?;
             let found = response.coordinators.into_iter().next().unwrap_or_default();
-            if may_try_again(found.error_code, deadline).await {
+            if back_off_if_retriable(found.error_code, deadline).await {
                 continue;
             }
             check(found.error_code, found.error_message.as_deref())?;
@@ -116,7 +116,8 @@ impl Admin {
             match groups::describe_raw(&self.cluster, Target::Broker(BrokerId(coordinator.id)), id).await {
                 Ok(RawDescription::Consumer(group)) => return Ok(of_consumers(group, coordinator)),
                 Ok(RawDescription::Classic(group)) => return classic(group, coordinator),
-                Err(error) if may_try_again(error.code().map_or(0, ErrorCode::code), deadline).await => {}
+                Err(error)
+                    if back_off_if_retriable(error.code().map_or(0, ErrorCode::code), deadline).await => {}
                 Err(error) => return Err(error.into()),
             }
         }

@@ -7,7 +7,7 @@ use client::{ClientError, CoordinatorKind, Topics};
 use model::ErrorCode;
 use protocol::messages::list_offsets::ListOffsetsRequest;
 
-use super::{Admin, ByPartition, Partition, REQUEST_TIMEOUT_MS, all_ok, by_topic, may_try_again};
+use super::{Admin, ByPartition, Partition, REQUEST_TIMEOUT_MS, all_ok, back_off_if_retriable, by_topic};
 use crate::throwable::{Throwable, check};
 
 /// A ListOffsets timestamp: either a time or one of Kafka's negative special values.
@@ -44,7 +44,7 @@ impl Admin {
                     Err(code) => partitions.into_iter().map(|partition| (partition, code, -1)).collect(),
                 };
                 for (partition, code, offset) in answers {
-                    if is_passing(code) {
+                    if is_retriable(code) {
                         passing = code;
                     } else {
                         left.remove(&partition);
@@ -52,7 +52,7 @@ impl Admin {
                     found.insert(partition, check(code, None).map(|()| offset));
                 }
             }
-            if !may_try_again(passing, deadline).await {
+            if !back_off_if_retriable(passing, deadline).await {
                 break;
             }
         }
@@ -183,7 +183,7 @@ impl Admin {
     }
 }
 
-fn is_passing(code: i16) -> bool {
+fn is_retriable(code: i16) -> bool {
     matches!(
         ErrorCode::from_code(code),
         ErrorCode::LeaderNotAvailable

@@ -8,21 +8,21 @@ use crate::throwable::{Throwable, check};
 
 /// A new password and its iteration count.
 #[derive(Clone, Debug)]
-pub(crate) struct NewPassword {
+pub(crate) struct NewCredential {
     pub(crate) mechanism: ScramMechanism,
     pub(crate) iterations: i32,
     pub(crate) password: String,
 }
 
 /// The mechanism and iteration count of each of a user's credentials.
-pub(crate) type Passwords = Vec<(String, i32)>;
+pub(crate) type ScramCredentials = Vec<(String, i32)>;
 
 impl Admin {
     /// Describes the credentials of `users`, or of all users if it is empty. Users without any are omitted.
     pub(crate) async fn passwords(
         &self,
         users: &[String],
-    ) -> Result<Vec<(String, Result<Passwords, Throwable>)>, Throwable> {
+    ) -> Result<Vec<(String, Result<ScramCredentials, Throwable>)>, Throwable> {
         let mut passwords = Vec::new();
         for result in users::describe_named(&self.cluster, (!users.is_empty()).then_some(users)).await? {
             let infos = result.credential_infos.iter().map(|info| {
@@ -40,14 +40,14 @@ impl Admin {
 
     /// Sets a user's passwords and removes those of the `removed` mechanisms. The broker never sees a
     /// plaintext password.
-    pub(crate) async fn alter_passwords(
+    pub(crate) async fn alter_scram_credentials(
         &self,
         user: &str,
-        new: &[NewPassword],
+        new: &[NewCredential],
         removed: &[ScramMechanism],
     ) -> Result<(), Throwable> {
         let credential =
-            |new: &NewPassword| ScramCredential::new(user, new.mechanism, &new.password, new.iterations);
+            |new: &NewCredential| ScramCredential::new(user, new.mechanism, &new.password, new.iterations);
         let set: Vec<_> = new.iter().map(credential).collect();
         let deleted: Vec<_> = removed.iter().map(|mechanism| (user.to_owned(), *mechanism)).collect();
         Ok(all_ok(users::alter(&self.cluster, &set, &deleted).await?)?)

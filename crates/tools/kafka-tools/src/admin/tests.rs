@@ -100,7 +100,7 @@ async fn a_matching_acl_that_was_not_deleted_is_an_error() {
 }
 
 #[tokio::test]
-async fn a_broker_that_forwards_is_not_asked_for_the_controller() {
+async fn forwarding_broker_needs_no_controller_lookup() {
     assert_eq!(delete_acls(HEALTHY).await, Ok(()));
 }
 

@@ -3,8 +3,8 @@
 use crate::options::Opt;
 
 crate::options! {
-    COMMAND_CONFIG = Opt::taking("command-config", "command config property file",
+    COMMAND_CONFIG = Opt::with_argument("command-config", "command config property file",
         "File of client settings, such as TLS and SASL.");
-    BOOTSTRAP_SERVER = Opt::taking("bootstrap-server", "server(s) to use for bootstrapping",
+    BOOTSTRAP_SERVER = Opt::with_argument("bootstrap-server", "server(s) to use for bootstrapping",
         "Required. Brokers to contact first, as host:port,...");
 }

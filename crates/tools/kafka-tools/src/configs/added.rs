@@ -47,11 +47,11 @@ fn parse(list: &str) -> Result<Added, Throwable> {
 fn split_outside_brackets(text: &str, separator: char) -> Vec<&str> {
     let mut parts = Vec::new();
     let mut start = 0;
-    for (place, _) in text.match_indices(separator) {
-        let next_bracket = text[place..].find(['[', ']']).map(|at| text.as_bytes()[place + at]);
+    for (index, _) in text.match_indices(separator) {
+        let next_bracket = text[index..].find(['[', ']']).map(|at| text.as_bytes()[index + at]);
         if next_bracket != Some(b']') {
-            parts.push(&text[start..place]);
-            start = place + separator.len_utf8();
+            parts.push(&text[start..index]);
+            start = index + separator.len_utf8();
         }
     }
     parts.push(&text[start..]);

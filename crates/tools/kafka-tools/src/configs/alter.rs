@@ -8,7 +8,7 @@ use super::added::{Added, added};
 use super::describe::{quota_filter, resource_type, wanted_entries};
 use super::entities::{BROKER_LOGGERS, CLIENTS, Entities, IPS, USERS};
 use super::opt;
-use crate::admin::{Admin, Change, NewPassword, QuotaEntity, Resource};
+use crate::admin::{Admin, Change, NewCredential, QuotaEntity, Resource};
 use crate::console::Console;
 use crate::end::Outcome;
 use crate::options::Options;
@@ -37,7 +37,7 @@ pub(super) async fn alter(
         }
         _ => alter_resource(kind, name, (added, deleted), admin).await?,
     }
-    console.say(match name {
+    console.print_line(match name {
         "" => format!("Completed updating default config for {kind} in the cluster."),
         _ => format!("Completed updating config for {} {name}.", entities.singular()),
     });
@@ -126,11 +126,11 @@ async fn alter_user(
     let new = added.iter().map(|(name, text)| new_password(name, text)).collect::<Result<Vec<_>, _>>()?;
     let removed: Vec<ScramMechanism> =
         deleted.iter().filter_map(|name| ScramMechanism::from_name(name)).collect();
-    admin.alter_passwords(&entities.names[0], &new, &removed).await.map_err(Throwable::in_execution)
+    admin.alter_scram_credentials(&entities.names[0], &new, &removed).await.map_err(Throwable::in_execution)
 }
 
 /// Parses `[iterations=N,]password=TEXT`.
-fn new_password(name: &str, text: &str) -> Result<NewPassword, Throwable> {
+fn new_password(name: &str, text: &str) -> Result<NewCredential, Throwable> {
     let refuse = || Throwable::illegal_argument(format!("Invalid credential property {name}={text}"));
     let mechanism = ScramMechanism::from_name(name).ok_or_else(refuse)?;
     let (iterations, password) = match text.strip_prefix("iterations=").and_then(|rest| rest.split_once(','))
@@ -148,7 +148,7 @@ fn new_password(name: &str, text: &str) -> Result<NewPassword, Throwable> {
             "Iterations {iterations} is less than the minimum {ITERATIONS_MIN} required for {name}"
         )));
     }
-    Ok(NewPassword { mechanism, iterations, password })
+    Ok(NewCredential { mechanism, iterations, password })
 }
 
 async fn alter_quotas(

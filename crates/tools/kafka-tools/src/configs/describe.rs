@@ -17,14 +17,14 @@ pub(super) async fn describe(
 ) -> Outcome {
     match &*entities.types[0] {
         USERS | CLIENTS => {
-            say_quotas(entities, admin, console).await?;
+            print_quotas(entities, admin, console).await?;
             let has_client = entities.types.iter().any(|kind| kind == CLIENTS);
             if !has_client && !entities.names.iter().any(String::is_empty) {
-                say_passwords(entities, admin, console).await?;
+                print_scram_credentials(entities, admin, console).await?;
             }
         }
-        IPS => say_quotas(entities, admin, console).await?,
-        kind => say_resources(entities, resource_type(kind)?, with_all, (admin, console)).await?,
+        IPS => print_quotas(entities, admin, console).await?,
+        kind => print_resources(entities, resource_type(kind)?, with_all, (admin, console)).await?,
     }
     Ok(())
 }
@@ -40,7 +40,7 @@ pub(super) fn resource_type(kind: &str) -> Result<ResourceType, Throwable> {
     })
 }
 
-async fn say_resources(
+async fn print_resources(
     entities: &Entities,
     kind: ResourceType,
     with_all: bool,
@@ -51,7 +51,9 @@ async fn say_resources(
         Some(name) if with_all || name.is_empty() => vec![name.clone()],
         Some(name) if known(kind, admin).await?.contains(name) => vec![name.clone()],
         Some(name) => {
-            console.say(format!("The {singular} '{name}' doesn't exist and doesn't have dynamic config."));
+            console.print_line(format!(
+                "The {singular} '{name}' doesn't exist and doesn't have dynamic config."
+            ));
             return Ok(());
         }
         None => known(kind, admin).await?,
@@ -63,14 +65,14 @@ async fn say_resources(
     let described = admin.describe_configs(&resources, true).await.map_err(Throwable::in_execution)?;
     for resource in &resources {
         let extent = if with_all { "All" } else { "Dynamic" };
-        console.say(match &*resource.name {
+        console.print_line(match &*resource.name {
             "" => format!("Default configs for {} in the cluster are:", entities.types[0]),
             name => format!("{extent} configs for {singular} {name} are:"),
         });
         let mut entries: Vec<&ConfigEntry> = described.get(resource).into_iter().flatten().collect();
         entries.retain(|entry| with_all || source_name(entry.source) == own_source(resource));
         entries.sort_by(|one, other| one.name.cmp(&other.name));
-        entries.into_iter().for_each(|entry| console.say(line(entry)));
+        entries.into_iter().for_each(|entry| console.print_line(line(entry)));
     }
     Ok(())
 }
@@ -156,7 +158,7 @@ pub(super) fn quota_filter(entities: &Entities) -> Result<Vec<(&'static str, Mat
     Ok(entities.types.iter().zip(names).map(part).collect())
 }
 
-async fn say_quotas(entities: &Entities, admin: &Admin, console: &mut Console) -> Result<(), Throwable> {
+async fn print_quotas(entities: &Entities, admin: &Admin, console: &mut Console) -> Result<(), Throwable> {
     let quotas = admin.quotas(&quota_filter(entities)?).await.map_err(Throwable::in_execution)?;
     for (entity, values) in &quotas {
         let kinds = [("user", "user-principal"), ("client-id", "client-id"), ("ip", "ip")];
@@ -167,15 +169,19 @@ async fn say_quotas(entities: &Entities, admin: &Admin, console: &mut Console) -
             })
         });
         let values = values.iter().map(|(key, value)| format!("{key}={}", double(*value)));
-        console.say(format!("Quota configs for {} are {}", join(parts, ", "), join(values, ", ")));
+        console.print_line(format!("Quota configs for {} are {}", join(parts, ", "), join(values, ", ")));
     }
     Ok(())
 }
 
-async fn say_passwords(entities: &Entities, admin: &Admin, console: &mut Console) -> Result<(), Throwable> {
+async fn print_scram_credentials(
+    entities: &Entities,
+    admin: &Admin,
+    console: &mut Console,
+) -> Result<(), Throwable> {
     let passwords = admin.passwords(&entities.names).await.map_err(Throwable::in_execution)?;
     for (user, known) in &passwords {
-        console.say(match known {
+        console.print_line(match known {
             Ok(known) => {
                 let known = known
                     .iter()

@@ -7,11 +7,11 @@ use client::{ClientError, Cluster, Properties, Record};
 use model::{ErrorCode, TimestampType};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::formatter::{Formatter, Shown};
+use super::formatter::{DisplayRecord, Formatter};
 use super::settings::Settings;
-use super::source::{Place, Source};
+use super::source::{Source, StartPosition};
 use crate::admin::thrown;
-use crate::connect::{client_options, wait_beside};
+use crate::connect::{block_on_multi_thread, client_options};
 use crate::console::Console;
 use crate::end::{Outcome, Stop, caught};
 use crate::interrupt::Interrupts;
@@ -20,14 +20,19 @@ use crate::interrupt::Interrupts;
 const PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
-pub(super) struct Wish {
-    pub(super) place: Place,
+pub(super) struct ConsumeRequest {
+    pub(super) place: StartPosition,
     pub(super) max_messages: Option<usize>,
     pub(super) timeout: Option<Duration>,
     pub(super) formatter: Formatter,
 }
 
-pub(super) fn consume(wish: Wish, properties: Properties, bootstrap: &str, console: &mut Console) -> Outcome {
+pub(super) fn consume(
+    request: ConsumeRequest,
+    properties: Properties,
+    bootstrap: &str,
+    console: &mut Console,
+) -> Outcome {
     let opened = Settings::from_properties(&properties).map_err(Stop::from).and_then(|settings| {
         let to = client_options(properties, bootstrap, ("kafka consumer", "console-consumer"))?;
         Ok((settings, to))
@@ -35,37 +40,37 @@ pub(super) fn consume(wish: Wish, properties: Properties, bootstrap: &str, conso
     let (settings, to) = caught(opened, |error| {
         console.error(&format!("Unknown error when running consumer: {}", error.trace().trim_end()));
     })?;
-    wait_beside(async {
-        let source = Source::new(Arc::new(Cluster::new(to)), &wish.place, settings);
+    block_on_multi_thread(async {
+        let source = Source::new(Arc::new(Cluster::new(to)), &request.place, settings);
         let source = caught(source.map_err(Stop::from), |error| {
             console.error(&format!("Unknown error when running consumer: {}", error.trace().trim_end()));
         })?;
-        let mut pump = Pump { source, wish, written: 0, is_waiting: false, console };
+        let mut pump = ConsumeLoop { source, request, written: 0, is_waiting: false, console };
         let ended = pump.run().await;
-        let Pump { source, written, console, .. } = pump;
+        let ConsumeLoop { source, written, console, .. } = pump;
         if let Err(error) = source.close().await {
             console.warn(&format!("The consumer was not closed in good order: {error}"));
         }
-        console.complain(format!("Processed a total of {written} messages"));
+        console.eprint_line(format!("Processed a total of {written} messages"));
         ended
     })
 }
 
-struct Pump<'a> {
+struct ConsumeLoop<'a> {
     source: Source,
-    wish: Wish,
+    request: ConsumeRequest,
     written: usize,
     /// Whether the warning about the unreachable cluster has been printed.
     is_waiting: bool,
     console: &'a mut Console,
 }
 
-impl Pump<'_> {
+impl ConsumeLoop<'_> {
     /// Consumes until `--max-messages` or `--timeout-ms` is reached.
     async fn run(&mut self) -> Outcome {
         let mut interrupts = Interrupts::new();
-        while self.wish.max_messages != Some(self.written) && !self.console.is_broken() {
-            let waits_until = self.wish.timeout.map(|timeout| Instant::now() + timeout);
+        while self.request.max_messages != Some(self.written) && !self.console.is_broken() {
+            let waits_until = self.request.timeout.map(|timeout| Instant::now() + timeout);
             let records = loop {
                 tokio::select! {
                     records = self.source.next() => match records {
@@ -103,21 +108,21 @@ impl Pump<'_> {
     }
 
     fn write(&mut self, records: &[Record]) {
-        let left = self.wish.max_messages.map_or(usize::MAX, |max| max - self.written);
+        let left = self.request.max_messages.map_or(usize::MAX, |max| max - self.written);
         let (wanted, others) = records.split_at(left.min(records.len()));
         let mut text = Vec::new();
         for record in wanted {
             text.clear();
-            self.wish.formatter.write(&shown(record), &mut text);
+            self.request.formatter.write(&shown(record), &mut text);
             self.console.write(&text);
         }
         self.written += wanted.len();
         self.is_waiting = false;
         self.console.flush();
         // Do not commit records that were not printed, so that they are read again.
-        self.source.give_back(if self.console.is_broken() { records } else { others });
+        self.source.mark_unprocessed(if self.console.is_broken() { records } else { others });
         if self.console.is_broken() {
-            self.console.complain("Unable to write to standard out, closing consumer.");
+            self.console.eprint_line("Unable to write to standard out, closing consumer.");
         }
     }
 }
@@ -129,8 +134,8 @@ async fn until(instant: Option<Instant>) {
     }
 }
 
-fn shown(record: &Record) -> Shown<'_> {
-    Shown {
+fn shown(record: &Record) -> DisplayRecord<'_> {
+    DisplayRecord {
         partition: record.partition,
         offset: record.offset,
         timestamp: record.timestamp,

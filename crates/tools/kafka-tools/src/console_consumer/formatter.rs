@@ -10,7 +10,7 @@ use deserializer::Deserializer;
 
 /// The printable parts of a record.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Shown<'a> {
+pub(super) struct DisplayRecord<'a> {
     pub(super) partition: i32,
     pub(super) offset: i64,
     pub(super) timestamp: i64,
@@ -48,7 +48,7 @@ impl Formatter {
         }
     }
 
-    pub(super) fn write(&self, record: &Shown<'_>, out: &mut Vec<u8>) {
+    pub(super) fn write(&self, record: &DisplayRecord<'_>, out: &mut Vec<u8>) {
         match self {
             Self::Default(columns) => columns.write(record, out),
             Self::NoOp => {}
@@ -94,9 +94,9 @@ impl Columns {
         }
     }
 
-    fn write(&self, record: &Shown<'_>, out: &mut Vec<u8>) {
-        for (place, column) in self.shown.iter().enumerate() {
-            if place > 0 {
+    fn write(&self, record: &DisplayRecord<'_>, out: &mut Vec<u8>) {
+        for (index, column) in self.shown.iter().enumerate() {
+            if index > 0 {
                 out.extend_from_slice(&self.separator);
             }
             self.write_column(column, record, out);
@@ -106,7 +106,7 @@ impl Columns {
         }
     }
 
-    fn write_column(&self, column: &str, record: &Shown<'_>, out: &mut Vec<u8>) {
+    fn write_column(&self, column: &str, record: &DisplayRecord<'_>, out: &mut Vec<u8>) {
         let text = match column {
             "timestamp" if record.timestamp < 0 => "NO_TIMESTAMP".to_owned(),
             "timestamp" if record.is_append_time => format!("LogAppendTime:{}", record.timestamp),
@@ -124,9 +124,9 @@ impl Columns {
         out.extend_from_slice(text.as_bytes());
     }
 
-    fn write_headers(&self, record: &Shown<'_>, out: &mut Vec<u8>) {
-        for (place, (key, value)) in record.headers.iter().enumerate() {
-            if place > 0 {
+    fn write_headers(&self, record: &DisplayRecord<'_>, out: &mut Vec<u8>) {
+        for (index, (key, value)) in record.headers.iter().enumerate() {
+            if index > 0 {
                 out.extend_from_slice(&self.headers_separator);
             }
             out.extend_from_slice(key);
@@ -148,7 +148,7 @@ impl Columns {
 mod tests {
     use super::*;
 
-    fn written(properties: &[(&str, &str)], record: &Shown<'_>) -> String {
+    fn written(properties: &[(&str, &str)], record: &DisplayRecord<'_>) -> String {
         let properties = properties.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
         let formatter = Formatter::new(&format!("{PACKAGE}DefaultMessageFormatter"), &properties.collect());
         let mut out = Vec::new();
@@ -157,22 +157,23 @@ mod tests {
     }
 
     #[test]
-    fn a_record_is_written_with_the_columns_that_are_asked_for() {
-        let record = Shown { offset: 3, timestamp: 7, value: Some(b"v"), ..Shown::default() };
+    fn record_is_printed_with_requested_columns() {
+        let record = DisplayRecord { offset: 3, timestamp: 7, value: Some(b"v"), ..DisplayRecord::default() };
         assert_eq!(written(&[], &record), "v\n");
-        let asked = [
+        let requested = [
             ("print.key", "true"),
             ("print.offset", "true"),
             ("print.headers", "true"),
             ("print.timestamp", "true"),
         ];
-        assert_eq!(written(&asked, &record), "CreateTime:7\tOffset:3\tNO_HEADERS\tnull\tv\n");
-        let with_headers = Shown { headers: vec![(b"a", Some(b"1")), (b"b", None)], ..record.clone() };
+        assert_eq!(written(&requested, &record), "CreateTime:7\tOffset:3\tNO_HEADERS\tnull\tv\n");
+        let with_headers =
+            DisplayRecord { headers: vec![(b"a", Some(b"1")), (b"b", None)], ..record.clone() };
         assert_eq!(
             written(&[("print.headers", "true"), ("print.value", "false")], &with_headers),
             "a:1,b:null\n"
         );
-        let number = Shown { value: Some(&[0, 0, 1, 0]), ..Shown::default() };
+        let number = DisplayRecord { value: Some(&[0, 0, 1, 0]), ..DisplayRecord::default() };
         let integers = "org.apache.kafka.common.serialization.IntegerDeserializer";
         assert_eq!(written(&[("value.deserializer", integers)], &number), "256\n");
     }

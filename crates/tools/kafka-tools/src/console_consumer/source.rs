@@ -19,7 +19,7 @@ use crate::throwable::Throwable;
 const PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
-pub(super) enum Place {
+pub(super) enum StartPosition {
     Partition {
         topic: String,
         index: i32,
@@ -48,10 +48,14 @@ enum Kind {
 
 impl Source {
     /// Does not connect yet.
-    pub(super) fn new(cluster: Arc<Cluster>, place: &Place, settings: Settings) -> Result<Self, Throwable> {
+    pub(super) fn new(
+        cluster: Arc<Cluster>,
+        place: &StartPosition,
+        settings: Settings,
+    ) -> Result<Self, Throwable> {
         let creates_topics = settings.creates_topics;
         let (topic, kind) = match place {
-            Place::Partition { topic, index, offset } => {
+            StartPosition::Partition { topic, index, offset } => {
                 let reader = Reader::new(Arc::clone(&cluster), settings.reader.clone());
                 let (topic, wanted) = (topic.clone(), (*index, *offset));
                 let partition = OnePartition {
@@ -63,11 +67,11 @@ impl Source {
                 };
                 (Some(topic), Kind::Partition(Box::new(partition)))
             }
-            Place::Topic(name) => {
+            StartPosition::Topic(name) => {
                 let topics = Subscription::Named(vec![name.clone()]);
                 (Some(name.clone()), group(&cluster, topics, settings))
             }
-            Place::Topics(pattern) => {
+            StartPosition::Topics(pattern) => {
                 let pattern = whole(pattern).map_err(|error| {
                     Throwable::new("java.util.regex.PatternSyntaxException", error.to_string())
                 })?;
@@ -92,11 +96,11 @@ impl Source {
     }
 
     /// Excludes unprocessed records from commits.
-    pub(super) fn give_back(&mut self, records: &[Record]) {
+    pub(super) fn mark_unprocessed(&mut self, records: &[Record]) {
         match &mut self.kind {
             Kind::Partition(_) => {}
-            Kind::Classic(group) => records.iter().for_each(|record| group.give_back(record)),
-            Kind::Modern(member) => member.give_back(records),
+            Kind::Classic(group) => records.iter().for_each(|record| group.mark_unprocessed(record)),
+            Kind::Modern(member) => member.mark_unprocessed(records),
         }
     }
 

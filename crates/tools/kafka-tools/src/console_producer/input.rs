@@ -74,11 +74,11 @@ impl Input {
             self.is_after_return = false;
         }
         let rest = &self.buffer[self.searched..];
-        let Some(place) = rest.iter().position(|byte| matches!(byte, b'\n' | b'\r')) else {
+        let Some(index) = rest.iter().position(|byte| matches!(byte, b'\n' | b'\r')) else {
             self.searched = self.buffer.len();
             return None;
         };
-        let end = self.searched + place;
+        let end = self.searched + index;
         let line = self.buffer[self.start..end].to_vec();
         self.is_after_return = self.buffer[end] == b'\r';
         (self.start, self.searched) = (end + 1, end + 1);
@@ -91,9 +91,9 @@ mod tests {
     use super::*;
 
     /// A reader that returns one byte at a time.
-    struct Slow(&'static [u8]);
+    struct OneByteReader(&'static [u8]);
 
-    impl Read for Slow {
+    impl Read for OneByteReader {
         fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
             let count = self.0.len().min(1);
             buffer[..count].copy_from_slice(&self.0[..count]);
@@ -105,7 +105,7 @@ mod tests {
     #[tokio::test]
     async fn lines_end_as_in_java() {
         const TEXT: &[u8] = b"one\r\n\r\ntwo\rthree\n\nlast";
-        for mut input in [Input::new(|| TEXT), Input::new(|| Slow(TEXT))] {
+        for mut input in [Input::new(|| TEXT), Input::new(|| OneByteReader(TEXT))] {
             let mut lines = Vec::new();
             while let Some(line) = input.line().await {
                 lines.push(String::from_utf8(line).unwrap());

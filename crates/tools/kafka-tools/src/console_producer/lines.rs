@@ -42,8 +42,8 @@ impl LineReader {
             ("headers.separator", text("headers.separator", ",")),
             ("headers.key.separator", text("headers.key.separator", ":")),
         ];
-        for (place, (name, value)) in separators.iter().enumerate() {
-            if let Some((other, _)) = separators[place + 1..].iter().find(|(_, other)| other == value) {
+        for (index, (name, value)) in separators.iter().enumerate() {
+            if let Some((other, _)) = separators[index + 1..].iter().find(|(_, other)| other == value) {
                 return Err(kafka_exception(format!("{name} and {other} may not be equal")));
             }
         }
@@ -129,11 +129,11 @@ impl LineReader {
 
 /// Splits `bytes` at the first `separator`.
 fn split<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let place = match separator {
+    let index = match separator {
         [] => Some(0),
         _ => bytes.windows(separator.len()).position(|window| window == separator),
     }?;
-    Some((&bytes[..place], &bytes[place + separator.len()..]))
+    Some((&bytes[..index], &bytes[index + separator.len()..]))
 }
 
 #[cfg(test)]
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_has_headers_a_key_and_a_value_as_far_as_they_are_asked_for() {
+    fn line_is_split_into_enabled_fields() {
         let mut plain = reader(&[]).unwrap();
         assert_eq!(plain.parse(b"a\tb\xff").unwrap().value, Some(b"a\tb\xff".to_vec()));
         let properties = [("parse.key", "true"), ("parse.headers", "TRUE "), ("null.marker", "NULL")];

@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::input::Input;
 use super::lines::{LineReader, Parsed};
 use crate::admin::thrown;
-use crate::connect::{client_options, wait_beside};
+use crate::connect::{block_on_multi_thread, client_options};
 use crate::console::Console;
 use crate::end::{Outcome, Stop};
 use crate::interrupt::Interrupts;
@@ -27,22 +27,31 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// Maximum number of records whose result is pending.
 const IN_FLIGHT_MAX: usize = 64 << 10;
 
-pub(super) struct Wish<'a> {
+pub(super) struct SendOptions<'a> {
     pub(super) bootstrap: &'a str,
     pub(super) topic: &'a str,
     pub(super) is_sync: bool,
     pub(super) settings: Properties,
 }
 
-pub(super) fn send(wish: Wish<'_>, reader: LineReader, console: &mut Console) -> Outcome {
-    let options = producer_options(&wish.settings)?;
-    let max_block = Duration::from_millis(number(&wish.settings, "max.block.ms", 60_000)?);
-    let to = client_options(wish.settings, wish.bootstrap, ("kafka producer", "console-producer"))?;
-    wait_beside(async {
+pub(super) fn send(send_options: SendOptions<'_>, reader: LineReader, console: &mut Console) -> Outcome {
+    let options = producer_options(&send_options.settings)?;
+    let max_block = Duration::from_millis(number(&send_options.settings, "max.block.ms", 60_000)?);
+    let to = client_options(
+        send_options.settings,
+        send_options.bootstrap,
+        ("kafka producer", "console-producer"),
+    )?;
+    block_on_multi_thread(async {
         let producer = Producer::new(Arc::new(Cluster::new(to)), options);
         let (deliveries, failed, watcher) = watch_deliveries();
-        let sender =
-            Sender { topic: wish.topic.into(), producer, max_block, is_sync: wish.is_sync, deliveries };
+        let sender = Sender {
+            topic: send_options.topic.into(),
+            producer,
+            max_block,
+            is_sync: send_options.is_sync,
+            deliveries,
+        };
         sender.run(reader, failed, watcher, console).await
     })
 }
@@ -158,7 +167,7 @@ impl Sender {
                     }
                     prompt(console);
                 }
-                Some((size, error)) = failed.recv() => self.complain(size, &error, console),
+                Some((size, error)) = failed.recv() => self.eprint_line(size, &error, console),
                 code = interrupts.next() => break Err(Stop::Exit(code)),
             }
         };
@@ -172,7 +181,7 @@ impl Sender {
         // The watcher ends once every delivery has completed.
         drop(watcher.await);
         while let Ok((size, error)) = failed.try_recv() {
-            complain(&topic, size, &error, console);
+            eprint_line(&topic, size, &error, console);
         }
         ended
     }
@@ -200,7 +209,7 @@ impl Sender {
             }
             Err(error) if self.is_sync => Err(thrown(&error).in_execution()),
             Err(error) => {
-                self.complain(size, &error, console);
+                self.eprint_line(size, &error, console);
                 Ok(())
             }
         }
@@ -230,12 +239,12 @@ impl Sender {
         })
     }
 
-    fn complain(&self, size: Size, error: &ClientError, console: &mut Console) {
-        complain(&self.topic, size, error, console);
+    fn eprint_line(&self, size: Size, error: &ClientError, console: &mut Console) {
+        eprint_line(&self.topic, size, error, console);
     }
 }
 
-fn complain(topic: &str, size: Size, error: &ClientError, console: &mut Console) {
+fn eprint_line(topic: &str, size: Size, error: &ClientError, console: &mut Console) {
     let bytes =
         |count: Option<usize>| count.map_or_else(|| "null".to_owned(), |count| format!("{count} bytes"));
     let (key, value) = (bytes(size.key), bytes(size.value));
@@ -247,7 +256,7 @@ fn complain(topic: &str, size: Size, error: &ClientError, console: &mut Console)
 
 /// Prints a prompt in an interactive session.
 fn prompt(console: &mut Console) {
-    if console.is_dialogue() {
+    if console.is_interactive() {
         console.print(">");
         console.flush();
     }

@@ -66,7 +66,7 @@ fn unreadable(line: &str) -> Throwable {
 }
 
 #[test]
-fn what_is_written_is_read_again() {
+fn plan_round_trips() {
     let plan = BTreeMap::from([(Partition::new("orders", 0), 3), (Partition::new("orders", 1), 5)]);
     let plans = Plans::from([("a, b".to_owned(), plan)]);
     assert_eq!(write(&plans, true), "orders,0,3\norders,1,5\n");

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use model::ErrorCode;
 
-use super::{opt, reset, say_error};
+use super::{opt, print_error, reset};
 use crate::admin::{Admin, PARTITIONS_IN_RESPONSE_MAX, Partition};
 use crate::console::Console;
 use crate::options::Options;
@@ -18,15 +18,15 @@ pub(super) async fn groups(names: &[String], admin: &Admin, console: &mut Consol
     let failed: Vec<_> =
         outcomes.iter().filter_map(|(name, outcome)| Some((name, outcome.as_ref().err()?))).collect();
     if failed.is_empty() {
-        console.say(format!("Deletion of requested consumer groups ({deleted}) was successful."));
+        console.print_line(format!("Deletion of requested consumer groups ({deleted}) was successful."));
         return Ok(());
     }
-    say_error(console, "Deletion of some consumer groups failed:");
+    print_error(console, "Deletion of some consumer groups failed:");
     for (name, error) in failed {
-        console.say(format!("* Group '{name}' could not be deleted due to: {error}"));
+        console.print_line(format!("* Group '{name}' could not be deleted due to: {error}"));
     }
     if !deleted.is_empty() {
-        console.say(format!("\nThese consumer groups were deleted successfully: {deleted}"));
+        console.print_line(format!("\nThese consumer groups were deleted successfully: {deleted}"));
     }
     Ok(())
 }
@@ -61,7 +61,7 @@ pub(super) async fn offsets(
         errors.insert((partition.topic.clone(), partition.index.to_string()), error);
     }
     let first = if code == 0 { codes.values().copied().find(|code| *code != 0).unwrap_or(0) } else { code };
-    say_outcome(ErrorCode::from_code(first), group, console);
+    print_outcome(ErrorCode::from_code(first), group, console);
     let width = errors.keys().map(|(topic, _)| topic.chars().count()).max().unwrap_or(0).max(15);
     console.print(format!("\n{:width$} {:10} {:15}", "TOPIC", "PARTITION", "STATUS"));
     for ((topic, partition), error) in &errors {
@@ -69,22 +69,24 @@ pub(super) async fn offsets(
             error.as_ref().map_or_else(|| "Successful".to_owned(), |error| format!("Error: {error}"));
         console.print(format!("\n{topic:width$} {partition:10} {status:15}"));
     }
-    console.say("");
+    console.print_line("");
     Ok(())
 }
 
-fn say_outcome(code: ErrorCode, group: &str, console: &mut Console) {
+fn print_outcome(code: ErrorCode, group: &str, console: &mut Console) {
     match code {
-        ErrorCode::None => console.say(format!("Request succeeded for deleting offsets from group {group}.")),
+        ErrorCode::None => {
+            console.print_line(format!("Request succeeded for deleting offsets from group {group}."))
+        }
         ErrorCode::InvalidGroupId
         | ErrorCode::GroupIdNotFound
         | ErrorCode::GroupAuthorizationFailed
-        | ErrorCode::NonEmptyGroup => say_error(console, message_of(code)),
+        | ErrorCode::NonEmptyGroup => print_error(console, message_of(code)),
         ErrorCode::GroupSubscribedToTopic
         | ErrorCode::TopicAuthorizationFailed
         | ErrorCode::UnknownTopicOrPartition => {
-            say_error(console, "Encountered some partition-level error, see the follow-up details.");
+            print_error(console, "Encountered some partition-level error, see the follow-up details.");
         }
-        other => say_error(console, &format!("Encountered some unknown error: {other}")),
+        other => print_error(console, &format!("Encountered some unknown error: {other}")),
     }
 }

@@ -18,7 +18,7 @@ pub(super) async fn list(options: &Options, admin: &Admin, console: &mut Console
     let (with_type, with_state) = (options.has(&opt::TYPE), options.has(&opt::STATE));
     let mut groups = admin.consumer_groups().await.map_err(Throwable::in_execution)?;
     if !with_type && !with_state {
-        groups.iter().for_each(|group| console.say(&group.id));
+        groups.iter().for_each(|group| console.print_line(&group.id));
         return Ok(());
     }
     let is_chosen = |chosen: &[&str], value: &str| {
@@ -26,16 +26,16 @@ pub(super) async fn list(options: &Options, admin: &Admin, console: &mut Console
     };
     groups.retain(|group| is_chosen(&types, &group.kind) && is_chosen(&states, &group.state));
     let width = groups.iter().map(|group| group.id.chars().count()).max().unwrap_or(0).max(15) + 10;
-    let mut say = |[name, kind, state]: [&str; 3]| {
+    let mut print_line = |[name, kind, state]: [&str; 3]| {
         let mut line = format!("{name:width$}");
         for (_, column) in [(with_type, kind), (with_state, state)].iter().filter(|(is_shown, _)| *is_shown) {
             line.push_str(&format!(" {column:20}"));
         }
-        console.say(line);
+        console.print_line(line);
     };
-    say(["GROUP", "TYPE", "STATE"]);
+    print_line(["GROUP", "TYPE", "STATE"]);
     for GroupListing { id, kind, state, .. } in &groups {
-        say([id, kind, state]);
+        print_line([id, kind, state]);
     }
     Ok(())
 }

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::say_state;
+use super::print_state;
 use crate::admin::{Group, Member, Partition};
 use crate::console::Console;
 use crate::text::{join, or_dash};
 use crate::throwable::Throwable;
 
-pub(super) fn say(group: &Group, is_verbose: bool, console: &mut Console) -> Result<(), Throwable> {
+pub(super) fn print_line(group: &Group, is_verbose: bool, console: &mut Console) -> Result<(), Throwable> {
     // Print the column headers even if there are no members.
-    say_state(group, console)?;
+    print_state(group, console)?;
     let members = &group.members;
     let has = |is_upgraded| members.iter().any(|member| member.is_upgraded == Some(is_upgraded));
-    let shape = Shape {
+    let shape = OptionalColumns {
         with_instance: members.iter().any(|member| member.instance_id.is_some()),
         is_verbose,
         // Shown only while the group has members of both protocols.
@@ -27,9 +27,9 @@ pub(super) fn say(group: &Group, is_verbose: bool, console: &mut Console) -> Res
             if WIDTHS[column] == 0 { 0 } else { widest.max(WIDTHS[column]) }
         })
         .collect();
-    console.say("");
+    console.print_line("");
     for row in [&heads].into_iter().chain(&rows) {
-        console.say(shape.line(row, &widths));
+        console.print_line(shape.line(row, &widths));
     }
     Ok(())
 }
@@ -51,13 +51,13 @@ const HEADS: [&str; COLUMNS] = [
 const WIDTHS: [usize; COLUMNS] = [15, 15, 17, 15, 15, 15, 15, 20, 15, 20, 0];
 
 /// The optional columns to print.
-struct Shape {
+struct OptionalColumns {
     with_instance: bool,
     is_verbose: bool,
     with_upgraded: bool,
 }
 
-impl Shape {
+impl OptionalColumns {
     fn line(&self, row: &[String; COLUMNS], widths: &[usize]) -> String {
         let mut line = String::new();
         for (column, (value, width)) in row.iter().zip(widths).enumerate() {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::say_state;
+use super::print_state;
 use crate::admin::{Admin, Committed, Group, Member, OffsetAt, Partition};
 use crate::console::Console;
 use crate::text::or_dash;
@@ -57,13 +57,13 @@ async fn ends(
     admin.offsets(&led, OffsetAt::LATEST).await.map_err(wrapped)
 }
 
-pub(super) fn say(
+pub(super) fn print_line(
     group: &Group,
     rows: &[Row],
     is_verbose: bool,
     console: &mut Console,
 ) -> Result<(), Throwable> {
-    if !say_state(group, console)? || rows.is_empty() {
+    if !print_state(group, console)? || rows.is_empty() {
         return Ok(());
     }
     let width =
@@ -71,7 +71,7 @@ pub(super) fn say(
     let name_width = group.id.chars().count().max(15);
     let (topic_width, id_width, host_width) =
         (width(|row| &row.partition.topic), width(|row| &row.reader[0]), width(|row| &row.reader[1]));
-    let mut say =
+    let mut print_line =
         |topic: &str, [partition, epoch, offset, end, lag]: [&str; 5], reader: [&str; 3], name: &str| {
             let epoch = if is_verbose { format!(" {epoch:15}") } else { String::new() };
             let [id, host, client] = reader;
@@ -81,7 +81,7 @@ pub(super) fn say(
         ));
         };
     let head = ["PARTITION", "LEADER-EPOCH", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG"];
-    say("TOPIC", head, ["CONSUMER-ID", "HOST", "CLIENT-ID"], "GROUP");
+    print_line("TOPIC", head, ["CONSUMER-ID", "HOST", "CLIENT-ID"], "GROUP");
     for row in rows {
         let offset = row.committed.map(|committed| committed.offset);
         let lag = offset.zip(row.end).map(|(offset, end)| end - offset);
@@ -94,8 +94,8 @@ pub(super) fn say(
             or_dash(lag),
         ];
         let reader = row.reader.each_ref().map(String::as_str);
-        say(&row.partition.topic, values.each_ref().map(String::as_str), reader, &group.id);
+        print_line(&row.partition.topic, values.each_ref().map(String::as_str), reader, &group.id);
     }
-    console.say("");
+    console.print_line("");
     Ok(())
 }

@@ -5,7 +5,7 @@ mod plan;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::csv::{self, Plans};
-use super::{chosen, opt, say_error};
+use super::{chosen, opt, print_error};
 use crate::admin::{Admin, Partition};
 use crate::console::Console;
 use crate::end::{Outcome, Stop, usage};
@@ -18,7 +18,7 @@ pub(super) async fn reset(options: &Options, admin: &Admin, console: &mut Consol
     for group in chosen(options, admin).await? {
         let plan = match admin.describe_group(&group).await {
             Ok(known) if !matches!(&*known.state, "Empty" | "Dead") => {
-                say_error(
+                print_error(
                     console,
                     &format!(
                         "Assignments can only be reset if the group '{group}' is inactive, but the current state is {}.",
@@ -35,14 +35,14 @@ pub(super) async fn reset(options: &Options, admin: &Admin, console: &mut Consol
         plans.insert(group, plan);
     }
     if options.has(&opt::EXPORT) {
-        console.say(csv::write(&plans, options.all(&opt::GROUP)?.len() == 1));
+        console.print_line(csv::write(&plans, options.all(&opt::GROUP)?.len() == 1));
     } else {
-        say(&plans, console);
+        print_line(&plans, console);
     }
     Ok(())
 }
 
-fn say(plans: &Plans, console: &mut Console) {
+fn print_line(plans: &Plans, console: &mut Console) {
     let group_width = plans.keys().map(|group| group.chars().count()).max().unwrap_or(0).max(15);
     let topics = plans.values().flat_map(BTreeMap::keys).map(|partition| partition.topic.chars().count());
     let topic_width = topics.max().unwrap_or(0).max(15);
@@ -57,7 +57,7 @@ fn say(plans: &Plans, console: &mut Console) {
             console.print(format!("\n{group:group_width$} {topic:topic_width$} {index:<10} {offset}"));
         }
     }
-    console.say("");
+    console.print_line("");
 }
 
 async fn reset_group(

@@ -2,7 +2,7 @@
 
 use regex::Regex;
 
-use super::terse;
+use super::terse_exception;
 use crate::admin::Partition;
 use crate::text::topic_pattern;
 use crate::throwable::Throwable;
@@ -26,7 +26,7 @@ impl Filter {
     pub(super) fn new(topic: Option<&str>, partitions: &str) -> Result<Self, Throwable> {
         let indexes = partitions.split(',').filter(|_| !partitions.is_empty()).map(str::parse);
         let indexes = indexes.collect::<Result<_, _>>().map_err(|_| {
-            terse(format!(
+            terse_exception(format!(
                 "--partitions expects a comma separated list of numeric partition ids, but received: {partitions}"
             ))
         })?;
@@ -54,7 +54,7 @@ impl Filter {
 }
 
 fn rule(text: &str) -> Result<(Regex, Indexes), Throwable> {
-    let refuse = || terse(format!("Invalid rule specification: {text}")).in_runtime();
+    let refuse = || terse_exception(format!("Invalid rule specification: {text}")).in_runtime();
     let (topic, indexes) = text.split_once(':').unwrap_or((text, ""));
     let bound = |bound: &str, default: i32| match bound {
         "" => Ok(default),

@@ -26,7 +26,7 @@ impl Options {
 
     /// # Errors
     /// `used` is combined with one of `others`.
-    pub(crate) fn refuse_beside(&self, used: &Opt, others: &[Opt]) -> Outcome {
+    pub(crate) fn check_conflicts(&self, used: &Opt, others: &[Opt]) -> Outcome {
         match others.iter().find(|option| self.has(option)) {
             Some(other) if self.has(used) => {
                 usage(format!("Option \"{used}\" can't be used with option \"{other}\""))

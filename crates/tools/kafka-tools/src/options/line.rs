@@ -27,13 +27,13 @@ enum State {
 pub(super) fn words(line: &str) -> Vec<&str> {
     let mut words = Vec::new();
     let (mut start, mut state) = (0, State::Opening);
-    for (place, character) in line.char_indices() {
-        let follows = &line[place + character.len_utf8()..];
+    for (index, character) in line.char_indices() {
+        let follows = &line[index + character.len_utf8()..];
         state = match next(state, character, follows) {
             Some(state) => state,
             None => {
-                words.push(&line[start..place]);
-                start = place;
+                words.push(&line[start..index]);
+                start = index;
                 next(State::Opening, character, follows).unwrap_or(State::Core)
             }
         };

@@ -19,8 +19,8 @@ pub(crate) fn page(declared: &[Opt]) -> String {
     let mut lines = Vec::new();
     for (option, description) in &rows {
         let (options, descriptions) = (pieces(option, left), pieces(description, right));
-        for place in 0..options.len().max(descriptions.len()) {
-            let piece = |pieces: &[String]| pieces.get(place).cloned().unwrap_or_default();
+        for index in 0..options.len().max(descriptions.len()) {
+            let piece = |pieces: &[String]| pieces.get(index).cloned().unwrap_or_default();
             lines.push((piece(&options), piece(&descriptions)));
         }
     }
@@ -40,8 +40,8 @@ fn left(option: &Opt) -> String {
         Kind::Long => "Long",
         Kind::OneOf(_, pattern) => pattern,
     };
-    let colon = if option.described_as.is_empty() { "" } else { ": " };
-    format!("--{} {open}{kind}{colon}{}{close}", option.name, option.described_as)
+    let colon = if option.argument_name.is_empty() { "" } else { ": " };
+    format!("--{} {open}{kind}{colon}{}{close}", option.name, option.argument_name)
 }
 
 fn right(option: &Opt) -> String {
@@ -103,7 +103,7 @@ mod tests {
     #[test]
     fn page_has_two_sorted_and_wrapped_columns() {
         let help = "The topic to read. This description is long enough to wrap.";
-        let text = page(&[Opt::taking("topic", "name", help).or("a")]);
+        let text = page(&[Opt::with_argument("topic", "name", help).or("a")]);
         let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
         let expected = [
             "Option                  Description",

@@ -6,12 +6,12 @@ use crate::throwable::Throwable;
 /// The options given, in command-line order.
 #[derive(Debug)]
 pub(crate) struct Options {
-    given: Vec<Given>,
+    given: Vec<ParsedOption>,
     is_empty: bool,
 }
 
 #[derive(Debug)]
-struct Given {
+struct ParsedOption {
     option: Opt,
     value: Option<String>,
 }
@@ -47,7 +47,7 @@ impl Options {
             };
             options.add(option, value);
         }
-        options.check_company()?;
+        options.check_combinations()?;
         Ok(options)
     }
 
@@ -60,13 +60,13 @@ impl Options {
             None => Vec::new(),
         };
         if values.is_empty() {
-            self.given.push(Given { option, value: None });
+            self.given.push(ParsedOption { option, value: None });
         }
-        let values = values.into_iter().map(|value| Given { option, value: Some(value.to_owned()) });
+        let values = values.into_iter().map(|value| ParsedOption { option, value: Some(value.to_owned()) });
         self.given.extend(values);
     }
 
-    fn check_company(&self) -> Result<(), Throwable> {
+    fn check_combinations(&self) -> Result<(), Throwable> {
         let is_alone = |option: &Opt| {
             let others = option.only_with;
             !others.is_empty() && !self.given.iter().any(|given| others.contains(&given.option.name))
@@ -186,10 +186,10 @@ fn check(option: &Opt, value: &str) -> Result<(), Throwable> {
 mod tests {
     use super::*;
 
-    const TOPIC: Opt = Opt::taking("topic", "topic", "");
-    const COUNT: Opt = Opt::taking("count", "", "").integer().or("3");
-    const STATE: Opt = Opt::taking("state", "", "").optional();
-    const KEYS: Opt = Opt::taking("keys", "", "").split_at_commas();
+    const TOPIC: Opt = Opt::with_argument("topic", "topic", "");
+    const COUNT: Opt = Opt::with_argument("count", "", "").integer().or("3");
+    const STATE: Opt = Opt::with_argument("state", "", "").optional();
+    const KEYS: Opt = Opt::with_argument("keys", "", "").split_at_commas();
     const LIST: Opt = Opt::flag("list", "");
     const WIDE: Opt = Opt::flag("wide", "").only_with(&["list"]);
 
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn many_values_are_taken_where_many_are_asked_for() {
+    fn repeatable_options_accept_multiple_values() {
         let many = parse("--topic a --topic b --keys c,,d --keys e").unwrap();
         assert_eq!(
             (many.all(&TOPIC).unwrap(), many.all(&KEYS).unwrap()),
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_as_by_joptsimple() {
+    fn errors_match_joptsimple() {
         assert_eq!(refused("--top x"), "UnrecognizedOptionException: top is not a recognized option");
         assert_eq!(refused("-x"), "UnrecognizedOptionException: x is not a recognized option");
         assert_eq!(

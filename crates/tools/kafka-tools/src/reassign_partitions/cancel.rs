@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::moves::{self, Move};
-use super::{plan, terse, throttles};
+use super::{plan, terse_exception, throttles};
 use crate::admin::{Admin, Partition};
 use crate::console::Console;
 use crate::text::join;
@@ -12,7 +12,7 @@ use crate::throwable::Throwable;
 pub(super) async fn cancel(
     text: &str,
     keeps_throttles: bool,
-    patience: Duration,
+    time_limit: Duration,
     (admin, console): (&Admin, &mut Console),
 ) -> Result<(), Throwable> {
     let plan = plan::read(text)?;
@@ -20,7 +20,7 @@ pub(super) async fn cancel(
     let mut moving = admin.reassignments(Some(&partitions)).await.map_err(Throwable::in_execution)?;
     moving.retain(|_, moving| !moving.adding.is_empty() || !moving.removing.is_empty());
     if moving.is_empty() {
-        console.say("None of the specified partition reassignments are active.");
+        console.print_line("None of the specified partition reassignments are active.");
     } else {
         let wanted = moving.keys().map(|partition| (partition.clone(), None)).collect();
         let refused = admin.reassign(&wanted, true).await?;
@@ -28,10 +28,13 @@ pub(super) async fn cancel(
         if !refused.is_empty() {
             let lines = refused.iter().map(|(partition, error)| format!("{partition}: {}", error.message()));
             let (plural, lines) = (plural(refused.len()), join(lines, "\n"));
-            return Err(terse(format!("Error cancelling partition reassignment{plural} for:\n{lines}")));
+            return Err(terse_exception(format!(
+                "Error cancelling partition reassignment{plural} for:\n{lines}"
+            )));
         }
         let (plural, partitions) = (plural(moving.len()), join(moving.keys(), ","));
-        console.say(format!("Successfully cancelled partition reassignment{plural} for: {partitions}"));
+        console
+            .print_line(format!("Successfully cancelled partition reassignment{plural} for: {partitions}"));
     }
     let states = moves::states(&plan.dirs, admin).await?;
     let back = states.into_iter().filter_map(|(replica, state)| match state {
@@ -43,7 +46,7 @@ pub(super) async fn cancel(
         // No trailing newline, as in Java's tool.
         console.print("None of the specified partition moves are active.");
     } else {
-        moves::begin(back, patience, admin, console).await?;
+        moves::begin(back, time_limit, admin, console).await?;
     }
     if keeps_throttles { Ok(()) } else { throttles::clear(&plan.partitions, admin, console).await }
 }

@@ -29,9 +29,9 @@ pub(super) async fn generate(
     let current = plan::replicas_of(&topics, admin).await?;
     let dirs = plan::current_dirs(&current, admin).await?;
     let proposed = propose(&current, &usable(&brokers, with_racks, admin).await?)?;
-    console.say(format!("Current partition replica assignment\n{}\n", plan::write(&current, &dirs)));
+    console.print_line(format!("Current partition replica assignment\n{}\n", plan::write(&current, &dirs)));
     let proposed = plan::write(&proposed, &BTreeMap::new());
-    console.say(format!("Proposed partition reassignment configuration\n{proposed}"));
+    console.print_line(format!("Proposed partition reassignment configuration\n{proposed}"));
     Ok(())
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use model::ErrorCode;
 use tokio::time::Instant;
 
-use super::{failed, terse};
+use super::{failed, terse_exception};
 use crate::admin::{Admin, Replica};
 use crate::console::Console;
 use crate::text::join;
@@ -14,14 +14,14 @@ use crate::throwable::{Throwable, check};
 
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Starts the moves. A replica that is not yet on its broker is retried for up to `patience`.
+/// Starts the moves. A replica that is not yet on its broker is retried for up to `time_limit`.
 pub(super) async fn begin(
     mut dirs: BTreeMap<Replica, String>,
-    patience: Duration,
+    time_limit: Duration,
     admin: &Admin,
     console: &mut Console,
 ) -> Result<(), Throwable> {
-    let deadline = Instant::now() + patience;
+    let deadline = Instant::now() + time_limit;
     while !dirs.is_empty() {
         for (replica, code) in admin.move_replicas(&dirs).await? {
             if ErrorCode::from_code(code) == ErrorCode::ReplicaNotAvailable {
@@ -32,14 +32,14 @@ pub(super) async fn begin(
             })?;
             let dir = dirs.remove(&replica).unwrap_or_default();
             let Replica { broker, partition } = replica;
-            console.say(format!(
+            console.print_line(format!(
                 "Successfully started moving log directory to {dir} for replica {partition} with broker {broker} "
             ));
         }
         if !dirs.is_empty() && Instant::now() >= deadline {
             let plural = if dirs.len() == 1 { "" } else { "s" };
             let replicas = join(dirs.keys(), ",");
-            return Err(terse(format!(
+            return Err(terse_exception(format!(
                 "Timed out before log directory move{plural} could be started for: {replicas}"
             )));
         }

@@ -137,7 +137,7 @@ pub(super) fn unknown(message: String) -> Throwable {
 }
 
 #[test]
-fn what_is_written_is_read_again() {
+fn plan_round_trips() {
     let text = r#"{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[1,2],"log_dirs":["any","/d"]}]}"#;
     let plan = read_to_execute(text).unwrap();
     assert_eq!(write(&plan.partitions.into_iter().collect(), &plan.dirs), text);

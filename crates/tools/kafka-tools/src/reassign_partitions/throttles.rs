@@ -100,19 +100,19 @@ pub(super) async fn clear(
     brokers.extend(partitions.iter().flat_map(|(_, replicas)| replicas));
     let plural = |count: usize| if count == 1 { "" } else { "s" };
     let names = join(&brokers, ",");
-    console.say(format!("Clearing broker-level throttles on broker{} {names}", plural(brokers.len())));
+    console.print_line(format!("Clearing broker-level throttles on broker{} {names}", plural(brokers.len())));
     let unset = |keys: &[&str]| keys.iter().map(|key| ((*key).to_owned(), None)).collect::<Vec<Change>>();
     set_for_brokers(brokers, &unset(&OF_BROKERS), admin).await?;
     let topics: BTreeSet<&str> = partitions.iter().map(|(partition, _)| &*partition.topic).collect();
     let names = join(&topics, ",");
-    console.say(format!("Clearing topic-level throttles on topic{} {names}", plural(topics.len())));
+    console.print_line(format!("Clearing topic-level throttles on topic{} {names}", plural(topics.len())));
     let topic = |topic: &str| (Resource::new(ResourceType::Topic, topic), unset(&OF_TOPICS));
     let changes: Vec<_> = topics.into_iter().map(topic).collect();
     admin.alter_configs(&changes).await.map_err(Throwable::in_execution)
 }
 
 #[test]
-fn what_is_under_way_keeps_where_it_came_from() {
+fn move_in_progress_keeps_its_source_replicas() {
     let partition = Partition::new("t", 0);
     let moving = Reassignment { replicas: vec![1, 2, 3], adding: vec![3], removing: vec![1] };
     let moves = Moves::new(

@@ -16,10 +16,10 @@ pub(super) async fn verify(
     console: &mut Console,
 ) -> Result<(), Throwable> {
     let plan = plan::read(text)?;
-    let is_moving = say_partitions(&plan.partitions, admin, console).await?;
+    let is_moving = print_partitions(&plan.partitions, admin, console).await?;
     let states = moves::states(&plan.dirs, admin).await?;
     let lines = states.iter().map(|(replica, state)| moves::line(replica, &plan.dirs[replica], state));
-    console.say(join(lines, "\n"));
+    console.print_line(join(lines, "\n"));
     let is_done = |state: &Move| matches!(state, Move::Completed | Move::Idle { .. });
     if !is_moving && !keeps_throttles && states.values().all(is_done) {
         throttles::clear(&plan.partitions, admin, console).await?;
@@ -28,7 +28,7 @@ pub(super) async fn verify(
 }
 
 /// Prints a line for each partition. Returns whether any reassignment in the cluster is ongoing.
-async fn say_partitions(
+async fn print_partitions(
     wanted: &[(Partition, Vec<i32>)],
     admin: &Admin,
     console: &mut Console,
@@ -65,7 +65,7 @@ async fn say_partitions(
             )
         });
     }
-    console.say(lines.join("\n"));
+    console.print_line(lines.join("\n"));
     Ok(!moving.is_empty())
 }
 
@@ -73,7 +73,7 @@ async fn say_partitions(
 pub(super) async fn list(admin: &Admin, console: &mut Console) -> Result<(), Throwable> {
     let moving = admin.reassignments(None).await.map_err(Throwable::in_execution)?;
     if moving.is_empty() {
-        console.say("No partition reassignments found.");
+        console.print_line("No partition reassignments found.");
         return Ok(());
     }
     let part = |what: &str, ids: &[i32]| match ids {
@@ -84,6 +84,6 @@ pub(super) async fn list(admin: &Admin, console: &mut Console) -> Result<(), Thr
         let (adding, removing) = (part("adding", &moving.adding), part("removing", &moving.removing));
         format!("{partition}: replicas: {}.{adding}{removing}", join(&moving.replicas, ","))
     });
-    console.say(format!("Current partition reassignments:\n{}", join(lines, "\n")));
+    console.print_line(format!("Current partition reassignments:\n{}", join(lines, "\n")));
     Ok(())
 }

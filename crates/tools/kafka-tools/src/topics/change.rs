@@ -19,7 +19,7 @@ pub(super) async fn create(options: &Options, admin: &Admin, console: &mut Conso
     let assignments = assignments(options)?;
     let configs = configs(options)?;
     if name.contains(['.', '_']) {
-        console.say(COLLISION_WARNING);
+        console.print_line(COLLISION_WARNING);
     }
     let factor = factor.map(|factor| i16::try_from(factor).ok().filter(|factor| *factor > 0));
     if factor == Some(None) {
@@ -33,7 +33,7 @@ pub(super) async fn create(options: &Options, admin: &Admin, console: &mut Conso
         NewTopic { name: name.to_owned(), partitions, replicas: factor.flatten(), assignments, configs };
     match admin.create_topic(topic).await {
         Err(error) if error.is("TopicExistsException") && options.has(&opt::IF_NOT_EXISTS) => Ok(()),
-        created => created.map(|()| console.say(format!("Created topic {name}."))),
+        created => created.map(|()| console.print_line(format!("Created topic {name}."))),
     }
 }
 

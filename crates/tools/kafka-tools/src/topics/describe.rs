@@ -30,9 +30,14 @@ pub(super) async fn describe(
     let reassignments = reassignments(admin, &topics).await?;
     for (topic, resource) in topics.iter().zip(&resources) {
         let configs = configs.get(resource).map_or(&[][..], Vec::as_slice);
-        let seen =
-            Seen { options, topic, configs, live_brokers: &live_brokers, reassignments: &reassignments };
-        seen.say(console);
+        let seen = TopicReport {
+            options,
+            topic,
+            configs,
+            live_brokers: &live_brokers,
+            reassignments: &reassignments,
+        };
+        seen.print_line(console);
     }
     Ok(())
 }
@@ -86,7 +91,7 @@ async fn reassignments(
 }
 
 /// One topic, with the context that decides which of its lines are printed.
-struct Seen<'a> {
+struct TopicReport<'a> {
     options: &'a Options,
     topic: &'a TopicInfo,
     configs: &'a [ConfigEntry],
@@ -94,17 +99,17 @@ struct Seen<'a> {
     reassignments: &'a BTreeMap<Partition, Reassignment>,
 }
 
-impl Seen<'_> {
-    fn say(&self, console: &mut Console) {
+impl TopicReport<'_> {
+    fn print_line(&self, console: &mut Console) {
         let has_own = self.configs.iter().any(|entry| !entry.is_default());
         let is_overview = self.options.count(&REPORTS) == 0;
         let only_own = self.options.has(&opt::TOPICS_WITH_OVERRIDES);
         if is_overview && (!only_own || has_own) {
-            console.say(self.head());
+            console.print_line(self.head());
         }
         for partition in self.topic.partitions.iter().filter(|_| !only_own) {
             if is_overview || self.is_reported(partition) {
-                console.say(self.line(partition));
+                console.print_line(self.line(partition));
             }
         }
     }

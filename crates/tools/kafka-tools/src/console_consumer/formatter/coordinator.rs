@@ -7,7 +7,7 @@ use protocol::records::group::offset_commit::{OffsetCommitKey, OffsetCommitValue
 use protocol::{Bytes, Message};
 use serde_json::Value;
 
-use super::Shown;
+use super::DisplayRecord;
 use crate::text::join;
 
 /// The record type to print. Other records are skipped.
@@ -27,7 +27,7 @@ impl Kind {
     }
 
     /// Writes the record without a trailing newline, like Java's formatters.
-    pub(super) fn write(self, record: &Shown<'_>, out: &mut Vec<u8>) {
+    pub(super) fn write(self, record: &DisplayRecord<'_>, out: &mut Vec<u8>) {
         let Some((kind, key)) = record.key.and_then(versioned) else { return };
         let value = record.value.and_then(versioned);
         let shown = match (self, kind) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use client::now_ms;
 
-use super::{csv, opt, say_error};
+use super::{csv, opt, print_error};
 use crate::admin::{Admin, OffsetAt, Partition};
 use crate::console::Console;
 use crate::consumer_groups::SCENARIOS;
@@ -49,7 +49,7 @@ pub(super) async fn plan(
         let single = if groups.len() == 1 { groups.first().copied() } else { None };
         let mut plans = csv::read(&files::read(path).map_err(Throwable::in_runtime)?, single)?;
         let Some(wanted) = plans.remove(group) else {
-            say_error(console, &format!("No reset plan for group {group} found."));
+            print_error(console, &format!("No reset plan for group {group} found."));
             return Ok(Plan::new());
         };
         return Ok(within_logs(wanted, admin, console).await?);
@@ -120,7 +120,7 @@ async fn at_time(
     let without: Vec<Partition> =
         plan.iter().filter(|(_, offset)| **offset < 0).map(|(partition, _)| partition.clone()).collect();
     for Partition { topic, index } in &without {
-        console.say(format!(
+        console.print_line(format!(
             "\nWarn: Partition {index} from topic {topic} is empty. Falling back to latest known offset."
         ));
     }
